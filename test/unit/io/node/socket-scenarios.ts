@@ -8,7 +8,8 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import { FaultDomain } from "../../../../src/io/fault-domain.ts";
 import type { SocketSource } from "../../../../src/io/poller/polled-socket.ts";
-import { listen } from "../../../../src/io/sockets.ts";
+import { type Connection, listen } from "../../../../src/io/sockets.ts";
+import type { RawSocket } from "../../../../src/io/transport/transport.ts";
 import { End, Fixture, HOST, type Scenarios, until } from "../tls/fixture.ts";
 
 /** Larger than the kernel's socket buffers. */
@@ -46,6 +47,8 @@ async function pair(f: Fixture): Promise<[client: Socket, server: Reader]> {
   f.cleanups.push(() => connection.abort());
   return [client, server!];
 }
+
+const rawSocketOf = (connection: Connection): RawSocket<unknown> => Reflect.get(connection, "socket");
 
 function record(client: Socket): Buffer[] {
   const chunks: Buffer[] = [];
@@ -123,6 +126,7 @@ const scenarios: Scenarios = {
     assert.equal(server.text, "");
     domain.resume();
     await until(() => server.text === "paused");
+    assert.equal(server.chunks.length, 1);
   },
 
   async "a slow client that has shut down its side receives every byte"(f) {
@@ -143,6 +147,24 @@ const scenarios: Scenarios = {
     assert.ok(LARGE.equals(Buffer.concat(replies)));
   },
 
+  async "a write does not overtake bytes that wait in the stream"(f) {
+    const [client, { connection }] = await pair(f);
+    const replies = record(client);
+    let sentBytes = 0;
+    const send = (): void => connection.writeNow(LARGE, sentBytes, (sentBytes += 1000));
+    while (!rawSocketOf(connection).isBusy) send();
+    // Make room in the kernel's buffers before the event loop can flush the stream.
+    const buffer = Buffer.alloc(sentBytes);
+    const { fd } = Reflect.get(client, "_handle") as { readonly fd: number };
+    assert.throws(() => {
+      for (;;) replies.push(Buffer.from(buffer.subarray(0, fs.readSync(fd, buffer))));
+    }, /EAGAIN/);
+    send();
+    connection.finish();
+    await until(() => client.destroyed);
+    assert.ok(LARGE.subarray(0, sentBytes).equals(Buffer.concat(replies)));
+  },
+
   async "a write after a reset closes the connection"(f) {
     const [client, server] = await pair(f);
     server.connection.pauseInput();
@@ -157,7 +179,7 @@ const scenarios: Scenarios = {
     const [, { connection }] = await pair(f);
     const { descriptor } = connection;
     // The runtime closes a socket after an error, and reports the close later.
-    (Reflect.get(connection, "socket") as { terminate(): void }).terminate();
+    rawSocketOf(connection).terminate();
     const path = join(f.directory, "file");
     const files: number[] = [];
     while ((files.at(-1) ?? -1) < descriptor) files.push(fs.openSync(path, "a"));
