@@ -118,15 +118,16 @@ const scenarios: Scenarios = {
     const domain = new FaultDomain(assert.ifError);
     const [client, server] = await domain.within(() => pair(f));
     const [otherClient, other] = await pair(f);
-    // The stream's pending `resume` restarts reading after the second pause.
-    for (const step of ["pause", "resume", "pause"] as const) domain[step]();
-    client.write("paused");
+    domain.pause();
+    client.setNoDelay().write("first ");
+    server.connection.probeEof(); // a stream that gets input restarts reading, although it is paused
+    client.write("second");
     otherClient.write("running");
     await until(() => other.text === "running");
     assert.equal(server.text, "");
     domain.resume();
-    await until(() => server.text === "paused");
-    assert.equal(server.chunks.length, 1);
+    await until(() => server.text === "first second");
+    assert.ok(server.chunks.every(({ length }) => length > 0));
   },
 
   async "a slow client that has shut down its side receives every byte"(f) {
