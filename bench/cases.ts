@@ -20,6 +20,7 @@ import { run as hotkeys } from "./hotkeys.ts";
 import { run as json } from "./json.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
+import { run as overhead } from "./overhead/index.ts";
 import { run as pauses } from "./pauses.ts";
 import { run as peers } from "./peers/index.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
@@ -216,6 +217,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     needs: ["redis-server", "redis-benchmark", "nutcracker"],
   },
   rest: { run: rest, seconds: 90, topic: "CPU time of the HTTP API", needs: ["redis-server", "node"] },
+  overhead: { run: overhead, seconds: 55, topic: "memory beyond used_memory under a mixed load", needs: [] },
   heap: { run: heap, seconds: 30, topic: "JavaScript heap growth", needs: ["redis-benchmark"] },
 };
 
@@ -224,6 +226,7 @@ export const HEADLINE: Readonly<Record<string, Case>> = {
   peers: CASES["peers"]!,
   node: CASES["node"]!,
   memory: CASES["memory"]!,
+  overhead: CASES["overhead"]!,
   crc16: CASES["crc16"]!,
   start: CASES["start"]!,
   failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 40 },
