@@ -50,6 +50,8 @@ export class Snapshots {
   readonly source: SnapshotSource;
   readonly #active = new Map<Snapshot, SnapshotOwner>();
   readonly #postponed = new PostponedClients();
+  /** A running total of the keys that a request had to wait for. */
+  #unpreparedKeys = 0;
 
   constructor(private readonly parts: SnapshotsParts) {
     const { keys, rdb } = parts;
@@ -102,20 +104,26 @@ export class Snapshots {
 
   /** Postpones the client and returns true if its request, or the transaction of its EXEC, must wait. */
   postpones(id: number, client: ClientConnection): boolean {
-    let mayRun = true;
-    this.parts.router.eachWrittenKey(id, client.transaction, (key) => {
-      if (key !== undefined && !this.prepare(key)) mayRun = false;
-    });
-    if (!mayRun) this.#postponed.add(client);
-    return !mayRun;
+    const unpreparedBefore = this.#unpreparedKeys;
+    this.parts.router.eachWrittenKey(id, client.transaction, this.#prepareOrCount);
+    const mustWait = this.#unpreparedKeys > unpreparedBefore;
+    if (mustWait) this.#postponed.add(client);
+    return mustWait;
   }
 
   /** Like `postpones`, but synchronous: the master's stream and scripts cannot wait. */
   beforeWrite(id: number): void {
-    this.parts.router.eachWrittenKey(id, undefined, (key) => {
-      if (key !== undefined) this.prepare(key, true);
-    });
+    this.parts.router.eachWrittenKey(id, undefined, this.#prepareNow);
   }
+
+  // These visitors are fields, because a closure would be allocated for every write.
+  readonly #prepareOrCount = (key: Slice | undefined): void => {
+    if (key !== undefined && !this.prepare(key)) this.#unpreparedKeys++;
+  };
+
+  readonly #prepareNow = (key: Slice | undefined): void => {
+    if (key !== undefined) this.prepare(key, true);
+  };
 
   /** Writes one database, or all, before a flush. Snapshots that exceed the budget fail. */
   beforeFlush(database?: number): void {
@@ -179,9 +187,10 @@ export class Snapshots {
     if (this.isEmpty) return true;
     const slot = this.parts.keys.slotOf(key);
     let mayChange = true;
-    // Every write runs this loop, so it must not allocate.
-    for (const [snapshot, owner] of this.#active) {
+    // Every write runs this loop, and iterating over the entries would allocate a pair for each.
+    for (const snapshot of this.#active.keys()) {
       if (snapshot.isComplete(slot)) continue;
+      const owner = this.#active.get(snapshot)!;
       try {
         if (isBlocking) snapshot.prepareSync(slot, key);
         else if (!snapshot.prepare(slot, key)) {

@@ -150,7 +150,8 @@ export class IndexMaintenance {
 
   /** Frees some entries that no query needs. Returns false if there are none. */
   reclaim(): boolean {
-    if (this.isActive) this.#takeUnreported();
+    if (!this.isActive) return this.#release();
+    this.#takeUnreported();
     if (this.#release()) return true;
     for (const index of this.all()) if (index.purge()) return true;
     return false;

@@ -60,6 +60,8 @@ export class Changes {
   /** Number of requests in the run. */
   #runCount = 0;
   readonly #range = new ByteRange();
+  /** The engine reports expired fields one by one, and then their hash. */
+  readonly #expiredFields: Uint8Array[] = [];
   readonly #encoder: RecordEncoder;
   #unit: LogUnit;
   #suspended: LogUnit | undefined;
@@ -210,18 +212,16 @@ export class Changes {
 
   /** Drains the engine's key events to the listener, and logs the deletions by expiry and eviction. */
   handleEvents(): void {
-    if (this.memory.u32[EVENT_COUNT] === 0) return;
-    const expiredFields: Uint8Array[] = [];
-    this.memory.takeEvents((event) => {
-      if (event.kind === EVENT_FIELD_EXPIRED) {
-        expiredFields.push(event.key);
-        return;
-      }
-      if (event.kind === EVENT_EXPIRED || event.kind === EVENT_EVICTED) this.#propagateRemoval(event);
-      else if (isFieldExpiry(event.kind)) this.#logDeletion(event, "HDEL", expiredFields.splice(0));
-      this.listener(event);
-    });
+    if (this.memory.u32[EVENT_COUNT] !== 0) this.memory.takeEvents(this.#handleEvent);
   }
+
+  readonly #handleEvent = (event: EngineEvent): void => {
+    const { kind, key } = event;
+    if (kind === EVENT_FIELD_EXPIRED) return void this.#expiredFields.push(key);
+    if (kind === EVENT_EXPIRED || kind === EVENT_EVICTED) this.#propagateRemoval(event);
+    else if (isFieldExpiry(kind)) this.#logDeletion(event, ["HDEL", key, ...this.#expiredFields.splice(0)]);
+    this.listener(event);
+  };
 
   /** Reports a key event on behalf of a handler. */
   notify(database: number, kind: number, key: Slice | Uint8Array): void {
@@ -234,13 +234,13 @@ export class Changes {
   #propagateRemoval(event: EngineEvent): void {
     if (event.kind === EVENT_EXPIRED) this.expiredKeys++;
     else this.evictedKeys++;
-    this.#logDeletion(event, "DEL", []);
+    this.#logDeletion(event, ["DEL", event.key]);
   }
 
-  #logDeletion({ database, slot, key }: EngineEvent, command: string, fields: readonly Uint8Array[]): void {
+  #logDeletion({ database, slot }: EngineEvent, parts: readonly RecordPart[]): void {
     if (!this.isLogged) return;
     this.flush();
-    this.#unit.append(database, slot, encodeRequest([command, key, ...fields]), false);
+    this.#unit.append(database, slot, this.#encoder.encodeParts(parts), false);
   }
 
   /** The following records skip these readers. */

@@ -56,11 +56,13 @@ export function evictionTimeLimitUs(tenacity: number): number {
   return tenacity < 100 ? 500 * 1.15 ** (tenacity - 10) : Infinity;
 }
 
+const runStep = (task: BackgroundTask): boolean => task.step();
+
 export class Eviction {
   /** Upward link to the tasks that delete keys which the node does not serve. They run before any eviction. */
   reclaimers!: readonly BackgroundTask[];
   /** Upward link. `reclaim` frees some entries of keys that no longer exist, and returns false if there are none. */
-  indexes!: { update(): void; reclaim(): boolean };
+  indexes!: { readonly isActive: boolean; update(): void; reclaim(): boolean };
   /** Total time that requests ran above `maxmemory`, without `currentExceededMs`. */
   exceededMs = 0;
   #maxMemoryBytes = 0;
@@ -177,7 +179,7 @@ export class Eviction {
     if (this.#deleteUnserved() || this.indexes.reclaim()) return true;
     const hasMore = keys.reclaim.evict(memory.usedBytes - bytes, KEYS_PER_STEP);
     changes.handleEvents();
-    this.indexes.update(); // an evicted key's entries may be larger than its value
+    if (this.indexes.isActive) this.indexes.update(); // an evicted key's entries may be larger than its value
     return hasMore;
   }
 
@@ -185,7 +187,7 @@ export class Eviction {
   #deleteUnserved(): boolean {
     const { memory } = this.parts;
     const { database, slot } = memory; // restored for the waiting request
-    const hasMore = this.reclaimers.some((task) => task.step());
+    const hasMore = this.reclaimers.some(runStep);
     memory.database = database;
     memory.slot = slot;
     return hasMore;
