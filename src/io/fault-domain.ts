@@ -8,6 +8,7 @@
 //
 // A domain can be paused, like a process between SIGSTOP and SIGCONT. Its callbacks are then queued, and run
 // when the domain resumes.
+import { TransientMap } from "./memory/transient-map.ts";
 
 /** An open resource that a domain owns, such as a timer, socket or file. */
 export interface Resource {
@@ -27,7 +28,7 @@ function setCurrent(domain: FaultDomain | undefined): FaultDomain | undefined {
 }
 
 export class FaultDomain {
-  readonly #resources = new Set<Resource>();
+  readonly #resources = TransientMap.byObject<Resource, Resource>();
   #hasEnded = false;
   /** Callbacks to run, in order, when the domain resumes; undefined if it is not paused. */
   #deferred: (() => void)[] | undefined;
@@ -53,7 +54,7 @@ export class FaultDomain {
 
   /** The domain's open resources. */
   get resources(): Iterable<Resource> {
-    return this.#resources;
+    return this.#resources.values();
   }
 
   /**
@@ -62,7 +63,7 @@ export class FaultDomain {
    */
   own(resource: Resource): void {
     if (this.#hasEnded) return resource.abort();
-    this.#resources.add(resource);
+    this.#resources.set(resource, resource);
     if (this.#isHalted) resource.onDomainPause?.();
   }
 
@@ -123,8 +124,8 @@ export class FaultDomain {
   /** Ends the domain and aborts all its resources. */
   abort(): void {
     this.#end();
-    const resources = [...this.#resources];
-    this.#resources.clear();
+    const resources = [...this.resources];
+    for (const resource of resources) this.disown(resource);
     let problem: unknown;
     for (const resource of resources) {
       try {
@@ -146,7 +147,7 @@ export class FaultDomain {
     if (this.#isHalted) return;
     this.#isHalted = true;
     this.#deferred = [];
-    for (const resource of this.#resources) resource.onDomainPause?.();
+    for (const resource of this.resources) resource.onDomainPause?.();
   }
 
   /** Resumes the domain and runs the deferred callbacks. */
@@ -155,7 +156,7 @@ export class FaultDomain {
     if (deferred === undefined) return;
     this.#deferred = undefined;
     this.#isHalted = false;
-    for (const resource of this.#resources) resource.onDomainResume?.(); // before the deferred callbacks, which may create resources that were never paused
+    for (const resource of this.resources) resource.onDomainResume?.(); // before the deferred callbacks, which may create resources that were never paused
     for (const work of deferred) work();
   }
 }

@@ -8,6 +8,7 @@
 // The poller runs in slices. An iteration waits for sockets, reads them, and runs the `setImmediate` callbacks.
 // A slice ends when Bun has an event or a timeout is due. The wait blocks the thread and knows only slotmesh's
 // timeouts, so only a process that runs nothing else may use the poller.
+import { TransientMap } from "../memory/transient-map.ts";
 import type { SocketSet } from "./epoll.ts";
 import type { PendingTimeouts } from "./pending-timeouts.ts";
 import { type PausableSocket, PolledSocket, type SocketReader } from "./polled-socket.ts";
@@ -38,7 +39,7 @@ export interface PollerParts {
 }
 
 export class Poller {
-  readonly #adopted = new Map<SocketReader, PolledSocket>();
+  readonly #adopted = TransientMap.byObject<SocketReader, PolledSocket>();
   readonly #adoptedByFd: (PolledSocket | undefined)[] = [];
   readonly #group: SocketGroup;
   /** The ready descriptors of the last wait, from `#nextReady` up to `#readyCount`, are not handled yet. */
@@ -70,7 +71,8 @@ export class Poller {
    * undefined if the socket stays with the runtime.
    */
   offer(reader: SocketReader, socket: PausableSocket, chunkBytes = 0): PolledSocket | undefined {
-    if (this.#adopted.has(reader)) return this.#adopted.get(reader);
+    const adopted = this.#adopted.get(reader);
+    if (adopted !== undefined) return adopted;
     this.#windowReads += 1 + Math.floor(chunkBytes / BYTES_PER_READ);
     if (this.#windowReads >= START_READS && !this.#isBusy) this.#measureLoad();
     if (!this.#isBusy) return undefined;
@@ -176,7 +178,7 @@ export class Poller {
 
   #releaseSome(): void {
     let count = 0;
-    for (const reader of this.#adopted.keys()) {
+    for (const { reader } of this.#adopted.values()) {
       if (++count > RELEASES_PER_SLICE) return;
       this.release(reader);
     }

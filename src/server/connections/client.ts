@@ -37,7 +37,7 @@ export interface ClientHost {
   readonly requests: RequestArena;
   readonly log: Log;
   readonly users: Users;
-  monitorCount: number;
+  readonly monitors: Set<ClientConnection>;
   /** Runs the complete requests of a chunk. */
   readonly dispatcher: {
     receive(client: ClientConnection, chunk: Uint8Array): void;
@@ -335,7 +335,8 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   set isMonitor(value: boolean) {
-    if (value !== this.#isMonitor) this.host.monitorCount += value ? 1 : -1;
+    if (value) this.host.monitors.add(this);
+    else this.host.monitors.delete(this);
     this.#isMonitor = value;
   }
 

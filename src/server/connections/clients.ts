@@ -3,6 +3,7 @@ import type { User, Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { nowMs } from "../../io/clock.ts";
+import { TransientMap } from "../../io/memory/transient-map.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
@@ -50,13 +51,13 @@ export class Clients implements ClientHost {
   readonly handshakes = { count: 0 };
   /** Overrides PEAK_RESET_MS. */
   peakResetMs: number | undefined;
-  monitorCount = 0;
+  readonly monitors = new Set<ClientConnection>();
   readonly requests: RequestArena;
   readonly log: Log;
   readonly users: Users;
   readonly outputLimits: OutputLimits;
   readonly eviction: ClientEviction;
-  readonly #all = new Map<number, ClientConnection>();
+  readonly #all = TransientMap.byNumber<ClientConnection>();
   #lastId = 0;
   #peakResetAtMs = 0;
 

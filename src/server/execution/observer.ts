@@ -56,7 +56,7 @@ export class CommandObserver implements LoggedArgs {
   }
 
   get hasMonitors(): boolean {
-    return this.parts.clients.monitorCount > 0;
+    return this.parts.clients.monitors.size > 0;
   }
 
   /** Records the duration of the call whose arguments are in the argv table. */
@@ -136,8 +136,8 @@ export class CommandObserver implements LoggedArgs {
     const bytes = new TextEncoder().encode(`${line}\r\n`);
     this.parts.pushes.flushIfNeeded();
     const begin = this.parts.pushes.write(bytes);
-    for (const monitor of this.parts.clients.all())
-      if (monitor.isMonitor) this.parts.pushes.enqueue(monitor, "after", begin, this.parts.pushes.length);
+    for (const monitor of this.parts.clients.monitors)
+      this.parts.pushes.enqueue(monitor, "after", begin, this.parts.pushes.length);
   }
 
   get count(): number {

@@ -321,7 +321,7 @@ async function runFaultyMaster(random: Random): Promise<void> {
   expect(peer.ask("REPLICAOF", "NO", "ONE")).toBe("+OK\r\n");
   expectServes(scope, node);
   expect(node.replication.master.replicas).toEqual([]);
-  expect(node.clients.monitorCount).toBe(0);
+  expect(node.clients.monitors.size).toBe(0);
   node.stop();
 }
 

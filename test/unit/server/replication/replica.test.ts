@@ -138,7 +138,7 @@ test("PSYNC, SYNC and MONITOR in the master's stream register no replica or moni
   node.replication.start();
   await eventually(() => master.psyncRequests.length === 2 && isOnline(node), "the replica reconnects");
   expect(node.replication.master.replicas).toEqual([]);
-  expect(node.clients.monitorCount).toBe(0);
+  expect(node.clients.monitors.size).toBe(0);
 });
 
 test("a replica closes the link and resets its election offset if a write does not fit in memory", async () => {
