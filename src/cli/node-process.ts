@@ -2,8 +2,9 @@
 // readiness notifications to systemd or upstart.
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
 import { onParentExit, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
-import { after, nowMs } from "../io/clock.ts";
+import { after, every, nowMs, processMs } from "../io/clock.ts";
 import { absolute, DiskError, readText, remove, replaceFile } from "../io/disk.ts";
+import { bunHeap, NodeGarbageLimiter } from "../io/memory/garbage.ts";
 import {
   canSetProcessTitle,
   exit,
@@ -44,6 +45,9 @@ const SIMULATED_EXIT_CODE = 99;
  * first serve clients that are already waiting.
  */
 const BANNER_DELAY_MS = 5;
+
+/** The cron's default period, so that both share a timer. */
+const GARBAGE_CHECK_MS = 100;
 
 /** Default name of a daemon's PID file, in the `dir` directory. Used if `pidfile` is not set. */
 const DAEMON_PID_FILE = "slotmesh.pid";
@@ -99,6 +103,13 @@ export async function runNode(
     logBanner(node);
     releaseStartupMemory();
   });
+  limitGarbage();
+}
+
+function limitGarbage(): void {
+  if (bunHeap === undefined) return;
+  const limiter = new NodeGarbageLimiter(bunHeap);
+  every(GARBAGE_CHECK_MS, () => limiter.check(processMs()));
 }
 
 async function onNetworkFault(node: Node, message: NetworkFaultMessage): Promise<void> {

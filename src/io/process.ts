@@ -123,29 +123,6 @@ export function releaseStartupMemory(): void {
   Bun?.shrink?.();
 }
 
-/**
- * On Bun, runs a full garbage collection if the heap has grown by `slackBytes` since its smallest size after the
- * last collection. Bun otherwise lets long-lived garbage reach several times the live heap. Call the result often.
- */
-export function garbageLimiter(slackBytes: number): () => void {
-  const { Bun } = globalThis as { readonly Bun?: { gc(isSynchronous: boolean): void } };
-  let smallestBytes = Infinity;
-  // Only `heapTotal` includes the objects since the last collection. They count half, because minor collections
-  // usually free them at a lower cost.
-  const heapBytes = (): number => {
-    const { heapUsed, heapTotal } = process.memoryUsage();
-    return heapUsed + heapTotal / 2;
-  };
-  return () => {
-    if (Bun === undefined) return;
-    const sizeBytes = heapBytes();
-    smallestBytes = Math.min(smallestBytes, sizeBytes);
-    if (sizeBytes - smallestBytes < slackBytes) return;
-    Bun.gc(true);
-    smallestBytes = heapBytes();
-  };
-}
-
 /** Returns the CPU time that the process has used, in seconds. */
 export function cpuSeconds(): { user: number; system: number } {
   const { user, system } = process.cpuUsage();

@@ -3,7 +3,8 @@ import { Selection } from "../../admin/copy/selection.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { every } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { exit, exitWhenFlushed, garbageLimiter, print, printError } from "../../io/process.ts";
+import { exit, exitWhenFlushed, print, printError } from "../../io/process.ts";
+import { toolGarbageLimiter } from "../../io/memory/garbage.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
@@ -61,7 +62,7 @@ async function start(
   const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
   if (flags.has("json"))
     dialogue.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
-  const limiter = every(GARBAGE_CHECK_MS, garbageLimiter(GARBAGE_SLACK_BYTES));
+  const limiter = every(GARBAGE_CHECK_MS, toolGarbageLimiter(GARBAGE_SLACK_BYTES));
   try {
     const report = await run({ flags, words: [first, second], dialogue });
     if (flags.has("dry-run")) dialogue.printLine("Dry run: nothing was changed.");

@@ -4,7 +4,7 @@
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { releasePages } from "../../io/pages.ts";
+import { releasePages } from "../../io/memory/pages.ts";
 import type { BackgroundTask } from "../base/background-tasks.ts";
 
 /** Fraction of the idle pages released per second. */

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import { residentBytes } from "../../../src/io/process.ts";
-import { releasePages } from "../../../src/io/pages.ts";
+import { releasePages } from "../../../src/io/memory/pages.ts";
 
 const MIB = 1 << 20;
 

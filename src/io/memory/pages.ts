@@ -1,6 +1,6 @@
 // Returns unused memory pages to the operating system with madvise. WebAssembly memory cannot shrink, so this
 // is the way to reduce its resident size. The pages stay mapped and can be used again. Requires FFI.
-import { addressOf, libc } from "./native.ts";
+import { addressOf, libc } from "../native.ts";
 
 /** The madvise constant: MADV_DONTNEED on Linux, MADV_FREE on macOS. */
 const ADVICE: Readonly<Record<string, number>> = { linux: 4, darwin: 5 };

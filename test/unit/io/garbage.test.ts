@@ -1,0 +1,56 @@
+// Tests when a node requests garbage collections, and that Bun runs a requested full collection.
+import { expect, test } from "bun:test";
+import { type Heap, type HeapUsage, NodeGarbageLimiter } from "../../../src/io/memory/garbage.ts";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+
+const MIB = 2 ** 20;
+const START: HeapUsage = { sizeBytes: 200 * MIB, objectBytes: 8 * MIB, blockBytes: 8 * MIB };
+
+/** Checks a heap every 100 ms for a minute. Returns the times at which collections were requested. */
+function requestTimes(changeAt: (atMs: number) => Partial<HeapUsage>): { minor: number[]; full: number[] } {
+  const times = { minor: Array<number>(), full: Array<number>() };
+  let atMs = 0;
+  const heap: Heap = {
+    usage: () => (atMs === 0 ? START : { ...START, ...changeAt(atMs) }),
+    requestMinorCollection: () => times.minor.push(atMs),
+    requestFullCollection: () => times.full.push(atMs),
+  };
+  for (const limiter = new NodeGarbageLimiter(heap); atMs < 60_000; atMs += 100) limiter.check(atMs);
+  return times;
+}
+
+test.each([
+  [8, 6],
+  [400, 100],
+])("with %d MiB of objects, a lasting growth of %d MiB requests one full collection", (objects, growth) => {
+  const [objectBytes, sizeBytes] = [objects * MIB, START.sizeBytes + growth * MIB];
+  expect(requestTimes(() => ({ objectBytes, sizeBytes: sizeBytes - 1 }))).toEqual({ minor: [], full: [] });
+  expect(requestTimes(() => ({ objectBytes, sizeBytes }))).toEqual({ minor: [], full: [100] });
+});
+
+test("full collections are at least 3 s apart", () => {
+  const { full } = requestTimes((atMs) => ({ sizeBytes: START.sizeBytes + atMs * MIB }));
+  expect(full.slice(0, 3)).toEqual([100, 3100, 6100]);
+});
+
+test("blocks that grow to over 12 MiB beyond the objects request a minor collection every 300 ms, for 5 s", () => {
+  const blockBytes = START.objectBytes + 12 * MIB;
+  expect(requestTimes(() => ({ blockBytes }))).toEqual({ minor: [], full: [] });
+  const minor = Array.from({ length: 17 }, (_, i) => 100 + 300 * i);
+  expect(requestTimes(() => ({ blockBytes: blockBytes + 1 }))).toEqual({ minor, full: [] });
+});
+
+test("Bun frees old objects after a request for a full collection", async () => {
+  const program = `
+    const { bunHeap } = await import(${JSON.stringify(`${ROOT}src/io/memory/garbage.ts`)});
+    const registry = new FinalizationRegistry(() => process.exit(0));
+    const objects = Array.from({ length: 1000 }, () => ({}));
+    for (const object of objects) registry.register(object, 0);
+    Bun.gc(true);
+    objects.fill(undefined);
+    setInterval(() => registry && bunHeap.requestFullCollection(bunHeap.usage()), 100);`;
+  // Without these variables, the runtime's timers would start a full collection eventually.
+  const env = { BUN_GC_TIMER_DISABLE: "1", BUN_JSC_percentCPUPerMBForFullTimer: "0" };
+  expect(await run([process.execPath, "-e", program], { env })).toMatchObject({ code: 0, output: "" });
+});
