@@ -52,6 +52,7 @@ export interface ClientHost {
   /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
   certificateUser(connection: Connection): User | undefined;
   closeOverInputLimit(client: ClientConnection): void;
+  readonly clientFinishing: { emit(client: ClientConnection): void };
   detach(client: ClientConnection): void;
   remove(client: ClientConnection): void;
 }
@@ -237,7 +238,9 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** Closes after the replies of the current batch are sent. No more input runs. */
   finish(): void {
-    this.#enter(CLOSING);
+    if (this.isFinishing) return;
+    this.state = CLOSING;
+    this.host.clientFinishing.emit(this);
   }
 
   /** Like `finish`, outside of a batch. The client stops waiting now, although its output may take long. */

@@ -38,6 +38,8 @@ interface ClientsParts {
 }
 
 export class Clients implements ClientHost {
+  /** Emitted once when this node starts to close a client, whose connection still accepts output. */
+  readonly clientFinishing = new Emitter<[ClientConnection]>();
   /** Emitted when a client can run no more requests. May be emitted again for the same client. */
   readonly clientClosed = new Emitter<[ClientConnection]>();
   /** Emitted with the CN if a new client's certificate should select a user, but names no enabled one. */

@@ -50,6 +50,7 @@ export function createPubSub(lower: LowerLayers): PubSubLayer {
     table,
   });
 
+  clients.clientFinishing.on((client) => pushes.beforeClientFinishes(client));
   links.connect(changes, "listener", keyEventRouter(blocking, feed, notifications));
   links.connect(frame, "pushes", pushes);
   links.connect(frame, "tracking", tracking);

@@ -4,8 +4,8 @@
 //   REPLY does not suppress it.
 // - Pushes for other clients are buffered until the batch ends, and sent with one write per client. Outside
 //   of a batch they are sent immediately.
-// - In a group of batches (io/poller/socket-group.ts), pushes stay buffered until the group ends or one of their
-//   recipients may get a reply.
+// - In a group of batches (io/poller/socket-group.ts), shared pushes stay buffered until the group ends, or until
+//   a recipient may get a reply or is closed.
 //
 // A push is written once into a shared block, and each recipient records only byte ranges (runs) of that
 // block. A channel with 10 000 subscribers therefore needs no object or copy per subscriber.
@@ -35,8 +35,10 @@ export class Pushes {
   #length = 0;
   #isBatching = false;
   #isInGroup = false;
-  /** True if a pending client waits for a reply, which the batch of another client could send. */
-  #hasWaitingRecipient = false;
+  /** True if the pending pushes must not wait for the end of the group. */
+  #isUrgent = false;
+  /** The block's length after the group's last finished batch. */
+  #finishedLength = 0;
   readonly #pendingClients: ClientConnection[] = [];
   /**
    * The client whose request is running, its reply's offset in the arena, and the pushes around that reply.
@@ -57,7 +59,8 @@ export class Pushes {
 
   endBatch(): void {
     this.#isBatching = false;
-    if (!this.#isInGroup || this.#hasWaitingRecipient) this.#flush();
+    if (!this.#isInGroup || this.#isUrgent) this.#flush();
+    else this.#finishedLength = this.#length;
   }
 
   /** Until `endGroup`, the caller must call `flushIfNeeded` before a batch of a client with pending pushes. */
@@ -68,6 +71,12 @@ export class Pushes {
   endGroup(): void {
     this.#isInGroup = false;
     this.#flush();
+  }
+
+  /** Sends the pushes of finished batches. Those of the running batch may precede their log records. */
+  beforeClientFinishes({ connection, pushes: runs }: ClientConnection): void {
+    for (let i = 0; i < runs.length && runs[i]! < this.#finishedLength; i += 2)
+      connection.send(this.#block, runs[i]!, Math.min(runs[i + 1]!, this.#finishedLength));
   }
 
   /** Starts a request whose reply begins at `replyAt`. An enclosing request counts as finished. */
@@ -103,8 +112,10 @@ export class Pushes {
     if (!hasPushesForCaller && (!this.#isBatching || this.#length > FLUSH_BYTES)) this.#flush();
   }
 
+  /** Sends a push with one recipient. It never waits for a group: a late invalidation prolongs stale reads. */
   send(target: ClientConnection, bytes: Uint8Array, position: PushPosition = "here"): void {
     this.flushIfNeeded();
+    this.#isUrgent = true;
     const from = this.write(bytes);
     this.enqueue(target, position, from, this.#length);
   }
@@ -164,17 +175,18 @@ export class Pushes {
 
   #addPending(client: ClientConnection): void {
     this.#pendingClients.push(client);
-    if (client.state !== READY) this.#hasWaitingRecipient = true;
+    if (client.state !== READY) this.#isUrgent = true; // another client's batch could send its reply
   }
 
   #flush(): void {
+    this.#finishedLength = 0; // first, because an output limit may close a client below
     for (const client of this.#pendingClients) {
       const runs = client.pushes;
       if (!client.isFinishing) client.push(this.#joined(runs));
       clear(runs);
     }
     clear(this.#pendingClients);
-    this.#hasWaitingRecipient = false;
+    this.#isUrgent = false;
     this.#length = 0;
     if (this.#block.length <= MAX_RETAINED_BYTES) return;
     this.#block = new Uint8Array(INITIAL_BLOCK_BYTES);

@@ -102,6 +102,21 @@ describe.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
       }
     });
 
+    test("a subscriber that half-closes gets every message that PUBLISH has counted", async () => {
+      const [publisher, subscriber] = [await connect(), await connect()];
+      await subscriber.must("SUBSCRIBE", "news");
+      await publisher.must("PING");
+      const { child } = await server();
+      child.kill("SIGSTOP");
+      await publisher.writeSplit(encodeRequest(["PUBLISH", "news", "last"]), []);
+      subscriber.finish();
+      await new Promise(setImmediate);
+      child.kill("SIGCONT");
+      const isCounted = String((await publisher.read()).raw) === ":1\r\n";
+      await subscriber.untilClosed();
+      expect(String(subscriber.received).endsWith("last\r\n")).toBe(isCounted);
+    });
+
     test("timers run", async () => {
       expect(await (await connect()).ask("BLPOP", "empty", "0.01")).toBeNull();
     });

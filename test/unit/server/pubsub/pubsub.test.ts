@@ -65,6 +65,25 @@ describe("in a group of batches", () => {
     second.must("RPUSH", "queue", "job");
     expect(subscriber.takeOutput()).toBe(`${pushed("a")}$3\r\njob\r\n`);
   });
+
+  test("an invalidation does not wait for the end of the group", () => {
+    const { first, subscriber } = beginGroup();
+    subscriber.must("CLIENT", "TRACKING", "ON");
+    subscriber.must("GET", "key");
+    first.must("SET", "key", "new");
+    expect(subscriber.takeOutput()).toBe(">2\r\n$10\r\ninvalidate\r\n*1\r\n$3\r\nkey\r\n");
+  });
+
+  test("a killed subscriber gets the messages of finished batches once, and none of the running batch", () => {
+    const { dispatcher, first, second, subscriber } = beginGroup();
+    first.must("PUBLISH", "news", "a");
+    second.must("MULTI");
+    second.must("PUBLISH", "news", "b");
+    second.must("CLIENT", "KILL", "TYPE", "pubsub");
+    second.must("EXEC");
+    dispatcher.endGroup();
+    expect(subscriber.takeOutput()).toBe(pushed("a"));
+  });
 });
 
 test("expiry events of one active expiry step are batched into few writes", async () => {
