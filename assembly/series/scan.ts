@@ -17,6 +17,7 @@ import { MEMBER_ARGS } from "../prefetch/members";
 import { Args } from "../wire/args";
 
 const MAX_ARGUMENTS: u32 = 16;
+/** Such a length is below the minimum of `proto-max-bulk-len`, so the scan needs no check of that limit. */
 const MAX_LENGTH_DIGITS: u32 = 4;
 /** The size of the empty bulk string. */
 const MIN_BULK_BYTES: u32 = 6;

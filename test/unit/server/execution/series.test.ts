@@ -77,6 +77,22 @@ test("rewritten requests are logged in order", () => {
   expect(compare(times(32, (i) => ["SET", `k${i % 3}`, i, "EX", 1000]))).toBe(2);
 });
 
+test("without a log, rewritten requests stay in their series until one needs the handler", () => {
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  const requests = times(16, (i) => ["SET", `k${i}`, i, "EX", i === 9 ? 0 : 100_000]);
+  const run = spyOn(Series.prototype, "run");
+  try {
+    expect(peer.chunk(encodeAll(requests))).toMatch(/^(\+OK\r\n){9}-ERR invalid expire .*\r\n(\+OK\r\n){6}$/);
+    expect(run.mock.results.map(({ value }) => value)).toEqual([10]);
+  } finally {
+    run.mockRestore();
+  }
+  expect(node.layers.writes.changes.sinceSave).toBe(15);
+  expect(peer.must("INFO", "keyspace")).toContain("keys=15,expires=15");
+  expect(peer.must("INFO", "commandstats")).toMatch(/cmdstat_set:calls=16,.*failed_calls=1\r/);
+});
+
 test("the deletion of an expired key is logged between the requests around it", () => {
   const setUp = [["SET", "k7", 1, "PXAT", 1]];
   expect(
@@ -143,6 +159,7 @@ test.each<[string, Request[]]>([
     ],
   ],
   ["a restricted user", [["ACL", "SETUSER", "default", "resetkeys", "~k1*"]]],
+  ["a client that has not authenticated", [["CONFIG", "SET", "requirepass", "secret"], ["RESET"]]],
   ["too few replicas", [["CONFIG", "SET", "min-replicas-to-write", 1]]],
   ["a low slow log threshold", [["CONFIG", "SET", "slowlog-log-slower-than", 0]]],
 ])("there is no series with %s", (_, setUp) => {
