@@ -220,14 +220,14 @@ export class Input {
 
   /**
    * Growth follows the bytes received, so a bulk length that is only declared costs no memory. A large bulk grows
-   * faster, because each step may copy it.
+   * faster, because each step may copy it. After other large arguments, the block leaves room for as many more.
    */
   #capacityFor(neededBytes: number): number {
-    const { wanted } = this.decoder;
+    const { decodedBytes, wanted } = this.decoder;
     const doubled = Math.max(MIN_BLOCK_BYTES, neededBytes * 2);
     if (wanted <= neededBytes) return doubled;
     if (neededBytes < LARGE_BULK_BYTES) return Math.min(doubled, wanted);
-    return Math.min(neededBytes * 32, wanted + TAIL_BYTES);
+    return Math.min(neededBytes * 32, wanted + Math.max(TAIL_BYTES, decodedBytes));
   }
 
   /** Makes room for `length` more bytes: buffered input moves to the block's start or to a larger block. */

@@ -80,3 +80,28 @@ test.each([1000, 40_000, 70_001, Infinity])(
     expect(memory.usedBytes).toBe(usedBytes);
   },
 );
+
+test("the block of a request with many large arguments grows a logarithmic number of times", () => {
+  const arena = new RequestArena(new Memory({ seed: [1, 2, 3, 4] }));
+  const decoder = new Decoder();
+  const input = new Input(arena, decoder);
+  const bytes = Buffer.from(encodeRequest(Array.from({ length: 100 }, () => Buffer.alloc(100_000))));
+  let readBytes = 0;
+  const source: SocketSource = {
+    read: () => new Uint8Array(0),
+    readInto(target, at, length) {
+      const count = bytes.copy(target, at, readBytes, readBytes + length);
+      readBytes += count;
+      return count;
+    },
+  };
+  const capacities = new Set<number>();
+  for (;;) {
+    input.receiveInPlace(input.read(source, 16_384));
+    if (decoder.next(arena, input.end) === REQUEST) break;
+    input.bufferRemainder();
+    capacities.add(input.capacityBytes);
+  }
+  expect(decoder.argc).toBe(100);
+  expect(capacities.size).toBeLessThan(12);
+});

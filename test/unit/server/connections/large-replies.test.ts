@@ -8,7 +8,7 @@ import { Connection } from "../../../../src/io/sockets.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
-import type { Argument } from "../../../support/resp.ts";
+import { type Argument, encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
 const LENGTH = 100_000;
@@ -91,6 +91,7 @@ const CHANGES: readonly (readonly Argument[])[] = [
   ["SET", "k", OTHER],
   ["SET", "k", OTHER, "XX"],
   ["SET", "k", "short"],
+  ["SET", "k", "short", "EX", 1000],
   ["MSET", "k", OTHER],
   ["GETSET", "k", OTHER],
   ["SETRANGE", "k", 50_000, "changed"],
@@ -100,6 +101,7 @@ const CHANGES: readonly (readonly Argument[])[] = [
   ["BITOP", "NOT", "k", "k"],
   ["DEL", "k"],
   ["UNLINK", "k"],
+  ["GETDEL", "k"],
   ["EXPIRE", "k", 1000],
   ["PEXPIREAT", "k", 1],
   ["RENAME", "k", "other"],
@@ -114,6 +116,15 @@ test.each(CHANGES.map((request) => [request.join(" ").slice(0, 24), request] as 
   "a reply is intact after %s",
   (_, request) => expectIntact((writer) => writer.must(...request)),
 );
+
+test("a reply is intact after a series has changed the value", () => {
+  const requests = Array.from({ length: 16 }, (_, i) => encodeRequest(["SETRANGE", "k", 50_000 + i, "x"]));
+  expectIntact((writer) => writer.mustChunk(Buffer.concat(requests)));
+});
+
+test("a reply is intact after its database was swapped and flushed", () => {
+  expectIntact((writer) => writer.mustChunk("SWAPDB 0 1\r\nSELECT 1\r\nFLUSHDB ASYNC\r\nSELECT 0\r\n"));
+});
 
 test("a reply is intact after PFCOUNT has cached its estimate", () => {
   const { node, writer, memory } = start();
@@ -171,6 +182,14 @@ test.each([1, 7, 100_009, 131_072])(
     expect(reader.drain() === `+PONG\r\n${bulk(VALUE).repeat(2)}+OK\r\n:200\r\n`).toBe(true);
   },
 );
+
+test("a series sends its earlier replies before a large value", () => {
+  const { node, writer } = (shared ??= start());
+  writer.must("MSET", "k", VALUE, "s", "short");
+  const gets = ["s", "s", "k", "s"].map((key) => `*2\r\n${bulk("GET")}${bulk(key)}`).join("");
+  const replies = ["short", "short", VALUE, "short"].map(bulk).join("");
+  expect(new Reader(node, 1).send(gets.repeat(6)).drain() === replies.repeat(6)).toBe(true);
+});
 
 test("each pipeline gets its first value at once, and the others in turns", async () => {
   const { node, memory } = start();
