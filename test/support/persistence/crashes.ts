@@ -134,6 +134,7 @@ const CHANGES = [
   "mkdirSync",
   "openSync",
   "writeSync",
+  "writevSync",
   "renameSync",
   "rmSync",
   "truncateSync",
