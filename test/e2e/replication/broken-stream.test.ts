@@ -72,7 +72,7 @@ test.each(process.platform === "linux" ? ["always", "never"] : ["never"])(
     chained.on("data", (chunk: Buffer) => chunks.push(chunk));
     chained.write(encode(["PSYNC", ID, 1]));
     const expected = Buffer.concat([Buffer.from("+CONTINUE\r\n"), stream]);
-    await eventually(() => chained.bytesRead >= expected.length, "the backlog has arrived");
+    await eventually(() => Buffer.concat(chunks).length >= expected.length, "the backlog has arrived");
     expect(Buffer.concat(chunks).equals(expected)).toBe(true);
   },
 );

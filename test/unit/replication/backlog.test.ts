@@ -1,9 +1,11 @@
 // Tests Backlog, the buffer of the replication stream. The backlog keeps the data that its readers (the
 // replicas) still need, and the last `window` bytes for partial resyncs. A record is one propagated command.
 import { describe, expect, test } from "bun:test";
+import { Buffer } from "node:buffer";
 import { Backlog } from "../../../src/replication/backlog.ts";
 import type { LogReader } from "../../../src/log/shared-bytes.ts";
 import { BLOCK_SIZE } from "../../../src/log/spare-blocks.ts";
+import { pickSeeds, Random } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
@@ -158,6 +160,42 @@ describe("the replication backlog", () => {
       expect(drain(log, reader)).toBe(`${"x".repeat(offset)}new`);
     }
   });
+
+  test.each(pickSeeds(3))(
+    "a slow reader gets exactly the committed bytes from reused blocks (seed %d)",
+    (seed) => {
+      const random = new Random(seed);
+      const source = random.bytes(2 * BLOCK_SIZE);
+      const log = new Backlog();
+      log.window = random.pick([0, 1000, BLOCK_SIZE]);
+      const reader = log.open("replica")!;
+      let staged = Buffer.alloc(0);
+      let unread: Buffer[] = [];
+      for (let step = 0; step < 600; step++) {
+        const from = random.below(BLOCK_SIZE);
+        const toBoundary = BLOCK_SIZE - ((log.end + staged.length) % BLOCK_SIZE);
+        const to = from + random.pick([1, toBoundary, random.below(BLOCK_SIZE), BLOCK_SIZE]);
+        log.stage(source, from, to);
+        staged = Buffer.concat([staged, source.subarray(from, to)]);
+
+        const count = random.pick([0, staged.length, random.below(staged.length + 1)]);
+        log.commit(staged.length - count);
+        unread.push(staged.subarray(0, count));
+        staged = staged.subarray(count);
+        if (random.chance(0.1)) {
+          log.discardStaged();
+          staged = Buffer.alloc(0);
+        }
+
+        if (step % 100 !== 99) continue;
+        expect(Buffer.concat(log.peekAll(reader)).equals(Buffer.concat(unread))).toBe(true);
+        log.advance(reader, log.end - reader.position);
+        unread = [];
+        expect(log.start).toBe(Math.max(0, log.end - log.window));
+        expect(log.memoryBytes).toBeLessThanOrEqual(log.window + 18 * BLOCK_SIZE); // 16 spare, 2 partly used
+      }
+    },
+  );
 
   test("a larger window does not bring back bytes that had left the window", () => {
     const log = new Backlog();
