@@ -217,7 +217,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     needs: ["redis-server", "redis-benchmark", "nutcracker"],
   },
   rest: { run: rest, seconds: 90, topic: "CPU time of the HTTP API", needs: ["redis-server", "node"] },
-  overhead: { run: overhead, seconds: 55, topic: "memory beyond used_memory under a mixed load", needs: [] },
+  overhead: {
+    run: overhead,
+    seconds: 45,
+    topic: "memory beyond used_memory under a mixed load",
+    needs: [],
+    rounds: 2,
+  },
   heap: { run: heap, seconds: 30, topic: "JavaScript heap growth", needs: ["redis-benchmark"] },
 };
 

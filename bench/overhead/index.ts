@@ -91,12 +91,10 @@ export async function measureShard(shard: readonly [Server, Server], options: Op
 
 export async function run(options: Options): Promise<Findings> {
   const results = new Map<string, Measured>();
-  for (const product of installedProducts()) {
-    const measured = await withScope(async (scope) =>
-      measureShard(await startShard(scope, product), options),
-    );
-    results.set(product.name, measured);
-  }
+  await withScope(async (scope) => {
+    const shards = await Promise.all(installedProducts().map((product) => startShard(scope, product)));
+    for (const shard of shards) results.set(shard[0].name, await measureShard(shard, options));
+  });
   const figures: Record<string, number> = {};
   const rows = new Map<string, string[]>();
   for (const [server, measured] of results)

@@ -44,12 +44,16 @@ test("blocks that grow to over 12 MiB beyond the objects request a minor collect
 test("Bun frees old objects after a request for a full collection", async () => {
   const program = `
     const { bunHeap } = await import(${JSON.stringify(`${ROOT}src/io/memory/garbage.ts`)});
+    const memory = new WebAssembly.Memory({ initial: 1000 });
     const registry = new FinalizationRegistry(() => process.exit(0));
-    const objects = Array.from({ length: 1000 }, () => ({}));
-    for (const object of objects) registry.register(object, 0);
-    Bun.gc(true);
-    objects.fill(undefined);
-    setInterval(() => registry && bunHeap.requestFullCollection(bunHeap.usage()), 100);`;
+    // Bun runs a full collection after the main module, so the objects are created later.
+    setTimeout(() => {
+      const objects = Array.from({ length: 1000 }, () => ({}));
+      for (const object of objects) registry.register(object, 0);
+      Bun.gc(true);
+      objects.fill(undefined);
+      setInterval(() => memory && registry && bunHeap.requestFullCollection(bunHeap.usage()), 100);
+    }, 10);`;
   // Without these variables, the runtime's timers would start a full collection eventually.
   const env = { BUN_GC_TIMER_DISABLE: "1", BUN_JSC_percentCPUPerMBForFullTimer: "0" };
   expect(await run([process.execPath, "-e", program], { env })).toMatchObject({ code: 0, output: "" });
