@@ -130,7 +130,8 @@ export function acknowledgeRange(
   for (; left != 0; left--) {
     const cell = seekId(pending, ms, seq);
     if (cell == 0 || !IdCell.isBefore(cell, endMs, endSeq)) return;
-    acknowledge(group, IdCell.ms(cell), IdCell.seq(cell));
+    const wasPending = acknowledge(group, IdCell.ms(cell), IdCell.seq(cell));
+    assert(wasPending, "a pending ID was not found in the PEL");
   }
   dropTimeIndex(group);
   dropRange(pending, ms, seq, endMs, endSeq);

@@ -100,7 +100,8 @@ function examineReferences(key: usize, length: u32, cell: usize, next: usize): u
     Record.text("XACK");
     Record.bytes(key, length);
     Record.bytes(Name.ptr(group), Name.length(group));
-    matchReferences(group, cell, next, true);
+    const appended = matchReferences(group, cell, next, true);
+    assert(appended == count, "an XACK record has the wrong number of IDs");
   }
   return hasException ? THINNED : DROPPED;
 }
