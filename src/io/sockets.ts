@@ -20,7 +20,8 @@ import type { Attempt, ListenOptions, RawListener, Transport } from "./transport
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
 
-export { Connection, type ConnectionHandler, openSockets, unconnected } from "./transport/connection.ts";
+export { Connection, type ConnectionHandler, openSockets } from "./transport/connection.ts";
+export { unconnected } from "./transport/unconnected.ts";
 
 let transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
 

@@ -1,14 +1,6 @@
 // A socket that the poller has adopted from the runtime, and the interfaces between the poller and its owner.
-import type { RawSocket } from "../transport/transport.ts";
+import type { RawSocket, SocketSource } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";
-
-/** Reads the socket that is ready. After an error, the runtime reports the event later. */
-export interface SocketSource {
-  /** Returns the number of bytes read, which may be 0. */
-  readInto(bytes: Uint8Array, at: number, length: number): number;
-  /** Returns a new chunk, which may be empty. */
-  read(): Uint8Array;
-}
 
 export interface SocketReader {
   onReadable(source: SocketSource): void;

@@ -5,8 +5,9 @@
 // A request may pause or close a later socket of its group. The input that was read ahead from that socket then
 // takes the path of a chunk from the runtime.
 import { copyBytes } from "../../resp/copies.ts";
+import type { SocketSource } from "../transport/transport.ts";
 import type { SocketSet } from "./epoll.ts";
-import type { PolledSocket, SocketReader, SocketSource } from "./polled-socket.ts";
+import type { PolledSocket, SocketReader } from "./polled-socket.ts";
 
 /** Limits the time for which the first request waits for the other reads. */
 const MAX_MEMBERS = 64;

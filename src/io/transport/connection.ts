@@ -9,10 +9,10 @@
 // timers, and closes them if the node crashes (see fault-domain.ts).
 import { monotonicUs } from "../clock.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
-import type { PolledSocket, SocketReader, SocketSource } from "../poller/polled-socket.ts";
+import type { PolledSocket, SocketReader } from "../poller/polled-socket.ts";
 import { poller } from "../poller/process-poller.ts";
 import { hasHungUp } from "./hang-up.ts";
-import type { LentInput, RawSocket, SocketEvents } from "./transport.ts";
+import type { LentInput, RawSocket, SocketEvents, SocketSource } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
 import { type ByteRange, type LentBytes, OutputQueue } from "../output/output-queue.ts";
@@ -541,39 +541,6 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     );
     this.#deadline.unref();
   }
-}
-
-const nothing = (): void => {};
-
-/**
- * Returns a connection without a socket, for commands that come from a file or from this process. It receives
- * nothing.
- * @param onOutput must copy the bytes that it keeps. Default: discard all output.
- * @param onClose also called when the fault domain ends
- * @param remoteAddress the address that access checks see. Default: none.
- */
-export function unconnected(
-  onOutput: (bytes: Uint8Array) => void = nothing,
-  onClose = nothing,
-  remoteAddress = "",
-): Connection {
-  return new Connection({
-    data: undefined,
-    remoteAddress,
-    remotePort: 0,
-    localAddress: "",
-    localPort: 0,
-    write(bytes, from, length) {
-      onOutput(bytes.subarray(from, from + length));
-      return length;
-    },
-    pause: nothing,
-    resume: nothing,
-    shutdown: onClose,
-    end: onClose,
-    terminate: onClose,
-    setKeepAlive: nothing,
-  });
 }
 
 /**

@@ -1,7 +1,6 @@
 // The interface that sockets.ts requires from a runtime's sockets. The interface matches Bun's socket API, so
 // Bun needs no wrapper object. node.ts implements the interface on top of node:net.
 import type { PeerCertificate, SecureContext } from "node:tls";
-import type { SocketSource } from "../poller/polled-socket.ts";
 
 export interface RawSocket<T> {
   /** Context that the event handlers attach to the socket. */
@@ -31,6 +30,14 @@ export interface RawSocket<T> {
   /** Closes both directions immediately. */
   terminate(): void;
   setKeepAlive(isOn: boolean, delayMs: number): void;
+}
+
+/** Reads the socket that is ready. After an error, the runtime reports the event later. */
+export interface SocketSource {
+  /** Returns the number of bytes read, which may be 0. */
+  readInto(bytes: Uint8Array, at: number, length: number): number;
+  /** Returns a new chunk, which may be empty. */
+  read(): Uint8Array;
 }
 
 /** Input in a buffer that the transport reuses after the event. */

@@ -10,7 +10,7 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
-import type { SocketSource } from "../../io/poller/polled-socket.ts";
+import type { SocketSource } from "../../io/transport/transport.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import type { Slice } from "../../resp/reply.ts";

@@ -7,7 +7,7 @@
 // While the engine's memory is short, the input is "spilled" instead: it waits on the JavaScript heap until the
 // decoder can continue, and then takes a block of its exact size. Slow uploads thus do not occupy the reserve.
 import type { RequestArena } from "../../engine/request-memory.ts";
-import type { SocketSource } from "../../io/poller/polled-socket.ts";
+import type { SocketSource } from "../../io/transport/transport.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 

@@ -1,7 +1,7 @@
 // Applies the master's stream through the normal request path. Received bytes are staged in the backlog unchanged,
 // so that chained replicas see the same offsets, and are committed once their command or transaction has run.
 import { EXPIRED_ALIVE, EXPIRED_DELETED, EXPIRED_HIDDEN, STATE_KEEP_EXPIRED } from "../../../assembly/abi.ts";
-import type { SocketSource } from "../../io/poller/polled-socket.ts";
+import type { SocketSource } from "../../io/transport/transport.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { ClientConnection } from "../connections/client.ts";

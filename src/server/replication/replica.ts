@@ -3,7 +3,7 @@ import type { NodeTls } from "../connections/tls.ts";
 import type { Client } from "../../commands/context.ts";
 import { monotonicUs, steadyMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import type { SocketSource } from "../../io/poller/polled-socket.ts";
+import type { SocketSource } from "../../io/transport/transport.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
 import { CHUNK_BYTES, TIME_SLICE_US } from "../../io/transport/connection.ts";

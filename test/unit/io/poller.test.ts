@@ -1,7 +1,7 @@
 // Tests the poller's loop and its switching, with a fake clock, fake sockets and a fake runtime.
 import { expect, test } from "bun:test";
 import { PendingTimeouts } from "../../../src/io/poller/pending-timeouts.ts";
-import type { SocketSource } from "../../../src/io/poller/polled-socket.ts";
+import type { SocketSource } from "../../../src/io/transport/transport.ts";
 import { Poller } from "../../../src/io/poller/poller.ts";
 
 const RUNTIME_FD = 3;

@@ -44,7 +44,7 @@ export class Preparations {
   /** Upward link. */
   slotFlushes!: Preparer;
   #job: Job | undefined;
-  /** In the order of their arrival. */
+  /** The deferred clients that wait for the job, oldest first. */
   #waiting: ClientConnection[] = [];
   /** By command id. Every XADD reads this, and the rows have too many shapes for a fast access. */
   readonly #kinds: readonly Command["preparation"][];

@@ -7,7 +7,7 @@ import fs from "node:fs";
 import type { Socket } from "node:net";
 import { join } from "node:path";
 import { FaultDomain } from "../../../../src/io/fault-domain.ts";
-import type { SocketSource } from "../../../../src/io/poller/polled-socket.ts";
+import type { SocketSource } from "../../../../src/io/transport/transport.ts";
 import { type Connection, listen } from "../../../../src/io/sockets.ts";
 import type { RawSocket } from "../../../../src/io/transport/transport.ts";
 import { End, Fixture, HOST, type Scenarios, until } from "../tls/fixture.ts";

@@ -1,7 +1,7 @@
 // Tests that the limits cover the memory that a client occupies outside the engine.
 import { expect, test } from "bun:test";
 import { ConnectionLimit } from "../../../../src/io/serving/connection-limit.ts";
-import { unconnected } from "../../../../src/io/transport/connection.ts";
+import { unconnected } from "../../../../src/io/sockets.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 

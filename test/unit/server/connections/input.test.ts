@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { Memory } from "../../../../src/engine/memory.ts";
 import { RequestArena } from "../../../../src/engine/request-memory.ts";
-import type { SocketSource } from "../../../../src/io/poller/polled-socket.ts";
+import type { SocketSource } from "../../../../src/io/transport/transport.ts";
 import { Decoder, INCOMPLETE, REQUEST } from "../../../../src/resp/decoder.ts";
 import { Input } from "../../../../src/server/connections/input.ts";
 import { encodeRequest } from "../../../support/resp.ts";

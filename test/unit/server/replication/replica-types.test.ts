@@ -7,7 +7,7 @@ import * as clock from "../../../../src/io/clock.ts";
 import { CAPABILITY_ARGUMENTS } from "../../../../src/replication/rdb-support.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { MasterStream } from "../../../../src/server/replication/master-stream.ts";
-import { unconnected } from "../../../../src/io/transport/connection.ts";
+import { unconnected } from "../../../../src/io/sockets.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { bareNode, modulesOf, Peer } from "../../../support/node.ts";
