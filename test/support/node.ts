@@ -187,6 +187,12 @@ export class Peer {
   }
 
   keepAlive(): void {}
+
+  onDrain(): void {}
+
+  pauseInput(): void {}
+
+  resumeInput(): void {}
 }
 
 function checkOutput(output: string, request: readonly Argument[]): string {

@@ -25,6 +25,8 @@ export const NEEDS_UNSUBSCRIBED = 2048;
 export const NEEDS_NORMAL_CLIENT = 8192;
 /** Closed for a client that had a database other than 0 selected when the node joined a cluster. */
 export const NEEDS_DATABASE = 4194304;
+/** Closed for a client whose peer has left while a request was deferred. Needed by blocking pops. */
+export const NEEDS_PEER = 16777216;
 /** Closed for a client that follows redirects. Needed by reads and by writes, respectively. */
 const NEEDS_MASTER_TO_READ = 524288;
 export const NEEDS_MASTER_TO_WRITE = 1048576;
@@ -51,6 +53,7 @@ export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
 export const NEEDS_SCRIPT_FLAGS = 131072;
 
+const BLOCKING_POP = flagBit.blocking | flagBit.write;
 const SCRIPT_FLAG_GATES = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
 /** Gates with work to do immediately before an admitted request runs. */
 export const PRE_RUN_GATES = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS | NEEDS_PREPARATION;
@@ -110,6 +113,7 @@ export class Gates {
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |
+      (command.preparation === undefined && (flags & BLOCKING_POP) === BLOCKING_POP ? NEEDS_PEER : 0) |
       (command.runs === undefined
         ? 0
         : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_UNLOCKED_KEYS | NEEDS_ACKS | NEEDS_DATABASE) |

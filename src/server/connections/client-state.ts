@@ -7,7 +7,7 @@ export type ClientState =
   | { readonly kind: "ready" }
   /** The current request has not run, and is retried later. */
   | { readonly kind: "postponed" }
-  /** Like "postponed", but only for the node's own steps. The request runs even if the peer closes meanwhile. */
+  /** Like "postponed", but only for the node's own steps. The request is retried even if the peer closes. */
   | { readonly kind: "deferred" }
   /** The current request has started, and gets its reply later. */
   | { readonly kind: "blocked"; readonly on: BlockedOn; readonly argumentBytes: number }

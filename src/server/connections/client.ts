@@ -14,7 +14,13 @@ import type { SocketSource } from "../../io/transport/transport.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import type { Slice } from "../../resp/reply.ts";
-import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
+import {
+  NEEDS_AUTH,
+  NEEDS_PEER,
+  NEEDS_SCRIPT_FLAGS,
+  NEEDS_UNSUBSCRIBED,
+  REDIRECT_GATES,
+} from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
 import {
   type BlockedOn,
@@ -67,6 +73,8 @@ export function connectionOf(client: Client): ClientConnection {
 const CONNECTION_BYTES = 2048;
 /** Memory per watched key, subscription or tracking prefix, without its name. */
 const ENTRY_BYTES = 512;
+/** Beyond this, the input of a deferred client stays in the socket, where it counts towards no limit. */
+const MAX_DEFERRED_BYTES = 65_536;
 const CRLF = Uint8Array.of(13, 10);
 
 export class ClientConnection implements Client, ConnectionHandler {
@@ -524,9 +532,12 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** Runs the deferred request and the buffered input, and only then handles the peer's close. */
   runDeferred(): void {
+    const { connection } = this;
+    this.setGate(NEEDS_PEER, connection.probeEof());
     this.resume();
+    if (this.state !== DEFERRED && !this.isFinishing) connection.resumeInput();
     if (!this.#hasPeerLeft) return;
-    if (this.connection.isClosed) this.closed();
+    if (connection.isClosed) this.closed();
     else this.ended();
   }
 
@@ -586,7 +597,9 @@ export class ClientConnection implements Client, ConnectionHandler {
   bufferChunk(chunk: Uint8Array): void {
     if (this.isFinishing) return;
     this.#bufferedInput.add(chunk);
-    if (this.#bufferedInput.byteCount > this.inputLimit) this.closeOverInputLimit();
+    const { byteCount } = this.#bufferedInput;
+    if (byteCount > this.inputLimit) this.closeOverInputLimit();
+    else if (byteCount > MAX_DEFERRED_BYTES && this.state === DEFERRED) this.connection.pauseInput();
   }
 
   /** Returns true if CLIENT REPLY suppresses the reply that was just written. */

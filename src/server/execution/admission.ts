@@ -17,6 +17,7 @@ import {
   NEEDS_NO_FAILOVER,
   NEEDS_NO_FAULT,
   NEEDS_NORMAL_CLIENT,
+  NEEDS_PEER,
   NEEDS_PERMISSION,
   NEEDS_PREPARATION,
   NEEDS_SNAPSHOT,
@@ -127,6 +128,8 @@ export class Admission {
     if (this.wouldReadStale(closed)) return errors.MASTER_DOWN;
     if ((closed & NEEDS_LOADED) !== 0 && conditions.isLoading) return errors.LOADING;
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
+    // The element may have arrived after the close, and would be lost. The EOF ends the postponed client.
+    if ((closed & NEEDS_PEER) !== 0 && client.transaction === undefined) return POSTPONE;
     if ((closed & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && this.#postponeForKeysInFlight(id, client))
       return POSTPONE;
     return this.#checkBeforeRun(closed, id, client);
