@@ -91,10 +91,19 @@ export async function unblockClients(node: Node): Promise<void> {
 export async function finishRequests(node: Node, reason: string): Promise<void> {
   const written: Promise<void>[] = [];
   inDomain(node, () => {
+    node.layers.execution.preparations.runAll();
     for (const client of node.clients.all()) {
       if (client.isMaster || client.kind === "replica") continue;
       node.layers.pubsub.blockedClients.unblockWithError(client, new ReplyError(`ERR ${reason}`));
-      written.push(new Promise((resolve) => client.connection.output.afterAll(resolve)));
+      const { connection } = client;
+      written.push(
+        new Promise((resolve) =>
+          connection.output.afterAll(() => {
+            connection.onDrain(); // large values may still wait for their turn
+            resolve();
+          }),
+        ),
+      );
     }
   });
   await new Promise<void>((resolve) => {
@@ -190,6 +199,7 @@ export function flushData(
   const { databases } = node.layers.persistence;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
   inDomain(node, () => {
+    node.layers.execution.preparations.runAll();
     frame.run(() => {
       if (isRenamed) {
         // FLUSHALL or FUNCTION is renamed, so replicas and the AOF loader would not recognize the propagated

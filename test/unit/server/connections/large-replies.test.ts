@@ -1,6 +1,7 @@
 // Tests replies that refer to a value in the engine's memory. The client must receive the value as it was when
 // GET ran, however late the socket accepts it.
 import { expect, test } from "bun:test";
+import { finishRequests } from "../../../../src/embed/nodes/node-reset.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
 import type { Memory } from "../../../../src/engine/memory.ts";
 import { writeBatch } from "../../../../src/io/output/write-batch.ts";
@@ -197,6 +198,14 @@ test("each pipeline gets its first value at once, and the others in turns", asyn
   for (const { output } of readers) expect(output === bulk(VALUE)).toBe(true);
   await eventually(() => readers.every(({ output }) => output === bulk(VALUE).repeat(20)));
   expect(memory.loans.count).toBe(0);
+});
+
+test("a reset that restarts the node first writes the values that wait for their turn", async () => {
+  const { node } = start();
+  const reader = new Reader(node, Infinity).send("GET k\r\n".repeat(20));
+  const finished = finishRequests(node, "reset");
+  expect(reader.output === bulk(VALUE).repeat(20)).toBe(true);
+  await finished;
 });
 
 test.each(["close", "abort", "onClose"] as const)("%s releases the values of a connection", (method) => {

@@ -1,11 +1,13 @@
 // Tests the stream commands that are prepared in steps: trims under DELREF or ACKED, and a group's first CLAIM. The
 // model is a node that prepares nothing, which the conformance tests compare with Redis.
 import { describe, expect, test } from "bun:test";
-import { releaseRequests } from "../../../../src/embed/nodes/node-reset.ts";
+import { finishRequests, flushData, releaseRequests } from "../../../../src/embed/nodes/node-reset.ts";
+import { unconnected } from "../../../../src/io/sockets.ts";
 import { BLOCK_SIZE } from "../../../../src/log/spare-blocks.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { nextIteration, readLog, replay, repliesOf, run, untilOutput } from "../../../support/deferred.ts";
+import { eventually } from "../../../support/eventually.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { type Random, seeded } from "../../../support/random.ts";
 import { repetitions } from "../../../support/repetitions.ts";
@@ -276,6 +278,60 @@ describe("a long trim", () => {
     expect(await run(other, "XADD s 101 f v")).toBe("101-0");
     expect([await run(other, "XLEN s"), await run(other, "GET after")]).toEqual([3, "1"]);
     expect(node.clients.count).toBe(1);
+  });
+
+  test.each(["BLPOP q 0", "BLMPOP 0 1 q LEFT"])(
+    "does not let %s of a closed client take an element",
+    async (pop) => {
+      const { node, client, other } = bench();
+      sendAll(client, ["XTRIM s MAXLEN 1 DELREF", "SET before 1", pop]);
+      client.close();
+      other.must("RPUSH", "q", "job");
+      expect(await run(other, "XADD s 101 f v")).toBe("101-0");
+      expect([await run(other, "GET before"), await run(other, "LLEN q")]).toEqual(["1", 1]);
+      expect(node.clients.count).toBe(1);
+    },
+  );
+
+  test("lets a connected client pop after it", async () => {
+    const { client, other } = bench();
+    sendAll(client, ["XTRIM s MAXLEN 1 DELREF", "BLPOP q 0"]);
+    other.must("RPUSH", "q", "job");
+    expect(repliesOf((await untilOutput(client)).output)).toEqual([89, ["q", "job"]]);
+  });
+
+  test("leaves later input in the socket, so that a long pipeline does not exceed the input limit", async () => {
+    const { node, other } = bench();
+    other.must("CONFIG", "SET", "client-query-buffer-limit", "1mb");
+    let output = "";
+    const connection = unconnected(
+      (bytes) => (output += Buffer.from(bytes).toString()),
+      undefined,
+      "127.0.0.1",
+    );
+    scope.defer(() => connection.close());
+    connection.handler = node.clients.accept(connection)!;
+    const writes = `SET k ${"v".repeat(10_000)}\r\n`.repeat(20);
+    connection.onData(new TextEncoder().encode("XTRIM s MAXLEN 1 DELREF\r\n"));
+    for (let i = 0; i < 10; i++) connection.onData(new TextEncoder().encode(writes));
+    expect([connection.isPaused, connection.isClosed]).toEqual([true, false]);
+    await eventually(() => output === `:89\r\n${"+OK\r\n".repeat(200)}`);
+    expect(connection.isPaused).toBe(false);
+  });
+
+  test("runs before a reset deletes the data", async () => {
+    const { node, client, other } = bench();
+    sendAll(client, ["XADD s DELREF MAXLEN 1 100 f v"]);
+    flushData(node, []);
+    expect([client.takeOutput(), await run(other, "EXISTS s")]).toEqual(["$5\r\n100-0\r\n", 0]);
+  });
+
+  test("is answered before a reset restarts the node", async () => {
+    const { node, client } = bench();
+    sendAll(client, ["XTRIM s MAXLEN 1 DELREF"]);
+    const finished = finishRequests(node, "reset");
+    expect(client.takeOutput()).toBe(":89\r\n");
+    await finished;
   });
 
   test("runs at once, with the requests that wait for it, when an embedded node is reset", async () => {
