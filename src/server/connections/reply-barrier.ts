@@ -63,8 +63,13 @@ export class ReplyQueue implements OutputBuffer {
   }
 
   get isPassing(): boolean {
+    return this.#unmetCondition === undefined && this.next.isPassing;
+  }
+
+  /** The condition for which new output must wait. Undefined if output passes this queue now. */
+  get #unmetCondition(): ReplyCondition | undefined {
     const condition = this.#condition;
-    return (condition === undefined || (this.isEmpty && condition.isMet?.() === true)) && this.next.isPassing;
+    return condition !== undefined && this.isEmpty && condition.isMet?.() === true ? undefined : condition;
   }
 
   /** Sets the condition. `undefined` removes it and releases all output. */
@@ -74,9 +79,8 @@ export class ReplyQueue implements OutputBuffer {
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    const condition = this.#condition;
-    if (condition === undefined || (this.isEmpty && condition.isMet?.() === true))
-      return this.next.take(outlet, bytes, from, to);
+    const condition = this.#unmetCondition;
+    if (condition === undefined) return this.next.take(outlet, bytes, from, to);
     const length = to - from;
     this.byteCount += length;
     outlet.barrierBytes = (outlet.barrierBytes ?? 0) + length;
