@@ -20,6 +20,10 @@ const PARAMETERS = {
   syscall: ["u64", "u64", "u64", "u64", "u64", "u64"],
 } as const;
 
+/** Linux's flags for recv(2), send(2) and sendmsg(2). */
+export const MSG_DONTWAIT = 0x40;
+export const MSG_NOSIGNAL = 0x4000;
+
 type Parameter = "i32" | "u64" | "buffer";
 type Signatures = Readonly<Record<string, readonly Parameter[]>>;
 type Functions = Readonly<Record<string, (...args: readonly (number | ArrayBufferView)[]) => number>>;

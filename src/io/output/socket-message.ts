@@ -1,10 +1,8 @@
 // Writes several byte ranges to a socket with one sendmsg(2), which the runtimes' sockets do not offer.
-import { addressOf, bindLibc, type Bound } from "../native.ts";
+import { addressOf, bindLibc, type Bound, MSG_DONTWAIT, MSG_NOSIGNAL } from "../native.ts";
 import { runtimeName } from "../runtime.ts";
 
 const PARAMETERS = { sendmsg: ["i32", "buffer", "i32"] } as const;
-const MSG_DONTWAIT = 0x40;
-const MSG_NOSIGNAL = 0x4000;
 /** The size of `struct msghdr` in words of 64 bits, and the indexes of `msg_iov` and `msg_iovlen`. */
 const HEADER_WORDS = 7;
 const IOV = 2;

@@ -1,6 +1,6 @@
 // The system calls of the poller: epoll(7), recv(2) and send(2) through Bun's FFI.
 import { readdirSync, readlinkSync } from "node:fs";
-import { addressOf, bindLibc, type Bound } from "../native.ts";
+import { addressOf, bindLibc, type Bound, MSG_DONTWAIT, MSG_NOSIGNAL } from "../native.ts";
 import { runtimeName } from "../runtime.ts";
 
 const PARAMETERS = {
@@ -15,8 +15,6 @@ const EPOLL_CLOEXEC = 0x80000;
 const EPOLL_CTL_ADD = 1;
 const EPOLL_CTL_DEL = 2;
 const EPOLLIN = 1;
-const MSG_DONTWAIT = 0x40;
-const MSG_NOSIGNAL = 0x4000;
 
 /** Size of `struct epoll_event` in 32-bit words: the flags, padding except on x86-64, and 64 bits of data. */
 const EVENT_WORDS = process.arch === "x64" ? 3 : 4;
