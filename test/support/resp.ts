@@ -25,6 +25,13 @@ const BULKS = { $: "bulk", "=": "verbatim", "!": "bulkError" } as const;
 const LISTS = { "*": "array", "~": "set", ">": "push" } as const;
 const MAPS = { "%": "map", "|": "attribute" } as const;
 
+/** An aggregate whose elements are being read. The items of a map are its keys and values in turn. */
+interface OpenAggregate {
+  readonly type: keyof typeof LISTS | keyof typeof MAPS;
+  readonly count: number;
+  readonly items: Value[];
+}
+
 /** Thrown when the received bytes are not valid RESP. */
 export class NotResp extends Error {}
 
@@ -77,7 +84,24 @@ export class ReplyReader {
     }
   }
 
+  /** Does not recurse, because the reply of a script can be nested thousands of levels deep. */
   #value(): Value {
+    const open: OpenAggregate[] = [];
+    for (;;) {
+      const part = this.#part();
+      if ("count" in part) open.push(part);
+      else if (open.length === 0) return part;
+      else open.at(-1)!.items.push(part);
+      while (open.at(-1)!.items.length === open.at(-1)!.count) {
+        const value = completed(open.pop()!);
+        if (open.length === 0) return value;
+        open.at(-1)!.items.push(value);
+      }
+    }
+  }
+
+  /** Reads a scalar value, or the header of an aggregate. */
+  #part(): Value | OpenAggregate {
     const line = this.#line();
     const type = line[0] ?? "";
     const text = line.slice(1);
@@ -87,13 +111,8 @@ export class ReplyReader {
     if (!/^-?\d+$/.test(text)) throw new NotResp(`invalid RESP line ${JSON.stringify(line)}`);
     if (length < 0) return { kind: "null" };
     if (isIn(type, BULKS)) return { kind: BULKS[type], bytes: this.#bulk(length) };
-    if (isIn(type, LISTS)) return { kind: LISTS[type], items: Array.from({ length }, () => this.#value()) };
-    if (isIn(type, MAPS)) {
-      return {
-        kind: MAPS[type],
-        pairs: Array.from({ length }, () => [this.#value(), this.#value()] as const),
-      };
-    }
+    if (isIn(type, LISTS)) return { type, count: length, items: [] };
+    if (isIn(type, MAPS)) return { type, count: 2 * length, items: [] };
     throw new NotResp(`invalid RESP line ${JSON.stringify(line)}`);
   }
 
@@ -117,6 +136,12 @@ export class ReplyReader {
     this.#at = end + 2;
     return bytes;
   }
+}
+
+function completed({ type, count, items }: OpenAggregate): Value {
+  if (isIn(type, LISTS)) return { kind: LISTS[type], items };
+  const pairs = Array.from({ length: count / 2 }, (_, i) => [items[2 * i]!, items[2 * i + 1]!] as const);
+  return { kind: MAPS[type], pairs };
 }
 
 function isIn<T extends object>(key: string, table: T): key is Extract<keyof T, string> {

@@ -40,6 +40,13 @@ describe("the reply reader", () => {
     }
   });
 
+  test("reads a reply that is nested deeper than the call stack allows", () => {
+    const wire = `${"*1\r\n%1\r\n+k\r\n".repeat(50_000)}:1\r\n`;
+    const reader = new ReplyReader();
+    reader.feed(Buffer.from(wire));
+    expect(reader.next()?.raw.length).toBe(wire.length);
+  });
+
   test("separates pipelined replies", () => {
     const reader = new ReplyReader();
     reader.feed(Buffer.from("+a\r\n:1\r\n$1"));
