@@ -35,18 +35,23 @@ const SHAPES: [string, Shape][] = [
 ];
 
 /** Writes until -OOM, and then fills the rest with smaller values. All keys are in the lower half of the slots. */
-async function fill(server: Server, shape: Shape = SHAPES[1]![1]) {
+async function fill(sim: Simulation, server: Server, shape: Shape = SHAPES[1]![1]) {
   const connection = server.connect();
   let index = 0;
-  for (const requestOf of [shape, (key: string) => ["SET", key, text(900)]]) {
+  const writeUntilRefused = async (requestOf: Shape) => {
     let error;
     while (error === undefined) {
       const requests = Array.from({ length: 16 }, () => requestOf(`{${"bc"[++index % 2]}}${index}`, index));
       error = (await connection.pipeline(requests, 10_000)).find(isError);
     }
     expect(error).toStartWith("-OOM");
-  }
-  expect(Number((await server.info("memory"))["memory_headroom"])).toBeLessThan(1000);
+  };
+  await writeUntilRefused(shape);
+  // A pipeline that arrives in parts needs an input buffer, which leaves headroom once it is freed.
+  await sim.until("the node has no headroom", async () => {
+    await writeUntilRefused(SHAPES[0]![1]);
+    return Number((await server.info("memory"))["memory_headroom"]) < 1000;
+  });
 }
 
 const digestOf = (server: Server) => server.must("DEBUG", "DIGEST");
@@ -62,7 +67,7 @@ describe.each(variants(SHAPES, 0, 1))("a node that is full of %s", (_, shape) =>
     const server = await startStandalone(sim, 1, { ...SMALL, save: "3600 1" });
     await server.must("MSET", "a", text(100_000), "b", text(100_000), "c", 1);
     await server.must("RPUSH", "list", text(9000), "x", "y");
-    await fill(server, shape);
+    await fill(sim, server, shape);
     await server.must("BGSAVE");
     await untilInfo(sim, server, "persistence", "rdb_changes_since_last_save", "0");
     await expectRestartKeepsData(sim, server);
@@ -80,7 +85,7 @@ describe.each(variants(SHAPES, 0, 1))("a node that is full of %s", (_, shape) =>
 
   scenario("loads its AOF before and after a rewrite", async (sim) => {
     const server = await startStandalone(sim, 1, { ...SMALL, appendonly: "yes" });
-    await fill(server, shape);
+    await fill(sim, server, shape);
     await expectRestartKeepsData(sim, server);
     for (const hasPreamble of ["yes", "no"]) {
       await server.must("CONFIG", "SET", "aof-use-rdb-preamble", hasPreamble);
@@ -94,7 +99,7 @@ describe.each(variants(SHAPES, 0, 1))("a node that is full of %s", (_, shape) =>
   scenario("feeds a replica by its stream and by a full sync", async (sim) => {
     const master = await startStandalone(sim, 1, SMALL);
     const replica = await attachReplica(sim, await startStandalone(sim, 2, SMALL), master);
-    await fill(master, shape);
+    await fill(sim, master, shape);
     await untilCaughtUp(sim, replica, master);
     expect((await master.info("stats"))["sync_full"]).toBe("1");
     await replica.must("REPLICAOF", "NO", "ONE");
@@ -109,7 +114,7 @@ describe.each(variants(SHAPES, 0, 1))("a node that is full of %s", (_, shape) =>
     await killAndRestart(sim, target);
     await cluster.untilHealthy();
     await source.must("SET", "{f}", text(500_000));
-    await fill(source, shape);
+    await fill(sim, source, shape);
     const digest = await digestOf(source);
     await migrateKeyByKey(cluster, source, target, slotOf("f"));
     await source.must("SET", "{b}refill", text(450_000));
@@ -179,7 +184,7 @@ scenario("a node packs sparse pages in the background once they use its reserve"
   const movedBlocks = async () => Number((await server.info("stats"))["active_defrag_hits"]);
   await sim.sleep(3000);
   expect(await movedBlocks()).toBe(0);
-  await fill(server);
+  await fill(sim, server);
   await sim.until("blocks have moved", async () => (await movedBlocks()) > 0);
   expect((await unusedBytes()) - whenEmpty).toBeLessThan(300_000);
 });
