@@ -4,6 +4,7 @@
 //   bun run test                   all groups except `long`
 //   bun run test unit sim          the named groups
 //   bun run test long              all groups with every repetition and new seeds, then test/long
+//   bun run test long e2e          only the named groups, with every repetition and new seeds
 //   bun run test fast              the quick unit and sim tests that do not need redis-server
 //   bun run test e2e -t "mixed"    the first option and all later arguments are passed to `bun test`
 import {
@@ -196,7 +197,10 @@ async function runLane(groups: readonly Group[], lane: number): Promise<Outcome[
 
 /** Runs the named groups. The long run has a single lane, because its repetitions saturate the CPUs. */
 async function runGroups(): Promise<Outcome[]> {
-  if (isLongRun) return runLane([...LANES.flat(), LONG], 0);
+  if (isLongRun) {
+    const named = LANES.flat().filter(({ name }) => names.includes(name));
+    return runLane(named.length > 0 ? named : [...LANES.flat(), LONG], 0);
+  }
   const isChosen = (group: Group): boolean =>
     names.length === 0 ? group !== FAST : names.includes(group.name);
   const lanes = LANES.map((groups, lane) => (lane === 0 ? [FAST, ...groups] : groups).filter(isChosen));
