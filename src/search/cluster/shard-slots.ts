@@ -15,6 +15,7 @@ import {
   hasNoAddress,
   isInHandshake,
   isMaster,
+  isReplica,
   isSuspectedOrFailed,
 } from "../../cluster/node.ts";
 import type { ClusterState } from "../../cluster/state.ts";
@@ -70,3 +71,18 @@ export const isActiveMaster = (node: ClusterNode): boolean =>
   (node.slotCount > 0 || !(isSuspectedOrFailed(node) || hasNoAddress(node)));
 
 export const activeMasters = ({ nodes }: State): ClusterNode[] => [...nodes.values()].filter(isActiveMaster);
+
+/**
+ * Returns the number of shards that may have slots. A node that has missed a failover can learn that the old master
+ * is a replica before it learns who has the slots. That shard still counts.
+ */
+export function countShardsWithSlots(state: State): number {
+  const nodes = [...state.nodes.values()];
+  const ownerCount = nodes.filter(({ slotCount }) => slotCount > 0).length;
+  if (state.slots.assigned === SLOT_COUNT) return ownerCount;
+  const lacksMaster = (node: ClusterNode): boolean => {
+    const master = state.masterOf(node);
+    return isReplica(node) && (master === undefined || !isMaster(master));
+  };
+  return ownerCount + new Set(nodes.filter(lacksMaster).map((node) => state.shardIdOf(node))).size;
+}

@@ -6,7 +6,7 @@ import { ReplyError } from "../../../resp/errors.ts";
 import type { CatalogEntry } from "../../../search/catalog.ts";
 import { entriesOf, type Request, type Response } from "../../../search/cluster/messages.ts";
 import { newestOf } from "../../../search/cluster/reconciliation.ts";
-import { activeMasters } from "../../../search/cluster/shard-slots.ts";
+import { activeMasters, countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import type { Operation } from "./operation.ts";
 import { labelOf, type Peers, throwIfFinal } from "./peers.ts";
 
@@ -28,15 +28,13 @@ export function askQuorum(
   const masters = activeMasters(parts.state);
   const conclude = (responses: readonly Response[]): void => {
     for (const [i, master] of masters.entries()) throwIfFinal(master, responses[i]!);
-    const absent = masters.filter((_, i) => responses[i]!.type !== "entries");
-    const absentOwners = absent.filter(hasSlots);
-    if (absent.length < masters.length && 2 * absentOwners.length <= masters.filter(hasSlots).length)
-      return done(
-        newestOf(responses.flatMap(entriesOf)),
-        masters.filter((master) => !absent.includes(master)),
-      );
+    const present = masters.filter((_, i) => responses[i]!.type === "entries");
+    // The shards are counted now, because a master that was asked may have been replaced since.
+    if (present.length > 0 && 2 * present.filter(hasSlots).length >= countShardsWithSlots(parts.state))
+      return done(newestOf(responses.flatMap(entriesOf)), present);
     if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
-    const example = absentOwners[0] ?? absent[0];
+    const absent = masters.filter((master) => !present.includes(master));
+    const example = absent.find(hasSlots) ?? absent[0];
     const response = example && responses[masters.indexOf(example)]!;
     const cause = response && "text" in response ? `: ${labelOf(example)} ${response.text}` : "";
     const doubt = request.type === "write" ? ", and the change may still take effect" : "";

@@ -101,6 +101,9 @@ export class Shard {
       return request.type === "query"
         ? this.#answer({ slots: emptyBitmap(), cause: obstacle }, [])
         : unavailable(obstacle);
+    // The definitions that this master has acknowledged may exist only on its replicas.
+    if (request.type !== "query" && cluster.state.recovery !== undefined)
+      return unavailable("is waiting for its replicas after a restart");
     try {
       return request.type === "query" ? this.#query(request, respond) : shared.handle(request);
     } catch (error) {

@@ -4,7 +4,16 @@ import { valueIn } from "../../../../support/search/bare-node.ts";
 import { PORT } from "../../connection.ts";
 import { repairSlot } from "../../migrations.ts";
 import type { Server } from "../../server.ts";
-import { addServer, cut, migrateSlot, scenario, startCluster, untilPromoted } from "../../steps.ts";
+import {
+  addServer,
+  CONFIG_SAVED_MS,
+  cut,
+  migrateSlot,
+  scenario,
+  start,
+  startCluster,
+  untilPromoted,
+} from "../../steps.ts";
 import {
   ALL,
   attempt,
@@ -15,12 +24,15 @@ import {
   run,
   startWithIndex,
   untilListed,
+  writeDocuments,
 } from "./steps.ts";
 
 const DURABLE = { appendonly: "yes", appendfsync: "always" };
 
 const fieldOf = async (server: Server): Promise<string> =>
   String(server.node!.layers.base.catalog.get("i")?.definition?.fields[0]?.name);
+
+const assignedSlots = (server: Server): number => server.node!.cluster!.state.slots.assigned;
 
 const searchConnections = async (server: Server): Promise<number> =>
   String(await run(server, "CLIENT LIST")).match(/flags=N .*cmd=replconf/g)?.length ?? 0;
@@ -88,6 +100,48 @@ scenario("a master that was down learns of new and dropped indexes", async (sim)
   await untilListed(cluster, ["i"]);
   await cluster.untilHealthy();
   expect(await find(absent)).toEqual(ALL);
+});
+
+scenario("a master that returns after failovers in the other shards is no quorum alone", async (sim) => {
+  const cluster = await startCluster(sim, { replicas: 1, directives: DURABLE });
+  const [[absent, ownReplica], ...others] = cluster.shards as [Server[], ...Server[][]];
+  const successors = others.map(([, replica]) => replica!);
+  await ownReplica!.must("CONFIG", "SET", "cluster-replica-no-failover", "yes");
+  await sim.sleep(CONFIG_SAVED_MS);
+  absent!.kill();
+  for (const successor of successors) {
+    await run(successor, "CLUSTER FAILOVER TAKEOVER");
+    await sim.sleep(500);
+  }
+  await run(successors[0]!, CREATE);
+  // It hears that the old masters are replicas, but not who has their slots.
+  const heals = [cut(sim, successors, [absent!]), cut(sim, [absent!], successors)];
+  await start(sim, absent!);
+  const early = attempt(absent!, "FT.INFO i"); // asks the old masters
+  await sim.until("the other slots have no owner", () => assignedSlots(absent!) < 6000);
+  const requests = ["FT.INFO i", "FT.CREATE i SCHEMA other TAG", "FT.DROPINDEX i"];
+  for (const reply of await Promise.all([early, ...requests.map((line) => attempt(absent!, line))]))
+    expect(reply).toStartWith("-TRYAGAIN fewer than half of the masters");
+  for (const heal of heals) heal();
+  await untilListed(cluster, ["i"]);
+  expect(await fieldOf(absent!)).toBe("n");
+});
+
+scenario("masters that wait for their replicas after a restart do not deny an index", async (sim) => {
+  const cluster = await startCluster(sim, { replicas: 1, directives: { "cluster-write-acks": 1, save: "" } });
+  await sim.sleep(CONFIG_SAVED_MS);
+  await run(cluster.servers[0]!, CREATE);
+  await writeDocuments(cluster);
+  const [first, second, third] = mastersOf(cluster);
+  const replicas = cluster.servers.filter(({ isMaster }) => !isMaster);
+  const heal = cut(sim, replicas, cluster.servers);
+  for (const master of [first, second, third]) master.kill();
+  await Promise.all([start(sim, first), start(sim, second)]);
+  expect(await find(first)).toStartWith("-TRYAGAIN fewer than half of the masters");
+  heal();
+  third.start();
+  await cluster.untilHealthy();
+  expect(await find(first)).toEqual(ALL);
 });
 
 scenario("a promoted replica gets the definition that its master never sent", async (sim) => {
