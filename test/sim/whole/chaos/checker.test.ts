@@ -141,3 +141,11 @@ test("an interrupted migration excuses losses and partial transfers, but no inve
     expect(check(history, { ...CORRECT, ...change, from: -5 }, true)).toEqual([]);
   expect(check(history, { ...CORRECT, list: [1, 2, 2] }, true).join()).toContain("is duplicated");
 });
+
+test("a restart after a key-by-key migration excuses no partial transfer that was read before it", () => {
+  const history = Object.assign(sampleHistory(), { mayLackMovedKeys: true });
+  const final = { ...CORRECT, ledger: [] };
+  expect(check(history, final, false)).toEqual([]);
+  history.balances.push({ from: -1, to: 0, ledgerLength: 0 });
+  expect(check(history, final, false).join()).toContain("a transfer is partial");
+});

@@ -90,7 +90,9 @@ function* inventedElements(
 /** Transactions and scripts are atomic. */
 function* partialTransfers(history: TagHistory, final: FinalState): Generator<string> {
   const last = { from: final.from, to: final.to, ledgerLength: final.ledger.length };
-  for (const { from, to, ledgerLength } of [...history.balances, last])
+  for (const { from, to, ledgerLength } of history.mayLackMovedKeys
+    ? history.balances
+    : [...history.balances, last])
     if (from + to !== 0 || to !== ledgerLength)
       yield `a transfer is partial: the accounts are ${from} and ${to}, and the ledger has ${ledgerLength} entries`;
 }

@@ -78,6 +78,8 @@ export class TagHistory {
   wasInterrupted = false;
   /** When all replicas had the result of the slot's last key-by-key migration. Infinity while one is running. */
   keyMigrationEndedAtMs = 0;
+  /** True if a node that imported the slot key by key has restarted from files that may have only some of the keys. */
+  mayLackMovedKeys = false;
 
   constructor(
     readonly tag: string,

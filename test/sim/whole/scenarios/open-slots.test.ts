@@ -1,6 +1,7 @@
 // Scenarios for key-by-key slot migration: how crashes, failovers and operator commands affect open (migrating
 // or importing) slots. test/e2e runs the real `redis-cli --cluster fix` on such slots.
 import { describe, expect } from "bun:test";
+import { start } from "../steps.ts";
 import {
   expectWholeSlot,
   fillSlot,
@@ -49,6 +50,20 @@ bedScenario(
     expect(Math.min(...clients.map(({ answered }) => answered))).toBeGreaterThan(50);
     await bed.untilAgreed(2000);
     expect(bed.openSlots()).toEqual([]);
+  },
+);
+
+bedScenario(
+  "`appendfsync always` during a migration keeps the moved keys through a power failure of the target's shard",
+  { replicas: [0, 1, 0], directives: { appendonly: "yes", appendfsync: "everysec" } },
+  async (bed) => {
+    const shard = bed.cluster.shardOf(bed.server("m1"));
+    await fillSlot(bed);
+    for (const server of shard) await server.must("CONFIG", "SET", "appendfsync", "always");
+    await moveSlot(bed, "m0", "m1");
+    for (const server of shard) server.losePower();
+    await Promise.all(shard.map((server) => start(bed.sim, server)));
+    await expectWholeSlot(bed);
   },
 );
 
