@@ -91,8 +91,10 @@ function mixWithout(...patterns: readonly RegExp[]): Generator {
 const STORE_INSTEAD_OF_UNIT = /georadius( \S*){4} store /i;
 /** A malformed read of streams is routed differently. harness/differences.ts recognizes that only outside MULTI. */
 const QUEUED_STREAM_READ = /^MULTI of .*xread/is;
+/** In a transaction, Redis 8 looks for the key of DEBUG DIGEST-VALUE in the slot of the transaction's other keys. */
+const QUEUED_DIGEST = /^MULTI of .*digest-value/is;
 
-export const peerClusterStep = mixWithout(STORE_INSTEAD_OF_UNIT, QUEUED_STREAM_READ);
+export const peerClusterStep = mixWithout(STORE_INSTEAD_OF_UNIT, QUEUED_STREAM_READ, QUEUED_DIGEST);
 export const peerFromDumpStep = keepingEncodings(withRdbReloads(mixWithout(OTHER_DATABASES)));
 export const peerFromAofStep = keepingEncodings(
   withAofReloads(mixWithout(OTHER_DATABASES, ...LOGGED_DIFFERENTLY)),
