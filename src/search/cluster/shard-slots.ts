@@ -81,8 +81,10 @@ export function countShardsWithSlots(state: State): number {
   const ownerCount = nodes.filter(({ slotCount }) => slotCount > 0).length;
   if (state.slots.assigned === SLOT_COUNT) return ownerCount;
   const lacksMaster = (node: ClusterNode): boolean => {
+    if (!isReplica(node)) return false;
     const master = state.masterOf(node);
-    return isReplica(node) && (master === undefined || !isMaster(master));
+    // An unreachable replica of an unknown master is what CLUSTER FORGET has left of a lost shard.
+    return master === undefined ? !isSuspectedOrFailed(node) : !isMaster(master);
   };
   return ownerCount + new Set(nodes.filter(lacksMaster).map((node) => state.shardIdOf(node))).size;
 }

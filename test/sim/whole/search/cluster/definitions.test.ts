@@ -127,6 +127,15 @@ scenario("a master that returns after failovers in the other shards is no quorum
   expect(await fieldOf(absent!)).toBe("n");
 });
 
+scenario("lost shards do not count once their masters are forgotten", async (sim) => {
+  const cluster = await startWithIndex(sim, { replicas: 1 });
+  const [master, ...lost] = mastersOf(cluster);
+  for (const server of lost.flatMap((each) => cluster.shardOf(each))) server.kill();
+  expect(await attempt(master, "FT.DROPINDEX i")).toStartWith("-TRYAGAIN fewer than half of the masters");
+  for (const { id } of lost) await run(master, `CLUSTER FORGET ${id}`);
+  expect(await attempt(master, "FT.DROPINDEX i")).toBe("OK");
+});
+
 scenario("masters that wait for their replicas after a restart do not deny an index", async (sim) => {
   const cluster = await startCluster(sim, { replicas: 1, directives: { "cluster-write-acks": 1, save: "" } });
   await sim.sleep(CONFIG_SAVED_MS);
