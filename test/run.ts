@@ -198,7 +198,7 @@ async function runLane(groups: readonly Group[], lane: number): Promise<Outcome[
 /** Runs the named groups. The long run has a single lane, because its repetitions saturate the CPUs. */
 async function runGroups(): Promise<Outcome[]> {
   if (isLongRun) {
-    const named = LANES.flat().filter(({ name }) => names.includes(name));
+    const named = [FAST, ...LANES.flat()].filter(({ name }) => names.includes(name));
     return runLane(named.length > 0 ? named : [...LANES.flat(), LONG], 0);
   }
   const isChosen = (group: Group): boolean =>
