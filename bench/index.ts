@@ -1,17 +1,4 @@
 // Entry point of `bun bench`.
-//   bun bench                       the headline comparison with every installed peer
-//   bun bench --list                names and durations
-//   bun bench all                   every benchmark
-//   bun bench wire memory           the named benchmarks
-//   bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for peers and node
-//   bun bench commands --only xadd  only rows whose name contains the text (peers, node, memory, commands,
-//                                   bits, elements, drops, scripts, copy, json, search)
-//   bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search);
-//                                   default: 1000000
-//   bun bench --quick               a small fraction of the work, as a smoke test
-//   bun bench --json figures.json   the result file; default: .bench/latest.json
-//   bun bench --compare old.json    also shows the change against a result file
-//   bun bench compare a.json b.json compares two result files
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -20,6 +7,20 @@ import { type Case, CASES, HEADLINE, selectCases } from "./cases.ts";
 import { compareRuns, readSaved, type Saved } from "./compare.ts";
 import { duration, withProgress } from "./progress.ts";
 import { type Findings, type Options, printEnvironment, printTable, describeEnvironment } from "./report.ts";
+
+const USAGE = `bun bench                       the headline comparison with every installed peer
+bun bench --list                names and durations
+bun bench all                   every benchmark
+bun bench wire memory           the named benchmarks
+bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for peers and node
+bun bench commands --only xadd  only rows whose name contains the text (peers, node, memory, commands,
+                                bits, elements, drops, scripts, copy, json, search)
+bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search);
+                                default: 1000000
+bun bench --quick               a small fraction of the work, as a smoke test
+bun bench --json figures.json   the result file; default: .bench/latest.json
+bun bench --compare old.json    also shows the change against a result file
+bun bench compare a.json b.json compares two result files`;
 
 const LATEST = fileURLToPath(new URL("../.bench/latest.json", import.meta.url));
 
@@ -108,6 +109,7 @@ async function main(args: string[]): Promise<number> {
     args,
     allowPositionals: true,
     options: {
+      help: { type: "boolean" },
       list: { type: "boolean" },
       quick: { type: "boolean" },
       rounds: { type: "string" },
@@ -125,7 +127,8 @@ async function main(args: string[]): Promise<number> {
   if (!Number.isInteger(keys) || keys < KEYS.min || keys > KEYS.max)
     throw new Error(`--keys takes a whole number from ${KEYS.min} to ${KEYS.max}, not '${values.keys}'`);
   const options: Settings = { isQuick, keys, rounds: isQuick ? 1 : rounds, only: values.only };
-  if (values.list === true) printList();
+  if (values.help === true) console.log(USAGE);
+  else if (values.list === true) printList();
   else if (positionals[0] === "compare") compare(positionals.slice(1));
   else if (!(await measure(positionals, options, resolve(values.json), values.compare))) return 1;
   return 0;

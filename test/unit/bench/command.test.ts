@@ -24,6 +24,12 @@ test("--list prints every name with a duration", async () => {
     expect(stdout).toMatch(new RegExp(`^${name} +\\d+ (s|min)  \\w`, "m"));
 });
 
+test("--help prints the options", async () => {
+  const { code, stdout } = await run([...BENCH, "--help"]);
+  expect(code).toBe(0);
+  expect(stdout).toContain("--quick");
+});
+
 test("an unknown name is refused before anything runs", async () => {
   expect(await run([...BENCH, "crc16", "wires"])).toMatchObject({
     code: 1,
