@@ -42,11 +42,13 @@ export interface Killed {
 /** Keys per MIGRATE. A small batch makes the reshard slow enough to be interrupted at any point. */
 const PIPELINE = 3;
 /**
- * Time after which `fix` runs although the nodes still disagree, provided that a slot is open (migrating or
- * importing). The nodes may never agree otherwise: a redis-server that imports a slot keeps treating the dead
- * node as the slot's owner.
+ * Time after which `fix` runs although the nodes still disagree, provided that a slot is broken. The nodes may
+ * never agree otherwise: a redis-server keeps treating the dead node as the owner of a slot that it imports, or
+ * that the dead node's replica has not learned of.
  */
-const OPEN_SLOT_GRACE_MS = 10_000;
+const BROKEN_SLOT_GRACE_MS = 10_000;
+/** What `check` prints for a slot that is migrating or importing, or has no owner. */
+const BROKEN_SLOT = /slots are open|Not all 16384 slots are covered/;
 const FIXES_LIMIT = 12;
 /**
  * Values of `cluster-node-timeout`. The short timeout applies after the kill. The long timeout applies during
@@ -182,7 +184,8 @@ export class Reshards {
       if (check.code === 0) return fixes;
       const command = ["redis-cli", "--cluster", "fix", `127.0.0.1:${port}`, "--cluster-yes"];
       const flags = ["--cluster-fix-with-unreachable-masters", ...replace];
-      const { output } = await run([...command, ...flags], {}, LIMIT_MS);
+      // Assigning a slot without an owner needs a typed answer, even with --cluster-yes.
+      const { output } = await run([...command, ...flags], { stdin: "yes\n".repeat(3) }, LIMIT_MS);
       this.cluster.notes.push(output);
       // redis-cli suggests --cluster-replace when a key has different values on two nodes, because a client
       // wrote the key after it was copied. Retry with that option, so that the owner's value wins.
@@ -193,15 +196,14 @@ export class Reshards {
 
   /**
    * Repeats `redis-cli --cluster check` until the nodes agree, and returns the result. Changes from the last
-   * `fix` need some heartbeats to propagate. Stops waiting after `OPEN_SLOT_GRACE_MS` if a slot is open.
+   * `fix` need some heartbeats to propagate. Stops waiting after `BROKEN_SLOT_GRACE_MS` if a slot is broken.
    */
   async #checkAgreed(port: number): Promise<{ code: number | null; output: string }> {
     const sinceMs = performance.now();
     return eventually(async () => {
       const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${port}`], {}, LIMIT_MS);
       this.cluster.notes.push(check.output);
-      const needsFix =
-        check.output.includes("slots are open") && performance.now() - sinceMs > OPEN_SLOT_GRACE_MS;
+      const needsFix = BROKEN_SLOT.test(check.output) && performance.now() - sinceMs > BROKEN_SLOT_GRACE_MS;
       return check.output.includes("Nodes don't agree") && !needsFix ? undefined : check;
     }, "the nodes agree");
   }
