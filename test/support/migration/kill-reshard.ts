@@ -10,6 +10,10 @@
 // 4. Every key must be on exactly one master, have the newest version that a surviving node had, and be
 //    readable and writable.
 // 5. The dead node restarts from its directory, and the checks must still hold.
+//
+// redis-server has one exception. A slot has no owner if the target dies after it takes the slot and before its
+// replica learns of that. `fix` assigns the slot to that replica, but Redis 7.0 then deletes the slot's keys
+// when the old target returns. After such a kill, a new redis-server cluster replaces step 5.
 import { Scope } from "../cleanup.ts";
 import { Client } from "../client.ts";
 import type { KeyVersions } from "../clusters/cluster-load.ts";
@@ -49,6 +53,8 @@ const PIPELINE = 3;
 const BROKEN_SLOT_GRACE_MS = 10_000;
 /** What `check` prints for a slot that is migrating or importing, or has no owner. */
 const BROKEN_SLOT = /slots are open|Not all 16384 slots are covered/;
+/** What `fix` prints when it assigns a slot that has no owner. */
+const ASSIGNED_SLOT = /Covering slot \d+/;
 const FIXES_LIMIT = 12;
 /**
  * Values of `cluster-node-timeout`. The short timeout applies after the kill. The long timeout applies during
@@ -64,15 +70,20 @@ const FLAGS: Flags = {
 export class Reshards {
   /** Number of ASK redirections that the workload received, over all kills. */
   asked = 0;
+  private cluster!: LoadedCluster;
+  private clusterScope = new Scope();
 
   private constructor(
-    private readonly cluster: LoadedCluster,
+    private readonly start: typeof startSlotmesh,
     private readonly random: Random,
   ) {}
 
   /** Starts six nodes and the workload. */
   static async begin(scope: Scope, start: typeof startSlotmesh, random: Random): Promise<Reshards> {
-    return new Reshards(await LoadedCluster.create(scope, start, random, FLAGS), random);
+    const reshards = new Reshards(start, random);
+    scope.defer(() => reshards.clusterScope.close());
+    await reshards.#renewCluster();
+    return reshards;
   }
 
   /** Starts one reshard and kills one node. Returns when the cluster is healthy again. */
@@ -88,6 +99,12 @@ export class Reshards {
   /** Stops the workload. Throws if the workload saw an error or an inconsistency. */
   end(): Promise<void> {
     return this.cluster.end();
+  }
+
+  async #renewCluster(): Promise<void> {
+    await this.clusterScope.close();
+    this.clusterScope = new Scope();
+    this.cluster = await LoadedCluster.create(this.clusterScope, this.start, this.random, FLAGS);
   }
 
   async #kill(scope: Scope, victim: Victim): Promise<Killed> {
@@ -142,10 +159,20 @@ export class Reshards {
     cluster.expectClean();
     const places = await cluster.locateKeys([candidate.port, ...others]);
 
-    await cluster.restart(dying.port);
+    const losesSlot = this.start === startRedis && cluster.notes.some((note) => ASSIGNED_SLOT.test(note));
+    if (losesSlot) await this.#renewCluster();
+    else await this.#restart(dying.port, places);
+    return { fixes, arrived, unreplicated, failoverMs };
+  }
+
+  /** Restarts the dead node and resumes the workload. `places` maps each key to the port of its master. */
+  async #restart(port: number, places: ReadonlyMap<string, number>): Promise<void> {
+    const { cluster } = this;
+    const { load } = cluster;
+    await cluster.restart(port);
     // If the restarted node is still a master, it must not have stale copies of keys that other masters now
     // serve.
-    const masterPorts = (await cluster.untilHealthy()).filter(isMaster).map(({ port }) => port);
+    const masterPorts = (await cluster.untilHealthy()).filter(isMaster).map((node) => node.port);
     const isAsBefore = async (): Promise<boolean> =>
       Bun.deepEquals(await cluster.locateKeys(masterPorts), places);
     await eventually(isAsBefore, "every key is still on the same master after the restart");
@@ -153,7 +180,6 @@ export class Reshards {
     cluster.expectClean();
     this.asked += load.report.asked;
     await cluster.resumeLoad();
-    return { fixes, arrived, unreplicated, failoverMs };
   }
 
   /**
