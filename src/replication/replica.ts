@@ -7,6 +7,7 @@
 import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
+import { LinkSilence } from "./link-silence.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
 import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE } from "./rdb-support.ts";
@@ -75,6 +76,7 @@ export class ReplicaMachine {
   #wentDownAtMs = 0;
   #nowMs = 0;
   #effects: ReplicaEffect[] = [];
+  readonly #silence = new LinkSilence();
 
   constructor(
     private readonly context: ReplicaContext,
@@ -212,6 +214,9 @@ export class ReplicaMachine {
         `MASTER timeout: no data received for ${this.context.timeoutMs} ms (repl-timeout) in state '${phase.name}'`,
         "warning",
       );
+    } else if (phase.name !== "transfer" && this.#tickSilence()) {
+      // A transfer is exempt: it can wait for a slower replica, and a reconnect would repeat the full sync.
+      this.#fail("the link is silent, although the cluster bus reaches the master", "warning");
     } else if (phase.name === "online") {
       if (this.#nowMs - phase.sinceMs >= BACKOFF_MAX_MS) this.#backoffMs = RETRY_FIRST_MS;
       if (this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) this.#acknowledge();
@@ -219,6 +224,12 @@ export class ReplicaMachine {
       // If the master's machine has restarted, it resets the connection only when it receives something.
       this.#sendKeepalive();
     }
+  }
+
+  #tickSilence(): boolean {
+    const { offset, masterHeartbeat } = this.context;
+    const link = { isOnline: this.isOnline, offset, receivedAtMs: this.#receivedAtMs };
+    return this.#silence.tick(link, masterHeartbeat, this.#nowMs);
   }
 
   /** Sends a newline, which masters ignore, at most once per ACK_EVERY_MS. */

@@ -71,8 +71,9 @@ function updateKnownNode(
   // If the sender received a PONG from `node` more recently than this node did, take over that time, so that
   // this node can postpone its own PING. Do this only if no node suspects `node` and no PING is outstanding.
   // Gossip never clears a local PFAIL or FAIL flag; only a reply from `node` itself does.
+  // A replica keeps pinging its master, because the offset in the reply reveals a silent replication link.
   const isTrusted = !reportsFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
-  if (isTrusted && countFailureReports(step, node) === 0) {
+  if (isTrusted && node.id !== step.state.myself.masterId && countFailureReports(step, node) === 0) {
     const pongAtMs = entry.pongReceivedAtSec * 1000;
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
       node.pongReceivedAtMs = pongAtMs;

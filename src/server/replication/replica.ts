@@ -80,6 +80,8 @@ export class ReplicationReplica {
     // ACKs wait for the next fsync like any reply.
     const suppressesAcks = (): boolean =>
       this.isFenced || (stream.client === undefined ? aof.isBehind : aof.lacksBase);
+    const isReading = (): boolean =>
+      this.#connection?.isPaused !== true && (stream.client?.state ?? READY) === READY;
     const bytesIfSet = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
       get replId() {
@@ -114,6 +116,11 @@ export class ReplicationReplica {
       },
       get masterId() {
         return state.masterId;
+      },
+      get masterHeartbeat() {
+        const node = state.cluster?.state.nodes.get(state.masterId ?? "");
+        if (node === undefined || !isReading()) return undefined;
+        return { atMs: node.replicationOffsetAtMs, offset: node.replicationOffset };
       },
       get isFenced() {
         return suppressesAcks();
