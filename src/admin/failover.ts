@@ -3,15 +3,19 @@ import type { CommandLink } from "../client/command-link.ts";
 import { monotonicMs, pause } from "../io/clock.ts";
 import { count } from "./counts.ts";
 import type { Dialogue } from "./dialogue.ts";
-import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
+import type { Health, Info, Problem } from "./health/health.ts";
+import { measureHealth } from "./health/measure.ts";
+import { findNode, ignoreErrorReply, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
+import { readInfo } from "./placement/sync.ts";
 import { requireTypesOf } from "./type-support.ts";
 
 /** The nodes themselves abort a manual failover after five seconds. */
 const CLUSTER_TIMEOUT_MS = 6000;
 const SENTINEL_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 10;
+const INDEX_POLL_INTERVAL_MS = 100;
 
 const interruptMessage = (): string => "Interrupted. The failover continues in the background.";
 
@@ -36,17 +40,29 @@ export async function failover(
   const master = masterToReplace(replica, nodes);
   const [name, masterName] = [nameOf(replica.id), nameOf(master.id)];
   await requireTypesOf(await cluster.connectTo(master), await cluster.connectTo(replica));
+  const readHealth = async (): Promise<Health> => {
+    const readReplica = (): Promise<Info> => readInfo(cluster, replica);
+    return await measureHealth(await readReplica(), await readInfo(cluster, master), readReplica);
+  };
+  // A user that may not run INFO can still fail over.
+  const readProblem = async (): Promise<Problem | undefined> =>
+    (await readHealth().catch(ignoreErrorReply))?.problem;
+  const problem = await readProblem();
+  const isIndexing = problem?.kind === "indexing";
   const plan = [
+    ...(isIndexing ? [`${name} finishes building its search indexes`] : []),
     `${masterName} pauses writes until ${name} has received all of them`,
     `${name} becomes the master of ${count(countSlots(master.slots), "slot")}`,
     `${masterName} becomes a replica of ${name}`,
+    ...(problem === undefined || isIndexing ? [] : [`Warning: ${name} ${problem.text}.`]),
   ];
   if (!(await dialogue.confirm(plan.join("\n"), `Promote ${name}?`))) return;
+  while ((await readProblem())?.kind === "indexing") await cluster.pause(INDEX_POLL_INTERVAL_MS);
   dialogue.interruptMessage = interruptMessage;
-  if (!(await promote(await cluster.connectTo(replica))))
-    throw new OperatorError(
-      `${name} was not promoted, and ${masterName} is still the master: see the log of ${name}`,
-    );
+  if (!(await promote(await cluster.connectTo(replica)))) {
+    const cause = problem === undefined || isIndexing ? `see the log of ${name}` : `${name} ${problem.text}`;
+    throw new OperatorError(`${name} was not promoted, and ${masterName} is still the master: ${cause}`);
+  }
   if ((await findNode((await cluster.untilAgreed()).nodes, replica.id)).masterId !== undefined)
     throw new OperatorError(`${name} was promoted, but is a replica again: see its log`);
   dialogue.printLine(`${name} was promoted to master.`);

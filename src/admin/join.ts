@@ -12,6 +12,8 @@
 // cluster is completed.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { nowMs, pause } from "../io/clock.ts";
+import { infoFields } from "../resp/info-fields.ts";
+import { healthOf, isInSync } from "./health/health.ts";
 import { type CommandLink, isErrorReply, retryOn } from "../client/command-link.ts";
 import {
   countSlots,
@@ -306,7 +308,7 @@ function checkNodeReady(
     const wanted = replicas.filter(({ masterId }) => masterId === myself.id).length;
     const online = replication.match(/^slave\d+:.*state=online/gm)?.length ?? 0;
     if (online < wanted) return `${nodeName} has ${online} of ${wanted} replicas online`;
-  } else if (!unreachable.has(myself.masterId) && !replication.includes("master_link_status:up")) {
+  } else if (!unreachable.has(myself.masterId) && !isInSync(healthOf(infoFields(replication)))) {
     return `${nodeName} is not in sync with its master`;
   }
   const unlisted = replicas.find(({ id, masterId }) => !unreachable.has(masterId!) && !slots.includes(id));

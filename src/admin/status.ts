@@ -2,6 +2,8 @@
 // statistics from its INFO. This also works with a cluster of redis-server nodes.
 import { reasonOf } from "../io/reason.ts";
 import { infoFields } from "../resp/info-fields.ts";
+import { type Health, type Info, refusesWrites } from "./health/health.ts";
+import { measureHealth } from "./health/measure.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
 import { type DifferingUsers, UserComparison } from "./monitor/user-comparison.ts";
@@ -12,21 +14,28 @@ import { findViolations } from "./placement/violations.ts";
 export interface NodeStats {
   readonly keys: number;
   readonly memoryBytes: number;
+  /** 0 if `maxmemory` is not set. */
+  readonly maxMemoryBytes: number;
   readonly opsPerSecond: number;
   readonly clients: number;
   /** Number of healthy peers to which the node has a cluster bus link. */
   readonly links: number;
   /** True if a replica's link to its master is up. Undefined for a master. */
   readonly isReplicating: boolean | undefined;
+  readonly health: Health;
+  /** True if a disk error makes the node refuse writes. */
+  readonly refusesWrites: boolean;
   /** Empty if `availability-zone` is not set. */
   readonly zone: string;
 }
 
 export interface ClusterStatus {
-  /** True if CLUSTER INFO reports `ok` and every master that owns slots answers. */
+  /** True if CLUSTER INFO reports `ok` and every master that owns slots answers and has a working disk. */
   readonly isOk: boolean;
   /** Masters that own slots and do not answer. The cluster may not have detected their failure yet. */
   readonly unreachable: readonly NodeLine[];
+  /** Masters that own slots and refuse writes because of a disk error. */
+  readonly unwritable: readonly NodeLine[];
   readonly nodes: readonly NodeLine[];
   /** Statistics by node ID, or an error message for a node that does not respond. */
   readonly stats: ReadonlyMap<string, NodeStats | string>;
@@ -58,15 +67,21 @@ export class StatusCollector {
       ip: line.ip || this.cluster.entry.target.host,
       slots: isAlone ? [ALL_SLOTS] : line.slots,
     }));
+    const infos = new Map(nodes.map((line) => [line.id, this.#infoOf(line)]));
     const stats = await Promise.all(
-      nodes.map(async (line) => [line.id, await this.#statsOf(line).catch(reasonOf)] as const),
+      nodes.map(async (line) => [line.id, await this.#statsOf(line, infos).catch(reasonOf)] as const),
     );
+    const unwritable = nodes.filter(({ slots }, i) => {
+      const own = stats[i]![1];
+      return slots.length > 0 && typeof own !== "string" && own.refusesWrites;
+    });
     const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
     const responding = stats.filter(([, own]) => typeof own !== "string").map(([id]) => id);
     const differingUsers = await this.#compareUsers(responding.map((id) => this.cluster.node(id)));
     return {
-      isOk: isOk && unreachable.length === 0,
+      isOk: isOk && unreachable.length + unwritable.length === 0,
       unreachable,
+      unwritable,
       nodes,
       stats: new Map(stats),
       differingUsers,
@@ -100,19 +115,29 @@ export class StatusCollector {
     return undefined;
   }
 
-  async #statsOf(line: NodeLine): Promise<NodeStats> {
-    const node = await this.cluster.connectTo(line);
-    const [{ nodes }, info] = await Promise.all([viewOf(node), node.text("INFO")]);
-    const fields = infoFields(info);
+  async #infoOf(line: NodeLine): Promise<Info> {
+    return infoFields(await (await this.cluster.connectTo(line)).text("INFO"));
+  }
+
+  /** @param infos by node ID */
+  async #statsOf(line: NodeLine, infos: ReadonlyMap<string, Promise<Info>>): Promise<NodeStats> {
+    const fields = await infos.get(line.id)!;
+    const { nodes } = await viewOf(this.cluster.node(line.id));
+    const master = await infos.get(line.masterId ?? "")?.catch(() => undefined);
     const number = (name: string): number => Number(fields.get(name) ?? 0);
-    const keys = Array.from(info.matchAll(/^db\d+:keys=(\d+)/gm), ([, count]) => Number(count));
+    const keys = Array.from(fields, ([name, value]) =>
+      Number(/^db\d+:keys=(\d+)/.exec(`${name}:${value}`)?.[1] ?? 0),
+    );
     return {
       keys: keys.reduce((sum, count) => sum + count, 0),
       memoryBytes: number("used_memory"),
+      maxMemoryBytes: number("maxmemory"),
       opsPerSecond: number("instantaneous_ops_per_sec"),
       clients: number("connected_clients"),
       links: nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other)).length,
       isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
+      health: await measureHealth(fields, master, () => this.#infoOf(line)),
+      refusesWrites: refusesWrites(fields),
       zone: fields.get("availability_zone") ?? "",
     };
   }

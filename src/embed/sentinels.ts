@@ -4,6 +4,8 @@ import { bytesOf } from "../resp/byte-text.ts";
 import { replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
+import { infoFields } from "../resp/info-fields.ts";
+import { healthOf, isInSync } from "../admin/health/health.ts";
 import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
@@ -124,7 +126,7 @@ export function createSentinelsHandle(
 
 async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void> {
   await withLink(CommandLink.open(node.target, deadlineMs - nowMs()), async (link) => {
-    while (!(await link.text("INFO", "replication")).includes("master_link_status:up")) {
+    while (!isInSync(healthOf(infoFields(await link.text("INFO", "replication"))))) {
       if (nowMs() > deadlineMs)
         throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
       await pause(POLL_INTERVAL_MS);

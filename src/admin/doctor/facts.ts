@@ -1,5 +1,6 @@
 // The input of the checks: what a survey has read from the nodes. It contains no password and no password hash.
 import type { ModuleType } from "../../rdb/module-types.ts";
+import type { Health } from "../health/health.ts";
 import type { NodeLine } from "../node-view.ts";
 import type { PlacedNode } from "../placement/model.ts";
 
@@ -34,8 +35,8 @@ export interface NodeFacts extends PlacedNode, Readings {
   readonly view?:
     | { readonly myself: NodeLine; readonly signature: string; readonly suspects: readonly string[] }
     | undefined;
-  /** The bytes that a replica still lacked of what its master had `MAX_LAG_MS` earlier. */
-  readonly lagBytes?: number | undefined;
+  /** Undefined outside a cluster, and if the node's INFO is unavailable. */
+  readonly health?: Health | undefined;
   /** The users that differ from those of most nodes. */
   readonly differingUsers?: readonly string[] | undefined;
 }
@@ -58,8 +59,6 @@ export interface Survey {
   /** `redis-cli` with the survey's connection flags, for remedies. */
   readonly redisCli: string;
 }
-
-export const MAX_LAG_MS = 1000;
 
 /** Returns 0 if the field is missing. */
 export const numberIn = (fields: Fields | undefined, name: string): number => Number(fields?.get(name)) || 0;

@@ -37,6 +37,7 @@ export const FINDING_IDS = [
   "bus-unprotected",
   "no-masterauth",
   "indexes-missing",
+  "indexes-building",
   "indexes-out-of-memory",
   "settings-differ",
   "users-differ",

@@ -2,8 +2,9 @@
 import { addressText } from "../../client/address.ts";
 import { CommandLink, withLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { pause, processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
+import type { Health, Info } from "../health/health.ts";
+import { measureHealth } from "../health/measure.ts";
 import { errorReplyOf, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import { UserComparison } from "../monitor/user-comparison.ts";
 import { ALL_SLOTS, type NodeLine, type NodeView, signatureOf } from "../node-view.ts";
@@ -11,11 +12,9 @@ import { OperatorError } from "../operator-error.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { domainNamesOf, placeNodes, zonesIn } from "../placement/survey.ts";
 import { redisCliFor } from "../redis-cli.ts";
-import { MAX_LAG_MS, type NodeFacts, numberIn, type OptionalRequest, type Survey } from "./facts.ts";
+import { type NodeFacts, type OptionalRequest, type Survey } from "./facts.ts";
 import { NodeReader, TIMEOUT_MS } from "./node-reader.ts";
 import { askMember, askUnconfirmed } from "./replica-types.ts";
-
-const LAG_POLL_MS = 100;
 
 /** The result of querying one node. `node` and `reader` are undefined if the query failed. */
 interface Visit {
@@ -39,8 +38,8 @@ export class ClusterSurveyor {
     const members = initialView.nodes.filter(({ flags }) => !flags.has("handshake"));
     const visits = await Promise.all(members.map((line) => this.#visit(cluster, line)));
     const byId = new Map(visits.map((visit) => [visit.line.id, visit]));
-    const [lags, zones, differingUsers] = await Promise.all([
-      Promise.all(visits.map((visit) => measureLag(visit, byId.get(visit.line.masterId ?? "")))),
+    const [healths, zones, differingUsers] = await Promise.all([
+      Promise.all(visits.map((visit) => readHealth(visit, byId.get(visit.line.masterId ?? "")))),
       readZones(visits, byId.get(cluster.entry.id)?.reader),
       this.#users.compare(
         visits.flatMap(({ node, reader }) => (node && reader?.userList ? [[node, reader.userList]] : [])),
@@ -59,7 +58,7 @@ export class ClusterSurveyor {
         domainName: nameOf(placed.domain) || "unknown",
         slots,
         flags,
-        lagBytes: lags[i],
+        health: healths[i],
         differingUsers: differingUsers.get(id),
       };
     });
@@ -158,20 +157,8 @@ async function readZones(
   return zones;
 }
 
-/**
- * Waits for a replica to reach the offset that its master had, and returns the bytes that are still missing
- * after `MAX_LAG_MS`. A single comparison of the offsets would mistake a busy shard for a lagging one.
- */
-async function measureLag({ facts, reader }: Visit, master: Visit | undefined): Promise<number | undefined> {
-  const goal = master?.facts.info;
-  const deadlineMs = processMs() + MAX_LAG_MS;
-  for (let { info } = facts, isLast = false; ;) {
-    if (info?.get("master_link_status") !== "up") return undefined;
-    if (info.get("master_replid") !== goal?.get("master_replid")) return undefined;
-    const missing = numberIn(goal, "master_repl_offset") - numberIn(info, "master_repl_offset");
-    if (missing <= 0 || isLast) return Math.max(0, missing);
-    await pause(LAG_POLL_MS);
-    isLast = processMs() >= deadlineMs;
-    info = await reader?.info("replication").catch(() => undefined);
-  }
+async function readHealth({ facts, reader }: Visit, master: Visit | undefined): Promise<Health | undefined> {
+  const { info } = facts;
+  const readAgain = async (): Promise<Info> => (await reader?.info().catch(() => undefined)) ?? info!;
+  return info && (await measureHealth(info, master?.facts.info, readAgain));
 }

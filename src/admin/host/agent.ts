@@ -1,17 +1,18 @@
 // The background tasks of a host: it keeps its nodes in the cluster, repairs the placement, and tracks whether the
-// host is ready. The sync check has a loop of its own, because a repair or a silent peer can take long.
+// host is ready. The check of the nodes has a loop of its own, because a repair or a silent peer can take long.
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
+import { handOverFailing } from "./handover.ts";
 import { addressesOf, type HostLog, type HostSettings, type RecordStore } from "./host.ts";
 import { Membership } from "./membership.ts";
+import { checkNode, type NodeCheck } from "./node-check.ts";
 import { HostRepair } from "./repair.ts";
 import { RepairSchedule } from "./repair-schedule.ts";
 import type { SharedState } from "./shared-state.ts";
 import { idOf, type Network, type NodeReport } from "./survey.ts";
-import { SyncCheck } from "./sync.ts";
 
 const IDLE_INTERVAL_MS = 1000;
 /** The interval while something is about to change. It grows to the idle interval if nothing does. */
@@ -38,9 +39,10 @@ export class HostAgent {
   readonly #membership: Membership;
   readonly #repair: HostRepair;
   readonly #schedule = new RepairSchedule();
-  readonly #sync: SyncCheck;
   #membershipProblem: string | undefined = STARTING;
-  #syncProblem: string | undefined = STARTING;
+  #nodeProblem: string | undefined = STARTING;
+  #checks: readonly NodeCheck[] = [];
+  #runningCheck: Promise<void> | undefined;
   /** The first repair precedes the readiness, so that a rolling restart stops the next host only after it. */
   #awaitsFirstRepair = true;
   #firstAttemptAtMs: number | undefined;
@@ -52,17 +54,28 @@ export class HostAgent {
     const { ask } = parts.pool;
     this.#membership = new Membership({ ...parts, network: { ask, resolve: parts.resolve } });
     this.#repair = new HostRepair({ ...parts, ask });
-    this.#sync = new SyncCheck(ask);
   }
 
   /** The reason why the host is not ready, or undefined if it is. */
   get problem(): string | undefined {
     const repairing = this.#awaitsFirstRepair ? "repairing the placement" : undefined;
-    return this.#membershipProblem ?? this.#syncProblem ?? repairing;
+    return this.#membershipProblem ?? this.#nodeProblem ?? repairing;
+  }
+
+  /** The reason why the host cannot serve clients, or undefined if it can. Another host may be down meanwhile. */
+  get servingProblem(): string | undefined {
+    const isMember = this.parts.state.current.phase === "member";
+    if (isMember && this.#checks.some(({ isServing }) => isServing)) return undefined;
+    return this.problem ?? STARTING;
+  }
+
+  /** Updates `problem` from the nodes' current state. Concurrent calls share one check. */
+  checkNodes(): Promise<void> {
+    return (this.#runningCheck ??= this.#runCheck().finally(() => (this.#runningCheck = undefined)));
   }
 
   start(): void {
-    void this.#repeat(() => this.#checkSync());
+    void this.#repeat(() => this.#watchNodes());
     void this.#repeat(
       () => this.#step().catch((error: unknown) => void (this.#membershipProblem = pathAndReasonOf(error))),
       () => Math.ceil(this.#clusterSize / NODES_PER_INTERVAL) || 1,
@@ -74,9 +87,9 @@ export class HostAgent {
     this.#repair.abort();
   }
 
-  /** The node may return before the next sync check, and before the cluster has flagged it as failed. */
+  /** The node may return before the next check, and before the cluster has flagged it as failed. */
   onNodeRestart(): void {
-    this.#syncProblem = STARTING;
+    this.#nodeProblem = STARTING;
     this.#schedule.isDue = true;
   }
 
@@ -92,10 +105,22 @@ export class HostAgent {
     }
   }
 
-  async #checkSync(): Promise<void> {
-    const { removedPorts } = this.#membership;
-    const nodes = addressesOf(this.parts.settings).filter(({ port }) => !removedPorts.has(port));
-    this.#syncProblem = await this.#sync.findProblem(nodes);
+  async #runCheck(): Promise<void> {
+    const { settings, pool } = this.parts;
+    const nodes = addressesOf(settings).filter(({ port }) => !this.#membership.removedPorts.has(port));
+    this.#checks = await Promise.all(nodes.map((node) => checkNode(pool.ask, node)));
+    this.#nodeProblem = this.#checks.find(({ problem }) => problem !== undefined)?.problem;
+  }
+
+  /** A master whose disk fails refuses writes, but the cluster does not replace it, because it still answers. */
+  async #watchNodes(): Promise<void> {
+    const { settings, pool, log, onChange } = this.parts;
+    await this.checkNodes();
+    const failing = this.#checks.filter(({ hasDiskError }) => hasDiskError).map(({ address }) => address);
+    if (failing.length === 0 || this.#isStopped) return;
+    onChange();
+    this.#schedule.isDue = true; // the masters return when the disk works again
+    await handOverFailing(pool, settings, failing, log);
   }
 
   async #step(): Promise<void> {
@@ -107,7 +132,7 @@ export class HostAgent {
     this.#schedule.observe(entry.view, monotonicMs());
     if (status.kind === "joining") return await this.#finishJoining(status.nodes);
     this.#membershipProblem = undefined;
-    if (!this.#schedule.isDue || this.#syncProblem !== undefined) return;
+    if (!this.#schedule.isDue || this.#nodeProblem !== undefined) return;
     this.#firstAttemptAtMs ??= monotonicMs();
     const isCalm = this.#schedule.findObstacle(entry.view, monotonicMs(), false) === undefined;
     const isOver = isCalm ? (await this.#tryRepair(entry, false)) !== "busy" : this.#schedule.hasFailedNodes;
@@ -118,7 +143,7 @@ export class HostAgent {
   async #finishJoining(nodes: readonly NodeReport[]): Promise<void> {
     const { record } = this.parts;
     const entry = nodes[0]!;
-    const obstacle = this.#schedule.findObstacle(entry.view, monotonicMs(), true) ?? this.#syncProblem;
+    const obstacle = this.#schedule.findObstacle(entry.view, monotonicMs(), true) ?? this.#nodeProblem;
     this.#membershipProblem = obstacle ?? this.#repairError ?? "taking over replicas and slots";
     if (obstacle !== undefined) return;
     this.parts.onChange();
@@ -134,7 +159,8 @@ export class HostAgent {
       if (!(await this.#repair.run(entry, isJoining))) return "busy";
       this.#schedule.onSuccess();
       this.#repairError = undefined;
-      await this.#checkSync(); // the repair may have changed the roles of this host's nodes
+      await this.#runningCheck;
+      await this.checkNodes(); // the repair may have changed the roles of this host's nodes
       return "done";
     } catch (error) {
       this.#schedule.onFailure(monotonicMs());

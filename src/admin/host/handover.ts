@@ -1,4 +1,4 @@
-// Promotes replicas on other hosts in place of a stopping host's masters.
+// Promotes replicas on other hosts in place of a host's masters, when the host stops or its disk fails.
 import { type Address, addressText } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
@@ -6,48 +6,80 @@ import { reasonOf } from "../../io/reason.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { promote } from "../failover.ts";
 import { askText } from "../formation/candidates.ts";
+import { type Health, isInSync, isLasting, type ProblemKind } from "../health/health.ts";
+import { healthAt } from "../health/measure.ts";
 import { isUnreachable, type NodeLine } from "../node-view.ts";
 import { planHandover } from "../placement/handover.ts";
 import { placeNodes, zonesIn } from "../placement/survey.ts";
 import { addressesOf, type HostLog, type HostSettings } from "./host.ts";
 import { readState } from "./shared-state.ts";
 import { idOf, type NodeReport, tryReport } from "./survey.ts";
-import { hasCaughtUp } from "./sync.ts";
 
 /** No further failover starts after this time. */
 const HANDOVER_TIMEOUT_MS = 20_000;
+/** A stopping host waits for healthy replicas for this long in total. */
+const HEALTH_TIMEOUT_MS = 10_000;
 /** The nodes abort a manual failover after five seconds, which a stalled voter or a slow disk can exceed. */
 const FAILOVER_ATTEMPTS = 2;
-/** The time allowed for a replica to catch up, before a failover and after it. */
+/** The time allowed for a former master to sync with the new one. */
 const CATCH_UP_TIMEOUT_MS = 2000;
 /** The former masters redirect clients for this long, so that the clients learn the new masters. */
 const REDIRECT_MS = 500;
 const POLL_INTERVAL_MS = 20;
+/**
+ * The problems with which a replica may still replace a stopping master, best first. A manual failover loses no
+ * write, whereas the election after the stop would lose what the replica lacks.
+ */
+const TOLERATED: readonly (ProblemKind | undefined)[] = [
+  undefined,
+  "indexing",
+  "lagging",
+  "index-memory",
+  "persistence",
+];
 
 const addressOf = ({ ip, port }: NodeLine): Address => ({ host: ip, port });
 
-/** Logs each master that it cannot hand over. */
-export async function handOver(pool: LinkPool, settings: HostSettings, log: HostLog): Promise<void> {
-  const deadlineMs = monotonicMs() + HANDOVER_TIMEOUT_MS;
-  const attemptsLeft = new Map<string, number>();
-  // A failover can fail, and one that was under way can make a further node a master.
-  while (await runRound(pool, settings, { attemptsLeft, deadlineMs, log }));
+interface Handover {
+  readonly pool: LinkPool;
+  readonly settings: HostSettings;
+  readonly log: HostLog;
+  /** The nodes that hand their slots over. */
+  readonly nodes: readonly Address[];
+  /** If false, the masters keep running, so only a healthy replica replaces one. */
+  readonly isStopping: boolean;
+  readonly startedAtMs: number;
+  /** By the ID of each master of the earlier rounds. Each round updates it. */
+  readonly attemptsLeft: Map<string, number>;
 }
 
-interface Round {
-  /** By the ID of each master of the earlier rounds. The round updates it. */
-  readonly attemptsLeft: Map<string, number>;
-  readonly deadlineMs: number;
-  readonly log: HostLog;
+/** Hands over all masters of a stopping host. Logs each master that it cannot hand over. */
+export const handOver = (pool: LinkPool, settings: HostSettings, log: HostLog): Promise<void> =>
+  run({ pool, settings, log, nodes: addressesOf(settings), isStopping: true });
+
+/** Hands over the masters among the nodes that have a healthy replica. */
+export const handOverFailing = (
+  pool: LinkPool,
+  settings: HostSettings,
+  nodes: readonly Address[],
+  log: HostLog,
+): Promise<void> => run({ pool, settings, log, nodes, isStopping: false });
+
+async function run(parts: Omit<Handover, "startedAtMs" | "attemptsLeft">): Promise<void> {
+  const handover = { ...parts, startedAtMs: monotonicMs(), attemptsLeft: new Map<string, number>() };
+  // A failover can fail, and one that was under way can make a further node a master.
+  while (await runRound(handover));
 }
 
 /** Makes one attempt for each master. Returns false if no master has an attempt left. */
-async function runRound(pool: LinkPool, settings: HostSettings, round: Round): Promise<boolean> {
-  const { attemptsLeft, log } = round;
+async function runRound(handover: Handover): Promise<boolean> {
+  const { pool, settings, nodes, isStopping, attemptsLeft, log } = handover;
   const attemptsOf = (node: NodeReport): number => attemptsLeft.get(idOf(node)) ?? FAILOVER_ATTEMPTS;
   const reports = await Promise.all(addressesOf(settings).map((address) => tryReport(pool.ask, address)));
   const own = reports.filter((report) => report !== undefined);
-  const masters = own.filter((node) => node.view.myself.slots.length > 0 && attemptsOf(node) > 0);
+  const masters = own
+    .filter(({ address }) => nodes.some(({ port }) => port === address.port))
+    .filter((node) => node.view.myself.slots.length > 0 && attemptsOf(node) > 0);
   if (masters.length === 0) return false;
   const { view, address } = masters[0]!;
   const zones = zonesIn(await pool.ask(address, "CLUSTER", "SHARDS").catch(() => undefined));
@@ -58,35 +90,38 @@ async function runRound(pool: LinkPool, settings: HostSettings, round: Round): P
   for (const master of masters) {
     const ids = plan.get(idOf(master)) ?? [];
     const candidates = ids.map((id) => addressOf(view.nodes.find((line) => line.id === id)!));
-    const promoted = await promoteFirst(pool, master, candidates, round);
+    const promoted = await promoteBest(handover, master, candidates);
     const isRetry = attemptsLeft.has(idOf(master));
     const mayRetry = promoted === undefined && candidates.length > 0;
     attemptsLeft.set(idOf(master), mayRetry ? attemptsOf(master) - 1 : 0);
     if (promoted !== undefined) {
       demoted.push(master.address);
       log.notice(`Node ${master.address.port} has handed its slots over to ${addressText(promoted)}.`);
-    } else if (isRetry && attemptsOf(master) === 0)
+    } else if (isStopping && isRetry && attemptsOf(master) === 0)
       log.warn(`Node ${master.address.port} stops as a master: no replica on a running host was promoted.`);
   }
-  if (demoted.length > 0)
+  if (isStopping && demoted.length > 0)
     await Promise.all([pause(REDIRECT_MS), ...demoted.map((node) => untilCaughtUp(pool, node))]);
   return true;
 }
 
-async function promoteFirst(
-  pool: LinkPool,
+async function promoteBest(
+  handover: Handover,
   master: NodeReport,
   candidates: readonly Address[],
-  { deadlineMs, log }: Round,
 ): Promise<Address | undefined> {
-  for (const replica of candidates) {
-    if (monotonicMs() > deadlineMs) break;
+  const { pool, startedAtMs, log } = handover;
+  // Without a majority of the masters, the election would only pause the writes.
+  const isClusterUp = (): Promise<boolean> =>
+    askText(pool.ask, master.address, "CLUSTER", "INFO").then(
+      (info) => infoFields(info).get("cluster_state") === "ok",
+      () => false,
+    );
+  if (!(await isClusterUp())) return undefined;
+  for (const replica of await rankCandidates(handover, candidates)) {
+    if (monotonicMs() - startedAtMs > HANDOVER_TIMEOUT_MS || !(await isClusterUp())) break;
     try {
-      // Without a majority of the masters, the election would only pause the writes.
-      const info = infoFields(await askText(pool.ask, master.address, "CLUSTER", "INFO"));
-      if (info.get("cluster_state") !== "ok") break;
-      if ((await readState(pool.ask, replica))?.activity === "stop") continue;
-      if ((await untilCaughtUp(pool, replica)) && (await promote(await pool.linkTo(replica)))) return replica;
+      if (await promote(await pool.linkTo(replica))) return replica;
     } catch (error) {
       log.warn(`Cannot promote ${addressText(replica)}: ${reasonOf(error)}`);
     }
@@ -94,11 +129,28 @@ async function promoteFirst(
   return undefined;
 }
 
-async function untilCaughtUp({ ask }: LinkPool, replica: Address): Promise<boolean> {
-  const deadlineMs = monotonicMs() + CATCH_UP_TIMEOUT_MS;
-  while (!(await hasCaughtUp(ask, replica).catch(() => false))) {
-    if (monotonicMs() > deadlineMs) return false;
-    await pause(POLL_INTERVAL_MS);
+/** Returns the candidates that may take over, best first. A stopping host first waits for a healthy one. */
+async function rankCandidates(handover: Handover, candidates: readonly Address[]): Promise<Address[]> {
+  const { pool, isStopping, startedAtMs } = handover;
+  const measure = async (replica: Address): Promise<{ replica: Address; health: Health }[]> =>
+    (await readState(pool.ask, replica))?.activity === "stop"
+      ? []
+      : [{ replica, health: await healthAt(pool.ask, replica) }];
+  const rankOf = ({ health }: { health: Health }): number => TOLERATED.indexOf(health.problem?.kind);
+  for (; ; await pause(POLL_INTERVAL_MS)) {
+    const running = (await Promise.all(candidates.map((each) => measure(each).catch(() => [])))).flat();
+    const mayImprove =
+      running.every((each) => rankOf(each) !== 0) && running.some(({ health }) => !isLasting(health));
+    if (isStopping && mayImprove && monotonicMs() - startedAtMs < HEALTH_TIMEOUT_MS) continue;
+    return running
+      .filter((each) => (isStopping ? rankOf(each) >= 0 : rankOf(each) === 0))
+      .toSorted((a, b) => rankOf(a) - rankOf(b))
+      .map(({ replica }) => replica);
   }
-  return true;
+}
+
+async function untilCaughtUp({ ask }: LinkPool, replica: Address): Promise<void> {
+  const deadlineMs = monotonicMs() + CATCH_UP_TIMEOUT_MS;
+  while (!(await healthAt(ask, replica).then(isInSync, () => false)) && monotonicMs() < deadlineMs)
+    await pause(POLL_INTERVAL_MS);
 }

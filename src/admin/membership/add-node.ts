@@ -6,6 +6,7 @@ import { otherDatabasesText } from "../../cluster/solo.ts";
 import { pause } from "../../io/clock.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { copyFunctions } from "../functions.ts";
+import { healthOf, isInSync } from "../health/health.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import {
@@ -187,7 +188,7 @@ async function replicate(
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
   for (;;) {
     const fields = infoFields(await node.text("INFO", "replication"));
-    if (fields.get("master_link_status") === "up") break;
+    if (fields.get("role") !== "master" && isInSync(healthOf(fields))) break;
     const error = fields.get("master_sync_error");
     if (error !== undefined)
       throw new OperatorError(

@@ -124,7 +124,8 @@ async function untilStayingInSync(cluster: LiveCluster, leaving: ReadonlySet<str
   await Promise.all(
     masters.map((master) => {
       const replicas = staying.filter(({ masterId }) => masterId === master.id);
-      return untilInSync(cluster, master, replicas, namesOf(nodes));
+      const candidates = replicas.map(({ id }) => id);
+      return untilInSync(cluster, master, replicas, namesOf(nodes), candidates);
     }),
   );
 }

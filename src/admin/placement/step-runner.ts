@@ -128,8 +128,11 @@ export class StepRunner {
     return this.#lines.find((line) => line.id === id)!;
   }
 
-  /** @param except a replica that is about to leave the shard */
-  async #untilShardInSync(master: string, except?: string): Promise<void> {
+  /**
+   * @param except a replica that is about to leave the shard
+   * @param candidate a replica that is about to be promoted
+   */
+  async #untilShardInSync(master: string, except?: string, candidate?: string): Promise<void> {
     const replicas = this.#lines.filter(
       (line) =>
         line.masterId === master &&
@@ -137,12 +140,19 @@ export class StepRunner {
         line.id !== except &&
         !this.options.leaving?.has(line.id),
     );
-    await untilInSync(this.cluster, this.#lineOf(master), replicas, this.#nameOf);
+    await untilInSync(
+      this.cluster,
+      this.#lineOf(master),
+      replicas,
+      this.#nameOf,
+      candidate ? [candidate] : [],
+    );
   }
 
   async #failOver({ node, master }: Step): Promise<void> {
     for (let attempt = 0; attempt < FAILOVER_ATTEMPTS; attempt++) {
-      await this.#untilShardInSync(master);
+      await this.#untilShardInSync(master, undefined, node);
+      await this.options.beforeStep?.(); // the wait may have been long
       const replica = await this.cluster.connectTo(this.#lineOf(node));
       await requireTypesOf(await this.cluster.connectTo(this.#lineOf(master)), replica);
       if (await promote(replica)) return;

@@ -1,74 +1,69 @@
-// Waits until replicas have their master's data, and gives up on a replica that makes no progress.
+// Waits until replicas are healthy, and gives up on a replica that makes no progress.
 import { monotonicMs } from "../../io/clock.ts";
 import { infoFields } from "../../resp/info-fields.ts";
-import { printableLine } from "../../resp/printable.ts";
-import { isLoadingError, type LiveCluster, type LiveNode } from "../live-cluster.ts";
+import { type Health, healthOf, type Info, isInSync, isLasting } from "../health/health.ts";
+import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 
 const POLL_INTERVAL_MS = 50;
-/** The total time that a replica may spend neither receiving a full sync nor advancing its offset. */
+/** The total time that a replica may spend neither loading, indexing, nor advancing its offset. */
 const MAX_IDLE_MS = 60_000;
+const BUSY_PROBLEMS: ReadonlySet<string | undefined> = new Set(["loading", "full-sync", "indexing"]);
+const LOADING: Info = new Map([["loading", "1"]]);
 
-type Fields = ReadonlyMap<string, string>;
-
-const replicationOf = async (node: LiveNode): Promise<Fields> =>
-  infoFields(await node.text("INFO", "replication"));
-
-const countOnline = (master: Fields): number =>
+const countOnline = (master: Info): number =>
   [...master].filter(([name, link]) => /^slave\d+$/.test(name) && link.includes("state=online")).length;
-
-const isLinked = (replica: Fields | undefined, master: Fields): boolean =>
-  replica?.get("master_link_status") === "up" && replica.get("master_replid") === master.get("master_replid");
-
-const isTransferring = (replica: Fields | undefined): boolean =>
-  replica === undefined || replica.get("master_sync_in_progress") === "1";
 
 /**
  * Waits until each replica has reached an offset that its master had while it was streaming to all of them. With
  * `cluster-write-acks`, the stream up to that offset announces them as in sync. Rejects with an OperatorError if
  * a node fails or a replica is stuck.
+ * @param candidates the IDs of the replicas that must also be able to take over. It is enough for one to be able to.
  */
 export async function untilInSync(
   cluster: LiveCluster,
   master: NodeLine,
   replicas: readonly NodeLine[],
   nameOf: (id: string) => string,
+  candidates: readonly string[] = [],
 ): Promise<void> {
-  const source = await cluster.connectTo(master);
-  let targetOffset: number | undefined;
-  for (let idleMs = 0, lastLowest = -1; ;) {
+  let target: Info | undefined;
+  for (let idleMs = 0, lastLagBytes = Infinity; ;) {
     const polledAtMs = monotonicMs();
-    const states = await Promise.all(replicas.map((line) => readReplica(cluster, line)));
-    const upstream = await replicationOf(source);
+    const upstream = await readInfo(cluster, master);
     if (upstream.get("role") !== "master")
       throw new OperatorError(`${nameOf(master.id)} is no longer a master`);
-    const unlinked = states.findIndex((fields) => !isLinked(fields, upstream));
-    const isStreaming = unlinked < 0 && countOnline(upstream) >= replicas.length;
-    targetOffset = isStreaming ? (targetOffset ?? Number(upstream.get("master_repl_offset"))) : undefined;
-    const offsets = states.map((fields) => Number(fields?.get("slave_repl_offset")));
-    const lowest = isStreaming ? Math.min(...offsets) : -1;
-    if (lowest >= (targetOffset ?? Infinity)) return;
+    const infos = await Promise.all(replicas.map((line) => readInfo(cluster, line)));
+    const isLinked = infos.every((info) => healthOf(info, upstream).lagBytes !== undefined);
+    const isStreaming = isLinked && countOnline(upstream) >= replicas.length;
+    const isSameHistory = target?.get("master_replid") === upstream.get("master_replid");
+    target = isStreaming ? (isSameHistory ? target : upstream) : undefined;
+    const healths = infos.map((info) => healthOf(info, target ?? upstream));
+    const chosen = healths.filter((_, i) => candidates.includes(replicas[i]!.id));
+    const hasCandidate = chosen.length === 0 || chosen.some(({ problem }) => problem === undefined);
+    if (isStreaming && healths.every(isInSync) && hasCandidate) return;
 
-    if (idleMs > MAX_IDLE_MS) {
-      const stuck = unlinked < 0 ? offsets.indexOf(Math.min(...offsets)) : unlinked;
-      const reason = printableLine(states[stuck]?.get("master_sync_error") ?? "see its log");
-      throw new OperatorError(
-        `${nameOf(replicas[stuck]!.id)} cannot sync with ${nameOf(master.id)}: ${reason}`,
-      );
-    }
+    const failure = (health: Health): OperatorError => {
+      const text = health.problem?.text ?? `is not online on ${nameOf(master.id)}; see its log`;
+      return new OperatorError(`${nameOf(replicas[healths.indexOf(health)]!.id)} ${text}`);
+    };
+    if (chosen.length > 0 && chosen.every(isLasting)) throw failure(chosen[0]!);
+    if (idleMs > MAX_IDLE_MS) throw failure(healths.find((health) => !isInSync(health)) ?? healths[0]!);
     await cluster.pause(POLL_INTERVAL_MS);
-    if (lowest <= lastLowest && !states.some(isTransferring)) idleMs += monotonicMs() - polledAtMs;
-    lastLowest = lowest;
+    const lagBytes = isStreaming ? Math.max(...healths.map((health) => health.lagBytes!)) : Infinity;
+    const isBusy = healths.some(({ problem }) => BUSY_PROBLEMS.has(problem?.kind));
+    if (lagBytes >= lastLagBytes && !isBusy) idleMs += monotonicMs() - polledAtMs;
+    lastLagBytes = lagBytes;
   }
 }
 
-/** Returns undefined while the replica is loading data and therefore refuses a new connection's first request. */
-async function readReplica(cluster: LiveCluster, line: NodeLine): Promise<Fields | undefined> {
+/** A node that is loading its data refuses a new connection's first request. */
+export async function readInfo(cluster: LiveCluster, line: NodeLine): Promise<Info> {
   try {
-    return await replicationOf(await cluster.connectTo(line));
+    return infoFields(await (await cluster.connectTo(line)).text("INFO"));
   } catch (error) {
-    if (isLoadingError(error)) return undefined;
+    if (isLoadingError(error)) return LOADING;
     throw error;
   }
 }

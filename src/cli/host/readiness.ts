@@ -9,6 +9,14 @@ import { printableLine } from "../../resp/printable.ts";
 
 /** A reason is logged only if it lasts this long, because most change several times a second during a start. */
 const LOG_DELAY_MS = 1000;
+const STOPPING = "the host is stopping";
+
+interface Probes {
+  /** Checks the nodes, and calls `report` with the result. */
+  refresh(): Promise<void>;
+  /** Returns the reason why the host cannot serve clients. */
+  findServingProblem(): string | undefined;
+}
 
 export class Readiness {
   #problem: string | undefined = "the host is starting";
@@ -25,13 +33,13 @@ export class Readiness {
       log.warn("This runtime cannot notify systemd: use Type=exec, and poll /ready on --http-port.");
   }
 
-  /** Serves `/ready` and `/live`. Rejects with a StartError. */
-  async serve(hosts: readonly string[], port: number): Promise<void> {
+  /** Serves `/ready`, `/serving` and `/live`. Rejects with a StartError. */
+  async serve(hosts: readonly string[], port: number, probes: Probes): Promise<void> {
     const connections = new ConnectionLimit();
     for (const listener of await listenOnAll(hosts, port))
       listener.serve((connection) => {
         connections.add(connection);
-        return answerOneRequest(connection, async (request) => this.#respond(request));
+        return answerOneRequest(connection, (request) => this.#respond(request, probes));
       });
   }
 
@@ -46,7 +54,7 @@ export class Readiness {
   }
 
   reportStopping(): void {
-    this.#logged = "the host is stopping";
+    this.#logged = STOPPING;
     this.report(this.#logged);
     this.#notify("STOPPING=1");
   }
@@ -62,14 +70,24 @@ export class Readiness {
     if (failure !== undefined) this.log.warn(`Could not notify systemd: ${failure}`);
   }
 
-  #respond(request: HttpRequest): string {
+  async #respond(request: HttpRequest, probes: Probes): Promise<string> {
     const reply = (status: string, body: string): string =>
       formatHttpResponse(request, status, `${printableLine(body)}\n`, "text/plain; charset=utf-8");
-    if (!["GET", "HEAD"].includes(request.method) || !["/live", "/ready"].includes(request.path))
-      return reply("404 Not Found", "GET /ready or /live");
-    if (request.path === "/live") return reply("200 OK", "live");
-    return this.#problem === undefined
-      ? reply("200 OK", "ready")
-      : reply("503 Service Unavailable", this.#problem);
+    const verdict = (problem: string | undefined): string =>
+      problem === undefined
+        ? reply("200 OK", request.path.slice(1))
+        : reply("503 Service Unavailable", problem);
+    switch (["GET", "HEAD"].includes(request.method) && request.path) {
+      case "/live":
+        return verdict(undefined);
+      case "/serving":
+        return verdict(this.#problem === STOPPING ? STOPPING : probes.findServingProblem());
+      case "/ready":
+        // The caller may stop another host on this answer, so it must not be older than the request.
+        if (this.#problem === undefined) await probes.refresh();
+        return verdict(this.#problem);
+      default:
+        return reply("404 Not Found", "GET /ready, /serving or /live");
+    }
   }
 }

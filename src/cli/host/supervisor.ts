@@ -85,7 +85,10 @@ export class HostSupervisor {
     const stopRequest = new Promise<void>((resolve) => (this.#requestStop = resolve));
     try {
       if (this.plan.httpPort !== undefined)
-        await this.#readiness.serve(this.address.bind, this.plan.httpPort);
+        await this.#readiness.serve(this.address.bind, this.plan.httpPort, {
+          refresh: () => this.#agent.checkNodes().then(() => this.#reportReadiness()),
+          findServingProblem: () => this.#agent.servingProblem ?? this.#proxy?.problem,
+        });
       if (this.#stopRequestedAtMs !== undefined) return true;
       for (const node of this.#nodes) void node.run();
       this.#proxy?.start();

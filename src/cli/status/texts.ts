@@ -6,16 +6,28 @@ import { countSlots, type NodeLine } from "../../admin/node-view.ts";
 import { namesOf } from "../../admin/live-cluster.ts";
 import { columns } from "../../admin/table.ts";
 import { count, countOf, grouped } from "../../admin/counts.ts";
-import { rangesText } from "../../admin/reshard/texts.ts";
+import { rangesText, sizeText } from "../../admin/reshard/texts.ts";
 import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
 
 const MEGABYTE = 2 ** 20;
-const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "clients", "links"];
+const HEAD = [
+  "node",
+  "role",
+  "serves",
+  "slots",
+  "keys",
+  "memory",
+  "ops/s",
+  "clients",
+  "links",
+  "maxmemory",
+  "lag",
+];
 /** Number of leading text columns, which are left-aligned. The numeric columns are right-aligned. */
 const TEXT_COLUMNS = 3;
 
 /** The statistics cells of a node that does not respond. */
-const EMPTY_CELLS: readonly string[] = ["", "", "", "", ""];
+const EMPTY_CELLS: readonly string[] = ["", "", "", "", "", "", ""];
 
 const UNSAFE_PLACEMENT = "placement is unsafe: one failure domain can take slots down (see slotmesh doctor)";
 
@@ -25,7 +37,7 @@ const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
 const slotsOf = (nodes: readonly NodeLine[]): number => countSlots(nodes.flatMap(({ slots }) => slots));
 
 export function statusTable(status: ClusterStatus): string {
-  const { isOk, unreachable, nodes, stats, differingUsers, isPlacementUnsafe } = status;
+  const { isOk, unreachable, unwritable, nodes, stats, differingUsers, isPlacementUnsafe } = status;
   const nameOf = namesOf(nodes);
   const inOrder = nodes.toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
   const rows = inOrder.map((line) => {
@@ -41,15 +53,21 @@ export function statusTable(status: ClusterStatus): string {
   const [head = "", ...lines] = columns([HEAD, ...rows], TEXT_COLUMNS);
   const served = countOf(slotsOf(nodes) - slotsOf(unreachable), SLOT_COUNT, "slot");
   const missing = unreachable.length === 0 ? "" : `, ${grouped(slotsOf(unreachable))} unreachable`;
+  const refusing = unwritable.length === 0 ? "" : `, ${grouped(slotsOf(unwritable))} refusing writes`;
   const state = inColour(isOk ? "ok" : "fail", isOk ? "green" : "red");
   return [
-    `cluster ${state}: ${count(nodes.length, "node")}, ${served} served${missing}`,
+    `cluster ${state}: ${count(nodes.length, "node")}, ${served} served${missing}${refusing}`,
     inColour(head, "dim"),
     ...lines.map((text, i) => {
       const line = inOrder[i]!;
       const own = stats.get(line.id);
       if (typeof own === "string") return inColour(`${text.trimEnd()}  ${own}`, "red");
       return text.replace(roleOf(line), (role) => inColour(role, ROLE_COLOURS[roleOf(line)]));
+    }),
+    ...inOrder.flatMap(({ id }) => {
+      const own = stats.get(id);
+      const problem = typeof own === "object" ? own.health.problem : undefined;
+      return problem === undefined ? [] : inColour(`${nameOf(id)} ${problem.text}`, "yellow");
     }),
     ...Array.from(differingUsers, ([id, names]) =>
       inColour(`users differ on ${nameOf(id)}: ${names.join(", ")} (see slotmesh acl --help)`, "yellow"),
@@ -59,25 +77,32 @@ export function statusTable(status: ClusterStatus): string {
   ].join("\n");
 }
 
+const megabytes = (bytes: number): string => `${(bytes / MEGABYTE).toFixed(1)} MB`;
+
 const cellsOf = (
-  { keys, memoryBytes, opsPerSecond, clients, links }: NodeStats,
+  { keys, memoryBytes, maxMemoryBytes, opsPerSecond, clients, links, health }: NodeStats,
   others: number,
 ): string[] => [
   grouped(keys),
-  `${(memoryBytes / MEGABYTE).toFixed(1)} MB`,
+  megabytes(memoryBytes),
   grouped(opsPerSecond),
   grouped(clients),
   `${links}/${others}`,
+  maxMemoryBytes === 0 ? "none" : megabytes(maxMemoryBytes),
+  health.lagBytes === undefined ? "-" : sizeText(health.lagBytes),
 ];
 
 /** Scripts depend on these key names, so they are spelled out and do not follow the names in NodeStats. */
-const jsonStats = (stats: NodeStats): Readonly<Record<string, number | boolean | undefined>> => ({
+const jsonStats = (stats: NodeStats): Readonly<Record<string, string | number | boolean | undefined>> => ({
   keys: stats.keys,
   memoryBytes: stats.memoryBytes,
   opsPerSecond: stats.opsPerSecond,
   clients: stats.clients,
   links: stats.links,
   isFollowing: stats.isReplicating,
+  maxMemoryBytes: stats.maxMemoryBytes,
+  lagBytes: stats.health.lagBytes,
+  problem: stats.health.problem?.kind,
 });
 
 export function statusJson({ isOk, unreachable, nodes, stats, differingUsers }: ClusterStatus): string {

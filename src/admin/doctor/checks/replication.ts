@@ -1,12 +1,12 @@
 // Checks whether each shard has enough working replicas.
 import { modulesText, typesText } from "../../../rdb/module-types.ts";
 import { count } from "../../counts.ts";
+import { MAX_LAG_MS } from "../../health/measure.ts";
 import { groupBy } from "../../placement/model.ts";
 import { sizeText } from "../../reshard/texts.ts";
 import {
   isRunning,
   isWorking,
-  MAX_LAG_MS,
   type NodeFacts,
   numberIn,
   servingShards,
@@ -136,13 +136,21 @@ function* checkLinks(nodes: readonly NodeFacts[]): Iterable<Draft> {
         : "The replica's log has the cause. Check masterauth, masteruser, tls-replication and protected-mode.",
       nodes: group,
     };
-  const lagging = nodes.filter(({ lagBytes = 0 }) => lagBytes > 0);
-  const worstBytes = Math.max(0, ...lagging.map(({ lagBytes = 0 }) => lagBytes));
+  const lagging = nodes.filter(({ health }) => health?.problem?.kind === "lagging");
+  const worstBytes = Math.max(0, ...lagging.map(({ health }) => health?.lagBytes ?? 0));
   yield {
     id: "replica-lagging",
     severity: "warning",
     message: `${subject(lagging, "replica", "is", "are")} more than ${MAX_LAG_MS / 1000} s behind the master, by up to ${sizeText(worstBytes)}. A failover may lose those writes.`,
     remedy: "Check the replica's CPU, disk and network, or spread the writes: slotmesh rebalance --by load",
     nodes: lagging,
+  };
+  const indexing = nodes.filter(({ health }) => health?.problem?.kind === "indexing");
+  yield {
+    id: "indexes-building",
+    severity: "warning",
+    message: `${subject(indexing, "node", "is", "are")} building search indexes. Searches wait while such a node serves slots.`,
+    remedy: "Wait before you stop a host or promote such a node. FT.INFO shows the progress.",
+    nodes: indexing,
   };
 }

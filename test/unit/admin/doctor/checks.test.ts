@@ -5,6 +5,7 @@ import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
 import type { NodeFacts, Survey } from "../../../../src/admin/doctor/facts.ts";
 import { FINDING_IDS, type FindingId, type Severity } from "../../../../src/admin/doctor/model.ts";
 import { openUsersIn, settingsIn } from "../../../../src/admin/doctor/node-reader.ts";
+import { healthOf } from "../../../../src/admin/health/health.ts";
 import { type NodeLine, splitSlots } from "../../../../src/admin/node-view.ts";
 import { COMMANDS } from "../../../../src/cli/command-line/commands.ts";
 import { reportText } from "../../../../src/cli/doctor/texts.ts";
@@ -26,6 +27,12 @@ const fields = (...layers: (Values | undefined)[]): Map<string, string> =>
     Object.entries<Values[string]>(Object.assign({}, ...layers)).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, String(value)] as const],
     ),
+  );
+
+const healthAtOffset = (offset: number, indexing = 0) =>
+  healthOf(
+    fields({ master_repl_offset: offset, search_number_of_active_indexes_indexing: indexing }),
+    fields({ master_repl_offset: 100 }),
   );
 
 const view = ({ signature = "agreed", suspects = [] as string[], openSlots = [] as number[] }): Change => ({
@@ -197,8 +204,12 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ["link up", safe({})],
   ],
   "replica-lagging": [
-    ["one byte", safe({ "b:1": { lagBytes: 1 } }), "warning", "b:1"],
-    ["no byte", safe({ "b:1": { lagBytes: 0 } })],
+    ["one byte", safe({ "b:1": { health: healthAtOffset(99) } }), "warning", "b:1"],
+    ["no byte", safe({ "b:1": { health: healthAtOffset(100) } })],
+  ],
+  "indexes-building": [
+    ["one index", safe({ "b:1": { health: healthAtOffset(100, 1) } }), "warning", "b:1"],
+    ["no index", safe({ "b:1": { health: healthAtOffset(100) } })],
   ],
   "memory-low": [
     ["79%", info("a:1", { ...FULL, used_memory: 79 })],

@@ -1,0 +1,91 @@
+// Decides whether a node is healthy. For a replica, the question is: could it take over now, without a loss or an
+// outage? Readiness, handover, failback, `failover`, `drain`, `status` and `doctor` all use this answer.
+import { printableLine } from "../../resp/printable.ts";
+import { sizeText } from "../reshard/texts.ts";
+
+/** The fields of a reply to INFO. */
+export type Info = ReadonlyMap<string, string>;
+
+/** The problems of replication. A node without them has its master's data. */
+const SYNC_PROBLEMS = ["loading", "full-sync", "disconnected", "lagging"] as const;
+export type ProblemKind = (typeof SYNC_PROBLEMS)[number] | "persistence" | "index-memory" | "indexing";
+
+export interface Problem {
+  readonly kind: ProblemKind;
+  /** A printable predicate, which follows the node's name in a sentence. */
+  readonly text: string;
+}
+
+export interface Health {
+  /** Undefined for a healthy node. A problem of replication hides the others. */
+  readonly problem: Problem | undefined;
+  /** The bytes of the master's stream that a replica lacks. Undefined if the offsets are not comparable. */
+  readonly lagBytes: number | undefined;
+}
+
+const numberIn = (info: Info | undefined, name: string): number => Number(info?.get(name)) || 0;
+
+/**
+ * @param master the INFO of the node's master. A replica must have reached its offset, so read it earlier than
+ * `node`. Without it, the offset is not checked.
+ */
+export function healthOf(node: Info, master?: Info): Health {
+  const linkProblem = findLinkProblem(node, master);
+  if (linkProblem !== undefined) return { problem: linkProblem, lagBytes: undefined };
+  const lagBytes =
+    master && Math.max(0, numberIn(master, "master_repl_offset") - numberIn(node, "master_repl_offset"));
+  const problem = lagBytes
+    ? lagProblem(node, lagBytes)
+    : (findPersistenceProblem(node) ?? findIndexProblem(node, master));
+  return { problem, lagBytes };
+}
+
+export const isInSync = ({ problem }: Health): boolean =>
+  !SYNC_PROBLEMS.some((kind) => kind === problem?.kind);
+
+/** True if the problem lasts until an operator acts. */
+export const isLasting = ({ problem }: Health): boolean =>
+  problem?.kind === "persistence" || problem?.kind === "index-memory";
+
+function findLinkProblem(node: Info, master: Info | undefined): Problem | undefined {
+  const error = node.get("master_sync_error");
+  if (node.get("loading") === "1") return { kind: "loading", text: "is loading its data" };
+  if (error !== undefined)
+    return { kind: "disconnected", text: `cannot sync with its master: ${printableLine(error)}` };
+  if (node.get("master_sync_in_progress") === "1")
+    return { kind: "full-sync", text: "is in a full sync with its master" };
+  const isOtherHistory = master !== undefined && master.get("master_replid") !== node.get("master_replid");
+  if (node.get("master_link_status") === "down" || isOtherHistory)
+    return { kind: "disconnected", text: "is not in sync with its master; see its log" };
+  return undefined;
+}
+
+function lagProblem(node: Info, lagBytes: number): Problem {
+  const isSilent = numberIn(node, "master_last_io_seconds_ago") > 0;
+  const cause = isSilent ? ", and its replication link is silent" : "";
+  return { kind: "lagging", text: `is ${sizeText(lagBytes)} behind its master${cause}` };
+}
+
+/** True if the node replies MISCONF to writes, or would do so as a master. */
+export const refusesWrites = (node: Info): boolean =>
+  node.get("aof_last_write_status") === "err" ||
+  // Other servers lack the second field. By default, they stop writes.
+  (node.get("rdb_last_bgsave_status") === "err" && node.get("rdb_error_stops_writes") !== "0");
+
+function findPersistenceProblem(node: Info): Problem | undefined {
+  if (!refusesWrites(node) && node.get("cluster_config_last_write_status") !== "err") return undefined;
+  return {
+    kind: "persistence",
+    text: "cannot write to its disk, which may be full or read-only; see its log",
+  };
+}
+
+/** An index that lacks memory never finishes. It is a replica's problem only if the master can still search it. */
+function findIndexProblem(node: Info, master: Info | undefined): Problem | undefined {
+  const stuckOn = (info: Info): number => numberIn(info, "search_number_of_indexes_out_of_memory");
+  if (master !== undefined && stuckOn(node) > stuckOn(master))
+    return { kind: "index-memory", text: "has too little memory for its search indexes" };
+  if (numberIn(node, "search_number_of_active_indexes_indexing") > stuckOn(node))
+    return { kind: "indexing", text: "is building its search indexes" };
+  return undefined;
+}

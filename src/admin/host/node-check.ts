@@ -1,0 +1,36 @@
+// Checks a host's nodes. The results are the main conditions of `/ready` and `/serving`.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { Address } from "../../client/address.ts";
+import { isErrorReply } from "../../client/command-link.ts";
+import type { Ask } from "../../client/link-pool.ts";
+import { reasonOf } from "../../io/reason.ts";
+import { infoFields } from "../../resp/info-fields.ts";
+import { healthAt } from "../health/measure.ts";
+
+export interface NodeCheck {
+  readonly address: Address;
+  /** The reason why it is not safe to stop another host. */
+  readonly problem: string | undefined;
+  /** True if the node answers, and at most a minority of the slots waits for a failover. */
+  readonly isServing: boolean;
+  readonly hasDiskError: boolean;
+}
+
+export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> {
+  const name = `node ${address.port}`;
+  try {
+    const cluster = infoFields(String(await ask(address, "CLUSTER", "INFO")));
+    const { problem } = await healthAt(ask, address);
+    const isUp = cluster.get("cluster_state") === "ok";
+    const hasDiskError = problem?.kind === "persistence";
+    const text = isUp || hasDiskError ? problem?.text : "reports that the cluster is down";
+    const okSlots = Number(cluster.get("cluster_slots_ok"));
+    const isFailingOver = Number(cluster.get("cluster_slots_fail")) > 0 && 2 * okSlots > SLOT_COUNT;
+    return { address, problem: text && `${name} ${text}`, isServing: isUp || isFailingOver, hasDiskError };
+  } catch (error) {
+    const text = isErrorReply(error, "LOADING ")
+      ? "is loading its data"
+      : `does not answer: ${reasonOf(error)}`;
+    return { address, problem: `${name} ${text}`, isServing: false, hasDiskError: false };
+  }
+}
