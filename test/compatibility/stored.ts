@@ -40,7 +40,7 @@ export function store(release: Release, name: string, dir: string, ports: readon
     if (file.endsWith(".conf")) {
       let text = bytes.toString().replaceAll(dir, "{dir}");
       for (const [i, port] of ports.entries()) text = namePorts(text, port, `{port${i}}`, `{bus${i}}`);
-      put(target, text);
+      put(target, text.replaceAll(`firstPort=${ports[0]},`, "firstPort={port0},")); // in `cluster-host-state`
     } else if (bytes.length > COMPRESS_ABOVE_BYTES) put(`${target}.gz`, gzipSync(bytes));
     else put(target, bytes);
   }

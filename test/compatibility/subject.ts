@@ -11,10 +11,10 @@ import { type Child, run, spawn, type SpawnOptions } from "../support/process.ts
 import { type Flags, MAIN, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
-export const RELEASES = ["6c12dee", "b2bb7648", "e0e89448"] as const;
+export const RELEASES = ["6c12dee", "b2bb7648", "e0e89448", "d4308903"] as const;
 export type Release = (typeof RELEASES)[number];
 
-const CHECKOUT = resolve(process.env["SLOTMESH_CHECKOUT"] ?? ROOT);
+export const CHECKOUT = resolve(process.env["SLOTMESH_CHECKOUT"] ?? ROOT);
 const SLOTMESH = [process.execPath, CHECKOUT === resolve(ROOT) ? MAIN : join(CHECKOUT, "src/main.ts")];
 export const START_MS = 60_000;
 

@@ -19,12 +19,15 @@ export const VITEST = [
   "--hookTimeout=120000",
 ];
 
-/** Returns the project's directory. */
-export function linkedProject(scope: Scope, files: Files): string {
+/**
+ * Returns the project's directory.
+ * @param checkout the built checkout to copy. Default: this one.
+ */
+export function linkedProject(scope: Scope, files: Files, checkout = ROOT): string {
   const dir = tempDir(scope);
   mkdirSync(`${dir}/node_modules/slotmesh`, { recursive: true });
   for (const name of ["dist", "package.json"])
-    cpSync(`${ROOT}${name}`, `${dir}/node_modules/slotmesh/${name}`, { recursive: true });
+    cpSync(`${checkout}/${name}`, `${dir}/node_modules/slotmesh/${name}`, { recursive: true });
   for (const name of LINKED) symlinkSync(`${ROOT}node_modules/${name}`, `${dir}/node_modules/${name}`);
   for (const [name, text] of Object.entries({ "package.json": "{}", ...files }))
     writeFileSync(`${dir}/${name}`, text);

@@ -1,0 +1,33 @@
+// Starts a `slotmesh host` that is alone in its cluster.
+import type { Scope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
+import type { Child } from "../../support/process.ts";
+import { consecutivePorts, spawnSlotmesh, START_MS } from "../subject.ts";
+import { HOST_FLAGS } from "./dataset.ts";
+
+export interface HostPorts {
+  readonly nodes: readonly [number, number];
+  readonly proxy: number;
+  readonly http: number;
+}
+
+export async function hostPorts(): Promise<HostPorts> {
+  const [first] = await consecutivePorts(4);
+  return { nodes: [first, first + 1], proxy: first + 2, http: first + 3 };
+}
+
+/** Resolves when `/ready` returns 200. */
+export async function startHost(
+  scope: Scope,
+  dir: string,
+  { nodes, proxy, http }: HostPorts,
+  args: readonly string[] = [],
+): Promise<Child> {
+  const own = ["--dir", dir, "--port", nodes[0], "--proxy-port", proxy, "--http-port", http];
+  const host = spawnSlotmesh(scope, ["host", ...HOST_FLAGS, ...own, ...args]);
+  const isReady = async (): Promise<boolean> => (await fetch(`http://127.0.0.1:${http}/ready`)).ok;
+  await eventually(isReady, START_MS).catch(() => {
+    throw new Error(`the host is not ready:\n${host.output}`);
+  });
+  return host;
+}
