@@ -222,9 +222,10 @@ export {
   searchReadKey,
   searchRemove,
   searchRemoveSlots,
+  searchResultLength,
   searchRun,
 } from "./search/exports";
 export { geohashOf as searchGeohash } from "./search/query/spans";
-export { searchFieldBytes, searchStats } from "./search/stats";
+export { searchDocumentCount, searchFieldBytes, searchStats, searchTotalLength } from "./search/stats";
 export { createIndex as searchCreate } from "./search/store/index";
 export { releaseIndex as searchRelease } from "./search/store/release";

@@ -4,7 +4,7 @@ import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Scratch } from "../heap/scratch";
 import { Item } from "../table/item";
 import { countCells } from "../tree/tree";
-import { RESULTS, execute } from "./query/execute";
+import { RESULTS, RUN, execute } from "./query/execute";
 import { Request } from "./query/run";
 import { Cursor } from "./store/cursor";
 import {
@@ -143,6 +143,11 @@ export function searchRun(handle: u32): i32 {
   store<u32>(STATE_RESULT_PTR, <u32>RESULTS.hits.start);
   store<u32>(STATE_RESULT_LENGTH, RESULTS.hits.length);
   return total;
+}
+
+/** Returns the sum of the lengths of the last query's results. */
+export function searchResultLength(): f64 {
+  return RUN.resultLength;
 }
 
 export function searchEnd(): void {

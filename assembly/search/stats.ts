@@ -1,4 +1,4 @@
-// Measures a search index for FT.INFO.
+// Measures a search index.
 import { SEARCH_FIRST_TAG_RANGE, SEARCH_RANGE_BYTES } from "../abi";
 import { sizeOf } from "../heap/heap";
 import { LINE } from "../table/bucket";
@@ -37,6 +37,14 @@ export function searchStats(handle: u32): usize {
   for (let field: u32 = 0; field < index.fieldCount; field++)
     STATS.totalBytes += searchFieldBytes(handle, field);
   return changetype<usize>(STATS);
+}
+
+export function searchDocumentCount(handle: u32): u32 {
+  return indexOf(handle).searchable;
+}
+
+export function searchTotalLength(handle: u32): f64 {
+  return indexOf(handle).totalLength;
 }
 
 /** Returns the size of a field's tree or vectors. */

@@ -13,13 +13,12 @@ import {
   FILTER_WITHIN,
   SEARCH_WORD_BITS,
 } from "../../abi";
-import { matchesGlob } from "../../base/glob";
-import { Item } from "../../table/item";
 import { idOf } from "../store/ids";
 import { Document } from "../store/index";
 import { DocumentRecord } from "../store/record";
 import { NO_MATCH, termScore } from "./bm25";
 import { Node, RadiusNode, RangeNode, WithinNode } from "./filter";
+import { isPermitted } from "./permissions";
 import { Run } from "./run";
 import { isInCircle } from "./spans";
 import { hasTermAt, scoreTerms, termOf } from "./terms";
@@ -27,18 +26,7 @@ import { hasTermAt, scoreTerms, termOf } from "./terms";
 export function isVisible(run: Run, document: Document): bool {
   const request = run.request;
   if (request.slotsAt != 0 && !document.isInSlots(request.part(request.slotsAt))) return false;
-  return request.keyPatternsAt == 0 || isPermitted(run, document.item);
-}
-
-function isPermitted(run: Run, item: usize): bool {
-  const list = run.request.part(run.request.keyPatternsAt);
-  let at = list + 4;
-  for (let left = load<u32>(list); left != 0 && run.spend(1 + (Item.keyLength(item) >> 4)); left--) {
-    const length = load<u32>(at);
-    if (matchesGlob(at + 4, length, Item.key(item), Item.keyLength(item))) return true;
-    at += 4 + ((length + 3) & ~3);
-  }
-  return false;
+  return request.keyPatternsAt == 0 || isPermitted(run, document);
 }
 
 /**

@@ -21,7 +21,7 @@ export const RESULTS = Ranking.over(
   memory.data(offsetof<Ranking>(), 4),
   Scratch.at(memory.data(1024, 8), 1024),
 );
-const RUN = changetype<Run>(memory.data(offsetof<Run>(), 8));
+export const RUN = changetype<Run>(memory.data(offsetof<Run>(), 8));
 const OFFERED = changetype<Hit>(memory.data(offsetof<Hit>(), 8));
 
 /** Returns the number of results, or the SEARCH_ constant for which the query failed. */
@@ -64,6 +64,7 @@ function consider(run: Run, document: Document): void {
 
 function addResult(run: Run, document: Document, score: f64, distance: f32): void {
   run.total++;
+  run.resultLength += <f64>document.length;
   if (RESULTS.limit == 0) return;
   const hit = OFFERED;
   hit.score = score;

@@ -32,7 +32,8 @@ export function findNearest(run: Run): void {
   NEAREST.begin(request.nearestCount, false);
   if (request.nearestCount == 0) return;
   vectors.prepareQuery(vector);
-  if (hasFewCandidates(run, ef)) return visitCandidates(run, measure);
+  // The neighbours that a graph search misses depend on all vectors, also on those of forbidden keys.
+  if (request.keyPatternsAt != 0 || hasFewCandidates(run, ef)) return visitCandidates(run, measure);
   current = run;
   if (vectors.search(vector, ef, accepts, offer, spend) == VECTOR_NO_MEMORY) run.fail(SEARCH_NO_MEMORY);
 }

@@ -27,6 +27,9 @@ export class Request {
   /** | count u32 |, then for each glob pattern: | length u32 | pattern, padded to a multiple of 4 bytes | */
   keyPatternsAt: u32;
   filterAt: u32;
+  /** With key patterns: the number and the total length of the permitted documents. 0 if no score is needed. */
+  documents: u32;
+  totalLength: f64;
 
   @inline part(offset: u32): usize {
     return changetype<usize>(this) + offset;
@@ -47,8 +50,12 @@ export class Run {
   expansions: u32;
   /** The number of results. */
   total: u32;
+  /** The sum of the results' lengths. */
+  resultLength: f64;
   /** The filter's first WITHIN node outside a negation, which gives the hits their distance. */
   within: WithinNode | null;
+  /** The number and the average length of the permitted documents. */
+  documents: u32;
   averageLength: f64;
 
   begin(index: SearchIndex, request: Request): void {
@@ -56,7 +63,10 @@ export class Run {
     this.index = index;
     this.request = request;
     this.stepsLeft = STEPS_PER_POLL;
-    this.averageLength = index.totalLength / <f64>max<u32>(index.searchable, 1);
+    const isRestricted = request.keyPatternsAt != 0;
+    const totalLength = isRestricted ? request.totalLength : index.totalLength;
+    this.documents = isRestricted ? request.documents : index.searchable;
+    this.averageLength = totalLength / <f64>max<u32>(this.documents, 1);
   }
 
   /** Accounts for work. Returns false if the query has failed, so that the caller must stop. */

@@ -21,11 +21,12 @@ import { NO_ID } from "../store/rows";
 import { NO_MATCH, inverseFrequency, termScore } from "./bm25";
 import { Node, Pattern } from "./filter";
 import { matchesPattern } from "./patterns";
+import { countPermitted } from "./permissions";
 import { Run } from "./run";
 
 @unmanaged
 export class Term {
-  /** The pattern's weight times the term's inverse document frequency. */
+  /** The pattern's weight times the term's inverse document frequency. NaN until `weightOf` needs it. */
   weight: f64;
   id: u32;
   /** The term's place in the order of the patterns, and then of the dictionary. */
@@ -93,6 +94,7 @@ function expandPattern(run: Run, node: Node, pattern: Pattern): void {
     const item = Cursor.item(at);
     if (Item.keyLength(item) < shared || !equal(Item.key(item), pattern.text(), shared)) return;
     if (!isPrefix && !matchesPattern(run, pattern, Item.key(item), Item.keyLength(item))) continue;
+    if (countPermitted(run, idOf(item), 1) == 0) continue;
     if (++run.expansions > <u32>SEARCH_MAX_EXPANSIONS) run.fail(SEARCH_TOO_MANY_TERMS);
     else addTerm(run, node, pattern, idOf(item));
   }
@@ -102,11 +104,18 @@ function addTerm(run: Run, node: Node, pattern: Pattern, id: u32): void {
   const address = run.extend(TERMS, offsetof<Term>());
   if (address == 0) return;
   const term = changetype<Term>(address);
-  term.weight =
-    pattern.weight * inverseFrequency(run.index.searchable, run.index.dictionary().postings(id).count);
+  term.weight = NaN;
   term.id = id;
   term.place = node.count++;
   term.pattern = changetype<usize>(pattern);
+}
+
+function weightOf(run: Run, term: Term): f64 {
+  if (isNaN(term.weight)) {
+    const containing = countPermitted(run, term.id, u32.MAX_VALUE);
+    term.weight = changetype<Pattern>(term.pattern).weight * inverseFrequency(run.documents, containing);
+  }
+  return term.weight;
 }
 
 /** Returns a document's score for a node, or NO_MATCH. Without `isScoring`, a match scores 0. */
@@ -126,7 +135,12 @@ export function scoreTerms(run: Run, node: Node, document: Document, isScoring: 
       if (!isScoring) return 0;
       const term = termOf(node, at);
       const share = shareAt(shares++);
-      share.score = termScore(term.weight, record.frequency(data), document.length, run.averageLength);
+      share.score = termScore(
+        weightOf(run, term),
+        record.frequency(data),
+        document.length,
+        run.averageLength,
+      );
       share.place = term.place;
       share.pattern = term.pattern;
     }

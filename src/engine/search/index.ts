@@ -3,6 +3,7 @@
 import * as abi from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { Memory } from "../memory.ts";
+import { Corpora, type Corpus, EMPTY_CORPUS } from "./corpora.ts";
 import { encodeDocument } from "./document.ts";
 import { SEARCH_TIMED_OUT, TOO_MANY_EXPANSIONS } from "./errors.ts";
 import { readHits, resultText } from "./hits.ts";
@@ -18,10 +19,20 @@ const METRICS = { L2: abi.VECTOR_L2, IP: abi.VECTOR_IP, COSINE: abi.VECTOR_COSIN
 
 const NO_CONTENT: IndexedDocument = { terms: new Map(), length: 0, score: 0, values: [], sortValues: [] };
 
+export const COUNT_ALL: Query = {
+  filter: { kind: "all" },
+  nearest: undefined,
+  order: { by: "score" },
+  offset: 0,
+  limit: 0,
+  needsScores: false,
+};
+
 const u32 = (value: number): number => Math.min(value, MAX_U32);
 
 export class EngineIndex {
   #handle: number;
+  readonly #corpora = new Corpora();
 
   /** Throws OUT_OF_MEMORY. */
   constructor(
@@ -58,9 +69,18 @@ export class EngineIndex {
     const isSearchable = document === NO_CONTENT ? 0 : 1;
     const { length, score } = document;
     const { wasm } = this.memory;
-    return (
-      wasm.searchPut(this.#handle, recordBytes, vectorsAt, keyAt, isSearchable, u32(length), score) !== 0
+    const before = this.#trackedCorpus();
+    const isStored = wasm.searchPut(
+      this.#handle,
+      recordBytes,
+      vectorsAt,
+      keyAt,
+      isSearchable,
+      u32(length),
+      score,
     );
+    if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus()!);
+    return isStored !== 0;
   }
 
   /** Like `put`, for a key that no query sees. The index keeps it only for its recheck. */
@@ -74,7 +94,20 @@ export class EngineIndex {
     const input = new Input();
     input.text(key);
     const doc = input.send(this.memory) ? wasm.searchFind(this.#handle) : this.#scanFor(key);
-    if (doc !== NO_ID) wasm.searchRemove(this.#handle, doc);
+    if (doc === NO_ID) return;
+    const before = this.#trackedCorpus();
+    wasm.searchRemove(this.#handle, doc);
+    if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus()!);
+  }
+
+  /** Returns the figures of the whole index, or undefined if no change needs to be recorded. */
+  #trackedCorpus(): Corpus | undefined {
+    if (this.#corpora.isEmpty) return undefined;
+    const { wasm } = this.memory;
+    return {
+      documents: wasm.searchDocumentCount(this.#handle),
+      length: wasm.searchTotalLength(this.#handle),
+    };
   }
 
   /** Returns the keys whose recheck time is before `nowMs`, earliest first. They stay due until they are put or removed. */
@@ -97,6 +130,7 @@ export class EngineIndex {
     const input = new Input();
     input.bytes(slots);
     input.send(this.memory); // a bitmap fits in the engine's static memory
+    this.#corpora.clear();
     return this.memory.wasm.searchRemoveSlots(this.#handle, cursor, u32(budget));
   }
 
@@ -106,8 +140,9 @@ export class EngineIndex {
    */
   search(query: Query, visibility: Visibility, isOverdue: () => boolean): Hits {
     const { memory } = this;
+    const permitted = this.#permittedCorpus(query, visibility, isOverdue);
     const input = new Input();
-    encodeQuery(input, this.layouts, query, visibility);
+    encodeQuery(input, this.layouts, query, visibility, permitted);
     if (!input.send(memory)) throw OUT_OF_MEMORY;
     memory.isSearchOverdue = isOverdue;
     try {
@@ -120,6 +155,16 @@ export class EngineIndex {
       memory.isSearchOverdue = undefined;
       memory.wasm.searchEnd();
     }
+  }
+
+  /** Like the statistics of the whole index, those of the permitted keys include all slots. */
+  #permittedCorpus(query: Query, { keyPatterns }: Visibility, isOverdue: () => boolean): Corpus {
+    const hasScores = query.limit > 0 && (query.needsScores || query.order.by === "score");
+    if (keyPatterns === undefined || !hasScores) return EMPTY_CORPUS;
+    return this.#corpora.of(keyPatterns, () => ({
+      documents: this.search(COUNT_ALL, { slots: undefined, keyPatterns }, isOverdue).total,
+      length: this.memory.wasm.searchResultLength(),
+    }));
   }
 
   stats(): EngineIndexStats {

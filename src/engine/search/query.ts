@@ -1,5 +1,6 @@
 // Encodes a query for the engine. assembly/search/query/run.ts describes the request, and filter.ts there the filter.
 import * as abi from "../../../assembly/abi.ts";
+import type { Corpus } from "./corpora.ts";
 import { type Input, rangeOfTags, rangeOfTerm } from "./input.ts";
 import {
   ALL_FIELDS,
@@ -32,6 +33,7 @@ export function encodeQuery(
   layouts: readonly FieldLayout[],
   query: Query,
   { slots, keyPatterns }: Visibility,
+  permitted: Corpus,
 ): void {
   const { order, nearest } = query;
   input.u32(ORDERS[order.by]);
@@ -44,6 +46,8 @@ export function encodeQuery(
   input.u32(count(nearest?.count ?? 0));
   input.u32(count(nearest?.efRuntime ?? 0));
   const offsets = input.skip(16);
+  input.u32(permitted.documents);
+  input.f64(permitted.length);
   input.setU32(offsets, nearest === undefined ? 0 : input.length);
   if (nearest !== undefined) input.vector(nearest.vector, dimensionsOf(layouts[nearest.field]));
   input.setU32(offsets + 4, slots === undefined ? 0 : input.length);

@@ -15,9 +15,10 @@ export const UNKNOWN_INDEX = new ReplyError("Unknown Index name");
 export const INDEX_EXISTS = new ReplyError("Index already exists");
 
 /** @param share the indexed part of the keys, from 0 to 1 */
-export const indexNotReady = (name: string, share: number): ReplyError =>
+export const indexNotReady = (name: string, share: number | undefined): ReplyError =>
   new ReplyError(
-    `TRYAGAIN Index ${quoted(name)} is still being built (${Math.floor(share * 100)}% of the keys are indexed)`,
+    `TRYAGAIN Index ${quoted(name)} is still being built` +
+      (share === undefined ? "" : ` (${Math.floor(share * 100)}% of the keys are indexed)`),
   );
 
 export const indexOutOfMemory = (name: string): ReplyError =>

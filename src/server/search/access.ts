@@ -2,12 +2,10 @@
 // covers none.
 import { READ, READ_WRITE } from "../../acl/pattern-set.ts";
 import type { Selector } from "../../acl/selector.ts";
-import type { User } from "../../acl/users.ts";
+import type { User, Users } from "../../acl/users.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { Glob } from "../../resp/glob.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 
 export type SearchCommand = "ft.create" | "ft.dropindex" | "ft.info" | "ft.search";
@@ -18,7 +16,7 @@ export class SearchAccess {
 
   /**
    * Returns the patterns of the keys that the user may read with `command`, or read and write if the command is a
-   * write. Undefined means all keys.
+   * write. Undefined means all keys with the index's prefixes.
    *
    * Rules that name neither the command nor `@search`, such as `+@all -@hash`, may be older than search. They count
    * only if they also allow the row's `equivalents`. Throws a ReplyError if no selector of the user counts.
@@ -42,28 +40,20 @@ export class SearchAccess {
       );
     const bits = row.flags.includes("write") ? READ_WRITE : READ;
     if (selectors.some(({ keys }) => keys.includes("*", bits))) return undefined;
-    return selectors.flatMap(({ keys }) =>
+    const patterns = selectors.flatMap(({ keys }) =>
       keys.patterns.filter(({ access }) => (access & bits) === bits).map(({ text }) => text),
     );
+    return coversPrefixes(patterns, definition.prefixes) ? undefined : patterns;
   }
 }
 
 /** True if the patterns certainly match every key that starts with one of the prefixes. */
-export function coversPrefixes(
-  patterns: readonly string[] | undefined,
-  prefixes: readonly string[],
-): boolean {
-  if (patterns === undefined) return true;
+function coversPrefixes(patterns: readonly string[], prefixes: readonly string[]): boolean {
   const starts = patterns.flatMap((pattern) => /^([^*?[\\]*)\*$/.exec(pattern)?.[1] ?? []);
   return prefixes.every((prefix) => starts.some((start) => prefix.startsWith(start)));
 }
 
-/** Returns a function that is true for a key that matches one of the patterns. */
-export function keyMatcher(patterns: readonly string[] | undefined): (key: string) => boolean {
-  if (patterns === undefined) return () => true;
-  const globs = patterns.map((pattern) => new Glob(bytesOf(pattern)));
-  return (key) => {
-    const bytes = bytesOf(key);
-    return globs.some((glob) => glob.matches(bytes, 0, bytes.length));
-  };
+export function keyPatternsOf(users: Users): ReadonlySet<string> {
+  const selectors = users.all().flatMap(({ rules }) => rules.selectors);
+  return new Set(selectors.flatMap(({ keys }) => keys.patterns.map(({ text }) => text)));
 }

@@ -2,6 +2,7 @@
 // by a scan of database 0, so the index need not be complete, or exist any longer.
 import { EVENT_DEL, SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
+import { keyMatcher } from "../../engine/search/key-patterns.ts";
 import type { Visibility } from "../../engine/search/model.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
@@ -13,7 +14,6 @@ import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { KeyFeed, KeyListener } from "../writes/key-feed.ts";
 import type { Pauses } from "../writes/pauses.ts";
-import { keyMatcher } from "./access.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
 
 const STEP_KEYS = 128;
@@ -70,9 +70,13 @@ class DocumentScan {
     return documents;
   }
 
+  covers(key: string): boolean {
+    return this.reader.covers(key) && this.#isPermitted(key);
+  }
+
   #isDocument(key: string): boolean {
     const { slots } = this.visibility;
-    if (!this.reader.covers(key) || !this.#isPermitted(key)) return false;
+    if (!this.covers(key)) return false;
     if (slots !== undefined && !hasSlot(slots, this.keyspace.keys.slotOf(bytesOf(key)))) return false;
     const { kind } = this.reader.read(key);
     if (kind === "outOfMemory") throw OUT_OF_MEMORY;
@@ -151,7 +155,7 @@ export class DocumentDeletions implements KeyListener {
   changed(database: number, key: string, _changedBy: number, isExpiryOrEviction = false): void {
     if (database !== 0 || this.#isDeleting || isExpiryOrEviction) return;
     for (const job of this.#jobs) {
-      if (job.scan.isDone || !job.scan.reader.covers(key)) continue;
+      if (job.scan.isDone || !job.scan.covers(key)) continue;
       if (job.written.size < MAX_LISTED_KEYS) job.written.add(key);
       else job.error ??= interrupted("too many keys were written meanwhile");
     }

@@ -26,6 +26,8 @@ const EAGER_MS = 50;
 const MIN_EAGER_WORK = 4 * 2 ** 20;
 /** The length of a background step while clients wait. */
 const AWAITED_STEP_MS = 4;
+/** Skipping forbidden keys takes time, so a shorter TIMEOUT would reveal how many of them match a query. */
+const MIN_RESTRICTED_TIMEOUT_MS = 5000;
 
 interface IndexesParts {
   readonly changes: Changes;
@@ -54,9 +56,11 @@ export class Indexes {
   constructor(private readonly parts: IndexesParts) {}
 
   /** Returns the time for which a request may run, and may wait for its index. 0 means no limit. */
-  timeLimitMs({ timeoutMs }: Pick<SearchRequest, "timeoutMs"> = { timeoutMs: undefined }): number {
+  timeLimitMs(request?: Pick<SearchRequest, "timeoutMs">, visibility?: Visibility): number {
+    const minMs = visibility?.keyPatterns === undefined ? 0 : MIN_RESTRICTED_TIMEOUT_MS;
+    const timeoutMs = request?.timeoutMs ? Math.max(request.timeoutMs, minMs) : 0;
     const configuredMs = this.parts.config.number("search-timeout");
-    return Math.min(configuredMs || (timeoutMs ?? 0), timeoutMs || configuredMs);
+    return Math.min(configuredMs || timeoutMs, timeoutMs || configuredMs);
   }
 
   /** Does a bounded amount of indexing. Returns the slots that are still unready, or undefined if there are none. */
@@ -134,20 +138,21 @@ export class Indexes {
     name: string,
     request: SearchRequest,
     visibility: Visibility,
-    isOverdue = deadline(this.timeLimitMs(request)),
+    isOverdue = deadline(this.timeLimitMs(request, visibility)),
   ): Results {
     return this.parts.frame.run(() => {
       const index = this.#use(name);
       const { counters, definition, entries, reader } = index;
-      if (entries === undefined || !index.isReady(visibility.slots)) throw this.#notReady(index);
+      if (entries === undefined || !index.isReady(visibility.slots)) throw this.#notReady(index, visibility);
       counters.dialectUses[request.dialect - 1] = (counters.dialectUses[request.dialect - 1] ?? 0) + 1;
       return runQuery({ definition, entries, reader }, request, visibility, isOverdue);
     });
   }
 
-  #notReady(index: LiveIndex): ReplyError {
+  #notReady(index: LiveIndex, { keyPatterns }: Visibility): ReplyError {
     const { name } = index.definition;
     if (index.isOutOfMemory) return indexOutOfMemory(name);
+    if (keyPatterns !== undefined) return indexNotReady(name, undefined);
     const pendingShare = index.countPendingKeys() / Math.max(1, this.parts.keys.databases.size(0));
     return indexNotReady(name, Math.min(0.99, 1 - pendingShare));
   }
@@ -158,7 +163,9 @@ export class Indexes {
       const isReady = this.prepare(name, visibility.slots);
       const index = this.#use(name);
       const pendingWork = isReady ? 0 : Math.max(1, index.countPendingKeys());
-      const doneWork = Math.max(0, this.parts.keys.databases.size(0) - pendingWork);
+      // The progress counts all keys, so a user that may not read every document sees none.
+      const keyCount = visibility.keyPatterns === undefined ? this.parts.keys.databases.size(0) : 0;
+      const doneWork = Math.max(0, keyCount - pendingWork);
       return { ...statsOf(index, visibility, deadline(this.timeLimitMs())), doneWork, pendingWork };
     });
   }

@@ -7,7 +7,7 @@ import type { ExecutionLayer } from "../execution/layer.ts";
 import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
-import { SearchAccess } from "./access.ts";
+import { keyPatternsOf, SearchAccess } from "./access.ts";
 import { type ClusterSearchLayer, createClusterSearch } from "./cluster/layer.ts";
 import { DocumentDeletions } from "./deletions.ts";
 import { Indexes } from "./indexes.ts";
@@ -54,6 +54,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     log,
     memory,
     memoryCeiling,
+    userPatterns: () => keyPatternsOf(lower.connections.users),
   });
   const indexes = new Indexes({ changes, config, cron, frame, keys, maintenance, scripting });
   const deletions = new DocumentDeletions({

@@ -32,13 +32,14 @@ const WARNING_INTERVAL_MS = 60_000;
 
 export interface LiveIndexParts extends Keyspace {
   readonly log: Log;
+  readonly userPatterns: () => Iterable<string>;
   /** Receives entries that are no longer needed, to free them in steps. */
   retire(entries: EngineIndex): void;
 }
 
 export class LiveIndex {
   readonly reader: DocumentReader;
-  readonly counters = new IndexCounters();
+  readonly counters: IndexCounters;
   /** Undefined until the first step, which may fail to allocate them. */
   entries: EngineIndex | undefined;
   unready = new UnreadySlots();
@@ -60,6 +61,7 @@ export class LiveIndex {
     readonly definition: IndexDefinition,
   ) {
     this.reader = new DocumentReader(parts.memory, definition);
+    this.counters = new IndexCounters(parts.userPatterns);
   }
 
   get isOutOfMemory(): boolean {

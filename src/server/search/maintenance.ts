@@ -34,6 +34,7 @@ interface MaintenanceParts {
   readonly log: Log;
   readonly memory: Memory;
   readonly memoryCeiling: MemoryCeiling;
+  readonly userPatterns: () => Iterable<string>;
 }
 
 export class IndexMaintenance {
@@ -72,12 +73,12 @@ export class IndexMaintenance {
   }
 
   #setDefinition(name: string, definition: IndexDefinition | undefined): void {
-    const { cron, feed, keys, log, memory } = this.parts;
+    const { cron, feed, keys, log, memory, userPatterns } = this.parts;
     this.#indexes.get(name)?.reset();
     this.#indexes.delete(name);
     const retire = (entries: EngineIndex): void => void this.#retired.push(entries);
     if (definition !== undefined)
-      this.#indexes.set(name, new LiveIndex({ keys, log, memory, retire }, definition));
+      this.#indexes.set(name, new LiveIndex({ keys, log, memory, retire, userPatterns }, definition));
     for (const index of this.all()) index.resume();
     this.isActive = this.#indexes.size > 0;
     this.prefixes = [...new Set([...this.all()].flatMap((index) => index.definition.prefixes))];

@@ -23,7 +23,7 @@ import type { NodeRole } from "../base/role.ts";
 import { connectionOf } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { Pauses } from "../writes/pauses.ts";
-import { coversPrefixes, type SearchAccess, type SearchCommand } from "./access.ts";
+import type { SearchAccess, SearchCommand } from "./access.ts";
 import type { ClusterSearch } from "./cluster-link.ts";
 import { deferReply } from "./deferred-reply.ts";
 import type { DocumentDeletions } from "./deletions.ts";
@@ -87,8 +87,7 @@ export class NodeSearch implements Search {
     const definition = parseDefinition(words);
     checkPaths(this.parts.memory, definition);
     const { keyPatterns } = this.#visibility(client, "ft.create", definition);
-    if (definition.idleSeconds !== undefined && !coversPrefixes(keyPatterns, definition.prefixes))
-      throw TEMPORARY_DENIED;
+    if (definition.idleSeconds !== undefined && keyPatterns !== undefined) throw TEMPORARY_DENIED;
     if (this.names().length >= MAX_INDEXES)
       throw new ReplyError(`Maximum number of indexes (${MAX_INDEXES}) reached`);
     return definition;
@@ -149,7 +148,7 @@ export class NodeSearch implements Search {
       return { visibility, request: parseSearch(definition, words.slice(1)) };
     };
     const { request, visibility } = parse();
-    const limitMs = indexes.timeLimitMs(request);
+    const limitMs = indexes.timeLimitMs(request, visibility);
     const isOverdue = deadline(limitMs);
     if (indexes.prepare(name, undefined, client.cannotBlock ? isOverdue : undefined) || client.cannotBlock)
       return writeResults(reply, request, indexes.search(name, request, visibility, isOverdue));

@@ -1,18 +1,9 @@
 // The figures of one index for FT.INFO, as far as a user may know them.
-import type { Query, Visibility } from "../../engine/search/model.ts";
-import { NO_STATS, type IndexStats } from "../../search/definition/stats.ts";
-import { coversPrefixes, keyMatcher } from "./access.ts";
+import { COUNT_ALL } from "../../engine/search/index.ts";
+import type { Visibility } from "../../engine/search/model.ts";
+import { type IndexingError, NO_STATS, type IndexStats } from "../../search/definition/stats.ts";
 import { NO_FAILURES, type Failures } from "./counters.ts";
 import type { LiveIndex } from "./live-index.ts";
-
-const COUNT_ALL: Query = {
-  filter: { kind: "all" },
-  nearest: undefined,
-  order: { by: "score" },
-  offset: 0,
-  limit: 0,
-  needsScores: false,
-};
 
 /** Sizes and totals cannot be divided by key, so they are 0 for a user that may not read every document. */
 export function statsOf(
@@ -20,24 +11,23 @@ export function statsOf(
   { slots, keyPatterns }: Visibility,
   isOverdue: () => boolean,
 ): IndexStats {
-  const seesAll = coversPrefixes(keyPatterns, definition.prefixes);
-  const isVisible = keyMatcher(keyPatterns);
-  const shown = ({ failures, lastError }: Failures = NO_FAILURES): Failures => {
-    if (seesAll) return { failures, lastError };
-    return lastError !== undefined && isVisible(lastError.key) ? { failures: 1, lastError } : NO_FAILURES;
-  };
+  const seesAll = keyPatterns === undefined;
+  const errors = seesAll ? undefined : counters.lastErrors(keyPatterns);
+  const [newest] = errors?.values() ?? [];
+  const shown = (all: Failures | undefined, lastError: IndexingError | undefined): Failures =>
+    seesAll ? (all ?? NO_FAILURES) : { failures: lastError === undefined ? 0 : 1, lastError };
   const { vectorBytes = [], ...sizes } = (seesAll ? entries?.stats() : undefined) ?? {};
   const isCounted = entries !== undefined && !(seesAll && slots === undefined);
   return {
     ...NO_STATS,
     ...sizes,
     ...(isCounted && { documents: entries.search(COUNT_ALL, { slots, keyPatterns }, isOverdue).total }),
-    ...shown(counters.ofIndex),
+    ...shown(counters.ofIndex, newest),
     indexingMs: seesAll ? counters.indexingMs : 0,
     uses: counters.uses,
     dialectUses: [...counters.dialectUses],
     fields: definition.fields.map((_, field) => ({
-      ...shown(counters.ofFields.get(field)),
+      ...shown(counters.ofFields.get(field), errors?.get(field)),
       vectorBytes: vectorBytes[field] ?? 0,
     })),
   };

@@ -10,10 +10,11 @@ import { Scan, compare } from "../../../support/search/index/scan.ts";
 
 type Documents = Map<string, IndexedDocument>;
 
+const isPermitted = (key: string): boolean => /^k1|7$/.test(key);
 const VIEWS: readonly (readonly [Visibility, (key: string) => boolean])[] = [
   [EVERYTHING, () => true],
   [{ slots: new Uint8Array(2048).fill(0x0f), keyPatterns: undefined }, (key) => slotOf(key) % 8 < 4],
-  [{ slots: undefined, keyPatterns: ["k1*", "*7"] }, (key) => /^k1|7$/.test(key)],
+  [{ slots: undefined, keyPatterns: ["k1*", "*7"] }, isPermitted],
 ];
 
 function write({ index }: IndexFixture, documents: Documents, random: Random): void {
@@ -38,12 +39,13 @@ function compareHits(order: Order, a: Hit, b: Hit): number {
 function checkQuery(
   fixture: IndexFixture,
   documents: Documents,
-  scan: Scan,
+  scans: { readonly all: Scan; readonly permitted: Scan },
   query: Query,
   random: Random,
 ): void {
   const [visibility, isVisible] = random.pick(VIEWS);
   const { order, offset, limit } = query;
+  const scan = visibility.keyPatterns === undefined ? scans.all : scans.permitted;
   const expected = new Map(scan.run(query, isVisible).map((match) => [match.key, match]));
   const { hits } = fixture.search(query.filter, { ...query, offset: 0, limit: 1e6 }, visibility);
   expect(hits.map((hit) => hit.key).toSorted()).toEqual([...expected.keys()].toSorted());
@@ -71,8 +73,9 @@ test(
         }
         fixture.memory.endDefrag();
         fixture.checks.checkAll();
-        const scan = new Scan(documents);
-        for (let i = 0; i < 40; i++) checkQuery(fixture, documents, scan, randomQuery(random), random);
+        const permitted = new Scan(new Map([...documents].filter(([key]) => isPermitted(key))));
+        const scans = { all: new Scan(documents), permitted };
+        for (let i = 0; i < 40; i++) checkQuery(fixture, documents, scans, randomQuery(random), random);
       }
       while (!fixture.index.release(7));
       expect(fixture.usedBytes).toBe(0);

@@ -46,6 +46,21 @@ scenario("each shard applies its own rules for the calling user", async (sim) =>
   expect(keysOf(await run(first, SEARCH))).toEqual(ALL.filter((key) => !permitted.includes(key)));
 });
 
+scenario("the scores from all shards do not depend on forbidden keys", async (sim) => {
+  const cluster = await startWithIndex(sim);
+  const [master] = mastersOf(cluster);
+  await runOnAll(cluster, "ACL SETUSER app on >pw +@all ~*1");
+  const app = await logIn(master, "app", "pw");
+  await run(master, "FT.CREATE j SCHEMA n TAG");
+  const search = () => app.must("FT.SEARCH", "j", "@n:{1|11|21}", "WITHSCORES");
+  const before = await search();
+  await runOnAll(cluster, "ACL SETUSER cleaner on >pw +@all ~*[^1]");
+  const cleaner = await logIn(master, "cleaner", "pw");
+  await cleaner.must("FT.DROPINDEX", "i", "DD");
+  expect(await run(master, "FT.SEARCH j * LIMIT 0 0")).toEqual([3]);
+  expect(await search()).toEqual(before);
+});
+
 scenario("REPLCONF SEARCH gives a restricted user nothing", async (sim) => {
   const cluster = await startWithIndex(sim);
   const [server, other] = mastersOf(cluster);
