@@ -214,7 +214,7 @@ export const COMMANDS = {
         about: "memory for all nodes together, as in 48gb (default: the machine's, or the container's limit)",
       },
       "proxy-port": { value: "port", about: "also serve clients without cluster support on this port" },
-      "http-port": { value: "port", about: "serve the probes /ready and /live on this port" },
+      "http-port": { value: "port", about: "serve the probes /ready, /serving and /live on this port" },
       insecure: { about: "allow clients and nodes without authentication beyond loopback" },
     },
     takesDirectives: true,
@@ -288,7 +288,7 @@ export const COMMANDS = {
     exits: { 0: "shut down on request", 1: "failed to start" },
   },
   status: {
-    summary: "show the roles, slots, keys, memory, throughput and bus links of a running cluster",
+    summary: "show the roles, slots, keys, memory, throughput and replica lag of a running cluster",
     synopsis: "[host:port] [--watch] [--json]",
     flags: {
       ...CONNECTION_FLAGS,

@@ -1,6 +1,8 @@
 // Tests the output and exit codes of `slotmesh status` against redis-server and slotmesh clusters, including
 // clusters with unreachable nodes.
 import { expect, test } from "bun:test";
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Child, type ExitResult, run, spawn } from "../../support/process.ts";
@@ -84,6 +86,35 @@ test("the slots of a dead master are reported as unreachable before the cluster 
   const { code, stdout } = await status(alive.port, "--json");
   expect([code, JSON.parse(stdout)]).toMatchObject([1, { state: "fail", unreachableSlots: 6384 }]);
   expect(await first.text("CLUSTER", "INFO")).toContain("cluster_state:ok");
+});
+
+test("the lag of a replica and the memory limits are shown", async () => {
+  const flags = { "cluster-enabled": "yes", save: "", "repl-diskless-sync-delay": 0, maxmemory: "64mb" };
+  const servers = await Promise.all([startRedis(scope, flags), startRedis(scope, flags)]);
+  const [master, replica] = await Promise.all([servers[0].connect(), servers[1].connect()]);
+  await master.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+  await replica.ok("CLUSTER", "MEET", "127.0.0.1", servers[0].port);
+  const id = await master.text("CLUSTER", "MYID");
+  await eventually(() => replica.ok("CLUSTER", "REPLICATE", id).then(() => true));
+  const table = async () => (await run(command(servers[0].port))).stdout;
+  await eventually(async () => /^cluster ok.* 64\.0 MB +0 B$/ms.test(await table()));
+
+  await replica.ok("CLIENT", "PAUSE", 600_000, "WRITE"); // Redis then applies no write of its master
+  await master.ok("SET", "key", "v".repeat(2048));
+  expect(await table()).toMatch(/ 64\.0 MB +2\.\d KiB\n(.*\n)?\d+ is 2\.\d KiB behind its master/);
+});
+
+test("a master that refuses writes because of its disk fails the status", async () => {
+  const server = await startSlotmesh(scope, { requirepass: password, save: "3600 1" }, { password });
+  mkdirSync(join(server.dir, "dump.rdb"));
+  const client = await server.connect();
+  await client.must("BGSAVE");
+  await eventually(async () => String(await client.ask("SET", "key", "value")).startsWith("-MISCONF"));
+  const { code, stdout } = await status(server.port);
+  expect(code).toBe(1);
+  expect(stdout).toContain("16,384 refusing writes");
+  expect(stdout).toContain(`${server.port} cannot write to its disk`);
+  await server.stop("SIGKILL");
 });
 
 test("a single node is reported as serving every slot", async () => {
