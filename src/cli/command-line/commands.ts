@@ -297,7 +297,7 @@ export const COMMANDS = {
     },
     exits: {
       0: "the cluster serves all slots",
-      1: "the cluster is down or unreachable, or a master that owns slots does not respond",
+      1: "the cluster is down or unreachable, or a master that owns slots does not respond or cannot write to its disk",
       [INTERRUPTED]: "interrupted by Ctrl-C",
     },
   },
