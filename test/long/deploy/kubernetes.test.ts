@@ -50,7 +50,7 @@ async function untilSettled(pods: Pods): Promise<void> {
       const masters = lines.filter((line) => / connected \d/.test(line));
       const names = masters.map((line) => /^\w+ [^,]+,([^, ]+)/.exec(line)?.[1]);
       expect(names.toSorted()).toEqual(pods.ordinals.map(podDomainName));
-      for (const ordinal of pods.ordinals) expect(await pods.probe(ordinal, "readinessProbe")).toBe(true);
+      for (const ordinal of pods.ordinals) expect(await pods.probe(ordinal, "startupProbe")).toBe(true);
       await slotmesh(pods, "doctor");
       return true;
     },

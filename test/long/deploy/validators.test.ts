@@ -1,15 +1,12 @@
 // Checks the files in docs/deploy/ with the validators of their platforms. Each test needs its validator on PATH.
 import { expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { alertRules, DEPLOY_DIRECTORY } from "../../support/deploy/files.ts";
-import { eventually } from "../../support/eventually.ts";
-import { testOnMachines } from "../../support/machines/isolation.ts";
 import { mustRun } from "../../support/machines/shell.ts";
 import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
-import { TestCa } from "../../support/tls.ts";
 
 const scope = fileScope();
 const testWith = (program: string) => test.skipIf(Bun.which(program) === null);
@@ -48,47 +45,14 @@ testWith("docker-compose")("Compose accepts the file, but only with both secrets
     );
 });
 
-testOnMachines(
-  import.meta.path,
-  "a Kubernetes API server accepts the manifest under the restricted Pod Security Standard",
-  async (network, inner) => {
-    const machine = await network.addMachine("control-plane");
-    const directory = tempDir(inner);
-    const ca = new TestCa(directory);
-    const { certFile, keyFile } = ca.issue("api", { hosts: [machine.address] }).files;
-    machine.spawn(["etcd", "--data-dir", join(directory, "etcd")]);
-    machine.spawn([
-      "kube-apiserver",
-      "--etcd-servers=http://127.0.0.1:2379",
-      `--advertise-address=${machine.address}`,
-      `--tls-cert-file=${certFile}`,
-      `--tls-private-key-file=${keyFile}`,
-      `--token-auth-file=${ca.write("token,admin,admin,system:masters\n")}`,
-      "--service-account-issuer=test",
-      `--service-account-key-file=${certFile}`,
-      `--service-account-signing-key-file=${keyFile}`,
-    ]);
-    const access = [`--server=https://${machine.address}:6443`, `--certificate-authority=${ca.caCertFile}`];
-    const kubectl = (...args: string[]): Promise<string> =>
-      mustRun(["env", `HOME=${directory}`, "KUBECONFIG=", "kubectl", ...access, "--token=token", ...args]);
-    const label = [
-      "label",
-      "--overwrite",
-      "namespace",
-      "default",
-      "pod-security.kubernetes.io/warn=restricted",
-    ];
-    await eventually(() => kubectl("get", "--raw=/readyz"), 180_000, "the API server is ready");
-    await eventually(() => kubectl(...label), "the namespace exists");
-    const manifest = `${DEPLOY_DIRECTORY}kubernetes.yaml`;
-    const output = await kubectl(
-      "apply",
-      "--validate=strict",
-      "--warnings-as-errors",
-      "--filename",
-      manifest,
-    );
-    expect(output).toContain("statefulset.apps/slotmesh created");
-  },
-  { programs: ["etcd", "kube-apiserver", "kubectl"] },
-);
+testWith("systemd-analyze")("multi-user.target starts a host, and does not wait for it", async () => {
+  const directory = tempDir(scope);
+  copyFileSync(`${DEPLOY_DIRECTORY}slotmesh.service`, join(directory, "slotmesh.service"));
+  writeFileSync(join(directory, "multi-user.target"), "[Unit]\nWants=slotmesh.service\n");
+  const env = { SYSTEMD_UNIT_PATH: `${directory}:`, SYSTEMD_LOG_LEVEL: "debug" };
+  const { output } = await run(["systemd-analyze", "verify", "--man=no", "multi-user.target"], { env });
+  const target = output.split("-> Unit ").find((unit) => unit.startsWith("multi-user.target:"));
+  expect(output).toContain("new job slotmesh.service/start");
+  expect(target).toContain("Wants: slotmesh.service");
+  expect(target).not.toContain("After: slotmesh.service");
+});

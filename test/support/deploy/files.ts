@@ -53,6 +53,12 @@ export function unitArguments(environment: Variables): string[] {
     .map((word) => expand(word, /\$\{(\w+)\}/g, environment));
 }
 
+/** Returns the words of all lines of a systemd unit that assign this setting. */
+export function unitSetting(unit: string, name: string): string[] {
+  const lines = read(unit).matchAll(new RegExp(`^${name}=(.*)$`, "gm"));
+  return Array.from(lines, ([, value]) => value!.split(" ")).flat();
+}
+
 /** Returns the shell scripts of the backup service, in the order in which systemd runs them. */
 export function backupScripts(): string[] {
   const commands = read("slotmesh-backup.service").matchAll(/^ExecStart\w*=\/bin\/sh -c '(.*)'$/gm);
@@ -115,6 +121,7 @@ export type ProbeName = "startupProbe" | "livenessProbe" | "readinessProbe";
 
 interface PodContainer extends Readonly<Record<ProbeName, Probe>> {
   readonly args: string[];
+  readonly lifecycle: { preStop: { exec: { command: string[] } } };
   readonly env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
   readonly ports: { name: string; containerPort: number }[];
   readonly resources: { limits: { memory: string } };
@@ -127,10 +134,15 @@ interface Kinds {
   Service: {
     spec: { clusterIP?: string; publishNotReadyAddresses?: boolean; ports: [{ targetPort: string }] };
   };
+  ValidatingAdmissionPolicy: { spec: { matchConstraints: { objectSelector: object } } };
+  ValidatingAdmissionPolicyBinding: {
+    spec: { policyName: string; validationActions: string[]; paramRef: { selector: object } };
+  };
   StatefulSet: {
     spec: {
       serviceName: string;
       replicas: number;
+      selector: object;
       podManagementPolicy?: string;
       volumeClaimTemplates: [{ metadata: { name: string } }];
       template: {

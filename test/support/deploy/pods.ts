@@ -67,11 +67,9 @@ export class Pods {
       ordinal,
       new Container(this.scope, machine, this.image, spec, this.#volumeOf(ordinal)),
     );
-    const { periodSeconds, failureThreshold } = POD_CONTAINER.startupProbe;
-    const startupMs = periodSeconds * failureThreshold * 1000;
-    await eventually(() => this.probe(ordinal, "startupProbe"), startupMs, `${name} has started`);
+    await eventually(() => this.probe(ordinal, "livenessProbe"), READY_TIMEOUT_MS, `${name} has started`);
     // The cluster's DNS learns an address only after the container has started.
-    const publish = (): Promise<void> => this.network.dns.set(podDomainName(ordinal), machine.address);
+    const publish = (): Promise<void> => this.#publish(ordinal, machine.address);
     if (SERVICE.publishNotReadyAddresses === true) await publish();
     await this.untilReady(ordinal);
     await publish();
@@ -79,7 +77,7 @@ export class Pods {
 
   async untilReady(ordinal: number): Promise<void> {
     const endAtMs = performance.now() + READY_TIMEOUT_MS;
-    while (!(await this.probe(ordinal, "readinessProbe"))) {
+    while (!(await this.probe(ordinal, "startupProbe")) || !(await this.probe(ordinal, "readinessProbe"))) {
       if (!(await this.probe(ordinal, "livenessProbe"))) throw new Error(`the pod ${ordinal} is not live`);
       if (performance.now() > endAtMs) throw new Error(`the pod ${ordinal} did not become ready`);
       await Bun.sleep(250);
@@ -88,6 +86,7 @@ export class Pods {
 
   /** Deletes a pod gracefully, and throws unless it exits with 0. Its address then drops all packets. */
   async delete(ordinal: number): Promise<void> {
+    await this.container(ordinal).exec(POD_CONTAINER.lifecycle.preStop.exec.command);
     const { code } = await this.container(ordinal).stop();
     if (code !== 0) throw new Error(`the pod ${ordinal} exited with ${code}`);
     await this.lose(ordinal);
@@ -99,7 +98,7 @@ export class Pods {
     this.#containers.delete(ordinal);
     await machine.cutLink();
     await machine.kill();
-    await this.network.dns.set(podDomainName(ordinal));
+    await this.#publish(ordinal);
   }
 
   /** Deletes a volume claim. The next pod with this ordinal gets an empty volume. */
@@ -114,6 +113,13 @@ export class Pods {
       () => undefined,
     );
     return response?.ok === true;
+  }
+
+  /** Sets or removes the record of a pod, and updates that of the headless service. */
+  async #publish(ordinal: number, ...address: string[]): Promise<void> {
+    const all = Array.from(this.#containers.values(), ({ machine }) => machine.address);
+    await this.network.dns.set(podDomainName(ordinal), ...address);
+    await this.network.dns.set(`${STATEFUL_SET.serviceName}.${SEARCH[0]}`, ...all);
   }
 
   #volumeOf(ordinal: number): string {

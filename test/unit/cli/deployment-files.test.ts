@@ -8,12 +8,15 @@ import { fileScope } from "../../support/cleanup.ts";
 import {
   composeServices,
   type ContainerSpec,
+  kubernetesObject,
   POD_CONTAINER,
   podContainer,
   podPort,
   STATEFUL_SET,
   unitArguments,
+  unitSetting,
 } from "../../support/deploy/files.ts";
+import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -71,4 +74,53 @@ test("a pod is among its peers, and declares exactly the ports that its host use
   expect(host.proxyPort).toBe(podPort("proxy"));
   for (const probe of ["startupProbe", "livenessProbe", "readinessProbe"] as const)
     expect(host.httpPort).toBe(podPort(POD_CONTAINER[probe].httpGet.port));
+});
+
+test("a new pod waits until another host may stop, and then stays in the Service while it serves", () => {
+  const { startupProbe, readinessProbe } = POD_CONTAINER;
+  expect([startupProbe.httpGet.path, readinessProbe.httpGet.path]).toEqual(["/ready", "/serving"]);
+  expect(startupProbe.periodSeconds * startupProbe.failureThreshold).toBeGreaterThan(365 * 86_400);
+});
+
+test("the policy that paces updates covers the pods of the StatefulSet", () => {
+  const { spec } = kubernetesObject("ValidatingAdmissionPolicyBinding", "slotmesh-one-pod-at-a-time");
+  const { matchConstraints } = kubernetesObject("ValidatingAdmissionPolicy", spec.policyName).spec;
+  expect(spec.validationActions).toEqual(["Deny"]);
+  expect([spec.paramRef.selector, matchConstraints.objectSelector]).toEqual([
+    STATEFUL_SET.selector,
+    STATEFUL_SET.selector,
+  ]);
+});
+
+test.each([
+  ["not at all while all hosts are ready", "none", 0],
+  ["not at all if only its own host is not ready", "10.0.0.1", 0],
+  ["until another host is ready", "10.0.0.3", 100],
+  ["briefly if its own host is not ready either", "10.0.0.[13]", 59],
+])("a deleted pod waits %s", async (_name, unready, sleeps) => {
+  // The hosts that match `unready` recover after 100 sleeps.
+  const programs = `
+    sleeps=0
+    sleep() { sleeps=$((sleeps + 1)); }
+    getent() { for ip in 10.0.0.1 10.0.0.2 10.0.0.3; do echo "$ip   STREAM $2"; done; }
+    curl() { case "$*" in *:${podPort("probes")}:${unready}\\ */ready) [ $sleeps -ge 100 ];; esac; }`;
+  const file = basename(POD_CONTAINER.lifecycle.preStop.exec.command.at(-1)!);
+  const script = `${programs}\n${kubernetesObject("ConfigMap", "slotmesh").data[file]}\necho $sleeps`;
+  const { output } = await run(["sh", "-c", script], { env: { POD_IP: "10.0.0.1", DOMAIN: "slotmesh" } });
+  expect(output).toBe(`${sleeps}\n`);
+});
+
+test("the boot does not wait for a host, and the shutdown still stops it", () => {
+  const setting = (name: string): string[] => unitSetting("slotmesh.service", name);
+  expect(setting("DefaultDependencies")).toEqual(["no"]);
+  expect(setting("After")).toContain("basic.target");
+  expect([setting("Before"), setting("Conflicts")]).toEqual([["shutdown.target"], ["shutdown.target"]]);
+});
+
+test("a failed backup is repeated a limited number of times", () => {
+  const setting = (name: string): string => unitSetting("slotmesh-backup.service", name).join();
+  const minutes = (text: string): number => Number.parseInt(text) * (text.endsWith("h") ? 60 : 1);
+  const retryMinutes = Number(setting("StartLimitBurst")) * minutes(setting("RestartSec"));
+  expect(setting("Restart")).toBe("on-failure");
+  expect(retryMinutes).toBeWithin(30, minutes(setting("StartLimitIntervalSec")));
 });
