@@ -11,7 +11,7 @@ import {
   pathAndReasonOf,
 } from "../io/disk.ts";
 import { toUnicode } from "../resp/byte-text.ts";
-import type { Config } from "../config/config.ts";
+import { type Config, NO_TLS_PORT } from "../config/config.ts";
 import { DESCRIPTIONS } from "../config/descriptions.ts";
 import type { Name } from "../config/directives.ts";
 import { FatalConfigError, type Line, printable, redactedLine } from "../config/lines.ts";
@@ -58,8 +58,21 @@ export async function checkConfig(args: readonly string[]): Promise<CheckResult>
   };
   const asServer = await collectFindings(args, sources, "server");
   const hasSentinelLines = asServer.errors.some(({ reason }) => reason === NOT_A_SENTINEL);
-  const findings = hasSentinelLines ? await collectFindings(args, sources, "sentinel") : asServer;
+  const lacksTlsPort = asServer.errors.some(({ reason }) => reason === NO_TLS_PORT);
+  let findings = asServer;
+  if (hasSentinelLines) findings = await collectFindings(args, sources, "sentinel");
+  else if (lacksTlsPort) findings = await collectForHost(args, sources);
   return { report: describe(findings), isValid: findings.errors.length === 0 };
+}
+
+/** A supervisor gives each node its `tls-port`, so a file that the nodes share has none. */
+async function collectForHost(args: readonly string[], sources: Sources): Promise<Findings> {
+  const findings = await collectFindings([...args, "--tls-port 7000"], sources, "server");
+  findings.set.delete("tls-port");
+  findings.warnings.push(
+    "tls-port is not set: slotmesh host and slotmesh cluster set it, and slotmesh server needs it",
+  );
+  return findings;
 }
 
 async function checkProxy([name = "", ...rest]: readonly string[]): Promise<CheckResult> {

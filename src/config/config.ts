@@ -59,6 +59,7 @@ const EMPTY_MEANS_DEFAULT: ReadonlySet<Name> = new Set<Name>([
   "unixsocketperm",
 ]);
 
+export const NO_TLS_PORT = "tls-cluster requires tls-port";
 export const ACKS_WITHOUT_CLUSTER = "cluster-write-acks requires cluster-enabled yes";
 
 const SENTINEL_PORT = 26_379;
@@ -280,7 +281,7 @@ export class Config implements Configuration {
     const port = this.clusterPort;
     if (this.flag("cluster-enabled") && port === 0 && this.clientPort !== 0)
       return this.flag("tls-cluster")
-        ? "tls-cluster requires tls-port"
+        ? NO_TLS_PORT
         : "port 0: a cluster node with only a TLS port requires tls-cluster yes";
     const cause =
       this.clientPort === 0 ? "port 0" : this.value("bind").length === 0 ? "an empty bind" : undefined;

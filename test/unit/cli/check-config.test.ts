@@ -1,10 +1,12 @@
 // Tests the report of `slotmesh check-config`.
 import { afterAll, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkConfig } from "../../../src/cli/check-config.ts";
 import { Scope } from "../../support/cleanup.ts";
+import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -130,4 +132,21 @@ test("the report does not show the password of a user line", async () => {
     "a.conf": "requirepass s3cret\nuser default on >s3cret ~* &* +@all\n",
   });
   expect([report.includes("s3cret"), isValid]).toEqual([false, true]);
+});
+
+test("the file of the security page, which leaves tls-port to the host, is valid", async () => {
+  const page = readFileSync(`${ROOT}docs/operators/security.md`, "utf8");
+  const [conf = "", acl = ""] = Array.from(page.matchAll(/^```conf\n(.*?)^```/gms), ([, text]) => text!);
+  const { cert, key, ca } = new TestCa(tempDir(scope)).issue().pem;
+  const files = {
+    "a.conf": conf.replaceAll("/etc/slotmesh", "DIR"),
+    "users.acl": acl,
+    "node.crt": cert,
+    "ca.crt": ca,
+  };
+  const [report, isValid] = await check({ ...files, "node.key": key });
+  expect(report).toContain("tls-port is not set: slotmesh host and slotmesh cluster set it");
+  expect(report).not.toContain("7000");
+  expect(isValid).toBe(true);
+  expect(await check(files)).toEqual([expect.stringContaining("node.key"), false]);
 });
