@@ -1,5 +1,6 @@
 // Finds the nodes that a host's nodes still expect at an old address. Nodes that announce a hostname recover from
 // an address change by themselves. This also recovers hosts that are listed by IP address.
+import { isIpAddress } from "../../cluster/ip-address.ts";
 import type { Request } from "../formation/plan.ts";
 import { isUnreachable, type NodeLine } from "../node-view.ts";
 import { idOf, knows, type NodeReport } from "./survey.ts";
@@ -34,3 +35,6 @@ function reachableLines(reports: readonly NodeReport[]): Map<string, NodeLine> {
   ];
   return new Map(lines.map((line) => [line.id, line]));
 }
+
+/** True for a name that `cluster-announce-hostname` accepts. Resolvers also accept others, such as `redis_node_0`. */
+export const canAnnounce = (name: string): boolean => !isIpAddress(name) && /^[a-z\d.-]+$/i.test(name);

@@ -1,14 +1,13 @@
 // Makes a host's nodes members of the cluster. Each step surveys the nodes and sends the requests that are still
 // missing, so a host can crash at any point. A host never assigns slots once it has seen a cluster: slots whose
 // data is lost stay down until an operator decides.
-import { isIpAddress } from "../../cluster/ip-address.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import { sendAll } from "../formation/candidates.ts";
 import { coversAllSlots } from "../formation/plan.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
-import { meetingOf, planAddressRepair } from "./addresses.ts";
+import { canAnnounce, meetingOf, planAddressRepair } from "./addresses.ts";
 import { advanceFounding, initialReplicas, MEETING } from "./founding.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
 import { findPredecessors, findUnlistedLostHost, planForgetting } from "./replacement.ts";
@@ -92,7 +91,7 @@ export class Membership {
   /** A host that is listed by name announces that name, so that the nodes can follow it to a new address. */
   async #announceOwnName({ self, own }: Survey): Promise<void> {
     const hostname = self?.listed.host;
-    if (hostname === undefined || isIpAddress(hostname) || !/^[a-z\d.-]+$/i.test(hostname)) return;
+    if (hostname === undefined || !canAnnounce(hostname)) return;
     const unnamed = own.filter(({ view }) => view.myself.hostname === undefined);
     if (unnamed.length === 0) return;
     this.parts.record.update({ hostname });

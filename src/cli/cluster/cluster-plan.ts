@@ -3,10 +3,13 @@
 import { reachableHost } from "../../admin/node-address.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
+import { absolute } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";
 import { readTokens, type TokenEntry } from "../rest/tokens.ts";
-import { readDirectives, type TlsPlan } from "./shared-directives.ts";
+import { metricsPortsOf, type RequiredPort } from "./ports.ts";
+import { checkSharing, readDirectives, type TlsPlan } from "./shared-directives.ts";
+import { findStrayData } from "./stray-data.ts";
 
 /** Default distance between the first server's port and the first sentinel's port, as with 6379 and 26379. */
 const SENTINEL_OFFSET = 20_000;
@@ -19,6 +22,8 @@ export interface ClusterPlan {
   readonly replicas: number;
   /** Ports of all masters and replicas, ascending, masters first. */
   readonly ports: readonly number[];
+  /** In the order of `ports`. Empty without `metrics-port`. */
+  readonly metricsPorts: readonly RequiredPort[];
   /** Directory for the nodes' files. Undefined means a temporary directory. */
   readonly dir: string | undefined;
   /** Absolute path of the configuration file all nodes share, if there is one. */
@@ -42,6 +47,7 @@ export interface ClusterPlan {
   readonly tls: TlsPlan | undefined;
   /** The nodes' `cluster-node-timeout`. */
   readonly nodeTimeoutMs: number;
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -73,12 +79,15 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
   // A temporary directory is removed on exit, so snapshots would be useless.
   if (!own.has("dir") && config.isDefault("save")) directives.push('--save ""');
+  const ports = Array.from({ length: nodes }, (_, i) => firstPort + i);
+  const dir = own.text("dir");
   return {
     sentinelPorts,
     masters,
     replicas,
-    ports: Array.from({ length: nodes }, (_, i) => firstPort + i),
-    dir: own.text("dir"),
+    ports,
+    metricsPorts: metricsPortsOf(config, ports),
+    dir,
     file: config.file,
     directives,
     engine,
@@ -89,6 +98,10 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     hasMasterAuth: config.text("masterauth") !== "",
     tls,
     nodeTimeoutMs: config.number("cluster-node-timeout"),
+    warnings: [
+      ...checkSharing(config, nodes, isCluster),
+      ...(dir === undefined ? [] : findStrayData(config, absolute(dir), nodes, isCluster)),
+    ],
   };
 }
 

@@ -19,7 +19,8 @@ import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Member } from "./formation.ts";
 import { flagsOf, isSecretFlag } from "./node-flags.ts";
 
-type LaunchPlan = Pick<ClusterPlan, "ports" | "host" | "replicas" | "directives" | "tls" | "hasMasterAuth">;
+type LaunchPlan = Pick<ClusterPlan, "ports" | "host" | "replicas" | "directives" | "tls" | "hasMasterAuth"> &
+  Partial<Pick<ClusterPlan, "metricsPorts">>;
 
 export class Launcher {
   readonly #certificateFlags: readonly string[];
@@ -66,8 +67,10 @@ export class Launcher {
   ): Member {
     // The files are read again for each use, because `slotmesh acl apply` and CONFIG REWRITE change them.
     const load = (flags: readonly string[]): Config => configure([fromUnicode(file), ...flags]);
+    const metrics = this.plan.metricsPorts?.[this.plan.ports.indexOf(port)];
     const currentFlags = (): string[] => {
-      const flags = [...this.#flags(this.plan.directives, port), ...flagsOf({ ...ownDirectives(), dir })];
+      const own = { ...(metrics && { "metrics-port": String(metrics.port) }), ...ownDirectives(), dir };
+      const flags = [...this.#flags(this.plan.directives, port), ...flagsOf(own)];
       return [...flags, ...this.#impliedMasterAuth(load(flags))];
     };
     const flags = withLastValid(currentFlags);

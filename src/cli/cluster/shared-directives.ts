@@ -7,8 +7,9 @@ import { FatalConfigError } from "../../config/lines.ts";
 import { renameCommands } from "../../config/renamed-commands.ts";
 import { configure } from "../../config/start.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
-import { DiskError } from "../../io/disk.ts";
+import { absolute, DiskError } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { printableLine } from "../../resp/printable.ts";
 import { flagsOf, sharedPathFlags, tlsFlags } from "./node-flags.ts";
 
 export interface TlsPlan {
@@ -25,6 +26,13 @@ const PER_NODE_DIRECTIVES = [
   "cluster-announce-bus-port",
   "pidfile",
   "unixsocket",
+] as const;
+
+/** Sharing these ports is right only behind a gateway that can tell the nodes apart. */
+const ANNOUNCED_PORTS = [
+  "replica-announce-port",
+  "cluster-announce-client-port",
+  "cluster-announce-client-tls-port",
 ] as const;
 
 /**
@@ -77,6 +85,20 @@ export function readDirectives(
     if (error instanceof FatalConfigError || error instanceof DiskError) throw new StartError(error.message);
     throw error;
   }
+}
+
+/** Checks the directives that suit only a single node. Returns warnings, or throws a StartError. */
+export function checkSharing(config: Config, nodes: number, isCluster = true): string[] {
+  if (nodes === 1) return [];
+  const file = config.path("cluster-config-file");
+  if (isCluster && absolute(file, "/dir/node-1") === absolute(file, "/dir/node-2"))
+    throw new StartError(
+      `cluster-config-file ${printableLine(file)} would be the same file for all ${nodes} nodes: remove the directive, or give a file name without a directory`,
+    );
+  return ANNOUNCED_PORTS.filter((name) => config.number(name) !== 0).map(
+    (name) =>
+      `All ${nodes} nodes announce the port of ${name}, which can lead to only one of them: remove the directive.`,
+  );
 }
 
 /** A configuration that enables TLS for any kind of connection implies `--tls`. */

@@ -26,6 +26,7 @@ import {
   ownCommand,
   print,
   printError,
+  printWarning,
   SAME_SIGNAL_MS,
   setProcessTitle,
 } from "../../io/process.ts";
@@ -42,7 +43,7 @@ import { describeExit } from "../describe-exit.ts";
 import { provideEngine } from "../engine-build.ts";
 import { Faults, type Supervised } from "../chaos/faults.ts";
 import type { Formation, Ready } from "./formation.ts";
-import { requireFreePorts } from "./ports.ts";
+import { requireDistinct, requireFreePorts } from "./ports.ts";
 import { RestartLimiter } from "./restarts.ts";
 import type { RunningNode } from "../running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
@@ -123,7 +124,10 @@ class Supervisor implements Supervised {
     ignoreSignals("SIGALRM");
     const startedAtMs = nowMs();
     try {
-      await requireFreePorts(this.plan.host, this.#formation.ports);
+      for (const warning of this.plan.warnings) printWarning(warning);
+      const ports = [...this.#formation.ports, ...this.plan.metricsPorts];
+      requireDistinct(ports);
+      await requireFreePorts(this.plan.host, ports);
       provideEngine(this.plan.engine);
       await this.#startNodes();
       const ready = await this.#untilReady();

@@ -5,19 +5,21 @@ import type { HostSettings } from "../../admin/host/host.ts";
 import { parseAddress } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { type Address, addressText } from "../../client/address.ts";
-import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { Config } from "../../config/config.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { countNodes, MIN_SHARE_BYTES, type Resources, shareOf } from "../../admin/host/sizing.ts";
-import { type RequiredPort, withBusPorts } from "../cluster/ports.ts";
-import { readDirectives, type TlsPlan } from "../cluster/shared-directives.ts";
+import { metricsPortsOf, requireDistinct, type RequiredPort, withBusPorts } from "../cluster/ports.ts";
+import { checkSharing, readDirectives, type TlsPlan } from "../cluster/shared-directives.ts";
+import { findStrayData } from "../cluster/stray-data.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";
 import { countNodeDirectories } from "./node-files.ts";
 
 const DEFAULT_PORT = 7000;
+/** A list as a template engine prints it, such as `[a:7000,b:7000]`. The brackets of an IPv6 address do not match. */
+const BRACKETED_LIST = /^\[(?![\da-f]*:[\da-f]*:[\w:.%-]*\])(.*)\]$/is;
 
 export interface HostPlan extends Omit<HostSettings, "ip"> {
   /** An absolute path. */
@@ -33,6 +35,7 @@ export interface HostPlan extends Omit<HostSettings, "ip"> {
   readonly proxyPort: number | undefined;
   readonly httpPort: number | undefined;
   readonly isInsecure: boolean;
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -76,13 +79,15 @@ export function planHost(args: readonly string[], machine: Resources): HostPlan 
     proxyPort: own.count("proxy-port", undefined, 1),
     httpPort: own.count("http-port", undefined, 1),
     isInsecure: own.has("insecure"),
+    warnings: [...config.lineWarnings, ...checkSharing(config, nodes), ...findStrayData(config, dir, nodes)],
   };
   requireDistinct(portsOf(plan));
   return plan;
 }
 
 function readPeers(own: OwnFlags<"host">, defaultPort: number): Address[] {
-  const words = (own.text("peers") ?? "").split(/[,\s]+/).filter(Boolean);
+  const list = (own.text("peers") ?? "").trim().replace(BRACKETED_LIST, "$1");
+  const words = list.split(/[,\s"']+/).filter(Boolean);
   // An empty list would make the host form a cluster of its own.
   if (own.has("peers") && words.length === 0) throw own.error("--peers needs a value");
   try {
@@ -104,30 +109,13 @@ function readMemory(own: OwnFlags<"host">): number | undefined {
   return bytes;
 }
 
-/** Returns the metrics port of a node, or 0. */
-export function metricsPortOf({ config }: HostPlan, index: number): number {
-  const first = config.number("metrics-port");
-  return first === 0 ? 0 : first + index;
-}
-
 export function portsOf(plan: HostPlan): RequiredPort[] {
   const optional = (port: number | undefined, name: string): RequiredPort[] =>
-    port === undefined || port === 0 ? [] : [{ port, what: `port ${port}, ${name},` }];
+    port === undefined ? [] : [{ port, what: `port ${port}, ${name},` }];
   return [
     ...withBusPorts(plan.ports),
-    ...plan.ports.flatMap((port, i) => optional(metricsPortOf(plan, i), `the metrics port of node ${port}`)),
+    ...metricsPortsOf(plan.config, plan.ports),
     ...optional(plan.proxyPort, "the proxy port"),
     ...optional(plan.httpPort, "the HTTP port"),
   ];
-}
-
-function requireDistinct(ports: readonly RequiredPort[]): void {
-  const used = new Map<number, string>();
-  for (const { port, what } of ports) {
-    if (port > 65_535)
-      throw new StartError(`${what} is above 65535: each node needs a port, and that port + ${BUS_OFFSET}`);
-    if (used.has(port))
-      throw new StartError(`${what} is also needed as ${used.get(port)!.replace(/,$/, "")}`);
-    used.set(port, what.replace(/^port \d+, /, "").replace(/^port \d+$/, "the port of a node"));
-  }
 }

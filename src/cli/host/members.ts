@@ -11,8 +11,9 @@ import { StartError } from "../../io/serving/start-error.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import type { Member } from "../cluster/formation.ts";
 import { Launcher } from "../cluster/launcher.ts";
+import { metricsPortsOf } from "../cluster/ports.ts";
 import { requireAuthentication } from "./exposure.ts";
-import { type HostPlan, metricsPortOf } from "./host-plan.ts";
+import type { HostPlan } from "./host-plan.ts";
 import { nodeDirectory, writeNodeFiles } from "./node-files.ts";
 import type { OwnAddress } from "./own-address.ts";
 
@@ -56,7 +57,7 @@ export function prepareMembers(
         "replica-announce-ip": config.text("replica-announce-ip") || address.ip,
         "cluster-announce-hostname":
           config.text("cluster-announce-hostname") || (address.hostname ?? listedName ?? ""),
-        "metrics-port": String(metricsPortOf(plan, i)),
+        "metrics-port": String(metricsPortsOf(config, ports)[i]?.port ?? 0),
         [STATE_DIRECTIVE]: stateText,
       };
     }),

@@ -1,4 +1,5 @@
 // Chooses the address on which a host listens, and the one at which the other hosts reach it.
+import { canAnnounce } from "../../admin/host/addresses.ts";
 import type { Address } from "../../client/address.ts";
 import { isIpAddress } from "../../cluster/ip-address.ts";
 import type { Config } from "../../config/config.ts";
@@ -21,7 +22,7 @@ export interface OwnAddress {
   readonly listenIp: string;
   /** The address that the nodes announce. */
   readonly ip: string;
-  /** The name in `bind`, if it has one. */
+  /** The name in `bind`, if it has one that the nodes can announce. */
   readonly hostname: string | undefined;
   readonly isLoopbackOnly: boolean;
 }
@@ -59,11 +60,18 @@ export async function findOwnAddress(config: Config, peers: readonly Address[]):
   const [word, first] = [withoutDash(words[index]!), addresses[index]!];
   const announced = config.text("cluster-announce-ip");
   const isWildcard = Object.hasOwn(WILDCARDS, first);
+  const needsName =
+    config.value("cluster-preferred-endpoint-type") === "hostname" &&
+    config.isDefault("cluster-announce-hostname");
+  if (needsName && isName(word) && !canAnnounce(word))
+    throw new StartError(
+      `clients cannot be redirected to ${word}: cluster-preferred-endpoint-type hostname needs a name of letters, digits, hyphens and dots in --bind`,
+    );
   return {
     bind,
     listenIp: isWildcard ? WILDCARDS[first]! : first,
     ip: announced || (isWildcard ? await findInterface(config, peers) : first),
-    hostname: isName(word) ? word : undefined,
+    hostname: canAnnounce(word) ? word : undefined,
     isLoopbackOnly: addresses.every(isLoopback),
   };
 }

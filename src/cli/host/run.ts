@@ -46,7 +46,7 @@ export async function runHost(args: readonly string[]): Promise<never> {
     supervisor = new HostSupervisor(plan, address, log);
     const share = `${Math.floor(plan.shareBytes / 2 ** 20)} MiB`;
     log.notice(`slotmesh ${VERSION}, ${runtime}, host with ${count(plan.ports.length, "node")} of ${share}`);
-    for (const warning of plan.config.lineWarnings) log.warn(warning);
+    for (const warning of plan.warnings) log.warn(warning);
     return exit((await supervisor.run()) ? 0 : 1);
   } catch (error) {
     if (!(error instanceof StartError || error instanceof DiskError || error instanceof FatalConfigError))

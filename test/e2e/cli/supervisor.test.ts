@@ -204,3 +204,20 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     }
   });
 });
+
+describe("slotmesh cluster with directives and files that suit one node", () => {
+  const scope = fileScope();
+
+  test("the nodes get consecutive metrics ports, and a dump in the directory is named", async () => {
+    const [port, dir] = [await freePortRun(4), tempDir(scope)];
+    await Bun.write(`${dir}/dump.rdb`, "");
+    const flags = `--masters 2 --replicas 0 --port ${port} --metrics-port ${port + 2} --dir ${dir}`;
+    const child = spawn(scope, [process.execPath, MAIN, "cluster", ...flags.split(" ")], { group: true });
+    await child.waitForOutput("all 16384 slots served");
+    expect(child.output).toContain(`${dir}/dump.rdb is not loaded`);
+    for (const i of [0, 1])
+      expect(await (await fetch(`http://127.0.0.1:${port + 2 + i}/metrics`)).text()).toContain(
+        `tcp_port="${port + i}"`,
+      );
+  });
+});

@@ -115,3 +115,8 @@ describe("--sentinels", () => {
     expect(() => plan("--sentinels x")).toThrow("--sentinels must be a number");
   });
 });
+
+test("the nodes cannot share a cluster-config-file, unless cluster mode is off", () => {
+  expect(() => plan("--cluster-config-file /data/nodes.conf")).toThrow("the same file for all 6 nodes");
+  expect(plan("--sentinels 3 --cluster-config-file /data/nodes.conf").warnings).toEqual([]);
+});

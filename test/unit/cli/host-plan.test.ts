@@ -1,10 +1,12 @@
 // The command line of `slotmesh host`, and how it divides a machine among nodes.
-import { expect, test } from "bun:test";
-import { mkdirSync } from "node:fs";
+import { expect, spyOn, test } from "bun:test";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { memoryDirectives } from "../../../src/admin/host/sizing.ts";
 import { planHost } from "../../../src/cli/host/host-plan.ts";
+import { findOwnAddress } from "../../../src/cli/host/own-address.ts";
 import { cgroupLimits } from "../../../src/io/resources.ts";
+import { builtin } from "../../../src/io/runtime.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -51,6 +53,9 @@ test("a peer has the host's own port by default", () => {
 
 test.each([
   ["--peers ,", "--peers needs a value"],
+  ["--peers []", "--peers needs a value"],
+  ["--cluster-config-file /data/nodes.conf", "/data/nodes.conf would be the same file for all 2 nodes"],
+  ["--cluster-config-file ../nodes.conf", "../nodes.conf would be the same file for all 2 nodes"],
   ["--peers 7000", "each peer must be a host name or an IP address"],
   ["--peers a:99999", "a:99999 is not a valid address"],
   ["--peers redis://user:secret@a", "a URL is not a valid address"],
@@ -107,4 +112,68 @@ test.each([
   ],
 ])("container limits: %s", (_, files: Record<string, string>, cores, memoryBytes) => {
   expect(cgroupLimits((path) => files[path] ?? "")).toEqual({ cores, memoryBytes });
+});
+
+test.each([
+  ["[a:7000,b:7001]", "a 7000 b 7001"],
+  ["[a:7000 b]", "a 7000 b 7000"],
+  ["['a:7000', \"b:7001\"]", "a 7000 b 7001"],
+  ["[a:7001]", "a 7001"],
+  ["[[::1]:7001,[::2]]", "::1 7001 ::2 7000"],
+  ["[::1]:7001,[fe80::2%eth0]", "::1 7001 fe80::2%eth0 7000"],
+  ["[::1]", "::1 7000"],
+])("--peers %s is a list", (list, expected) => {
+  const { peers } = planHost(["--dir", dir, "--peers", list], { cores: 2, memoryBytes: GIB });
+  expect(peers.map(({ host, port }) => `${host} ${port}`).join(" ")).toBe(expected);
+});
+
+test("a single node may have any cluster-config-file, and a shared announced port gets a warning", () => {
+  expect(plan("--nodes 1 --cluster-config-file /data/nodes.conf --replica-announce-port 1").warnings).toEqual(
+    [],
+  );
+  expect(plan("--cluster-config-file own.conf").warnings).toEqual([]);
+  for (const name of [
+    "replica-announce-port",
+    "cluster-announce-client-port",
+    "cluster-announce-client-tls-port",
+  ])
+    expect(plan(`--${name} 6379`).warnings).toEqual([
+      expect.stringContaining(`announce the port of ${name},`),
+    ]);
+});
+
+test.each([
+  ["dump.rdb", "is not loaded"],
+  ["monday.rdb", "is not loaded"],
+  ["appendonly.aof", "is not loaded"],
+  ["appendonlydir", "is not loaded"],
+  ["node-1/dump.rdb", "belongs to no cluster"],
+  ["node-2/appendonly.aof", "belongs to no cluster"],
+])("a host warns about %s in its directory", (name, problem) => {
+  const used = tempDir(scope);
+  for (const node of ["node-1", "node-2", "node-3"]) mkdirSync(join(used, node));
+  for (const file of [name, "node-3/nodes.conf", "node-3/dump.rdb"]) writeFileSync(join(used, file), "");
+  const [warning, ...more] = plan(`--dir ${used}`).warnings;
+  expect(warning).toStartWith(`${join(used, name)} ${problem}`);
+  expect(warning).toContain("slotmesh restore");
+  expect(more).toEqual([]);
+});
+
+test("a host warns about a dump in the dir of its configuration file", () => {
+  const old = tempDir(scope);
+  writeFileSync(join(old, "dump.rdb"), "");
+  writeFileSync(join(old, "redis.conf"), `dir ${old}\n`);
+  const { warnings } = planHost([join(old, "redis.conf"), "--dir", dir], { cores: 2, memoryBytes: GIB });
+  expect(warnings).toEqual([expect.stringContaining(`${old}/dump.rdb is not loaded`)]);
+});
+
+test("a host binds to any name, and announces only a valid hostname", async () => {
+  using lookup = spyOn(builtin("node:dns/promises"), "lookup");
+  lookup.mockResolvedValue([{ address: "127.0.2.1", family: 4 }] as never);
+  const find = (args: string): ReturnType<typeof findOwnAddress> => findOwnAddress(plan(args).config, []);
+  expect(await find("--bind redis-node-0")).toMatchObject({ ip: "127.0.2.1", hostname: "redis-node-0" });
+  expect(await find("--bind redis_node_0")).toMatchObject({ ip: "127.0.2.1", hostname: undefined });
+  await expect(find("--bind redis_node_0 --cluster-preferred-endpoint-type hostname")).rejects.toThrow(
+    "clients cannot be redirected to redis_node_0",
+  );
 });

@@ -1,0 +1,40 @@
+// Finds data files that an operator has put where `slotmesh host` or `slotmesh cluster` cannot use them.
+import type { Config } from "../../config/config.ts";
+import { absolute, exists, listDirectory, problemOf } from "../../io/disk.ts";
+import { printableLine } from "../../resp/printable.ts";
+
+const DATA_DIRECTIVES = ["dbfilename", "appendfilename", "appenddirname"] as const;
+
+/**
+ * Returns a warning for each file.
+ * @param dir the directory that contains `node-1`, `node-2` and so on
+ * @param isCluster false if the nodes have no slots, so that each can load any file
+ */
+export function findStrayData(config: Config, dir: string, nodes: number, isCluster = true): string[] {
+  const known = new Set(DATA_DIRECTIVES.map((name) => config.path(name)));
+  const warningsFor = (folder: string, problem: string): string[] => {
+    let names: readonly string[] = [];
+    problemOf(() => void (names = listDirectory(folder))); // the start reports a directory that it cannot use
+    return names
+      .filter((name) => known.has(name) || /^(?!temp-).*\.rdb$/.test(name))
+      .map((name) =>
+        printableLine(
+          `${absolute(name, folder)} ${problem} load it with slotmesh restore once the cluster is ready.`,
+        ),
+      );
+  };
+  const unread = new Set([dir, ...(config.isDefault("dir") ? [] : [absolute(config.path("dir"))])]);
+  const newNodes = Array.from({ length: isCluster && nodes > 1 ? nodes : 0 }, (_, i) =>
+    absolute(`node-${i + 1}`, dir),
+  );
+  return [
+    ...[...unread].flatMap((folder) =>
+      warningsFor(folder, "is not loaded, because each node has its own directory:"),
+    ),
+    ...newNodes
+      .filter((folder) => !exists(absolute(config.path("cluster-config-file"), folder)))
+      .flatMap((folder) =>
+        warningsFor(folder, "belongs to no cluster, and a new node must be empty: move it away, and"),
+      ),
+  ];
+}
