@@ -2,7 +2,7 @@
 import { absolute } from "../io/disk.ts";
 import { TlsContext } from "../io/tls/context.ts";
 import { requireServerSettings, type TlsSettings } from "../io/tls/settings.ts";
-import { toUnicode } from "../resp/byte-text.ts";
+import { textOrBytes } from "../resp/byte-text.ts";
 import type { Config } from "./config.ts";
 import type { Name } from "./directives.ts";
 
@@ -12,10 +12,10 @@ export function tlsSettingsOf(config: Config): TlsSettings {
   return {
     certFile: path("tls-cert-file"),
     keyFile: path("tls-key-file"),
-    keyFilePass: toUnicode(config.text("tls-key-file-pass")),
+    keyFilePass: textOrBytes(config.text("tls-key-file-pass")),
     clientCertFile: path("tls-client-cert-file"),
     clientKeyFile: path("tls-client-key-file"),
-    clientKeyFilePass: toUnicode(config.text("tls-client-key-file-pass")),
+    clientKeyFilePass: textOrBytes(config.text("tls-client-key-file-pass")),
     caCertFile: path("tls-ca-cert-file"),
     caCertDir: path("tls-ca-cert-dir"),
     dhParamsFile: path("tls-dh-params-file"),

@@ -94,6 +94,17 @@ export const machineBytes = (): number => totalmem();
 /** Returns an environment variable, or an empty string if it is not set. */
 export const environment = (name: string): string => process.env[name] ?? "";
 
+/** Like `environment`, but returns a byte string. `process.env` has lost any bytes that are not valid UTF-8. */
+export function environmentBytes(name: string): string {
+  const text = environment(name);
+  try {
+    const entries = text.includes("\ufffd") ? readFileSync("/proc/self/environ", "latin1").split("\0") : [];
+    return entries.find((entry) => entry.startsWith(`${name}=`))?.slice(name.length + 1) ?? fromUnicode(text);
+  } catch {
+    return fromUnicode(text); // a system without /proc
+  }
+}
+
 /** Returns true if an environment variable is set, even to an empty string. */
 export const hasEnvironment = (name: string): boolean => process.env[name] !== undefined;
 

@@ -16,10 +16,18 @@ export const byteText = (bytes: Uint8Array, from = 0, to = bytes.length): string
 /** Encodes a Unicode string as UTF-8 and returns the result as a byte string. */
 export const fromUnicode = (text: string): string => Buffer.from(text, "utf8").toString("latin1");
 
+/** Returns Unicode text, as UTF-8, or bytes as a byte string. */
+export const byteTextOf = (value: string | number | Uint8Array): string =>
+  typeof value === "object" ? byteText(value) : fromUnicode(String(value));
+
 /** Decodes a byte string as UTF-8. Invalid sequences become U+FFFD. */
 export const toUnicode = (text: string): string => Buffer.from(text, "latin1").toString("utf8");
 
 export const isUnicode = (text: string): boolean => fromUnicode(toUnicode(text)) === text;
+
+/** Decodes a byte string as UTF-8 if that loses nothing, and otherwise returns its bytes. For passwords. */
+export const textOrBytes = (text: string): string | Uint8Array =>
+  isUnicode(text) ? toUnicode(text) : bytesOf(text);
 
 /** Truncates the text at the first NUL byte, like a C string. */
 export function untilZero(text: string): string {

@@ -1,7 +1,6 @@
 // Copies a cluster's users to a node that joins it. Neither the cluster bus nor replication propagates users.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
 import { ignoreErrorReply, LiveNode, NodeReplyError } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { Dialogue } from "../dialogue.ts";
@@ -9,7 +8,7 @@ import { displayed } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { canRun, isCertified, REPLICATION_COMMANDS, userOf } from "./login.ts";
 import { NodeLogins, operatorLogin } from "./node-logins.ts";
-import { isCorrupted, NodeUsers, unsavedWarning } from "./node-users.ts";
+import { NodeUsers, unsavedWarning } from "./node-users.ts";
 
 export interface UserCopy {
   /** Lines for the plan that the operator confirms. */
@@ -50,13 +49,6 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
     target &&
     changesBetween(target.users, source.users, (name) => source.hasName(name) && target.hasName(name));
   if (target === undefined || !changes?.length) return { ...NO_COPY, plan: warnings };
-  const binary = changes.find(({ name, wanted }) =>
-    isCorrupted(toUnicode(`${name} ${wanted?.words.join(" ")}`)),
-  );
-  if (binary !== undefined)
-    throw new OperatorError(
-      `the user ${displayed(binary.name)} is not valid UTF-8: create it on ${node.address} first`,
-    );
   return {
     plan: [
       `${node.address} receives the users of ${entry.address}:`,

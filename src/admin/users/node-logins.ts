@@ -2,13 +2,11 @@
 import { connectTo } from "../../client/address.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { COMMON_NAME_FIELD } from "../../io/tls/common-name.ts";
-import { byteText, fromUnicode } from "../../resp/byte-text.ts";
-import type { Part } from "../../resp/encode.ts";
+import { byteTextOf } from "../../resp/byte-text.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import { ignoreErrorReply, type LiveNode } from "../live-cluster.ts";
 import { type Login, logsInByCertificate, peerLogin, withCertificate } from "./login.ts";
-import { isCorrupted } from "./node-users.ts";
 
 const DIRECTIVES = [
   "masteruser",
@@ -29,9 +27,9 @@ export class NodeLogins {
 
   /** Returns undefined if the node's configuration cannot be read. */
   static async read(node: LiveNode): Promise<NodeLogins | undefined> {
-    const fields = fieldsOf(await node.ask("CONFIG", "GET", ...DIRECTIVES).catch(ignoreErrorReply));
+    const fields = fieldsOf(await node.askBytes("CONFIG", "GET", ...DIRECTIVES).catch(ignoreErrorReply));
     const text = (name: string): string => String(fields.get(name) ?? "");
-    if (!fields.has("masterauth") || isCorrupted(text("masteruser") + text("masterauth"))) return undefined;
+    if (!fields.has("masterauth")) return undefined;
     const usesCertificate =
       text("masterauth") === "" && [text("tls-cluster"), text("tls-replication")].includes("yes");
     return new NodeLogins(
@@ -49,7 +47,7 @@ export class NodeLogins {
    * @param link the directive that enables TLS for the connection: for replication, or for slot migration
    */
   loginAt(server: NodeLogins, link: "tls-replication" | "tls-cluster"): Login | undefined {
-    const login = peerLogin(fromUnicode(this.text("masteruser")), fromUnicode(this.text("masterauth")));
+    const login = peerLogin(this.text("masteruser"), this.text("masterauth"));
     if (!server.logsInByCertificate || this.text(link) !== "yes") return login;
     return this.commonName === undefined ? undefined : withCertificate(login, this.commonName);
   }
@@ -65,20 +63,17 @@ async function readCommonName(node: LiveNode, hasClientCertificate: boolean): Pr
   return connection?.tls?.peerCommonName;
 }
 
-const textOf = (part: Part): string =>
-  typeof part === "object" ? byteText(part) : fromUnicode(String(part));
-
 export const operatorLogin = (
   { username = "", password = "", tls }: Target,
   isByCertificate: boolean,
 ): Login =>
   withCertificate(
-    peerLogin(textOf(username), textOf(password)),
+    peerLogin(byteTextOf(username), byteTextOf(password)),
     isByCertificate ? tls?.commonName : undefined,
   );
 
 /** Returns the users of the replicas that are connected to a node, as byte strings. */
 export async function readReplicaUsers(node: LiveNode): Promise<string[]> {
-  const clients = await node.text("CLIENT", "LIST", "TYPE", "replica").catch(ignoreErrorReply);
-  return Array.from((clients ?? "").matchAll(/ user=([^ \n]+)/g), ([, name]) => fromUnicode(name!));
+  const clients = await node.askBytes("CLIENT", "LIST", "TYPE", "replica").catch(ignoreErrorReply);
+  return Array.from(String(clients ?? "").matchAll(/ user=([^ \n]+)/g), ([, name]) => name!);
 }

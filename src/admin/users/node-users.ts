@@ -1,5 +1,5 @@
 // Reads, changes and saves the users of one running node.
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { ignoreErrorReply, type LiveNode } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
@@ -13,8 +13,7 @@ import {
 } from "./definitions.ts";
 import type { UserChange } from "./differences.ts";
 
-const textsOf = (reply: ReplyValue): string[] =>
-  Array.isArray(reply) ? reply.map((each) => fromUnicode(String(each))) : [];
+const textsOf = (reply: ReplyValue): string[] => (Array.isArray(reply) ? reply.map(String) : []);
 
 export class NodeUsers {
   private constructor(
@@ -26,7 +25,7 @@ export class NodeUsers {
 
   /** Rejects with a NodeReplyError if the node has no ACL, or denies ACL LIST. */
   static async read(node: LiveNode): Promise<NodeUsers> {
-    const users = parseUserLines(textsOf(await node.ask("ACL", "LIST")));
+    const users = parseUserLines(textsOf(await node.askBytes("ACL", "LIST")));
     const names = await ruleNamesOf(node).catch(ignoreErrorReply);
     return new NodeUsers(node, users, (name) => names?.has(name) ?? true);
   }
@@ -57,9 +56,6 @@ async function ruleNamesOf(node: LiveNode): Promise<ReadonlySet<string>> {
   const commands = await Promise.all(categories.map((name) => list(name)));
   return new Set([...categories.map((name) => `@${name}`), ...commands.flat()]);
 }
-
-/** Replies are decoded as UTF-8, which replaces invalid bytes. */
-export const isCorrupted = (text: string): boolean => text.includes("\ufffd");
 
 export const unsavedWarning = (addresses: readonly string[]): string =>
   `Warning: a restart loses the users of ${addresses.join(", ")}: there is no aclfile or configuration file to save them in.`;

@@ -2,10 +2,10 @@
 import { LiveCluster, NodeReplyError, parseAddress } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { environment, printWarning } from "../../io/process.ts";
+import { environment, environmentBytes, printWarning } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
-import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
 import type { Flags } from "./flags.ts";
 import { isUrl, parseServerUrl, type ServerUrl } from "./server-url.ts";
 
@@ -54,7 +54,7 @@ export const hasSourceLogin = (flags: Flags): boolean =>
 const PASSWORD_VARIABLES = { "": "REDISCLI_AUTH", "source-": "SLOTMESH_SOURCE_AUTH" } as const;
 
 const readPassword = (flags: Flags, prefix: Prefix): string =>
-  flags.value(`${prefix}pass`) ?? fromUnicode(environment(PASSWORD_VARIABLES[prefix]));
+  flags.value(`${prefix}pass`) ?? environmentBytes(PASSWORD_VARIABLES[prefix]);
 
 function readLogin(flags: Flags, prefix: Prefix, url?: ServerUrl): Omit<Target, "host" | "port"> {
   const username = url?.username ?? flags.text(`${prefix}user`);

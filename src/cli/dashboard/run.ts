@@ -2,7 +2,8 @@
 import { type Credentials, discover } from "../../admin/monitor/discovery.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { Dashboard } from "../../http/dashboard.ts";
-import { environment, exit, onSignal, print, printError } from "../../io/process.ts";
+import { environmentBytes, exit, onSignal, print, printError } from "../../io/process.ts";
+import { textOrBytes } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
@@ -37,6 +38,6 @@ function readHttpPort(flags: Flags): number {
 
 function readSentinelCredentials(flags: Flags): Credentials | undefined {
   const username = flags.text("sentinel-user");
-  const password = environment("SLOTMESH_SENTINEL_AUTH");
+  const password = textOrBytes(environmentBytes("SLOTMESH_SENTINEL_AUTH"));
   return username === undefined && password === "" ? undefined : { username, password };
 }

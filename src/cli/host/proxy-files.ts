@@ -1,5 +1,6 @@
 // Writes the configuration of a host's proxy. The proxy has the users and the certificates of the host's nodes,
 // and reloads its files when they change.
+import { stringify } from "yaml";
 import type { Login } from "../../admin/users/login.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
@@ -9,7 +10,7 @@ import { absolute } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { TLS_KEYS, type TlsGroup, tlsSettingName } from "../../proxy/config/tls-names.ts";
 import type { TlsSettings } from "../../io/tls/settings.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode, textOrBytes } from "../../resp/byte-text.ts";
 
 export interface ProxySource {
   readonly listen: Address;
@@ -32,13 +33,16 @@ export async function writeProxyFiles(dir: string, pool: LinkPool, source: Proxy
     compat_version: config.compatVersion,
     acl_file: aclFile,
     ...(login.password !== "" && {
-      redis_user: toUnicode(login.name),
-      redis_auth: toUnicode(login.password),
+      redis_user: textOrBytes(login.name),
+      redis_auth: textOrBytes(login.password),
     }),
     ...(config.flag("tls-cluster") && tlsFieldsOf(config)),
   };
   updatePrivateFile(aclFile, `${await listUsers(pool, nodes)}\n`);
-  updatePrivateFile(proxyFileIn(dir), fromUnicode(`${JSON.stringify({ host: fields }, undefined, 2)}\n`)); // JSON is valid YAML
+  updatePrivateFile(
+    proxyFileIn(dir),
+    fromUnicode(stringify({ host: fields }, { customTags: ["binary"], aliasDuplicateObjects: false })),
+  );
 }
 
 async function listUsers(pool: LinkPool, [node, ...others]: readonly Address[]): Promise<string> {
@@ -51,13 +55,13 @@ async function listUsers(pool: LinkPool, [node, ...others]: readonly Address[]):
   }
 }
 
-function tlsFieldsOf(config: Config): Record<string, string | boolean> {
+function tlsFieldsOf(config: Config): Record<string, string | Uint8Array | boolean> {
   const server = tlsSettingsOf(config);
   const { clientCertFile: certFile, clientKeyFile: keyFile, clientKeyFilePass: keyFilePass } = server;
   const client = certFile ? { ...server, certFile, keyFile, keyFilePass } : server;
-  const groupOf = (group: TlsGroup, settings: TlsSettings): [string, string | boolean][] => [
+  const groupOf = (group: TlsGroup, settings: TlsSettings): [string, string | Uint8Array | boolean][] => [
     [group, true],
-    ...TLS_KEYS.filter((key) => settings[key]).map((key): [string, string] => [
+    ...TLS_KEYS.filter((key) => settings[key]).map((key): [string, string | Uint8Array] => [
       tlsSettingName(group, key),
       settings[key]!,
     ]),

@@ -4,10 +4,10 @@ import { parseAddress } from "../../admin/live-cluster.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
 import { accessOf } from "../../http/rest/target-access.ts";
-import { environment } from "../../io/process.ts";
+import { environmentBytes } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
+import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { readEntry, readServer } from "../command-line/connection.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
 import { isUrl } from "../command-line/server-url.ts";
@@ -31,7 +31,7 @@ export function readBackend(flags: Flags): RestBackend {
     throw usageError("rest", "--sentinel-user needs --master");
   const sentinelLogin = {
     username: flags.text("sentinel-user"),
-    password: environment("SLOTMESH_SENTINEL_AUTH") || undefined,
+    password: textOrBytes(environmentBytes("SLOTMESH_SENTINEL_AUTH")) || undefined,
   };
   return {
     ...accessOf(entry),

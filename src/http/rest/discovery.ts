@@ -15,7 +15,7 @@ import type { Credentials, Limits, RestBackend, ServerAccess } from "./options.t
 export const QUERY_TIMEOUT_MS = 10_000;
 
 /** A named user without a password accepts any password, but AUTH requires one. */
-export const passwordOf = ({ username, password }: Credentials): string | undefined =>
+export const passwordOf = ({ username, password }: Credentials): Credentials["password"] =>
   password || (username === undefined ? undefined : "nopass");
 
 export const openLink = (target: Target): Promise<CommandLink> =>

@@ -1,7 +1,7 @@
 // The commands that the HTTP API implements itself: Upstash's additions, and PUBSUB for a whole cluster.
 import { sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf, byteText, toUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, byteText, textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { Words } from "./json-request.ts";
@@ -31,7 +31,7 @@ export const restToken =
       throw wrongArgumentCount("acl|resttoken");
     // Without this permission check, any token could obtain one for a user that has no password.
     await ask(client, ["ACL", "GETUSER", username]);
-    return bulkText(await tokens.issue({ username: toUnicode(username), password: toUnicode(password) }));
+    return bulkText(await tokens.issue({ username: toUnicode(username), password: textOrBytes(password) }));
   };
 
 /** Returns undefined unless the SCAN request has WITHTYPE, which adds each key's type after the key. */

@@ -6,7 +6,7 @@ import type { TlsContext } from "../../io/tls/context.ts";
 export interface Credentials {
   /** Default: the default user. */
   readonly username?: string | undefined;
-  readonly password?: string | undefined;
+  readonly password?: string | Uint8Array | undefined;
 }
 
 export interface ServerAccess extends Credentials {

@@ -1,4 +1,5 @@
 // Reads and validates certificates and keys. Every failure is a TlsSettingError.
+import { Buffer } from "node:buffer";
 import type { KeyObject, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { fs } from "../files/file-system.ts";
@@ -90,10 +91,15 @@ function requireValid(key: TlsSettingKey, path: string, entries: Entry[]): Entry
   throw new TlsSettingError(key, `the certificate in ${path} ${problems[0]}`);
 }
 
-function readKey(key: TlsSettingKey, path: string, passKey: TlsSettingKey, passphrase = ""): KeyObject {
+function readKey(
+  key: TlsSettingKey,
+  path: string,
+  passKey: TlsSettingKey,
+  passphrase: string | Uint8Array = "",
+): KeyObject {
   const block = readPem(key, path).find(({ label }) => label.endsWith("PRIVATE KEY"));
   if (block === undefined) throw new TlsSettingError(key, `${path} contains no PEM private key`);
-  const result = openPrivateKey(block, passphrase);
+  const result = openPrivateKey(block, Buffer.from(passphrase));
   if (typeof result !== "string") return result;
   if (result === "damaged")
     throw new TlsSettingError(

@@ -39,14 +39,14 @@ function attempt<T>(work: () => T): T | undefined {
   }
 }
 
-export function openPrivateKey(block: PemBlock, passphrase: string): KeyObject | KeyFailure {
+export function openPrivateKey(block: PemBlock, passphrase: Buffer): KeyObject | KeyFailure {
   const { createPrivateKey } = builtin("node:crypto");
   const isEncrypted = block.dekInfo !== undefined || block.label.startsWith("ENCRYPTED");
   const pem = formatPem(block);
   const key = attempt(() => createPrivateKey(isEncrypted ? { key: pem, passphrase } : pem));
   if (key !== undefined) return key;
   if (!isEncrypted || block.bytes.length === 0) return "damaged";
-  if (passphrase === "") return "passphrase";
+  if (passphrase.length === 0) return "passphrase";
   if (block.dekInfo !== undefined)
     return /^(AES-\d+|DES-EDE3)-CBC,/.test(block.dekInfo) ? "passphrase" : "unknown-scheme";
   const info = attempt(() => decodeDer(block.bytes).element);
@@ -55,7 +55,7 @@ export function openPrivateKey(block: PemBlock, passphrase: string): KeyObject |
 }
 
 /** Returns undefined, or throws, if an algorithm is not available. */
-function openPbes2(info: Element, passphrase: string): KeyObject | KeyFailure | undefined {
+function openPbes2(info: Element, passphrase: Buffer): KeyObject | KeyFailure | undefined {
   const { createDecipheriv, createPrivateKey } = builtin("node:crypto");
   const [scheme, data] = childrenOf(info);
   const [schemeId, parameters] = childrenOf(scheme);
@@ -71,7 +71,7 @@ function openPbes2(info: Element, passphrase: string): KeyObject | KeyFailure | 
   return attempt(() => createPrivateKey({ key: decrypt(), format: "der", type: "pkcs8" })) ?? "passphrase";
 }
 
-function deriveKey(derivation: Element | undefined, passphrase: string, length: number): Buffer | undefined {
+function deriveKey(derivation: Element | undefined, passphrase: Buffer, length: number): Buffer | undefined {
   const { pbkdf2Sync, scryptSync } = builtin("node:crypto");
   const [id, parameters] = childrenOf(derivation);
   const [salt, cost, ...rest] = childrenOf(parameters);

@@ -4,11 +4,11 @@ interface Values {
   /** PEM certificate, followed by any intermediate certificates. */
   certFile: string;
   keyFile: string;
-  keyFilePass: string;
+  keyFilePass: string | Uint8Array;
   /** Certificate for outbound connections. Default: `certFile`. */
   clientCertFile: string;
   clientKeyFile: string;
-  clientKeyFilePass: string;
+  clientKeyFilePass: string | Uint8Array;
   /** Trusted CAs. Without this file and `caCertDir`, outbound connections trust the runtime's root CAs. */
   caCertFile: string;
   /** A directory of PEM files with trusted CAs. The file names do not matter. */

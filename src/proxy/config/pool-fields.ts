@@ -171,6 +171,12 @@ export class PoolFields {
     return absolute(this.text(name), directoryOf(this.source.file));
   }
 
+  /** Returns the bytes of a `!!binary` value, or else the text. */
+  credential(name: keyof Values): string | Uint8Array {
+    const { value } = (this.#nodes.get(name) ?? {}) as Partial<Scalar>;
+    return value instanceof Uint8Array && value.length > 0 ? value : this.text(name);
+  }
+
   text(name: keyof Values): string {
     return String(this.#values[name]);
   }

@@ -40,15 +40,15 @@ export interface PoolSettings extends PoolTls {
   /** The sentinels that monitor the shards' masters. Empty = fixed addresses. */
   readonly sentinels: readonly Address[];
   /** Credentials for the sentinels. An empty password skips AUTH; an empty user is the default user. */
-  readonly sentinelUser: string;
-  readonly sentinelPassword: string;
+  readonly sentinelUser: string | Uint8Array;
+  readonly sentinelPassword: string | Uint8Array;
   /** Seed nodes of a cluster. Empty = independent shards. */
   readonly cluster: readonly Address[];
   /** The cluster nodes that serve read-only commands. */
   readonly readFrom: (typeof READERS)[number];
   /** Credentials for the shards. An empty password skips AUTH; an empty user is the default user. */
-  readonly user: string;
-  readonly password: string;
+  readonly user: string | Uint8Array;
+  readonly password: string | Uint8Array;
   /** The users that clients authenticate as. */
   readonly users: UserDefinitions;
   readonly database: number;
@@ -172,12 +172,12 @@ class PoolReader {
       },
       shards: cluster.length > 0 ? [] : this.#shards(sentinels.length > 0),
       sentinels,
-      sentinelUser: fields.text("sentinel_user"),
-      sentinelPassword: fields.text("sentinel_auth"),
+      sentinelUser: fields.credential("sentinel_user"),
+      sentinelPassword: fields.credential("sentinel_auth"),
       cluster,
       readFrom: fields.oneOf("read_from", READERS),
-      user: fields.text("redis_user"),
-      password: fields.text("redis_auth"),
+      user: fields.credential("redis_user"),
+      password: fields.credential("redis_auth"),
       users: readUsers(fields),
       database: fields.number("redis_db"),
       statsPort: fields.number("stats_port"),

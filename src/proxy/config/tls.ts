@@ -78,7 +78,16 @@ function settingsOf(fields: PoolFields, group: TlsGroup): TlsSettings {
     TLS_KEYS.flatMap((key) => {
       const name = tlsSettingName(group, key);
       if (!fields.has(name)) return [];
-      return [[key, TLS_PATH_KEYS.some((each) => each === key) ? fields.path(name) : fields.text(name)]];
+      return [
+        [
+          key,
+          TLS_PATH_KEYS.some((each) => each === key)
+            ? fields.path(name)
+            : key === "keyFilePass"
+              ? fields.credential(name)
+              : fields.text(name),
+        ],
+      ];
     }),
   );
 }

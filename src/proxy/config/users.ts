@@ -5,7 +5,7 @@ import { RuleError } from "../../acl/rule-error.ts";
 import { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, unrestrictedRules, type UserDefinitions } from "../../acl/users.ts";
 import { readAclFile } from "../../config/users.ts";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { byteTextOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { onOneLine } from "../../resp/words.ts";
 import { ACL_ENVIRONMENT } from "./acl-environment.ts";
 import { type PoolFields, textOf } from "./pool-fields.ts";
@@ -18,7 +18,7 @@ export const hasOwnUsers = (fields: PoolFields): boolean => fields.has("users") 
 export function readUsers(fields: PoolFields): UserDefinitions {
   if (!hasOwnUsers(fields))
     return new Map([
-      [DEFAULT_USER, unrestrictedRules(ACL_ENVIRONMENT, fromUnicode(fields.text("redis_auth")))],
+      [DEFAULT_USER, unrestrictedRules(ACL_ENVIRONMENT, byteTextOf(fields.credential("redis_auth")))],
     ]);
   const inline = inlineUsers(fields);
   const inFile = fileUsers(fields);

@@ -6,8 +6,8 @@ import type { OutboundTls } from "../config/tls.ts";
 export type ConnectOptions = Omit<Target, keyof Address>;
 
 export function connectOptionsOf(
-  user: string,
-  password: string,
+  user: string | Uint8Array,
+  password: string | Uint8Array,
   tls: OutboundTls | undefined,
 ): ConnectOptions {
   return {

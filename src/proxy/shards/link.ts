@@ -32,7 +32,7 @@ export interface ShardLogin {
   /** Only profiles with the same ID share connections. */
   readonly id: number;
   readonly username: string | undefined;
-  readonly password: string | undefined;
+  readonly password: string | Uint8Array | undefined;
   /** Once true, a late redirect or retry opens no connection, because nothing would close it. */
   isReleased?: boolean;
 }
