@@ -23,6 +23,7 @@ import { fill } from "./fill.ts";
 import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
+import { trackCall } from "./requests/calls.ts";
 import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./nodes/readiness.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
 import { Services } from "./services.ts";
@@ -109,7 +110,7 @@ export class Cluster {
   }
 
   fill(count: number): Promise<readonly string[]> {
-    return fill(count, (key) => this.ownerOf(key));
+    return trackCall(this.members[0]!.node, (call) => fill(count, (key) => this.ownerOf(key), call));
   }
 
   async #reset(resetNodes: () => Promise<void>): Promise<void> {

@@ -3,6 +3,7 @@
 import { CommandLink } from "../client/command-link.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
+import type { Call } from "./requests/calls.ts";
 
 /** Maximum number of requests in flight. */
 const BATCH = 10_000;
@@ -14,6 +15,7 @@ const BATCH = 10_000;
 export async function fill(
   count: number,
   ownerOf: (key: string) => { readonly node: EmbeddedNode },
+  call: Call,
 ): Promise<readonly string[]> {
   const keys = Array.from({ length: count }, (_, i) => `key:${i}`);
   const links = new Map<EmbeddedNode, Promise<CommandLink>>();
@@ -22,6 +24,7 @@ export async function fill(
     let link = links.get(node);
     if (link === undefined) links.set(node, (link = CommandLink.open(node.target, READY_TIMEOUT_MS)));
     await (await link).ask("SET", key, `value:${i}`);
+    call.steps++;
   };
   try {
     for (let from = 0; from < count; from += BATCH)

@@ -1,4 +1,5 @@
 // Creates the handle that `startServer` returns.
+import type { RestServer } from "../http/rest/server.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import type { EmbeddedServer, TlsAccess } from "./api.ts";
 import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
@@ -15,7 +16,11 @@ export function createServerHandle(node: EmbeddedNode, access: TlsAccess | undef
   const services = new Services(() => {
     if (pendingStops > 0 || stopped.has(node.domain)) throw new Error("the server was stopped");
   });
-  const state = new State(new ServerTopology(node));
+  const aroundReset = async (reset: () => Promise<void>): Promise<void> => {
+    await reset();
+    if (node.running.cluster?.state.solo === true) (await services.find<RestServer>("rest"))?.leaveCluster();
+  };
+  const state = new State(new ServerTopology(node, aroundReset));
   const stop = async (): Promise<void> => {
     pendingStops++;
     state.stop();

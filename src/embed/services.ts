@@ -23,6 +23,11 @@ export class Services {
     });
   }
 
+  /** Resolves to the service with this name, or to undefined if it has not been started. */
+  async find<S extends Service>(name: string): Promise<S | undefined> {
+    return (await this.#started.get(name)?.catch(() => undefined)) as S | undefined;
+  }
+
   /** Stops all services, including those that are still starting. */
   async stop(): Promise<void> {
     const services = [...this.#started.values()];

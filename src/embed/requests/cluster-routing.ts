@@ -75,6 +75,7 @@ async function runOnOwner(
     const target = nodes.find(({ port }) => port === redirect?.port);
     if (target?.isRunning) reply = await request.runOn(target, { asking: redirect?.kind === "ASK" }, encoded);
     if (attempt === MAX_ATTEMPTS || request.hasRunScript || !isTransient(reply)) return reply;
+    request.listener.onRetry();
     await pause(RETRY_MS);
   }
 }

@@ -8,6 +8,13 @@ import { type ClientFlags, type Exchange, exchange } from "./local-client.ts";
 /** The pauses that a command can end. */
 const ABORTABLE_PAUSES = ["operator", "script", "shutdown", "standalone failover"] as const;
 
+export interface RequestListener {
+  /** Called if the request waits for something that a later request may do. */
+  onBlocked(): void;
+  /** Called before the request waits for another attempt. */
+  onRetry(): void;
+}
+
 export class Request {
   readonly args: Args;
   readonly table: CommandTable;
@@ -18,12 +25,11 @@ export class Request {
   /**
    * Throws an Error if the command concerns the state of a connection.
    * @param node a running node, whose command names apply
-   * @param runNext lets the next call run before this request has its reply
    */
   constructor(
     readonly encoded: Uint8Array,
     node: EmbeddedNode,
-    private readonly runNext: () => void,
+    readonly listener: RequestListener,
   ) {
     const args = (this.args = decodeRequest(encoded));
     const table = (this.table = node.running.layers.base.table);
@@ -40,7 +46,7 @@ export class Request {
   runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
     const { reply, isWaiting } = (this.#latest = exchange(node, encoded, flags));
     // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
-    if (isWaiting && this.#mayWaitForCall(node)) this.runNext();
+    if (isWaiting && this.#mayWaitForCall(node)) this.listener.onBlocked();
     return reply;
   }
 

@@ -4,19 +4,16 @@ import { currentMasterOf, dataNodesOf, type Deployment } from "../deployment.ts"
 import { EmbeddedNode } from "../nodes/node.ts";
 import { runOnCluster } from "./cluster-routing.ts";
 import { decodeReply } from "./reply.ts";
-import { Request } from "./request.ts";
+import { Request, type RequestListener } from "./request.ts";
 
-/**
- * Runs an encoded request. Rejects with a ReplyError for an error reply.
- * @param runNext called if the request waits for something that a later request may do
- */
+/** Runs an encoded request. Rejects with a ReplyError for an error reply. */
 export async function send(
   target: Deployment | EmbeddedNode,
   encoded: Uint8Array,
-  runNext: () => void,
+  listener: RequestListener,
 ): Promise<CommandReply> {
   const runOn = async (node: EmbeddedNode): Promise<CommandReply> =>
-    decodeReply(await new Request(encoded, node, runNext).runOn(node, { readsReplica: true }));
+    decodeReply(await new Request(encoded, node, listener).runOn(node, { readsReplica: true }));
   if (target instanceof EmbeddedNode) return await runOn(target);
   switch (target.kind) {
     case "server":
@@ -27,7 +24,7 @@ export async function send(
       const nodes = dataNodesOf(target);
       const running = nodes.find(({ isRunning }) => isRunning);
       if (running === undefined) throw new Error("no node of the cluster is running");
-      return await runOnCluster(new Request(encoded, running, runNext), nodes);
+      return await runOnCluster(new Request(encoded, running, listener), nodes);
     }
     default:
       return target satisfies never;

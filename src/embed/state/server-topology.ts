@@ -16,7 +16,10 @@ export class ServerTopology implements Topology {
   #role = "";
   #epoch = "";
 
-  constructor(private readonly node: EmbeddedNode) {
+  constructor(
+    private readonly node: EmbeddedNode,
+    readonly aroundReset: (reset: () => Promise<void>) => Promise<void>,
+  ) {
     const { cluster, layers } = node.running;
     this.nodes = [node];
     this.hasForeignMaster = layers.base.role.isReplica;

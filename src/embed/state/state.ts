@@ -7,6 +7,7 @@ import { asHook, rethrowWithPath } from "../handle.ts";
 import { isBusy } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { firstUnmet, type UnmetCondition } from "../nodes/readiness.ts";
+import { isUnfinished, unfinishedCallsOn } from "../requests/calls.ts";
 import { readHookFlag } from "../validation/arguments.ts";
 import { Reset } from "./reset.ts";
 import { Restore } from "./restore.ts";
@@ -56,14 +57,15 @@ export class State {
   /**
    * Runs `work` after the pending operations and commands. Rejects with an Error if the handle has been stopped.
    * @param work receives a function that throws that Error
+   * @param isPatient true to wait for a command that is being retried
    */
-  inTurn<T>(work: (requireStarted: () => void) => Promise<T>): Promise<T> {
+  inTurn<T>(work: (requireStarted: () => void) => Promise<T>, isPatient = false): Promise<T> {
     const { name } = this.topology;
     const earlierStops = name === "server" ? this.#stopCount : 0;
     const requireStarted = (): void => {
       if (this.#stopCount > earlierStops) throw new Error(`the ${name} was stopped`);
     };
-    const commands = untilCommandsRun(this.topology.nodes);
+    const commands = untilCommandsRun(unfinishedCallsOn(this.topology.nodes), isPatient);
     return this.#operations.run(async () => {
       await commands;
       requireStarted();
@@ -91,14 +93,21 @@ export class State {
         await pause(POLL_MS);
         requireStarted();
       }
-    });
+    }, true);
   }
 
   #reset(keepsSetup: boolean): Promise<void> {
     const { topology } = this;
-    return this.inTurn((requireStarted) => {
+    const earlier = unfinishedCallsOn(topology.nodes);
+    return this.inTurn(async (requireStarted) => {
       const run = (): Promise<void> => new Reset(topology, this.#initial, keepsSetup, requireStarted).run();
-      return topology.aroundReset?.(run) ?? run();
+      const reset = (): Promise<void> => topology.aroundReset?.(run) ?? run();
+      // A fault can delay a call until the reset has removed that fault. A second reset undoes what the call then does.
+      if (earlier.some(isUnfinished)) {
+        await reset();
+        await untilCommandsRun(earlier, true);
+      }
+      await reset();
     });
   }
 }

@@ -180,13 +180,24 @@ export class Backend {
   }
 
   /** Called when a single server has sent a redirect. Resolves to the reason if its cluster cannot be served. */
-  readonly switchToCluster = throttled(async () => {
-    if (isCluster(this.pool)) return undefined;
-    if (this.options.sentinel !== undefined || !(await detectCluster(this.options)))
-      return "it has no slot map";
-    await this.#openPool(true);
-    return undefined;
-  });
+  switchToCluster = this.#createSwitch();
+
+  #createSwitch(): () => Promise<string | undefined> {
+    return throttled(async () => {
+      if (isCluster(this.pool)) return undefined;
+      if (this.options.sentinel !== undefined || !(await detectCluster(this.options)))
+        return "it has no slot map";
+      await this.#openPool(true);
+      return undefined;
+    });
+  }
+
+  /** Undoes `switchToCluster`. Returns the pools that the caller must stop. */
+  leaveCluster(): readonly Pool[] {
+    this.switchToCluster = this.#createSwitch();
+    this.pool = this.#pools[0]!;
+    return this.#pools.splice(1);
+  }
 }
 
 export const isCluster = ({ set }: Pool): boolean => set.redirects !== undefined;

@@ -84,6 +84,13 @@ export class RestServer {
       for (const session of this.context.sessions.values()) session.closeIfUsing(login);
   }
 
+  /** Serves the single server again after it has left the cluster that it had joined. Closes the streams of that cluster. */
+  leaveCluster(): void {
+    const left = this.context.backend.leaveCluster();
+    for (const [session, { pool }] of this.context.streams) if (left.includes(pool)) session.http.close();
+    for (const pool of left) pool.stop();
+  }
+
   /** Closes all connections, including those with a request in progress. */
   stop(): Promise<void> {
     this.#timer.stop();

@@ -34,7 +34,7 @@ export class EventStream {
 
   constructor(
     private readonly http: HttpConnection,
-    private readonly pool: Pool,
+    readonly pool: Pool,
     private readonly login: Login,
     onClosed: () => void,
   ) {

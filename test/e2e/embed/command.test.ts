@@ -83,6 +83,18 @@ describe("a server", () => {
     await Promise.all([server.command("GET", "n"), server.reset()]);
   });
 
+  test("a reset undoes the calls that were queued behind a slow one", async () => {
+    await using server = await startServer();
+    server.slowOn({ command: "get", ms: 3_600_000 });
+    const calls = [server.command("GET", "n")];
+    for (let i = 0; i < 5000; i++) calls.push(server.command("INCR", "n"));
+    calls.push(server.command("BLPOP", "list", 0));
+    await server.reset();
+    await server.command("RPUSH", "list", "a");
+    expect((await Promise.all(calls)).at(-1)).toBeNull();
+    expect(await server.command("KEYS", "*")).toEqual(["list"]);
+  });
+
   test.each(["stop", "kill"] as const)("%s ends a blocked call", async (end) => {
     await using server = await startServer();
     const outcome = server.command("BLPOP", "list", 0).catch(String);
@@ -175,6 +187,36 @@ describe("a cluster", () => {
     await replica.command("CLUSTER", "FAILOVER", "TAKEOVER");
     expect(await cluster.command("MGET", "a", "b")).toEqual(["1", "2"]);
     expect(await cluster.command("DBSIZE")).toBe(2);
+  });
+});
+
+describe("an unfinished call leaves nothing behind", () => {
+  let cluster: EmbeddedCluster;
+  beforeAll(async () => void (cluster = await startCluster({ masters: 1, replicas: 0 })));
+  afterAll(() => cluster.stop());
+
+  /** Starts a write that is retried until the fault has been removed, or has affected `times` attempts. */
+  function retriedWrite(times?: number): Promise<unknown> {
+    cluster.nodes[0]!.failOn({ command: "set", error: "CLUSTERDOWN The cluster is down", times });
+    return cluster.command("SET", "key", "late").catch(String);
+  }
+
+  test.each<[string, () => Promise<unknown>]>([
+    ["a command that is being retried", retriedWrite],
+    ["fill", () => cluster.fill(12_000)],
+  ])("after a reset: %s", async (_, write) => {
+    const written = write();
+    await cluster.reset();
+    await written;
+    expect(await cluster.command("DBSIZE")).toBe(0);
+  });
+
+  test("after a restore: a command that is being retried", async () => {
+    const empty = await cluster.snapshot();
+    const written = retriedWrite(100);
+    await cluster.restore(empty);
+    expect(await written).toBe("OK");
+    expect(await cluster.command("DBSIZE")).toBe(0);
   });
 });
 

@@ -42,6 +42,28 @@ test("a server's endpoint uses requirepass and TLS, and survives a reset and a r
   expect(await server.rest().catch(String)).toContain("the server was stopped");
 });
 
+test("after a reset, a server's endpoint leaves the cluster that the server had joined", async () => {
+  await using cluster = await startCluster({ masters: 1, replicas: 0 });
+  await using server = await startServer();
+  const { url, token } = await server.rest();
+  const redis = connect({ url, token });
+  for (const round of ["first", "second"]) {
+    await server.command("CLUSTER", "MEET", cluster.host, cluster.ports[0]!);
+    await eventually(async () =>
+      (await server.command("GET", "key").catch(String))?.toString().includes("MOVED"),
+    );
+    await eventually(() => redis.set("key", round));
+    const stream = await fetch(`${url}/subscribe/news?_token=${token}`);
+    const ended = stream.text().catch(() => {});
+
+    await server.reset();
+    await eventually(() => redis.set("key", "own"));
+    expect([await server.command("GET", "key"), await cluster.command("GET", "key")]).toEqual(["own", round]);
+    await ended;
+    await Promise.all([server.reset(), cluster.reset()]);
+  }
+});
+
 test("a server without a default user needs a login, and invalid options are rejected", async () => {
   await using server = await startServer({ users: USERS });
   const failure = (options?: unknown): Promise<unknown> => server.rest(options as RestOptions).catch(String);
