@@ -3,7 +3,8 @@ import type { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { after } from "../io/clock.ts";
 import { builtin } from "../io/runtime.ts";
-import { toUnicode } from "../resp/byte-text.ts";
+import { byteText, toUnicode } from "../resp/byte-text.ts";
+import { GrowingBytes } from "../resp/growing-bytes.ts";
 import { HttpError } from "./http-error.ts";
 import type { PageFiles } from "./page-files.ts";
 
@@ -46,16 +47,20 @@ function readBody(request: IncomingMessage): Promise<string> {
 /** Resolves to the body as a byte string, or to undefined as soon as the body is known to be too large. */
 export function collectBody(request: IncomingMessage, maxBytes: number): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
-    if (Number(request.headers["content-length"]) > maxBytes) return resolve(undefined);
-    let body = "";
+    const declaredBytes = Number(request.headers["content-length"] ?? 0);
+    if (declaredBytes > maxBytes) return resolve(undefined);
+    // A list or a rope of the chunks would let tiny chunks take many times their size.
+    const body = new GrowingBytes(declaredBytes);
     let sizeBytes = 0;
     request.on("data", (chunk: Buffer) => {
       sizeBytes += chunk.length;
-      if (sizeBytes > maxBytes) resolve(undefined);
-      else body += chunk.toString("latin1");
+      if (sizeBytes > maxBytes) return resolve(undefined);
+      body.reserve(chunk.length);
+      body.bytes.set(chunk, body.end);
+      body.end = sizeBytes;
     });
     request.on("error", () => reject(new HttpError(400, "the request was aborted")));
-    request.on("end", () => resolve(body));
+    request.on("end", () => resolve(byteText(body.bytes, 0, body.end)));
   });
 }
 

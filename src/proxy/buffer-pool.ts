@@ -3,7 +3,7 @@ import { GrowingBytes } from "../resp/growing-bytes.ts";
 
 const pool: GrowingBytes[] = [];
 const BUFFER_BYTES = 32_768;
-const MAX_POOLED_BUFFERS = 256;
+export const MAX_POOLED_BUFFERS = 256;
 
 export function acquireBuffer(): GrowingBytes {
   return pool.pop() ?? new GrowingBytes(BUFFER_BYTES);

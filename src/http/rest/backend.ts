@@ -1,4 +1,5 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
+import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { addressText } from "../../client/address.ts";
 import { isErrorReply, withLink } from "../../client/command-link.ts";
@@ -91,11 +92,12 @@ export class Backend {
   }
 
   /** Returns a profile with connections of its own. */
-  createProfile(credentials: Credentials): LoginProfile {
+  createProfile(credentials: Credentials, isReadOnly = false): LoginProfile {
     const login = {
       id: ++this.#loginCount,
       username: credentials.username,
       password: passwordOf(credentials),
+      name: isReadOnly ? READ_ONLY_CLIENT_NAME : undefined,
     };
     return { protocol: 2, database: this.pool.settings.database, login };
   }
@@ -177,6 +179,15 @@ export class Backend {
     return (this.#isSlotmesh ??= Promise.all(
       this.pool.set.shards.map((shard) => this.probe(shard.link(DEFAULT_PROFILE, 0), ["INFO", "server"])),
     ).then((infos) => infos.every((info) => info.includes("\nslotmesh_version:"))));
+  }
+
+  /** Only slotmesh restricts the scripts of a read-only token. */
+  async warnOfScripts(): Promise<void> {
+    if (await this.isSlotmesh()) return;
+    this.log.warn(
+      "On a server other than slotmesh, the stored scripts that a read-only token runs can call every " +
+        "administrative command of its user: give the token a user with -@admin",
+    );
   }
 
   /** Called when a single server has sent a redirect. Resolves to the reason if its cluster cannot be served. */

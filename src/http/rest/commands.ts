@@ -30,7 +30,7 @@ const SET_INFO = "client|setinfo";
 /** Commands without the `readonly` flag that a read-only token may run. */
 const HARMLESS: ReadonlySet<string> = new Set(["echo", "ping", "script|exists", "time", SET_INFO]);
 
-/** A read-only script may still call administrative commands, such as CLUSTER DELSLOTS. */
+/** On Redis, a read-only script may still call administrative commands, such as CLUSTER DELSLOTS. */
 const RUNS_CLIENT_CODE = "eval_ro";
 
 /** In a cluster, one master answers these commands. */

@@ -1,9 +1,12 @@
 // Converts RESP2 replies to JSON. Input and output are byte strings, so integers keep all their digits.
 import { Buffer } from "node:buffer";
-import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { bytesOf, byteText, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 
 /** `btoa` is faster only for short strings. */
 const SHORT_BYTES = 256;
+
+/** Each `+=` creates a node of a rope, which is many times as large as a short element. Copying frees the nodes. */
+const CHUNK_LENGTH = 16_384;
 
 const base64 = (text: string): string =>
   `"${text.length < SHORT_BYTES ? btoa(text) : Buffer.from(text, "latin1").toString("base64")}"`;
@@ -17,8 +20,13 @@ export function repliesToJson(replies: string, isBase64: boolean): string {
   const encode = isBase64 ? base64 : quoted;
   /** The number of missing elements of each open array. A script can nest arrays too deeply for recursion. */
   const open: number[] = [];
+  let copied = "";
   let json = "";
   for (let at = 0; at < replies.length;) {
+    if (json.length > CHUNK_LENGTH) {
+      copied += byteText(bytesOf(json));
+      json = "";
+    }
     const type = replies[at];
     const end = replies.indexOf("\r\n", at);
     const line = replies.slice(at + 1, end);
@@ -43,5 +51,5 @@ export function repliesToJson(replies: string, isBase64: boolean): string {
     if (open.length > 0) json += ",";
     else if (isWrapped) json += "}";
   }
-  return json;
+  return copied + json;
 }

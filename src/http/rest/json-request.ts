@@ -1,5 +1,6 @@
 // Reads commands from a JSON body. `JSON.parse` does not fit: it rounds 64-bit integers, and it would build a
-// deeply nested or overlong body before any limit applies.
+// deeply nested or overlong body before any limit applies. A decoded word takes many times its size in the body, so
+// a request with very many words leaves most of them there until they are sent.
 import { isUtf8 } from "node:buffer";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -7,11 +8,29 @@ import { HttpError } from "../http-error.ts";
 
 /** The name and the arguments of a command, as byte strings. */
 export type Words = readonly string[];
+/** The first words of a command, or all of them if there is no tail. */
+export type Arguments = Words & { readonly tail?: Tail | undefined };
+
+/** Words that are valid, but not decoded yet. */
+export interface Tail {
+  readonly count: number;
+  /** Decodes up to `count` words, which the caller keeps only briefly. */
+  take(count: number): Arguments;
+  /** Like `take`, for words that are kept until the response. Throws an HttpError if the request has too many. */
+  keep(count: number): Arguments;
+}
+
 /** An error replaces a command that cannot run. The other commands of its pipeline still run. */
-export type Command = Words | ReplyError;
+export type Command = Arguments | ReplyError;
 
 const EMPTY_COMMAND = new ReplyError("ERR empty command");
 const NULL_ARGUMENT = new ReplyError("ERR null args are not supported");
+
+/** After this many words of a request, a command has a tail behind its first `HEAD_WORDS`. */
+const EAGER_WORDS = 65_536;
+/** Satisfies every arity, and leaves MSET's pairs complete. */
+const HEAD_WORDS = 17;
+const MAX_KEPT_WORDS = 1_048_576;
 
 const COMMAND_HINT = 'send one command such as ["GET", "key"], or several to /pipeline';
 const COMMANDS_HINT = 'send an array of commands such as [["GET", "key"]]';
@@ -42,6 +61,8 @@ export function parseCommands(body: string, maxCount: number): readonly Command[
 
 class JsonReader {
   #at = 0;
+  #wordCount = 0;
+  #keptCount = 0;
 
   /** @param hint describes a valid body, for error messages */
   constructor(
@@ -55,13 +76,41 @@ class JsonReader {
   command(): Command {
     const words: string[] = [];
     let hasNull = false;
+    let tailAt = 0;
+    let count = 0;
     for (let hasMore = this.openArray(); hasMore; hasMore = this.nextElement()) {
-      const word = this.#peek() === '"' ? this.#string() : this.#literal();
+      if (count === HEAD_WORDS) tailAt = this.#at;
+      const word = this.#word();
       if (word === undefined) hasNull = true;
-      else words.push(word);
+      else if (count < HEAD_WORDS || this.#wordCount + count < EAGER_WORDS) words.push(word);
+      count++;
     }
+    this.#wordCount += count;
     if (hasNull) return NULL_ARGUMENT;
-    return words.length === 0 ? EMPTY_COMMAND : words;
+    if (words.length === count) return count === 0 ? EMPTY_COMMAND : words;
+    return Object.assign(words.slice(0, HEAD_WORDS), { tail: this.#tail(tailAt, count - HEAD_WORDS) });
+  }
+
+  #tail(at: number, count: number): Tail {
+    const take = (wanted: number): Arguments => {
+      const words: string[] = [];
+      for (this.#at = at; words.length < Math.min(wanted, count); this.nextElement())
+        words.push(this.#word()!);
+      return wanted >= count ? words : Object.assign(words, { tail: this.#tail(this.#at, count - wanted) });
+    };
+    const keep = (wanted: number): Arguments => {
+      this.#keptCount += Math.min(wanted, count);
+      if (this.#keptCount <= MAX_KEPT_WORDS) return take(wanted);
+      throw new HttpError(
+        413,
+        `ERR too many arguments for this command: the limit is ${MAX_KEPT_WORDS} per request`,
+      );
+    };
+    return { count, take, keep };
+  }
+
+  #word(): string | undefined {
+    return this.#peek() === '"' ? this.#string() : this.#literal();
   }
 
   /** Returns true if the array has an element. */
@@ -97,7 +146,10 @@ class JsonReader {
     let end = from + 1;
     while (end < text.length && text[end] !== '"') end += text[end] === "\\" ? 2 : 1;
     try {
-      const word = fromUnicode(JSON.parse(toUnicode(text.slice(from, end + 1))) as string);
+      const quoted = text.slice(from, end + 1);
+      const word = /[\x80-\xff]|\\u/.test(quoted)
+        ? fromUnicode(JSON.parse(toUnicode(quoted)) as string)
+        : (JSON.parse(quoted) as string);
       this.#at = end + 1;
       return word;
     } catch {

@@ -5,14 +5,18 @@ import { ReplyError } from "../../resp/errors.ts";
 import { type Backend, isCluster } from "./backend.ts";
 import { isRestToken, needsCurrentMasters, readOnlyError, refusalOf, rowOf } from "./commands.ts";
 import { clusterPubSub, type Extension, loadRewritten, restToken, scanWithType } from "./extensions.ts";
-import type { Command, Words } from "./json-request.ts";
+import type { Arguments, Command, Words } from "./json-request.ts";
 import { hasKeyLockingFlag, KeyLockingScripts } from "./key-locking.ts";
 import { arrayText } from "./resp-text.ts";
 import type { Tokens } from "./tokens.ts";
 
 export interface RequestStep {
   readonly kind: "request";
+  readonly words: Arguments;
+  /** The words without their tail, in RESP. */
   readonly text: string;
+  /** The number of arguments per key if the command is split by slot, or else 0. */
+  readonly splitStep: number;
   /** Undefined unless the command has exactly one key. */
   readonly key: string | undefined;
   readonly isBlocking: boolean;
@@ -24,6 +28,9 @@ export type Step =
   | { readonly kind: "refusal"; readonly error: ReplyError };
 
 const refusal = (error: ReplyError): Step => ({ kind: "refusal", error });
+
+const withTail = (words: Words, { tail }: Arguments): Arguments =>
+  tail === undefined ? words : Object.assign(words, { tail });
 
 export class Planner {
   readonly #scripts = new KeyLockingScripts();
@@ -43,7 +50,7 @@ export class Planner {
   }
 
   /** A command that no table describes is never forwarded: it could be a renamed SELECT, or a write. */
-  async #planUnknown(words: Words, isReadOnly: boolean): Promise<Step> {
+  async #planUnknown(words: Arguments, isReadOnly: boolean): Promise<Step> {
     if (isRestToken(words)) {
       const name = "acl|resttoken";
       return isReadOnly
@@ -59,7 +66,7 @@ export class Planner {
     return refusal(new ReplyError(`ERR unknown command '${name.slice(0, 128)}'${cause}`));
   }
 
-  #planKnown(row: Row, words: Words, isReadOnly: boolean): Step | Promise<Step> {
+  #planKnown(row: Row, words: Arguments, isReadOnly: boolean): Step | Promise<Step> {
     const { pool } = this.backend;
     const error = refusalOf(pool.commands.table, row, isReadOnly);
     if (error !== undefined) return refusal(error);
@@ -68,9 +75,11 @@ export class Planner {
     return this.#planAllowed(row, words);
   }
 
-  #planAllowed(row: Row, words: Words): Step | Promise<Step> {
+  #planAllowed(row: Row, first: Arguments): Step | Promise<Step> {
     const { pool } = this.backend;
     const name = row.fullName;
+    const more = first.tail?.keep(this.#countNeededWords(row, first));
+    const words = more === undefined ? first : withTail([...first, ...more], more);
     if (hasKeyLockingFlag(name, words)) return this.#planKeyLocking(row, words);
     const run =
       name === "scan"
@@ -79,24 +88,45 @@ export class Planner {
           ? clusterPubSub(name, words)
           : undefined;
     if (run !== undefined) return { kind: "extension", name, run };
-    return this.#request(row, this.#scripts.translateShas(name, words));
+    return this.#request(row, withTail(this.#scripts.translateShas(name, words), words));
   }
 
-  async #planKeyLocking({ fullName: name }: Row, words: Words): Promise<Step> {
+  /** Returns how many words of the tail an extension or the routing must see. */
+  #countNeededWords({ fullName, command: { keys = [] } }: Row, words: Arguments): number {
+    const { pool } = this.backend;
+    if (fullName === "scan" || fullName === "script|exists") return Infinity;
+    if (!isCluster(pool)) return 0;
+    const { table, routes, localHandlers } = pool.commands;
+    const { id } = table.named(fullName)!;
+    const { type } = routes.of[id]!;
+    if (localHandlers[id] !== undefined || type === "everywhere") return Infinity;
+    if (type === "split") return table.hasPlainKeys[id] === 1 && table.lastKey[id] === -1 ? 0 : Infinity;
+    if (table.hasPlainKeys[id] === 1 || keys.length === 0) return 0;
+    // The keys of a script or of ZUNION follow their number.
+    const { begin, find } = keys.at(-1)!;
+    if (find === "unknown" || !("keynum" in find) || begin === "unknown" || !("index" in begin))
+      return Infinity;
+    return Math.max(0, parseInt(words[begin.index]!, 10) || 0) * find.keynum[2];
+  }
+
+  async #planKeyLocking(row: Row, words: Arguments): Promise<Step> {
+    const name = row.fullName;
     const sent = (await this.backend.isSlotmesh()) ? words : this.#scripts.removeFlag(name, words);
     if (name === "script|load" && sent !== words)
       return { kind: "extension", name, run: loadRewritten(words, sent) };
-    return { kind: "request", text: arrayText(sent), key: undefined, isBlocking: false };
+    return this.#request(row, withTail(sent, words));
   }
 
-  #request({ fullName }: Row, words: Words): Step {
+  #request({ fullName }: Row, words: Arguments): Step {
     const { table, routes } = this.backend.pool.commands;
     const { id } = table.named(fullName)!; // the table may have been replaced while the plan waited
     const keyAt = routes.onlyKey[id]!;
     const isBlocking = (table.flags[id]! & flagBit.blocking) !== 0;
     return {
       kind: "request",
+      words,
       text: arrayText(words),
+      splitStep: routes.of[id]!.type === "split" ? table.keyStep[id]! : 0,
       key: keyAt === 0 ? undefined : words[keyAt],
       isBlocking,
     };

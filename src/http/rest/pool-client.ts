@@ -7,6 +7,7 @@ import type { PendingReply } from "../../proxy/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
 import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
 import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
+import type { StreamedRequest } from "../../proxy/shards/streamed-request.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -71,6 +72,7 @@ export class PoolClient extends ProxyClient {
   wasRedirected = false;
   #replies = "";
   #missingCount = 0;
+  #streamed: StreamedRequest | undefined;
   #resolve: ((replies: string) => void) | undefined;
   #reject: ((error: HttpError) => void) | undefined;
 
@@ -95,6 +97,21 @@ export class PoolClient extends ProxyClient {
       this.#reject = reject;
       this.received(bytesOf(requests));
     });
+  }
+
+  /** Like `run`, for one request. */
+  runStreamed(request: StreamedRequest): Promise<string> {
+    this.#streamed = request;
+    return this.run(byteText(request), 1).finally(() => (this.#streamed = undefined));
+  }
+
+  override request(): Uint8Array {
+    return this.#streamed ?? super.request();
+  }
+
+  override forward(partition: number, receiver: ReplyReceiver, flags = 0): void {
+    if (this.#streamed === undefined) super.forward(partition, receiver, flags);
+    else this.sendOn(this.linksFor(flags), partition, receiver, this.#streamed);
   }
 
   #closeReason(): HttpError {
@@ -174,6 +191,7 @@ export class PoolClient extends ProxyClient {
   ): void {
     if (this.shardSet.redirects === undefined || links === this.links.all)
       super.sendOn(links, index, receiver, bytes, from, to);
-    else new ClusterRequest(this, index, bytes.slice(from, to), receiver).send(links[index]!);
+    else
+      new ClusterRequest(this, index, this.#streamed ?? bytes.slice(from, to), receiver).send(links[index]!);
   }
 }

@@ -7,7 +7,7 @@ import type { Backend, LoginProfile } from "./backend.ts";
 import { readOnlyError } from "./commands.ts";
 import { HttpConnection, type RequestHandler } from "./connection.ts";
 import { corsHeaders, preflightResponse } from "./cors.ts";
-import { runPipeline, runTransaction } from "./execution.ts";
+import { runPipeline, runTransaction, tailLength } from "./execution.ts";
 import { type Endpoint, formatOf, type Response, responseOf } from "./formats.ts";
 import { type Command, parseCommand, parseCommands, type Words } from "./json-request.ts";
 import type { Limits } from "./options.ts";
@@ -23,6 +23,8 @@ const METHODS: ReadonlySet<string> = new Set(["GET", "HEAD", "POST", "PUT"]);
  * which are at least 1 MiB. A request that comes close gets connections of its own.
  */
 const MAX_SHARED_BYTES = 524_288;
+/** RESP adds at least this much to a word. */
+const FRAMING_BYTES = 6;
 
 /** The state that the sessions of a server share. */
 export interface SessionContext {
@@ -123,8 +125,10 @@ export class Session implements RequestHandler {
     if (canBlock && blocked.size >= limits.maxBlockedRequests)
       throw new HttpError(429, `ERR too many blocked requests: the limit is ${limits.maxBlockedRequests}`);
     let sizeBytes = bodyBytes;
-    for (const step of steps) if (step.kind === "request") sizeBytes += step.text.length;
-    const ownProfile = sizeBytes > MAX_SHARED_BYTES ? backend.createProfile(login.profile.login) : undefined;
+    for (const step of steps)
+      if (step.kind === "request") sizeBytes += step.text.length + tailLength(step) * FRAMING_BYTES;
+    const ownProfile =
+      sizeBytes > MAX_SHARED_BYTES ? backend.createProfile(login.profile.login, login.isReadOnly) : undefined;
     const client = this.#clientFor(ownProfile ?? login.profile);
     if (canBlock) blocked.add(this);
     try {

@@ -71,10 +71,11 @@ export class Tokens {
   async add({ token, readOnly = false, ...credentials }: TokenOptions): Promise<string> {
     if (token !== undefined && !/^[!-~]+$/.test(token))
       throw new StartError("a token must consist of printable ASCII characters, without spaces");
-    const profile = this.backend.createProfile(credentials);
+    const profile = this.backend.createProfile(credentials, readOnly);
     await this.backend.verify(profile).catch((error: unknown) => {
       throw new StartError(`cannot log in as '${credentials.username ?? DEFAULT_USER}': ${reasonOf(error)}`);
     });
+    if (readOnly && credentials.username === undefined) await this.backend.warnOfScripts();
     if (token === undefined) return this.#generate(this.#generated, profile, readOnly);
     if (this.find(token) !== undefined) throw new StartError("two logins have the same token");
     return this.#register(token, profile, readOnly).token;

@@ -3,14 +3,16 @@
 import { bytesOf } from "../../resp/byte-text.ts";
 import { copyBytes } from "../../resp/copies.ts";
 import { head, headerLength } from "../../resp/encode.ts";
-import type { GrowingBytes } from "../../resp/growing-bytes.ts";
-import { acquireBuffer } from "../buffer-pool.ts";
+import { GrowingBytes } from "../../resp/growing-bytes.ts";
+import { acquireBuffer, MAX_POOLED_BUFFERS } from "../buffer-pool.ts";
 import type { KeyRun } from "./key-run.ts";
 
 const CR = 13;
 const LF = 10;
 const ARRAY = "*".charCodeAt(0);
 const BULK = "$".charCodeAt(0);
+/** A request can have a part for each slot, and that many buffers of the pool's size would take 512 MiB. */
+const SMALL_BUFFER_BYTES = 64;
 
 /**
  * The arguments of a parsed request. From index `argv` on, `u32` contains an (offset into `bytes`, length)
@@ -37,7 +39,8 @@ export function writeParts(
   { ofKey, keyCounts }: Parts,
 ): readonly GrowingBytes[] {
   const buffers = keyCounts.map((count) => {
-    const buffer = acquireBuffer();
+    const buffer =
+      keyCounts.length > MAX_POOLED_BUFFERS ? new GrowingBytes(SMALL_BUFFER_BYTES) : acquireBuffer();
     putHead(buffer, ARRAY, first + count * step + words.count - end);
     putWord(buffer, words, 0);
     if (isCounted) putCount(buffer, count);

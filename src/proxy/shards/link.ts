@@ -13,8 +13,9 @@ import { addressText, connectTo, type Address } from "../../client/address.ts";
 import { isNoPasswordError } from "../../client/resp-client.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { Fifo } from "./fifo.ts";
-import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
+import type { Outbox } from "./outbox.ts";
 import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
+import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
 
 export interface ReplyReceiver {
   /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
@@ -33,6 +34,8 @@ export interface ShardLogin {
   readonly id: number;
   readonly username: string | undefined;
   readonly password: string | Uint8Array | undefined;
+  /** The client name of the connections. */
+  readonly name?: string | undefined;
   /** Once true, a late redirect or retry opens no connection, because nothing would close it. */
   isReleased?: boolean;
 }
@@ -153,7 +156,7 @@ export class Link {
       this.#counts.refused++;
       return receiver.fail(failure);
     }
-    this.#queued?.push({ bytes: bytes.slice(from, to), receiver });
+    this.#queued?.push({ bytes: bytes instanceof StreamedRequest ? bytes : bytes.slice(from, to), receiver });
     this.#unsentBytes += to - from;
   }
 
@@ -253,9 +256,11 @@ export class Link {
     this.#connection = connection;
     this.#counts.connections++;
     this.#scanner = new ReplyScanner();
+    const outbox = new StreamingOutbox(connection);
     let hasEnded = false;
     connection.handler = {
       received: (chunk) => this.#received(chunk),
+      drained: () => outbox.resume(),
       ended: () => {
         hasEnded = true;
         connection.finish();
@@ -268,7 +273,7 @@ export class Link {
         else this.#onInterrupted(connection);
       },
     };
-    this.#handshake(new Outbox(connection, () => false, SHARD_BUFFER_BYTES), this.#handshakeRequests());
+    this.#handshake(outbox, this.#handshakeRequests());
   }
 
   /** Called when the connection closes while requests are pending. */
@@ -287,11 +292,12 @@ export class Link {
   }
 
   #handshakeRequests(): readonly (readonly Part[])[] {
-    const { protocol, database, readsReplicas } = this.profile;
-    const { username, password } = this.profile.login ?? this.destination.connectOptions;
+    const { protocol, database, readsReplicas, login } = this.profile;
+    const { username, password } = login ?? this.destination.connectOptions;
     return [
       ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
       ...(protocol === 3 ? [["HELLO", 3]] : []),
+      ...(login?.name === undefined ? [] : [["HELLO", protocol, "SETNAME", login.name]]),
       ...(database === 0 ? [] : [["SELECT", database]]),
       ...(readsReplicas === true ? [["READONLY"]] : []),
     ];
@@ -306,6 +312,8 @@ export class Link {
       if (!isError(reply)) return this.#handshake(outbox, more);
       const reason = withoutArguments(errorText(reply));
       if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
+      if (request[2] === "SETNAME" && request[0] === "HELLO" && reason.startsWith("ERR unknown command"))
+        return this.#handshake(outbox, more);
       if (request[0] === "AUTH") this.destination.logHandshakeFailure(reason);
       this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
     });

@@ -90,6 +90,29 @@ test("a read-only token changes nothing", async () => {
   expect((await reader.post("/multi-exec", [["GET", "k"]])).body).toEqual([{ result: "v" }]);
 });
 
+test("the stored code of a read-only token cannot call administrative commands", async () => {
+  const reader = await rest.as({ password, readOnly: true });
+  const sha = await rest.must("SCRIPT", "LOAD", "return redis.call(ARGV[1], ARGV[2])");
+  const definition =
+    "function_name='run', flags={'no-writes'}, callback=function(_, a) return redis.call(a[1], a[2]) end";
+  await rest.must("FUNCTION", "LOAD", `#!lua name=lib\nredis.register_function{${definition}}`);
+  for (const call of [
+    ["EVALSHA_RO", sha, 0],
+    ["FCALL_RO", "run", 0],
+  ]) {
+    expect(await reader.must(...call, "ECHO", "hi")).toBe("hi");
+    const reset = [...call, "SLOWLOG", "RESET"];
+    expect(await rest.must(...reset)).toBe("OK");
+    const refused = { error: expect.stringContaining("cannot run administrative commands") };
+    // A large request has connections of its own.
+    for (const command of [reset, [...reset, "x".repeat(600_000)]]) {
+      expect((await reader.post("/", command)).body).toEqual(refused);
+      for (const path of ["/pipeline", "/multi-exec"])
+        expect((await reader.post(path, [command])).body).toEqual([refused]);
+    }
+  }
+});
+
 test("of the commands without keys, a read-only token may run only those listed here", () => {
   const allowed = commandTable.rows.filter(
     (row) => !row.command.keys?.length && refusalOf(commandTable, row, true) === undefined,
