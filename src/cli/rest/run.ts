@@ -19,6 +19,7 @@ import { environmentLines } from "./endpoint.ts";
 import { readBackend, readServerOptions } from "./options.ts";
 import { RestService } from "./service.ts";
 import { readTokenFile, readTokens, type TokenEntry } from "./tokens.ts";
+import { whenReachable } from "./waiting.ts";
 
 const CERTIFICATE_POLL_INTERVAL_MS = 1000;
 
@@ -49,12 +50,15 @@ async function serve(flags: Flags): Promise<void> {
     flags.has("read-only") ? entries.map((entry) => ({ ...entry, isReadOnly: true })) : entries;
   limitClients();
   enablePoller();
-  const service = await RestService.start(backend, options, restricted(readTokens(file))).catch(
+  const entries = restricted(readTokens(file));
+  let stop = (): Promise<void> => Promise.resolve();
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
+    onSignal(signal, () => void stop().then(() => exit(0)));
+  const service = await whenReachable(backend, log, () => RestService.start(backend, options, entries)).catch(
     (error: unknown) => Promise.reject(withHint(error, backend)),
   );
+  stop = () => service.stop();
 
-  for (const signal of ["SIGINT", "SIGTERM"] as const)
-    onSignal(signal, () => void service.stop().then(() => exit(0)));
   const reloadCertificates = (): void => {
     for (const context of [options.tls?.context, backend.tls]) reloadCertificate(context, log);
   };

@@ -20,15 +20,16 @@ export class RestService {
     private readonly backend: RestBackend,
   ) {}
 
-  /** Rejects with a StartError, also if the login of any token fails. */
+  /** Opens the port once all tokens are valid. Rejects with a StartError, also if the login of any token fails. */
   static async start(
     backend: RestBackend,
     options: RestServerOptions,
     entries: readonly TokenEntry[],
   ): Promise<RestService> {
-    const service = new RestService(await RestServer.start(backend, options), backend);
+    const service = new RestService(await RestServer.open(backend, options), backend);
     try {
       for (const entry of entries) await service.#add(entry);
+      await service.server.listen();
       return service;
     } catch (error) {
       await service.stop();

@@ -39,37 +39,51 @@ const HTTP_OPTIONS = {
 };
 
 export class RestServer {
-  /** Such as `http://127.0.0.1:8079`. */
-  readonly url: string;
-  readonly port: number;
-  readonly #timer: Timer;
+  /** Such as `http://127.0.0.1:8079`. Like `port`, it is set by `listen`. */
+  url = "";
+  port = 0;
+  #listener: HttpListener | undefined;
+  readonly #timer: Timer = every(TICK_MS, () => this.#tick());
 
   private constructor(
     private readonly context: SessionContext,
-    private readonly listener: HttpListener,
-    { host = DEFAULT_HOST, tls }: RestServerOptions,
-  ) {
-    this.port = listener.port;
-    this.url = `${tls === undefined ? "http" : "https"}://${formatAddress(hostOfListener(host), this.port)}`;
-    this.#timer = every(TICK_MS, () => this.#tick());
+    private readonly options: RestServerOptions,
+  ) {}
+
+  /** `open` and `listen`, for a caller that reveals the port only after `addToken`. */
+  static async start(servers: RestBackend, options: RestServerOptions = {}): Promise<RestServer> {
+    const server = await RestServer.open(servers, options);
+    await server.listen();
+    return server;
   }
 
-  /** Finds the servers and starts listening, or rejects with a StartError. No token is valid before `addToken`. */
-  static async start(servers: RestBackend, options: RestServerOptions = {}): Promise<RestServer> {
+  /** Finds the servers, or rejects with a StartError. No token is valid before `addToken`. */
+  static async open(servers: RestBackend, options: RestServerOptions): Promise<RestServer> {
     await Promise.resolve(); // leaves the caller's fault domain, whose node may stop or pause
     if (isDenoBefore(OLDEST_DENO))
       throw new StartError(`the HTTP API requires Deno ${OLDEST_DENO} or later, but this is ${runtime}`);
-    const { host = DEFAULT_HOST, port = 0, origins = [], log = silentLog() } = options;
     const limits = limitsOf(options);
-    const backend = await Backend.open(servers, limits, log);
+    const backend = await Backend.open(servers, limits, options.log ?? silentLog());
+    return new RestServer(createContext(backend, limits, options.origins ?? []), options);
+  }
+
+  /** Opens the port. If that fails, stops and rejects with a StartError. */
+  async listen(): Promise<void> {
+    const { context, options } = this;
+    const { host = DEFAULT_HOST, port = 0, tls, log = silentLog() } = options;
     try {
-      const context = createContext(backend, limits, origins);
-      const listener = await listenHttp(createServer(context), host, port, tlsOptions(options, limits, log));
-      return new RestServer(context, listener, options);
+      this.#listener = await listenHttp(
+        createServer(context),
+        host,
+        port,
+        tlsOptions(options, context.limits, log),
+      );
     } catch (error) {
-      backend.stop();
+      await this.stop();
       throw error;
     }
+    this.port = this.#listener.port;
+    this.url = `${tls === undefined ? "http" : "https"}://${formatAddress(hostOfListener(host), this.port)}`;
   }
 
   /** Checks the login with a server, and resolves to its token. Rejects with a StartError. */
@@ -94,7 +108,7 @@ export class RestServer {
   /** Closes all connections, including those with a request in progress. */
   stop(): Promise<void> {
     this.#timer.stop();
-    this.listener.stop();
+    this.#listener?.stop();
     for (const { http } of this.context.sessions.values()) http.close();
     this.context.backend.stop();
     return Promise.resolve();

@@ -6,7 +6,7 @@ import { startSentinels } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
-import { freePortRun } from "../../support/ports.ts";
+import { freePort, freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
@@ -102,6 +102,7 @@ test("serves HTTPS with a fixed, read-only token, and picks up a renewed certifi
   expect(others).toEqual({});
   const request = async (path: string, { pem }: TestCa): Promise<string> =>
     (await fetch(`${url}/${path}?_token=${ADMIN}`, { tls: { ca: pem.cert } })).text();
+  await child.waitForOutput("give the token a user with -@admin");
   expect(await request("set/key/value", oldCa)).toContain("NOPERM");
 
   const renewed = newCa.issue().files;
@@ -122,6 +123,22 @@ test("serves a sentinels' master, and warns about plain HTTP beyond loopback", a
   await connect(child).set("key", "value");
   expect(await set.command("GET", "key")).toBe("value");
   await child.stop();
+});
+
+test("waits for its server, and opens its port only once every token is valid", async () => {
+  const [port, httpPort] = [await freePort(), await freePort()];
+  const tokens = Array.from({ length: 50 }, (_, n) => ADMIN + n);
+  const args = ["rest", port, "--http-port", httpPort, "--token-file", writeTokens(tokens.join("\n"))];
+  const [child, interrupted] = [spawn(scope, commandOf(args)), spawn(scope, commandOf(["rest", port]))];
+  for (const each of [child, interrupted])
+    await each.waitForOutput(
+      `for a server: cannot use 127.0.0.1:${port}: Connection refused`,
+      START_TIMEOUT_MS,
+    );
+  expect((await interrupted.stop()).code).toBe(0);
+  await startRedis(scope, {}, { port });
+  const ping = (): Promise<Response> => fetch(`http://127.0.0.1:${httpPort}/ping?_token=${tokens.at(-1)}`);
+  expect(await (await eventually(ping)).text()).toBe('{"result":"PONG"}');
 });
 
 const FAILURES: [problem: string, args: () => Arguments, env: Environment, message: string][] = [
