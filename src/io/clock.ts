@@ -33,9 +33,13 @@ export const steadyMs = (): number => nowMs() + setBackMs;
 /** Converts a time of `nowMs` to a time of `steadyMs`. */
 export const toSteadyMs = (atMs: number): number => atMs + setBackMs;
 
+const MAX_DRIFT_MS = 100;
+
 /** Returns the wall-clock time in Unix microseconds. */
 export function nowUs(): number {
-  return (originMs + elapsedMs() + wallAheadMs) * 1000;
+  // Only the monotonic clock has microseconds, but it misses a step of the system's clock.
+  const [preciseMs, systemMs] = [originMs + elapsedMs(), wallMs()];
+  return ((Math.abs(preciseMs - systemMs) < MAX_DRIFT_MS ? preciseMs : systemMs) + wallAheadMs) * 1000;
 }
 
 /** Returns monotonic time in microseconds. Only differences are meaningful. */
