@@ -15,6 +15,7 @@ import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
+import type { Catalog } from "../search/catalog.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
@@ -227,6 +228,7 @@ export interface Server {
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
   readonly search: Search;
+  readonly indexCatalog: Pick<Catalog, "definitions">;
   readonly table: CommandTable;
   /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;

@@ -44,6 +44,7 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     hotKeys,
     restores,
     search: lower.search.search,
+    indexCatalog: lower.base.catalog,
     scripting,
     transactions,
     databases,

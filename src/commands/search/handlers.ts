@@ -2,6 +2,7 @@
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { definitionWords } from "../../search/definition/words.ts";
 import { writeName } from "../../search/results/reply.ts";
 import type { Context } from "../context.ts";
 
@@ -48,7 +49,18 @@ export function serveSearch({ client, server }: Context, args: Args, reply: Repl
 
 export function list({ server }: Context, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("FT._LIST");
+  if (args.count === 2 && args.is(1, "WITHDEFINITIONS")) return listDefinitions(server, reply);
   const names = server.search.names();
   reply.set(names.length);
   for (const name of names) writeName(reply, name);
+}
+
+/** Replies with the arguments of each index's FT.CREATE. FT.INFO omits some options. */
+function listDefinitions({ indexCatalog }: Context["server"], reply: Reply): void {
+  const definitions = indexCatalog.definitions().map(definitionWords);
+  reply.array(definitions.length);
+  for (const words of definitions) {
+    reply.array(words.length);
+    for (const word of words) reply.bulkLatin1(word);
+  }
 }
