@@ -1,5 +1,6 @@
 // Suggests the command-line flag that fixes a failed connection attempt.
 import type { Target } from "../client/resp-client.ts";
+import { byteText } from "../resp/byte-text.ts";
 
 /** Returns text to append to the error message, or an empty string. */
 export function connectionHint(message: string, target: Target): string {
@@ -8,7 +9,13 @@ export function connectionHint(message: string, target: Target): string {
   return hint.replaceAll("--", "--source-").replace("REDISCLI_AUTH", "the URL or SLOTMESH_SOURCE_AUTH");
 }
 
+/** A variable that is filled from a file often does. */
+const endsInLineBreak = (password: Target["password"]): boolean =>
+  /[\r\n]$/.test(password instanceof Uint8Array ? byteText(password) : String(password));
+
 function hintFor(message: string, { tls, password, tlsAdvice }: Target): string {
+  if (message.includes("WRONGPASS") && endsInLineBreak(password))
+    return " (the password ends in a line break, which counts as a part of it: check REDISCLI_AUTH)";
   if (/\b(NOAUTH|WRONGPASS)\b/.test(message))
     return ` (${password === undefined ? "set" : "check"} the password in REDISCLI_AUTH, and the user in --user)`;
   const isClosed = /closed the connection|no connection to/.test(message);
