@@ -13,6 +13,9 @@ export class RdbError extends Error {
 /** The input may be intact, but slotmesh cannot store it. Fetching the same data again does not help. */
 export class UnsupportedDataError extends RdbError {}
 
+/** Unsupported data that `slotmesh restore` can read or leave out. */
+export class SkippableDataError extends UnsupportedDataError {}
+
 /** Formats a key for an error message: escaped, and truncated to 100 bytes. */
 export const keyText = (key: Uint8Array): string =>
   quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));
@@ -25,7 +28,7 @@ export const unsupportedText = (key: Uint8Array, what: string): string =>
   `${keyText(key)}: slotmesh does not support ${what}`;
 
 /** A value of a supported type that exceeds a limit. */
-export class UnsupportedValueError extends UnsupportedDataError {
+export class UnsupportedValueError extends SkippableDataError {
   constructor(
     key: Uint8Array,
     readonly description: string,

@@ -2,7 +2,8 @@
 import { RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../assembly/rdb/format.ts";
 import { bytesOf, byteText } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
-import { RdbError, UnsupportedDataError } from "./errors.ts";
+import { RdbError, SkippableDataError, UnsupportedDataError } from "./errors.ts";
+import { otherFormatText } from "./foreign-formats.ts";
 
 /** Redis and Valkey cannot read each other's RDB versions above 11. */
 export type RdbDialect = "redis" | "valkey";
@@ -23,17 +24,28 @@ export function encodeHeader(version: number): Uint8Array {
   return bytesOf(signature + String(version).padStart(RDB_HEADER_BYTES - signature.length, "0"));
 }
 
-/** Returns the RDB version. Throws RdbError. */
-export function parseHeader(bytes: Uint8Array): number {
-  const header = byteText(bytes);
+/** Returns the newest version of the same dialect that slotmesh knows, or the version itself if it is older. */
+export const knownVersion = (version: number): number =>
+  version >= RDB_VERSION_VALKEY ? RDB_VERSION_VALKEY : Math.min(version, RDB_VERSION_NEWEST);
+
+/**
+ * Returns the RDB version. Throws RdbError.
+ * @param bytes the header. Further bytes improve the error.
+ * @param acceptsNewer true to also return a version above `knownVersion`
+ */
+export function parseHeader(bytes: Uint8Array, acceptsNewer = false): number {
+  const header = byteText(bytes.subarray(0, RDB_HEADER_BYTES));
   const signature = SIGNATURE.exec(header)?.[0];
-  if (signature === undefined) throw new RdbError("Wrong signature: this is not an RDB file");
+  if (signature === undefined) {
+    const format = otherFormatText(byteText(bytes));
+    throw new RdbError(`Wrong signature: this is not an RDB file${format ? `: ${format}` : ""}`);
+  }
   const digits = header.slice(signature.length);
   const version = /^\d+$/.test(digits) ? Number(digits) : 0;
   const isValkey = signature === "VALKEY";
-  if (isValkey ? version === RDB_VERSION_VALKEY : version >= 1 && version <= RDB_VERSION_NEWEST)
-    return version;
-  throw new UnsupportedDataError(
+  const isInDialect = version >= 1 && isValkey === version >= RDB_VERSION_VALKEY;
+  if (isInDialect && (acceptsNewer || version === knownVersion(version))) return version;
+  throw new (isInDialect ? SkippableDataError : UnsupportedDataError)(
     `Can't handle RDB format version ${quoteIfNeeded(digits)}${isValkey ? " of Valkey" : ""}`,
   );
 }

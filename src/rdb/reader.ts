@@ -60,25 +60,30 @@ import {
   RDB_TYPE_ZSET_LISTPACK,
   RDB_TYPE_ZSET_ZIPLIST,
 } from "../../assembly/rdb/format.ts";
-import { RdbError, UnsupportedDataError } from "./errors.ts";
-import { parseHeader, RDB_HEADER_BYTES } from "./header.ts";
+import { RdbError, SkippableDataError, UnsupportedDataError, unsupportedText } from "./errors.ts";
+import { DRAGONFLY_JSON, foreignTypeName } from "./foreign-formats.ts";
+import { knownVersion, parseHeader, RDB_HEADER_BYTES } from "./header.ts";
 import { searchDataParser } from "./indexes/redisearch.ts";
 import { INDEX_FIELD, parseIndex } from "./indexes/stored-index.ts";
 import type { RdbCodec, RdbKey, RdbSink, RdbValue } from "./sink.ts";
+import { skipUnusedModule } from "./skipped-values.ts";
 import {
   describeUnsupported,
   isExtendedValue,
   isUnsupportedType,
   MODULE_ID_BYTES,
+  moduleIdOf,
   moduleTypeName,
   moduleVersionOf,
+  unknownTypeName,
   unsupportedName,
 } from "./unsupported.ts";
 import { stagingDatabase, stagingName } from "./staging-databases.ts";
+import { ValueParser } from "./value-parser.ts";
 import { STAGING_FIELD } from "./writer.ts";
 
 /** RDB types of collections, including legacy encodings. */
-const COLLECTIONS: ReadonlySet<number> = new Set([
+export const COLLECTIONS: ReadonlySet<number> = new Set([
   RDB_TYPE_LIST, RDB_TYPE_SET, RDB_TYPE_ZSET, RDB_TYPE_HASH, RDB_TYPE_ZSET_2, RDB_TYPE_HASH_ZIPMAP,
   RDB_TYPE_LIST_ZIPLIST, RDB_TYPE_SET_INTSET, RDB_TYPE_ZSET_ZIPLIST, RDB_TYPE_HASH_ZIPLIST, RDB_TYPE_LIST_QUICKLIST,
   RDB_TYPE_HASH_LISTPACK, RDB_TYPE_ZSET_LISTPACK, RDB_TYPE_LIST_QUICKLIST_2, RDB_TYPE_SET_LISTPACK,
@@ -89,6 +94,10 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
 
 const MISSING = Symbol("incomplete record");
 const UNEXPECTED_EOF = "unexpected end of file";
+const SCAN_HINT =
+  "To copy the other keys from the running server, use slotmesh import --method scan --skip-unsupported";
+/** Value types count up from 0, and opcodes down from 255. */
+const FIRST_OPCODE = 200;
 /** The first byte of a compressed string. */
 const LZF_STRING = (RDB_ENCODED << 6) | RDB_ENCODED_LZF;
 /** Size of the ID of a class of key metadata. */
@@ -107,7 +116,7 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 export class RdbReader {
-  /** RDB version from the header; 0 until the header has been read. */
+  /** The `knownVersion` of the header; 0 until the header has been read. */
   version = 0;
   /** True once the EOF opcode and the checksum have been read. */
   done = false;
@@ -123,6 +132,7 @@ export class RdbReader {
   /** Number of input bytes that precede `#bytes`. */
   #consumedBytes = 0;
   #crc = 0n;
+  #isNewer = false;
   #database = 0;
   #expireAtMs: number | undefined;
   #idleSeconds: number | undefined;
@@ -304,12 +314,16 @@ export class RdbReader {
   }
 
   #head(): void {
-    this.version = parseHeader(this.#raw(RDB_HEADER_BYTES));
+    const version = parseHeader(this.#raw(RDB_HEADER_BYTES), this.sink.newerVersion !== undefined);
+    this.version = knownVersion(version);
+    this.#isNewer = version > this.version;
+    if (this.#isNewer) this.sink.newerVersion!(version);
   }
 
   #moduleAux(): void {
     const { codec, sink } = this;
     const id = this.#raw(MODULE_ID_BYTES);
+    if (moduleIdOf(id) === undefined) throw new RdbError("the data of one of the modules has no valid ID");
     const typeName = moduleTypeName(id);
     const searchData = searchDataParser(typeName, moduleVersionOf(id), codec, {
       index: (index) => sink.index?.(index),
@@ -318,11 +332,10 @@ export class RdbReader {
         sink.unsupportedSearch(error);
       },
     });
-    this.#value = searchData ?? sink.moduleAux?.(typeName);
-    if (this.#value === undefined)
-      throw new UnsupportedDataError(
-        `the RDB contains module data (type ${typeName}), and slotmesh does not support modules`,
-      );
+    this.#value =
+      searchData ??
+      sink.moduleAux?.(typeName) ??
+      new ValueParser((input) => skipUnusedModule(input, typeName));
   }
 
   /**
@@ -361,7 +374,7 @@ export class RdbReader {
   /** Handles a type byte that starts neither a string nor a collection. */
   #otherEntry(type: number): void {
     if (type === RDB_SLOT_IMPORT) return this.#slotImport();
-    if (!isUnsupportedType(type, this.version)) throw new RdbError(`unknown value type ${type & 0xff}`);
+    if (!isUnsupportedType(type, this.version)) return this.#unknownEntry(type & 0xff);
     const valueType = type === RDB_KEY_METADATA ? this.#skipKeyMetadata() : type;
     const key = this.#string();
     const valueAt = this.#at;
@@ -369,9 +382,24 @@ export class RdbReader {
     const start = this.#raw(MODULE_ID_BYTES);
     this.#at = valueAt;
     // Only its module can find the end of a pre-release value.
-    if (this.sink.unsupported === undefined || valueType === RDB_TYPE_MODULE_PRE_GA)
-      throw new UnsupportedDataError(`cannot load key ${describeUnsupported(key, type, start)}`);
+    if (this.sink.unsupported === undefined || valueType === RDB_TYPE_MODULE_PRE_GA) {
+      const Refusal = valueType === RDB_TYPE_MODULE_PRE_GA ? UnsupportedDataError : SkippableDataError;
+      throw new Refusal(`cannot load key ${describeUnsupported(key, type, start)}`);
+    }
     this.#value = this.sink.unsupported(this.#takeKeyInfo(key), valueType, unsupportedName(type, start));
+  }
+
+  /** The end of an unknown value cannot be found, so the reader cannot skip it. */
+  #unknownEntry(type: number): void {
+    const foreignName = foreignTypeName(type, this.version);
+    if (foreignName === undefined && !this.#isNewer) throw new RdbError(`unknown value type ${type}`);
+    const name = foreignName ?? unknownTypeName(type);
+    if (type >= FIRST_OPCODE)
+      throw new UnsupportedDataError(`unknown opcode ${type} of a newer RDB version. ${SCAN_HINT}`);
+    const key = this.#string();
+    if (foreignName === undefined || type !== DRAGONFLY_JSON || this.sink.unsupported === undefined)
+      throw new UnsupportedDataError(`cannot load key ${unsupportedText(key, name)}. ${SCAN_HINT}`);
+    this.#value = this.sink.unsupported(this.#takeKeyInfo(key), RDB_TYPE_STRING, name);
   }
 
   /** Looks ahead at the module ID, which follows the key. */

@@ -18,6 +18,8 @@ export interface RdbKey {
 /** Receives the parsed contents. Any method may throw an RdbError to reject the input. */
 export interface RdbSink {
   aux(name: string, value: string): void;
+  /** Receives a version that slotmesh does not know. Without this method, it is an UnsupportedDataError. */
+  newerVersion?(version: number): void;
   /** Receives the source code of a function library. The sink owns the bytes. */
   library?(code: Uint8Array): void;
   /** Receives the definition or the tombstone of a search index, which slotmesh or RediSearch has saved. */
@@ -55,7 +57,7 @@ export interface RdbSink {
   unsupported?(key: RdbKey, type: number, description: string): RdbValue;
   /**
    * Starts the fields that a module other than RediSearch stores outside the keyspace. Without this method, they
-   * are an UnsupportedDataError.
+   * are an UnsupportedDataError, except for the few numbers that a module writes even if it was never used.
    */
   moduleAux?(typeName: string): RdbValue;
   /** Receives a range of slots that Valkey was importing. The keys of these slots follow like any others. */

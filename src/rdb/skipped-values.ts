@@ -9,7 +9,7 @@ import {
   RDB_MODULE_INTEGER,
   RDB_MODULE_TEXT,
 } from "../../assembly/rdb/format.ts";
-import { RdbError } from "./errors.ts";
+import { RdbError, SkippableDataError } from "./errors.ts";
 import type { Parse, ValueParser } from "./value-parser.ts";
 
 const MODULE_SIGNED_INTEGER = 1;
@@ -39,6 +39,14 @@ export function* skipModuleFields(input: ValueParser, first?: number): Parse<boo
     else throw new RdbError(`unknown opcode ${opcode} in a module's data`);
   }
   return hasStrings;
+}
+
+/** Skips the numbers that a module stores outside the keyspace even if it was never used. Real content has names. */
+export function* skipUnusedModule(input: ValueParser, typeName: string): Parse {
+  if (yield* skipModuleFields(input))
+    throw new SkippableDataError(
+      `the RDB contains module data (type ${typeName}), and slotmesh does not support modules`,
+    );
 }
 
 export function* skipModuleValue(input: ValueParser): Parse {

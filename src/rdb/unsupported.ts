@@ -73,3 +73,5 @@ export function unsupportedName(type: number, value: Uint8Array): string {
   if (known !== undefined) return `a ${known.noun} in encoding ${moduleVersionOf(value)} (type ${name})`;
   return name === "vectorset" ? "a vector set" : `a module's value (type ${name})`;
 }
+
+export const unknownTypeName = (type: number): string => `a value of the unknown RDB type ${type}`;

@@ -10,6 +10,8 @@ import {
 } from "../../cluster/bus/slot-bitmap.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { infoFields } from "../../resp/info-fields.ts";
+import { printableLine } from "../../resp/printable.ts";
+import { fieldsOf } from "../../resp/reply-reader.ts";
 import { connectionHint } from "../connection-hints.ts";
 import { count } from "../counts.ts";
 import { ignoreErrorReply, isAlive, LiveCluster, NodeReplyError } from "../live-cluster.ts";
@@ -26,6 +28,13 @@ export const REPLY_TIMEOUT_MS = 120_000;
 
 export type Product = "slotmesh" | "Redis" | "Valkey";
 
+/** A server's clock minus this machine's. */
+export interface ClockOffset {
+  readonly ms: number;
+  /** The greatest error of the measurement. */
+  readonly errorMs: number;
+}
+
 /** A master of a cluster as the master describes itself, or a single server with all slots. */
 export interface Shard extends Pick<NodeLine, "slots" | "openSlots" | "migratingSlots"> {
   /** Undefined for a single server. */
@@ -36,6 +45,8 @@ export interface Shard extends Pick<NodeLine, "slots" | "openSlots" | "migrating
   /** Undefined if the user may not run INFO. */
   readonly product: Product | undefined;
   readonly version: string | undefined;
+  /** Set by `withClocks`. */
+  readonly clock?: ClockOffset | undefined;
 }
 
 export interface Deployment {
@@ -79,6 +90,7 @@ export async function surveyDeployment(entry: Target, options: SurveyOptions = {
   const server = await connectServer(entry);
   try {
     const info = await readInfo(server);
+    refuseSentinel(server, info);
     const single: Shard = {
       nodeId: undefined,
       address: server.address,
@@ -115,11 +127,22 @@ function productOf(info: Info): Pick<Shard, "product" | "version"> {
 
 const versionField = (product: Product): string => `${product.toLowerCase()}_version`;
 
+function refuseSentinel({ address }: Server, info: Info): void {
+  if ((info.get("redis_mode") ?? info.get("server_mode")) !== "sentinel") return;
+  const masters = [...info.values()].flatMap((line) => /^name=.*,address=([^,]+)/.exec(line)?.[1] ?? []);
+  const named = masters.length === 0 ? "" : ` (${printableLine(masters.join(", "))})`;
+  throw new OperatorError(
+    `${address} is a sentinel, which has no data. Name the address of its master${named}.`,
+  );
+}
+
 /** A node of a cluster must never pass for a single server, because the other shards would be left out. */
 async function isClusterNode(server: Server, info: Info): Promise<boolean> {
   if (info.has("cluster_enabled")) return info.get("cluster_enabled") === "1";
   const hello = await server.ask("HELLO", 2).catch(ignoreErrorReply);
-  if (Array.isArray(hello) && hello.includes("mode")) return hello[hello.indexOf("mode") + 1] === "cluster";
+  const mode = fieldsOf(hello).get("mode");
+  refuseSentinel(server, new Map([["redis_mode", String(mode)]]));
+  if (mode !== undefined) return mode === "cluster";
   try {
     await server.ask("CLUSTER", "NODES");
     return true;

@@ -2,6 +2,7 @@
 // Sources are in source/. The main sink, in target/, routes the keys by slot to a deployment.
 import { byteText } from "../../resp/byte-text.ts";
 import type { StoredIndex, UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
+import type { Omission } from "./omissions.ts";
 
 /** A key without its value. */
 export interface SourceKey {
@@ -45,6 +46,10 @@ export interface KeySink {
   index?(index: StoredIndex): void;
   /** Receives data of RediSearch that slotmesh cannot use. Default: the data is ignored. */
   unsupportedSearch?(error: UnsupportedSearchError): void;
+  /** Receives each item that the source skips. Default: it is ignored. */
+  skipped?(kind: Omission): void;
+  /** Receives a sentence about data that may be incomplete. The source may repeat it. Default: it is ignored. */
+  warning?(text: string): void;
   string(key: SourceKey, value: Uint8Array): void;
   /** Receives a DUMP payload in the oldest RDB version that can hold the value. The sink owns the blocks. */
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void;

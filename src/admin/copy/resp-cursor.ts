@@ -1,6 +1,8 @@
 // Reads RESP2 arrays of bulk strings in place: commands, and the engine's replies. This process has encoded both, so
 // they are complete and valid.
 import { byteText } from "../../resp/byte-text.ts";
+import { joinBytes } from "../../resp/copies.ts";
+import { encodeRequest, type Part } from "../../resp/encode.ts";
 
 const CR = 13;
 const ZERO = 48;
@@ -94,4 +96,17 @@ export class CommandCursor extends RespCursor {
     this.nextArgument();
     return Number(this.text());
   }
+}
+
+/** Encodes the commands again. `rewrite` returns the new words of a command, or undefined to keep it. */
+export function rewriteCommands(
+  requests: Uint8Array,
+  rewrite: (words: readonly Uint8Array[]) => readonly Part[] | undefined,
+): Uint8Array {
+  const commands: Uint8Array[] = [];
+  for (const cursor = new RespCursor(requests); !cursor.isAtEnd;) {
+    const words = Array.from({ length: cursor.nextArray() }, () => cursor.nextBulk().bulk());
+    commands.push(encodeRequest(rewrite(words) ?? words));
+  }
+  return joinBytes(commands);
 }

@@ -5,6 +5,7 @@ import { keyText } from "../../rdb/errors.ts";
 import { addCount, count } from "../counts.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
+import { type Omission, Omissions } from "./omissions.ts";
 import { isMarkerKey } from "./target/marker.ts";
 import type { StoredIndex, UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
 import { SourceIndexes } from "./source/indexes.ts";
@@ -92,6 +93,10 @@ export class SelectingSink implements KeySink {
   readonly skippedTypes = new Map<string, number>();
   /** True if the source has the marker key of an unfinished restore or import. */
   isUnfinished = false;
+  /** The keys that `--match` or `--skip-db` has left out, unless the source has not even listed them. */
+  unselectedKeys = 0;
+  readonly omissions = new Omissions();
+  readonly warnings = new Set<string>();
   /** The search indexes stay here: a target can create them only when all shards have reported theirs. */
   readonly indexes: SourceIndexes;
 
@@ -104,20 +109,32 @@ export class SelectingSink implements KeySink {
 
   wants(key: SourceKey): boolean {
     if (this.selection.includes(key.database, key.key)) return this.next.wants(this.#mapped(key));
-    this.isUnfinished ||= isMarkerKey(key.key);
+    if (isMarkerKey(key.key)) this.isUnfinished = true;
+    else this.unselectedKeys++;
     return false;
   }
 
   library(code: Uint8Array): void {
     if (this.selection.includesLibraries) this.next.library(code);
+    else this.omissions.add("unselectedLibraries", byteText(code));
   }
 
   index(index: StoredIndex): void {
     if (this.selection.includesIndexes) this.indexes.add(index);
+    else if (index.options.length > 0) this.omissions.add("unselectedIndexes", index.name);
   }
 
   unsupportedSearch(error: UnsupportedSearchError): void {
     if (this.selection.includesIndexes) this.indexes.unsupported(error);
+    else if (error.indexName !== undefined) this.omissions.add("unselectedIndexes", error.indexName);
+  }
+
+  skipped(kind: Omission): void {
+    this.omissions.add(kind);
+  }
+
+  warning(text: string): void {
+    this.warnings.add(text);
   }
 
   string(key: SourceKey, value: Uint8Array): void {

@@ -1,5 +1,9 @@
 // Builds sinks that ignore the values of a source, or that wrap another sink.
+import { byteText } from "../../resp/byte-text.ts";
+import type { Part } from "../../resp/encode.ts";
+import type { ExpiryShift } from "./clocks.ts";
 import type { KeySink, SourceKey } from "./model.ts";
+import { rewriteCommands } from "./resp-cursor.ts";
 
 const ignore = (): void => {};
 
@@ -27,6 +31,8 @@ export function overrideSink(sink: KeySink, overrides: Partial<KeySink>): KeySin
     library: (code) => sink.library(code),
     index: (index) => sink.index?.(index),
     unsupportedSearch: (error) => sink.unsupportedSearch?.(error),
+    skipped: (kind) => sink.skipped?.(kind),
+    warning: (text) => sink.warning?.(text),
     string: (key, value) => sink.string(key, value),
     payload: (key, blocks) => sink.payload(key, blocks),
     pieces: (key, type) => sink.pieces(key, type),
@@ -66,4 +72,31 @@ export class Meter {
       },
     });
   }
+}
+
+/** Returns a sink that adds the shift to the expiry times of keys and hash fields. */
+export function shiftedSink(sink: KeySink, shift: ExpiryShift): KeySink {
+  if (shift.text === undefined) return sink;
+  // The greatest exact number stands for all later times.
+  const moved = (key: Uint8Array, atMs: number): number =>
+    atMs >= Number.MAX_SAFE_INTEGER ? atMs : Math.min(Number.MAX_SAFE_INTEGER, atMs + shift.of(key));
+  const shifted = (key: SourceKey): SourceKey =>
+    key.expireAtMs === undefined ? key : { ...key, expireAtMs: moved(key.key, key.expireAtMs) };
+  const shiftField = ([name, key, atMs, ...rest]: readonly Uint8Array[]): Part[] | undefined =>
+    byteText(name!) === "HPEXPIREAT"
+      ? [name!, key!, Math.max(1, moved(key!, Number(byteText(atMs!)))), ...rest]
+      : undefined;
+  return overrideSink(sink, {
+    wants: (key) => sink.wants(shifted(key)),
+    string: (key, value) => sink.string(shifted(key), value),
+    payload: (key, blocks) => sink.payload(shifted(key), blocks),
+    pieces(key, type) {
+      const pieces = sink.pieces(shifted(key), type);
+      if (type !== "hash") return pieces;
+      return {
+        add: (requests) => pieces.add(rewriteCommands(requests, shiftField)),
+        end: () => pieces.end(),
+      };
+    },
+  });
 }

@@ -412,8 +412,14 @@ export const COMMANDS = {
   },
   restore: {
     summary: "load a backup or an RDB file into a cluster or server",
-    synopsis: "directory|file.rdb host:port [--match pattern] [--replace]",
-    flags: { ...COPY_FLAGS, ...LOAD_FLAGS },
+    synopsis: "directory|file.rdb host:port [--match pattern] [--replace|--keep-existing]",
+    flags: {
+      ...COPY_FLAGS,
+      "keep-existing": {
+        about: "accept a target that is in use: add only the keys, functions and indexes that it lacks",
+      },
+      ...LOAD_FLAGS,
+    },
     exits: { ...RESHARD_EXITS, 0: "the keys were restored and counted" },
   },
   import: {
@@ -433,7 +439,11 @@ export const COMMANDS = {
       },
       ...LOAD_FLAGS,
     },
-    exits: { ...RESHARD_EXITS, 0: "the keys were imported and counted" },
+    exits: {
+      ...RESHARD_EXITS,
+      0: "the keys were imported and counted",
+      1: "the import was rejected or failed, or --follow was stopped before it was safe to switch",
+    },
   },
   verify: {
     summary: "compare the values and expiries of A and B: deployments, backups or RDB files",

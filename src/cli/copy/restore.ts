@@ -2,16 +2,20 @@
 import { restore } from "../../admin/copy/restore/restore.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
+import { usageError } from "../command-line/flags.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
 
 /** @param args the arguments after `restore`, as byte strings (one character per byte) */
 export function runRestore(args: readonly string[]): Promise<void> {
   return runCopyCommand("restore", args, ({ flags, words: [path, address], dialogue }) => {
+    if (flags.has("replace") && flags.has("keep-existing"))
+      throw usageError("restore", "--replace and --keep-existing exclude each other");
     const options = {
       path: toUnicode(path),
       entry: readServer(flags, address),
       selection: readSelection(flags),
       replaces: flags.has("replace"),
+      keepsExisting: flags.has("keep-existing"),
       skipsMemoryCheck: flags.has("skip-memory-check"),
     };
     return restore(options, dialogue);

@@ -10,7 +10,7 @@
 //   ECHO slotmesh:unindex NAME   removes the entry without a tombstone
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
-import { keyText, RdbError, UnsupportedDataError } from "../errors.ts";
+import { keyText, RdbError, SkippableDataError } from "../errors.ts";
 
 /** Name of the AUX field. */
 export const INDEX_FIELD = "slotmesh-index";
@@ -58,7 +58,7 @@ export function parseIndexChange(text: string): IndexChange | undefined {
 }
 
 /** Search data that slotmesh cannot use: an index with an unsupported option, an alias or a dictionary. */
-export class UnsupportedSearchError extends UnsupportedDataError {
+export class UnsupportedSearchError extends SkippableDataError {
   /**
    * @param subject such as "search index books"
    * @param indexName set if the subject is an index

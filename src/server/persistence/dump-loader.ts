@@ -2,7 +2,7 @@
 import type { Rdb } from "../../engine/rdb.ts";
 import { nowMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
-import { UnsupportedSearchError } from "../../rdb/indexes/stored-index.ts";
+import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-formats.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
 import { isOffset, isReplId } from "../../replication/history.ts";
 import {
@@ -14,7 +14,7 @@ import {
   type KeyspaceSinkOptions,
 } from "../../rdb/keyspace-sink.ts";
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
-import { RdbError } from "../../rdb/errors.ts";
+import { RdbError, SkippableDataError } from "../../rdb/errors.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../../config/config.ts";
@@ -85,9 +85,10 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
       }
     } catch (error) {
       this.close();
-      if (error instanceof UnsupportedSearchError)
-        throw cannotLoad(this.path, `${error.message}. ${SKIP_HINT}`);
-      throw isDataError(error) ? cannotLoad(this.path, describeDataError(error)) : error;
+      if (!isDataError(error)) throw error;
+      const failure = cannotLoad(this.path, describeDataError(error));
+      if (error instanceof SkippableDataError) failure.message += `. ${SKIP_HINT}`;
+      throw failure;
     }
     const { keys, expired } = this.loaded;
     this.options.notice(`Done loading RDB, keys loaded: ${keys}, keys expired: ${expired}.`);
@@ -106,6 +107,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   }
 
   aux(name: string, value: string): void {
+    if (name === KEYDB_EXPIRY_FIELD && !this.#auxFields.has(name)) this.options.notice(KEYDB_EXPIRIES_LOST);
     this.#auxFields.set(name, value);
     if (name === "redis-ver") this.options.notice(`Loading RDB produced by version ${value}`);
     if (name === "valkey-ver") this.options.notice(`Loading RDB produced by Valkey version ${value}`);

@@ -19,7 +19,10 @@ export type ProductName = (typeof PRODUCTS)[number];
 export const hasProduct = (product: ProductName): boolean =>
   product === "slotmesh" || product === "redis-7.0" || hasPeer(product);
 
-export interface DeploymentOptions extends Pick<StartOptions, "tls" | "password" | "config" | "runtime"> {
+export interface DeploymentOptions extends Pick<
+  StartOptions,
+  "tls" | "password" | "config" | "runtime" | "env"
+> {
   /** Default: slotmesh. */
   readonly product?: ProductName;
   /** The number of masters of a cluster. Default: a single server with 16 databases. */

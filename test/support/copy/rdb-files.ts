@@ -22,9 +22,13 @@ export function restoreFile(
   {
     replaces = false,
     largeStreamBytes,
+    keepsExisting,
     ...options
-  }: SelectionOptions & Partial<Pick<RestoreOptions, "replaces" | "largeStreamBytes">> = {},
+  }: SelectionOptions & Partial<Pick<RestoreOptions, "replaces" | "keepsExisting" | "largeStreamBytes">> = {},
   dialogue = new RecordingDialogue(),
 ): Promise<RestoreReport> {
-  return restore({ path, entry, selection: new Selection(options), replaces, largeStreamBytes }, dialogue);
+  return restore(
+    { path, entry, selection: new Selection(options), replaces, keepsExisting, largeStreamBytes },
+    dialogue,
+  );
 }

@@ -8,6 +8,7 @@ import { count, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { isLoadingError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { localClockWarnings, withClocks } from "../clocks.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
 import { warningLine } from "../model.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
@@ -59,8 +60,16 @@ export async function backUp(options: BackupOptions, dialogue: Dialogue): Promis
     const deployment = await survey(options);
     const plan = await planBackup(deployment, options.directory);
     dialogue.printLine(plan.text);
-    if (options.isDryRun !== true) return await new Backup(options, plan, dialogue).run(deployment);
-    const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, warnings: [], elapsedMs: 0 };
+    const warnings = localClockWarnings(
+      await withClocks(deployment),
+      "The backup's expiry times refer to the server's clock, so a restore elsewhere changes the remaining times.",
+    );
+    for (const warning of warnings) dialogue.printLine(warningLine(warning));
+    if (options.isDryRun !== true) {
+      const report = await new Backup(options, plan, dialogue).run(deployment);
+      return { ...report, warnings: [...warnings, ...report.warnings] };
+    }
+    const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, warnings, elapsedMs: 0 };
     return {
       ok: true,
       dryRun: true,

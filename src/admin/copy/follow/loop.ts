@@ -59,3 +59,14 @@ export async function followUntilStopped(
     } else await pause(POLL_MS);
   }
 }
+
+/** Decides whether it is safe to switch after all, if the operator has stopped the loop before the first `safe`. */
+export async function staysIdle(
+  follower: Pick<Follower, "lag" | "catchUp">,
+  { quietMs = QUIET_MS }: Pick<LoopOptions, "quietMs">,
+): Promise<boolean> {
+  const { writes } = await follower.lag();
+  await pause(Math.min(quietMs, QUIET_MS));
+  await follower.catchUp();
+  return (await follower.lag()).writes === writes;
+}

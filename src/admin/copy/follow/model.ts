@@ -1,4 +1,5 @@
 // The interface of a follower, which copies a live source and then applies the source's further writes.
+import type { ExpiryShift } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink } from "../model.ts";
 import type { Selection } from "../selection.ts";
@@ -9,9 +10,11 @@ export interface FollowOptions {
   readonly source: Deployment;
   readonly decoder: ValueDecoder;
   readonly selection: Selection;
-  /** Receives the first copy. It applies `selection`, and passes the keys to `writer`. */
+  /** Receives the copied values. It applies `selection` and `shift`, and passes the keys to `writer`. */
   readonly sink: KeySink;
   readonly writer: TargetWriter;
+  /** Default: the clocks agree. */
+  readonly shift?: ExpiryShift | undefined;
 }
 
 export interface Lag {

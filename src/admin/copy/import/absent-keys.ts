@@ -3,6 +3,7 @@
 import { nowMs } from "../../../io/clock.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { byteText } from "../../../resp/byte-text.ts";
+import { earliestClock } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import type { Selection } from "../selection.ts";
@@ -13,7 +14,7 @@ import { withLiveMasters } from "../source/live/masters.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import { isMarkerKey } from "../target/marker.ts";
 
-/** A key that expires this soon may have expired on the other side, whose clock can be ahead. */
+/** A key that expires this soon may have expired on the other side, if a side hides its clock. */
 const CLOCK_SKEW_MS = 60_000;
 
 /**
@@ -31,7 +32,7 @@ export async function findAbsentKey(
     new KeyReader(to, decoder),
   ];
   let absentKey: string | undefined;
-  const sink = lastingKeys(({ key }) => (absentKey ??= keyText(key)));
+  const sink = lastingKeys(earliestClock(from.shards)?.ms ?? 0, ({ key }) => (absentKey ??= keyText(key)));
   const check = async ({ database, keys }: Page): Promise<void> => {
     const data = keys.filter((key) => !isMarkerKey(key));
     await here.read(database, await there.missing(selection.targetDatabase(database)!, data), sink);
@@ -46,10 +47,10 @@ export async function findAbsentKey(
 }
 
 /** Returns a sink that reports the keys that cannot vanish by themselves soon. */
-function lastingKeys(onKey: (key: SourceKey) => void): KeySink {
+function lastingKeys(clockOffsetMs: number, onKey: (key: SourceKey) => void): KeySink {
   return {
     ...NO_VALUES,
-    wants: ({ expireAtMs = Infinity }) => expireAtMs > nowMs() + CLOCK_SKEW_MS,
+    wants: ({ expireAtMs = Infinity }) => expireAtMs > nowMs() + clockOffsetMs + CLOCK_SKEW_MS,
     string: onKey,
     payload: onKey,
     pieces(key, type) {

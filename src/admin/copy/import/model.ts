@@ -2,6 +2,7 @@
 import type { Target } from "../../../client/resp-client.ts";
 import type { Deployment } from "../deployment.ts";
 import type { LoopOptions } from "../follow/loop.ts";
+import type { Skipped } from "../omissions.ts";
 import type { Selection } from "../selection.ts";
 import type { ValueDecoder } from "../source/values.ts";
 
@@ -69,6 +70,12 @@ export interface ImportReport extends PlanReport {
   readonly indexes: number;
   /** The number of skipped keys, by the description of their unsupported type. */
   readonly unsupportedKeys: Readonly<Record<string, number>>;
+  /** The keys that had expired before they could be written. */
+  readonly expiredKeys: number;
+  /** The keys that `--match` or `--skip-db` has left out. */
+  readonly unselectedKeys: number;
+  /** Everything else that was skipped. */
+  readonly skipped: Skipped;
   /** The duration of the first copy. */
   readonly elapsedMs: number;
   readonly countCheck: ImportCounts;

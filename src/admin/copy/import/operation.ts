@@ -3,13 +3,15 @@ import { monotonicMs } from "../../../io/clock.ts";
 import { indexCountText, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
-import { followUntilStopped, type LoopOptions } from "../follow/loop.ts";
+import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
+import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
 import { followWithPsync } from "../follow/psync/follower.ts";
 import { followWithTracking } from "../follow/tracking/follower.ts";
 import { type KeySource, warningLine } from "../model.ts";
+import { type Skipped, skippedLines } from "../omissions.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
-import { Meter } from "../sinks.ts";
+import { Meter, shiftedSink } from "../sinks.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { psyncSource } from "../source/psync.ts";
 import { PsyncRefused } from "../source/replica-link.ts";
@@ -25,6 +27,12 @@ import { type ImportPlan, planImport } from "./plan.ts";
 import { emptyTarget } from "./rerun.ts";
 import { TargetIndexes } from "../target/indexes.ts";
 
+const HIDDEN_CLOCK =
+  "The clocks of the source and the target could not be compared, so the expired keys may be alive on the source. Allow TIME for both users.";
+const CHANGED_CLOCK =
+  "The clock of the source or the target was set during the import, so expiry times may be wrong. Check them with slotmesh verify.";
+const STOPPED_EARLY =
+  "the import was stopped while the source was receiving writes, so the target is incomplete. Do not switch. Run the same command again to start over.";
 const AFTER_RELEASE =
   "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
 
@@ -79,7 +87,7 @@ class ImportRun {
     private readonly dialogue: Dialogue,
   ) {
     this.#sink = new SelectingSink(plan.selection, writer);
-    this.#meter = new Meter(this.#sink);
+    this.#meter = new Meter(shiftedSink(this.#sink, plan.shift));
     this.#indexes = new TargetIndexes(plan.target, this.#sink.indexes, options.replaces === true);
   }
 
@@ -89,14 +97,31 @@ class ImportRun {
     const { text, ...countCheck } = options.follow
       ? await this.#copyAndFollow(options.follow)
       : await this.#copyOnce();
-    const warnings = this.#warnings();
-    for (const line of [text, ...this.#sink.skippedLines(), ...warnings.map(warningLine)])
+    const warnings = [...this.#warnings(), ...(await this.#clockWarnings())];
+    const { expiredKeys } = this.writer;
+    const { unselectedKeys = 0, ...skipped } = this.#skipped();
+    const omitted = skippedLines({ expiredKeys, unselectedKeys, ...skipped });
+    for (const line of [text, ...omitted, ...this.#sink.skippedLines(), ...warnings.map(warningLine)])
       dialogue.printLine(line);
     return {
       ...this.#firstCopy,
       unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes),
+      expiredKeys,
+      unselectedKeys,
+      skipped,
       warnings,
       countCheck,
+    };
+  }
+
+  #skipped(): Skipped {
+    const { omissions, unselectedKeys } = this.#sink;
+    const planned = Object.entries(this.plan.unselected).filter(([, number]) => number > 0);
+    return {
+      ...(this.plan.method === "psync" ? { unselectedKeys } : Object.fromEntries(planned)),
+      ...omissions.counts,
+      ...this.writer.omissions.counts,
+      ...this.#indexes.omissions.counts,
     };
   }
 
@@ -106,18 +131,27 @@ class ImportRun {
     const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
     const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
     if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
-    return [...warnings, ...this.#indexWarnings];
+    return [...warnings, ...this.#sourceWarnings];
   }
 
-  get #indexWarnings(): string[] {
-    return [...this.#sink.indexes.skipped, ...this.#indexes.warnings];
+  async #clockWarnings(): Promise<string[]> {
+    const { source, target, shift, hasHiddenClock } = this.plan;
+    if (hasHiddenClock) return this.writer.expiredKeys > 0 ? [HIDDEN_CLOCK] : [];
+    // The import is complete, so the source may be gone.
+    const sides = await Promise.all([source, target].map(withClocks)).catch(() => undefined);
+    const current = sides && new ExpiryShift(sides[0]!.shards, sides[1]!.shards);
+    return current !== undefined && current.distanceMs(shift) > 2 * CLOCK_STEP_MS ? [CHANGED_CLOCK] : [];
+  }
+
+  get #sourceWarnings(): string[] {
+    return [...this.#sink.warnings, ...this.#sink.indexes.skipped, ...this.#indexes.warnings];
   }
 
   async #updateIndexes(): Promise<void> {
     await this.#indexes.update();
     if (!this.options.follow) return;
     // The final report may be days away.
-    for (const warning of this.#indexWarnings) {
+    for (const warning of this.#sourceWarnings) {
       if (!this.#printedWarnings.has(warning)) this.dialogue.printLine(warningLine(warning));
       this.#printedWarnings.add(warning);
     }
@@ -172,9 +206,10 @@ class ImportRun {
       await this.#showCopy(follower, follower.copied);
       dialogue.interruptMessage = () =>
         `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : "Run the same command again to start over."}`;
-      await followUntilStopped(follower, startLoop(), () =>
-        writer.confirm().then(() => destination.release()),
-      );
+      const loop = startLoop();
+      await followUntilStopped(follower, loop, () => writer.confirm().then(() => destination.release()));
+      if (!destination.isReleased && !(await staysIdle(follower, loop)))
+        throw new OperatorError(STOPPED_EARLY);
       const { writes } = await follower.lag();
       return await compareCounts(plan, {
         hasChanged: async () => (await follower.lag()).writes !== writes,

@@ -3,12 +3,14 @@ import { byteText } from "../../../resp/byte-text.ts";
 import { addCount, count, sum } from "../../counts.ts";
 import { NodeReplyError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
 import { TRACKING_LIMITS } from "../follow/tracking/follower.ts";
 import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
 import { warningLine } from "../model.ts";
+import { type Skipped, skippedLines } from "../omissions.ts";
 import { Selection } from "../selection.ts";
 import { KeyListing } from "../source/live/key-listing.ts";
 import { LIBRARIES_DENIED, readLibraries } from "../source/live/libraries.ts";
@@ -24,15 +26,19 @@ import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
 import { checkRerun } from "./rerun.ts";
-import { indexesLeftOut, readIndexNames } from "../source/live/indexes.ts";
-import { requireSearch } from "../target/indexes.ts";
-import { indexesText } from "../../../rdb/indexes/stored-index.ts";
+import { INDEXES_DENIED, indexesLeftOut, mayHaveIndexes, readIndexNames } from "../source/live/indexes.ts";
+import { indexPlanLines, requireSearch } from "../target/indexes.ts";
 
 export interface ImportPlan extends Sides {
   readonly method: Method;
   readonly destination: Destination;
   /** True if the keys of an interrupted run are deleted first. */
   readonly emptiesTarget: boolean;
+  /** What the selection leaves out, as far as the source reveals it. A scan does not even list these. */
+  readonly unselected: Skipped;
+  readonly shift: ExpiryShift;
+  /** True if a master of either side hides its clock, so that `shift` is a guess. */
+  readonly hasHiddenClock: boolean;
   /** The memory that the selected keys use on the source. 0 if unknown. */
   readonly datasetBytes: number;
   readonly warnings: readonly string[];
@@ -42,16 +48,19 @@ export interface ImportPlan extends Sides {
 /** Writes nothing. Rejects with an OperatorError if the import cannot succeed. */
 export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const { selection = new Selection(), replaces = false, prunes = false } = options;
-  const source = await surveyDeployment(options.source);
-  const target = await surveyDeployment(options.target);
+  const surveyed = await withClocks(await surveyDeployment(options.source));
+  const target = await withClocks(await surveyDeployment(options.target));
+  const source = assumeClocks(surveyed, target);
+  const shift = new ExpiryShift(source.shards, target.shards);
   await refuseOverlap(source, target);
   const { method, reason } = await chooseMethod(source, options.method);
   const tracks = options.follow !== undefined && method === "scan";
   if (tracks) await requireTracking(source);
   else if (options.follow !== undefined) await requireFollowable(source);
   const census = await takeCensus(source);
-  const { needs, isDenied, isListed, indexNames } = await withLiveMasters(source, (masters) =>
-    estimateNeeds(masters, census, selection, method),
+  const { needs, isDenied, isListed, indexNames, isSearchDenied, unselected } = await withLiveMasters(
+    source,
+    (masters) => estimateNeeds(masters, census, selection, method),
   );
   const fingerprint = fingerprintOf(options.source, selection);
   const destination = await prepareDestination(
@@ -86,10 +95,14 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
 
   const denials = [
     ...(isDenied ? [LIBRARIES_DENIED] : []),
+    ...(isSearchDenied ? [INDEXES_DENIED] : []),
     ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
   ];
   const keys = sum(needs.keysByDatabase.values());
   const warnings = [
+    ...(shift.text === undefined
+      ? []
+      : [`${shift.text} Expiry times are shifted, so that they keep their remaining time.`]),
     ...(method === "scan" ? denials : []),
     ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(indexNames)] : []),
     ...(isListed ? selection.matchWarnings(keys) : []),
@@ -97,8 +110,9 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const lines = [
     `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
-    ...(copiesIndexes ? [`Create the ${indexesText(indexNames)}.`] : []),
+    ...(copiesIndexes ? await indexPlanLines(target, indexNames, replaces) : []),
     ...selection.databaseLines(),
+    ...skippedLines(unselected, "Leave out"),
     ...destination.planLines,
     ...(prunes ? ["With --prune, the target's keys that the source lacks may be deleted."] : []),
     options.follow
@@ -112,6 +126,9 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     method,
     destination,
     emptiesTarget,
+    unselected,
+    shift,
+    hasHiddenClock: [...surveyed.shards, ...target.shards].some(({ clock }) => clock === undefined),
     datasetBytes: needs.bytes,
     warnings,
     text: lines.join("\n"),
@@ -131,13 +148,22 @@ async function chooseMethod(
   );
 }
 
-/** `isDenied` is true if the source denies FUNCTION LIST. `isListed` is false if it denies the listing of its keys. */
+interface Estimate extends Pick<ImportPlan, "unselected"> {
+  readonly needs: Needs;
+  /** True if the source denies FUNCTION LIST. */
+  readonly isDenied: boolean;
+  readonly isSearchDenied: boolean;
+  /** False if the source denies the listing of its keys. */
+  readonly isListed: boolean;
+  readonly indexNames: readonly string[];
+}
+
 async function estimateNeeds(
   masters: LiveMasters,
   census: Census,
   selection: Selection,
   method: Method,
-): Promise<{ needs: Needs; isDenied: boolean; isListed: boolean; indexNames: readonly string[] }> {
+): Promise<Estimate> {
   const keysByDatabase = new Map<number, number>();
   const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
     // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
@@ -152,14 +178,23 @@ async function estimateNeeds(
   const selectedKeys = sum(keysByDatabase.values());
   // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
   const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
-  const found = selection.includesLibraries ? await readLibraries(masters.all) : [];
+  const [allLibraries, allIndexes] = [await readLibraries(masters.all), await readIndexNames(masters.all)];
+  const found = selection.includesLibraries ? allLibraries : [];
+  const indexNames = selection.includesIndexes ? allIndexes : [];
   const libraries = new Libraries();
   for (const { code } of found?.values() ?? []) libraries.add(code);
   return {
     needs: { keysByDatabase, bytes, libraries },
     isDenied: found === undefined,
     isListed: counts !== undefined,
-    indexNames: (selection.includesIndexes ? await readIndexNames(masters.all) : undefined) ?? [],
+    isSearchDenied: indexNames === undefined && (await mayHaveIndexes(masters.all[0]!)),
+    indexNames: indexNames ?? [],
+    unselected: {
+      unselectedKeys:
+        counts === undefined || selection.includesAllKeys ? 0 : Math.max(0, totalKeys(census) - selectedKeys),
+      unselectedLibraries: selection.includesLibraries ? 0 : (allLibraries?.size ?? 0),
+      unselectedIndexes: selection.includesIndexes ? 0 : (allIndexes?.length ?? 0),
+    },
   };
 }
 

@@ -2,9 +2,9 @@
 import { count, librariesText } from "../../counts.ts";
 import { sizeText } from "../../reshard/texts.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
+import { skippedLines } from "../omissions.ts";
 import type { Selection } from "../selection.ts";
 import type { SourceCheck } from "./source-check.ts";
-import { indexesText } from "../../../rdb/indexes/stored-index.ts";
 
 export function planLines(
   source: string,
@@ -14,12 +14,10 @@ export function planLines(
 ): string[] {
   const { keys, expiredKeys, libraries, bytes } = check.needs;
   const functions = libraries.size > 0 ? ` and ${librariesText(libraries.size)}` : "";
-  const indexNames = check.indexes.definitions.map(({ name }) => name);
   const lines = [
     `Source: ${source}`,
     `Target: ${deploymentText(target)}`,
     `Restore ${count(keys - expiredKeys, "key")} (${sizeText(bytes)})${functions}.`,
-    ...(indexNames.length > 0 ? [`Create the ${indexesText(indexNames)}.`] : []),
     ...selection.databaseLines(),
   ];
   for (const [database, selected] of check.keysByDatabase) {
@@ -34,5 +32,5 @@ export function planLines(
   leftOut(expiredKeys, "expired");
   for (const [description, number] of check.skippedTypes) leftOut(number, description);
   if (!selection.includesLibraries) lines.push("Leave out all function libraries, because of --match.");
-  return lines;
+  return [...lines, ...skippedLines(check.omissions.counts, "Leave out")];
 }

@@ -3,22 +3,25 @@
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../../io/disk.ts";
-import { count, indexCountText, librariesText } from "../../counts.ts";
+import { indexCountText, librariesText } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { OperatorError } from "../../operator-error.ts";
+import { localClockWarnings, withClocks } from "../clocks.ts";
 import { surveyDeployment } from "../deployment.ts";
-import { type KeySource, warningLine } from "../model.ts";
+import { type KeySink, type KeySource, warningLine } from "../model.ts";
+import { type Skipped, skippedLines } from "../omissions.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import { openStored } from "../source/stored/open.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { type CountCheck, prepareDestination } from "../target/destination.ts";
+import { KeepingSink } from "../target/keeping-sink.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { planLines } from "./plan.ts";
 import { checkSource, sourceWarnings } from "./source-check.ts";
-import { requireSearch, TargetIndexes } from "../target/indexes.ts";
+import { indexPlanLines, requireSearch, TargetIndexes } from "../target/indexes.ts";
 
 export interface RestoreOptions {
   /** A backup directory or an RDB file. */
@@ -27,6 +30,8 @@ export interface RestoreOptions {
   readonly selection: Selection;
   /** True to accept a target that has data. */
   readonly replaces: boolean;
+  /** True to add only the keys, libraries and indexes that the target lacks. Default: false. */
+  readonly keepsExisting?: boolean | undefined;
   /** A larger stream is sent in pieces. Default: 16 MiB. */
   readonly largeStreamBytes?: number | undefined;
   /** True to only warn if the data does not seem to fit. Default: false. */
@@ -48,6 +53,8 @@ export interface RestoreReport {
   readonly unselectedKeys: number;
   /** The keys that `--skip-unsupported` has left out, by the description of their type. */
   readonly unsupportedKeys: Readonly<Record<string, number>>;
+  /** Everything else that was skipped. */
+  readonly skipped: Skipped;
   readonly warnings: readonly string[];
   /** Absent after a dry run. */
   readonly countCheck?: CountCheck;
@@ -59,26 +66,30 @@ const PARTIAL = `The target may have a part of the keys. To complete the restore
 
 /** Rejects with an OperatorError or a DiskError. */
 export async function restore(options: RestoreOptions, dialogue: Dialogue): Promise<RestoreReport> {
-  const { path, entry, selection, replaces } = options;
+  const { path, entry, selection, replaces, keepsExisting = false } = options;
   const startedAtMs = monotonicMs();
   const splitter = new StreamSplitter(options.largeStreamBytes);
   const decoder = new ValueDecoder(splitter);
   const source = openStored(path, decoder);
-  const deployment = await surveyDeployment(entry);
+  const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
-  const check = await checkSource(source, selection, dialogue);
+  const check = await checkSource(source, selection, deployment, dialogue);
   splitter.isFirstRead = false;
   const { needs } = check;
   const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
   const destination = await prepareDestination(deployment, needs, {
     replaces,
+    keepsExisting,
     skipsMemoryCheck: options.skipsMemoryCheck,
     fingerprint,
     operation: "restore",
   });
   const indexNames = check.indexes.definitions.map(({ name }) => name);
   if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
-  const warnings = sourceWarnings(check, selection);
+  const warnings = [
+    ...sourceWarnings(check, selection),
+    ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
+  ];
   const planned: RestoreReport = {
     ok: true,
     dryRun: true,
@@ -88,11 +99,13 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     expiredKeys: needs.expiredKeys,
     unselectedKeys: check.unselectedKeys,
     unsupportedKeys: Object.fromEntries(check.skippedTypes),
+    skipped: check.omissions.counts,
     warnings,
     elapsedMs: Math.round(monotonicMs() - startedAtMs),
   };
   const plan = [
     ...planLines(source.description, deployment, selection, check),
+    ...(await indexPlanLines(deployment, indexNames, replaces)),
     ...destination.planLines,
     ...warnings.map(warningLine),
   ];
@@ -102,10 +115,12 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   dialogue.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
   const writer = await destination.begin();
   const indexes = new TargetIndexes(deployment, check.indexes, replaces);
-  await load(source, needs.bytes, selection, { writer, indexes }, dialogue);
+  const sink = new SelectingSink(selection, keepsExisting ? new KeepingSink(writer) : writer);
+  await load(source, needs.bytes, sink, { writer, indexes }, dialogue);
+  const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
   warnings.push(...indexes.warnings);
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
-  const countCheck = await destination.finish(needs.keys - writer.expiredKeys);
+  const countCheck = await destination.finish(needs.keys - writer.expiredKeys - (skipped.existingKeys ?? 0));
   dialogue.interruptMessage = undefined;
 
   const { keys, libraries, expiredKeys } = writer;
@@ -114,8 +129,8 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     `Restored ${rateText({ keys, bytes: needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
   );
   if (indexes.count > 0) dialogue.printLine(`Created ${indexCountText(indexes.count)}.`);
-  if (expiredKeys > 0) dialogue.printLine(`Skipped ${count(expiredKeys, "key")} that had expired.`);
-  for (const line of [...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
+  const omitted = skippedLines({ expiredKeys, unselectedKeys: check.unselectedKeys, ...skipped });
+  for (const line of [...omitted, ...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
     dialogue.printLine(line);
   return {
     ...planned,
@@ -125,6 +140,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     libraries,
     indexes: indexes.count,
     expiredKeys,
+    skipped,
     countCheck,
     elapsedMs,
   };
@@ -134,7 +150,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
 async function load(
   source: KeySource,
   plannedBytes: number,
-  selection: Selection,
+  sink: KeySink,
   { writer, indexes }: { readonly writer: TargetWriter; readonly indexes: TargetIndexes },
   dialogue: Dialogue,
 ): Promise<void> {
@@ -145,7 +161,7 @@ async function load(
   });
   try {
     await withProgress(dialogue, "restoring", position, async () => {
-      await source.read(new SelectingSink(selection, writer));
+      await source.read(sink);
       await writer.flushed();
       await indexes.update();
     });

@@ -1,11 +1,14 @@
 // The first pass of a restore, which reads the whole source and writes nothing.
+import { nowMs } from "../../../io/clock.ts";
 import { addCount, sum } from "../../counts.ts";
 import type { Dialogue } from "../../dialogue.ts";
+import { earliestClock } from "../clocks.ts";
+import type { Deployment } from "../deployment.ts";
 import type { SourceKey } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import type { StoredSource } from "../source/stored/open.ts";
-import { isMarkerKey, UNFINISHED_SOURCE } from "../target/marker.ts";
+import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { CollisionSearch } from "./collisions.ts";
 
@@ -13,8 +16,6 @@ import { CollisionSearch } from "./collisions.ts";
 export class SourceCheck extends SelectingSink {
   /** All keys of the source, selected or not. */
   sourceKeys = 0;
-  /** The keys that `--match` or `--skip-db` leaves out. */
-  unselectedKeys = 0;
   /** The number of selected keys, by database of the source. */
   readonly keysByDatabase = new Map<number, number>();
 
@@ -29,7 +30,6 @@ export class SourceCheck extends SelectingSink {
     this.sourceKeys++;
     const isWanted = super.wants(key);
     if (isWanted) addCount(this.keysByDatabase, key.database);
-    else if (!isMarkerKey(key.key)) this.unselectedKeys++;
     return isWanted;
   }
 }
@@ -37,6 +37,7 @@ export class SourceCheck extends SelectingSink {
 export const sourceWarnings = (check: SourceCheck, selection: Selection): string[] => [
   ...(check.isUnfinished ? [UNFINISHED_SOURCE] : []),
   ...selection.matchWarnings(sum(check.keysByDatabase.values())),
+  ...check.warnings,
   ...check.indexes.skipped,
 ];
 
@@ -44,9 +45,10 @@ export const sourceWarnings = (check: SourceCheck, selection: Selection): string
 export async function checkSource(
   source: StoredSource,
   selection: Selection,
+  target: Deployment,
   dialogue: Dialogue,
 ): Promise<SourceCheck> {
-  const check = new SourceCheck(selection, new NeedsSink());
+  const check = new SourceCheck(selection, new NeedsSink(nowMs() + (earliestClock(target.shards)?.ms ?? 0)));
   const position = () => ({
     keys: check.sourceKeys,
     bytes: source.fraction * source.sizeBytes,

@@ -1,5 +1,6 @@
 // Reads given keys of a live deployment: each value with its absolute expiry. The reader asks for the sizes first.
 // It then reads small values with pipelined DUMPs of a bounded total size, and large values in pieces.
+import { addressText } from "../../../client/address.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
@@ -51,7 +52,7 @@ export class KeyReader {
 
   /** Connects on demand. */
   constructor(
-    deployment: Deployment,
+    private readonly deployment: Deployment,
     private readonly decoder: Pick<ValueDecoder, "dump">,
     private readonly options: ReaderOptions = {},
   ) {
@@ -103,7 +104,9 @@ export class KeyReader {
   /** Leaves the items open that need another attempt. */
   async #readGroup(database: number, group: readonly Item[], sink: KeySink): Promise<void> {
     const { target, isAsking } = group[0]!;
-    const server = new KeyServer(this.#routes.linkTo(target), database, isAsking, this.#dialect);
+    const { shards } = this.deployment;
+    const { clock } = shards.find(({ address }) => address === addressText(target)) ?? shards[0] ?? {};
+    const server = new KeyServer(this.#routes.linkTo(target), database, isAsking, this.#dialect, clock?.ms);
     const wanted = await this.#select(server, group, sink);
     const sizes = await server.sizes(wanted.map(({ key }) => key));
     let [batch, batchBytes]: [Item[], number] = [[], 0];
@@ -127,7 +130,7 @@ export class KeyReader {
       if (isError(reply)) return void this.#redirect(server, item, command, reply);
       if (reply === NO_KEY) item.state = "missing";
       else if (item.state === "new") {
-        const expireAtMs = expireAtOf(command, Number(reply));
+        const expireAtMs = expireAtOf(command, Number(reply), server.clockOffsetMs);
         item.state = sink.wants({ database: server.database, key: item.key, expireAtMs }) ? "wanted" : "done";
       }
       return item.state === "wanted";
@@ -150,7 +153,7 @@ export class KeyReader {
       if (error !== undefined) this.#redirect(server, item, error === payload ? "DUMP" : command, error);
       else if (payload === null) item.state = "missing";
       else if (after !== NO_KEY && isSameExpiry(command, Number(before), Number(after), elapsedMs)) {
-        const expireAtMs = expireAtOf(command, Number(after));
+        const expireAtMs = expireAtOf(command, Number(after), server.clockOffsetMs);
         this.decoder.dump({ database: server.database, key: item.key, expireAtMs }, bulkOf(payload), sink);
         item.state = "done";
       }
@@ -166,9 +169,13 @@ export class KeyReader {
   async #readInPieces(server: KeyServer, item: Item, sink: KeySink): Promise<boolean> {
     const [type] = await server.pipeline([["TYPE", item.key]]);
     if (!isSplittable(type)) return false;
-    const { database, isAsking } = server;
+    const { database, isAsking, clockOffsetMs } = server;
     const outcome = await this.#routes.withOwnLink(item.target, (link) =>
-      new LargeValue(new KeyServer(link, database, isAsking, this.#dialect), item.key, type).read(sink),
+      new LargeValue(
+        new KeyServer(link, database, isAsking, this.#dialect, clockOffsetMs),
+        item.key,
+        type,
+      ).read(sink),
     );
     // One for this value, and one for the empty value that the sink receives if the key turns out to be deleted.
     if (outcome !== "intact") this.supersededValues += 2;

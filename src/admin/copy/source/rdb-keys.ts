@@ -3,6 +3,7 @@ import { EXPORTED_DATABASE, IMPORTING_DATABASE, SLOT_COUNT } from "../../../../a
 import { slotOf } from "../../../proxy/routing/slots.ts";
 import { SMALL_VALUE_BYTES } from "../../../rdb/collected-value.ts";
 import { RdbError } from "../../../rdb/errors.ts";
+import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../../rdb/foreign-formats.ts";
 import { RdbReader } from "../../../rdb/reader.ts";
 import type { RdbKey, RdbSink, RdbValue } from "../../../rdb/sink.ts";
 import { skipModuleFields } from "../../../rdb/skipped-values.ts";
@@ -11,10 +12,16 @@ import { bytesOf, byteText } from "../../../resp/byte-text.ts";
 import { plainBytes } from "../../../resp/copies.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { stringPieces } from "./value-pieces.ts";
-import { asOperatorError, type ValueDecoder } from "./values.ts";
+import { asOperatorError, newerVersionWarning, type ValueDecoder } from "./values.ts";
 
 /** `redis-cli --rdb -` leaves the end marker of a diskless transfer, 40 hexadecimal digits, after the RDB. */
 const END_MARKER = /^[0-9a-f]{0,40}$/;
+
+export const AOF_ADVICE =
+  "To copy an AOF, start slotmesh server on a copy of it with --appendonly yes, and use slotmesh import.";
+/** These AUX fields describe the server or the file, and contain no data. */
+const DESCRIPTIVE_AUX =
+  /^(\w+-ver|redis-bits|ctime|\w+-mem|(repl|aof|shard|slotmesh)-.*|newer-than-aof|slot-info|mvcc-tstamp)$/;
 
 /** All methods throw an OperatorError that names the input, or the sink's error. */
 export class RdbKeys {
@@ -73,15 +80,14 @@ export class RdbKeys {
   #checkTrailer(bytes: Uint8Array): void {
     this.#trailer += byteText(bytes);
     if (!END_MARKER.test(this.#trailer))
-      throw new RdbError(
-        "unexpected data after the end of the RDB. If this is an AOF, start a server on it and import from that server.",
-      );
+      throw new RdbError(`unexpected data after the end of the RDB, as in an AOF. ${AOF_ADVICE}`);
   }
 
   #rdbSink(): RdbSink {
     const { decoder, sink } = this;
     return {
-      aux: () => {},
+      aux: (name, value) => this.#aux(name, value),
+      newerVersion: (version) => sink.warning?.(newerVersionWarning(version)),
       library: (code) => sink.library(code),
       index: (index) => sink.index?.(index),
       unsupportedSearch: (error) => sink.unsupportedSearch?.(error),
@@ -104,10 +110,28 @@ export class RdbKeys {
     };
   }
 
+  #aux(name: string, value: string): void {
+    const { sink } = this;
+    if (name === "aof-base" && value === "1")
+      sink.warning?.(
+        `${this.name} is the base file of an AOF, and lacks the writes in the AOF's incremental files. ${AOF_ADVICE}`,
+      );
+    else if (name === KEYDB_EXPIRY_FIELD) {
+      sink.skipped?.("memberExpiries");
+      sink.warning?.(KEYDB_EXPIRIES_LOST);
+    } else if (name.startsWith("search-")) {
+      sink.skipped?.("auxFields");
+      sink.warning?.("Dragonfly's search indexes are left out. Repeat FT.CREATE on the target.");
+    } else if (name !== "keydb-subexpire-key" && !DESCRIPTIVE_AUX.test(name)) sink.skipped?.("auxFields");
+  }
+
   /** Skips the keys of an atomic slot migration, which clients of the server could not see, without asking the sink. */
   #isWanted(key: SourceKey): boolean {
-    if (key.database === IMPORTING_DATABASE || key.database === EXPORTED_DATABASE) return false;
-    return this.#importedSlots?.[slotOf(key.key, 0, key.key.length)] !== 1 && this.sink.wants(key);
+    const isStaged = key.database === IMPORTING_DATABASE || key.database === EXPORTED_DATABASE;
+    if (!isStaged && this.#importedSlots?.[slotOf(key.key, 0, key.key.length)] !== 1)
+      return this.sink.wants(key);
+    this.sink.skipped?.("hiddenKeys");
+    return false;
   }
 
   #largeString(rdbKey: RdbKey, head: TextHead): RdbValue {
@@ -123,7 +147,7 @@ export class RdbKeys {
    * includes names. It is reported like a key that has the name of the module's type.
    */
   *#moduleAux(input: ValueParser, typeName: string): Parse {
-    if (!(yield* skipModuleFields(input))) return;
+    if (!(yield* skipModuleFields(input))) return this.sink.skipped?.("auxFields");
     const key = { database: 0, key: bytesOf(typeName), expireAtMs: undefined };
     this.sink.unsupported(key, `a module's data outside the keyspace (type ${typeName})`);
   }

@@ -60,7 +60,9 @@ export class ShardSnapshot {
     const owns = ownershipOf(this.shard);
     const wants = (key: SourceKey): boolean => {
       this.#keys++;
-      return owns(key.key) && sink.wants(key);
+      if (owns(key.key)) return sink.wants(key);
+      sink.skipped?.("hiddenKeys");
+      return false;
     };
     const name = `the snapshot of ${this.shard.address}`;
     const keys = new RdbKeys(this.decoder, overrideSink(sink, { wants }), name);

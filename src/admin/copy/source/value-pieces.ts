@@ -72,7 +72,9 @@ export function collectionPieces(engine: ValueEngine, key: SourceKey, type: numb
     },
     feed(bytes) {
       const taken = elements.feed(bytes);
-      if (elements.needed === 0) pieces?.end();
+      if (elements.needed > 0) return taken;
+      if (pieces === undefined) sink.skipped?.("emptyKeys");
+      else pieces.end();
       return taken;
     },
     abandon: () => {},

@@ -1,5 +1,6 @@
 // Converts the RDB values of any Redis or Valkey version into the forms that a KeySink receives.
 import {
+  RDB_AUX,
   RDB_PAYLOAD_CHECKSUM,
   RDB_PAYLOAD_FOOTER,
   RDB_TYPE_ARRAY,
@@ -16,7 +17,10 @@ import {
   STREAM_TYPES,
 } from "../../../rdb/collected-value.ts";
 import { corruptValue, keyText, RdbError, UnsupportedValueError } from "../../../rdb/errors.ts";
+import { foreignTypeName, KEYDB_EXPIRIES_LOST } from "../../../rdb/foreign-formats.ts";
+import { knownVersion } from "../../../rdb/header.ts";
 import { PayloadBuilder, payloadVersion } from "../../../rdb/payload.ts";
+import { COLLECTIONS } from "../../../rdb/reader.ts";
 import type { RdbValue } from "../../../rdb/sink.ts";
 import { skipArray, skipModuleValue } from "../../../rdb/skipped-values.ts";
 import {
@@ -24,6 +28,7 @@ import {
   isUnsupportedType,
   moduleIdOf,
   moduleTypeName,
+  unknownTypeName,
   unsupportedName,
 } from "../../../rdb/unsupported.ts";
 import { type Parse, ValueParser } from "../../../rdb/value-parser.ts";
@@ -40,6 +45,9 @@ import { ValueEngine } from "./value-engine.ts";
 import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
 
 const always = (): boolean => true;
+
+export const newerVersionWarning = (version: number): string =>
+  `RDB version ${version} is newer than slotmesh knows. Only the types of version ${knownVersion(version)} are read.`;
 
 export class ValueDecoder extends ValueEngine {
   /**
@@ -157,7 +165,8 @@ export class ValueDecoder extends ValueEngine {
     const value = this.open(key.key, type, !STREAM_TYPES.has(type));
     const onComplete = (blocks: readonly Uint8Array[]): void => {
       value.abandon();
-      if (!value.isEmpty) sink.payload(key, this.#payload(key, type, blocks));
+      if (value.isEmpty) sink.skipped?.("emptyKeys");
+      else sink.payload(key, this.#payload(key, type, blocks));
     };
     return new CollectedValue(value, onComplete, always, inPieces, limitBytes);
   }
@@ -171,11 +180,17 @@ export class ValueDecoder extends ValueEngine {
   }
 
   #dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
-    const version = this.#checkFooter(payload);
+    const found = this.#checkFooter(payload);
+    const version = knownVersion(found);
+    if (found > version) sink.warning?.(newerVersionWarning(found));
     const type = this.rdb.typeOfByte(payload[0]!, version);
     const bytes = payload.subarray(1, -RDB_PAYLOAD_FOOTER);
     if (isUnsupportedType(type, version) && !isExtendedValue(this.rdb, type, bytes))
       return sink.unsupported(key, unsupportedName(type, bytes));
+    const foreignName = foreignTypeName(type, version);
+    const isKnown = type === RDB_TYPE_STRING || type === RDB_TYPE_MODULE || COLLECTIONS.has(type);
+    if (foreignName !== undefined || (!isKnown && found > version))
+      return sink.unsupported(key, foreignName ?? unknownTypeName(payload[0]!));
     const value =
       type === RDB_TYPE_STRING
         ? new ValueParser((input) => this.#string(input, key, sink))
@@ -187,14 +202,15 @@ export class ValueDecoder extends ValueEngine {
     } finally {
       value.abandon();
     }
-    if (value.needed > 0 || at < bytes.length) throw corruptValue(key.key);
+    if (value.needed > 0 || (at < bytes.length && bytes[at] !== RDB_AUX)) throw corruptValue(key.key);
+    // KeyDB appends a timestamp, which RESTORE ignores.
+    if (at < bytes.length && type !== RDB_TYPE_STRING) sink.warning?.(KEYDB_EXPIRIES_LOST);
   }
 
   /** Returns the payload's RDB version. */
   #checkFooter(payload: Uint8Array): number {
     if (payload.length <= RDB_PAYLOAD_FOOTER) throw new RdbError("the payload is truncated");
     const version = payloadVersion(payload);
-    if (!this.rdb.isReadable(version)) throw new RdbError(`slotmesh cannot read RDB version ${version}`);
     const checksumAt = payload.length - RDB_PAYLOAD_CHECKSUM;
     const checksum = new DataView(payload.buffer, payload.byteOffset).getBigUint64(checksumAt, true);
     if (checksum !== this.rdb.crc64(0n, payload.subarray(0, checksumAt)))

@@ -1,5 +1,6 @@
 // Bounds the time on the target's masters, whose clocks decide when a key expires.
 import { nowMs } from "../../../io/clock.ts";
+import type { Shard } from "../deployment.ts";
 import type { TargetLink } from "./routing/target-link.ts";
 
 /** The assumed error of a clock that the user may not read. */
@@ -12,8 +13,9 @@ export class TargetClock {
     private readonly greatestOffsetMs: number,
   ) {}
 
-  static async read(links: readonly TargetLink[]): Promise<TargetClock> {
-    const offsets = (await Promise.all(links.map(offsetRange))).flat();
+  /** @param links one for each of the shards */
+  static async read(links: readonly TargetLink[], shards: readonly Shard[]): Promise<TargetClock> {
+    const offsets = (await Promise.all(links.map((link, i) => offsetRange(link, shards[i])))).flat();
     return new TargetClock(Math.min(...offsets), Math.max(...offsets));
   }
 
@@ -26,11 +28,12 @@ export class TargetClock {
   }
 }
 
-async function offsetRange(link: TargetLink): Promise<readonly [number, number]> {
+async function offsetRange(link: TargetLink, shard: Shard | undefined): Promise<readonly [number, number]> {
   const sentAtMs = nowMs();
   const reply = await link.ask("TIME");
   const timeMs = Array.isArray(reply) ? Number(reply[0]) * 1000 + Number(reply[1]) / 1000 : NaN;
-  if (Number.isNaN(timeMs)) return [-UNKNOWN_SKEW_MS, UNKNOWN_SKEW_MS];
+  const { ms, errorMs } = shard?.clock ?? { ms: 0, errorMs: UNKNOWN_SKEW_MS };
+  if (Number.isNaN(timeMs)) return [ms - errorMs - 2, ms + errorMs + 2];
   // `nowMs` rounds down to whole milliseconds.
   return [timeMs - nowMs() - 2, timeMs - sentAtMs + 2];
 }

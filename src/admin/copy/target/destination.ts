@@ -29,6 +29,8 @@ const RUN_ID_BYTES = 8;
 
 export interface DestinationOptions {
   readonly replaces: boolean;
+  /** True to accept a target that has data and clients, and to overwrite nothing. Default: false. */
+  readonly keepsExisting?: boolean | undefined;
   /** True to only warn if the data does not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
   /** Identifies the source and the selection. Only a run with the same fingerprint may resume an interrupted run. */
@@ -49,7 +51,7 @@ export function prepareDestination(
       await Promise.all(masters.map((master) => check(master, needs)));
     const state = await readState(masters, options);
     const lines = [stateLine(state, options)];
-    if (!options.replaces && !state.isRerun) await requireNoOtherLibraries(masters, needs);
+    if (!acceptsData(options) && !state.isRerun) await requireNoOtherLibraries(masters, needs);
     lines.push(...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0 })));
     return new Destination(deployment, options, state, lines);
   });
@@ -91,7 +93,7 @@ export class Destination {
   async begin(): Promise<TargetWriter> {
     const evictions = await withMasters(this.deployment, async (masters) => {
       // The operator may have confirmed the plan long after it was made.
-      if (this.state.keys === 0 && (await readState(masters, this.options)).keys > 0)
+      if (this.wasEmpty && this.state.keys === 0 && (await readState(masters, this.options)).keys > 0)
         throw new OperatorError("the target is no longer empty. Nothing was written.");
       return await readEvictions(masters);
     });
@@ -153,7 +155,7 @@ export class Destination {
         `the same ${own.operation} was started again while this one was running, so values may be damaged. Let the other one end, then ${RERUN}.`,
       );
     // Simultaneous runs with --replace and different sources are harmless, and remove each other's marker.
-    if (found === undefined && !this.#isReleased && (!this.options.replaces || writer.hasAppended))
+    if (found === undefined && !this.#isReleased && (!acceptsData(this.options) || writer.hasAppended))
       throw new OperatorError(
         `the key ${MARKER_NAME} has vanished from the target, so keys may be lost or damaged. The target was flushed, has evicted keys, or received another restore or import meanwhile. Remove that cause, then ${RERUN}.`,
       );
@@ -167,6 +169,9 @@ export class Destination {
   }
 }
 
+const acceptsData = ({ replaces, keepsExisting = false }: DestinationOptions): boolean =>
+  replaces || keepsExisting;
+
 interface State {
   /** The keys of the target, without the marker. */
   readonly keys: number;
@@ -176,24 +181,31 @@ interface State {
 }
 
 async function readState(masters: readonly ConnectedMaster[], options: DestinationOptions): Promise<State> {
-  const { operation, fingerprint, replaces, resumes = true } = options;
+  const { operation, fingerprint, replaces, keepsExisting = false, resumes = true } = options;
   const found = await readMarker(masters);
   const keys = (await countKeys(masters)) - Number(found !== undefined);
   // Adding --replace starts a new copy, which accepts the keys that other clients have written since.
-  const own = digest("sha256", `${operation} ${replaces} ${fingerprint}`);
+  const own = digest("sha256", `${operation} ${keepsExisting ? "keep" : replaces} ${fingerprint}`);
   const runId = randomHex(RUN_ID_BYTES);
   if (resumes && found?.digest === own && keys > 0)
     return { keys, marker: { ...found, runId }, isRerun: true };
-  if (keys > 0 && !replaces) {
+  if (keys > 0 && !acceptsData(options)) {
+    const keeping = operation === "restore" ? ", or --keep-existing to add only the missing keys" : "";
     const origin =
       found === undefined
         ? ""
         : ` An unfinished ${found.operation} with another source or other flags began there at ${timeText(found)}.`;
     throw new OperatorError(
-      `the target is not empty: it has ${count(keys, "key")}.${origin} Pass --replace to overwrite keys of the same name and keep the others.`,
+      `the target is not empty: it has ${count(keys, "key")}.${origin} Pass --replace to overwrite keys of the same name and keep the others${keeping}.`,
     );
   }
-  const marker = { operation, digest: own, wasEmpty: keys <= 0, startedAtMs: nowMs(), runId };
+  const marker = {
+    operation,
+    digest: own,
+    wasEmpty: keys <= 0 && !keepsExisting,
+    startedAtMs: nowMs(),
+    runId,
+  };
   return { keys, marker, isRerun: false };
 }
 
@@ -212,12 +224,15 @@ async function readMarker(masters: readonly ConnectedMaster[]): Promise<Marker |
 
 const timeText = ({ startedAtMs }: Marker): string => new Date(startedAtMs).toISOString();
 
-function stateLine({ keys, marker, isRerun }: State, { operation }: DestinationOptions): string {
+function stateLine(
+  { keys, marker, isRerun }: State,
+  { operation, keepsExisting }: DestinationOptions,
+): string {
   if (keys <= 0) return "The target is empty.";
   const cause = isRerun
     ? ` The same ${operation} began there at ${timeText(marker)} and did not finish.`
     : "";
-  return `The target has ${count(keys, "key")}.${cause} Keys and function libraries of the same name will be overwritten.`;
+  return `The target has ${count(keys, "key")}.${cause} Keys and function libraries of the same name will be ${keepsExisting ? "kept" : "overwritten"}.`;
 }
 
 async function requireNoOtherLibraries(masters: readonly ConnectedMaster[], needs: Needs): Promise<void> {

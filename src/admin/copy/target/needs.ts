@@ -71,8 +71,10 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
   fieldExpiryKey: Uint8Array | undefined;
   longestBulk: Extreme | undefined;
   newestPayload: Extreme | undefined;
-  readonly #startedAtMs = nowMs();
   readonly #lists = new Compressibility();
+
+  /** @param startedAtMs the time on the target's clock */
+  constructor(private readonly startedAtMs = nowMs()) {}
 
   wants({ key }: SourceKey): boolean {
     return !isMarkerKey(key);
@@ -145,7 +147,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     this.keys++;
     // The writer selects the database of an expired key too, to remove an older key of that name.
     addCount(this.keysByDatabase, database);
-    if (expireAtMs !== undefined && expireAtMs < this.#startedAtMs) return void this.expiredKeys++;
+    if (expireAtMs !== undefined && expireAtMs < this.startedAtMs) return void this.expiredKeys++;
     const slot = slotOf(key, 0, key.length);
     this.bytes += key.length + valueBytes;
     this.bySlot.keys[slot]!++;

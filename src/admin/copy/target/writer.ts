@@ -1,12 +1,13 @@
 // The sink that writes keys to a cluster or a single server. It overwrites existing keys, and applies the writes of
 // a slot exactly once and in order, also while the slot migrates. A failover or a lost connection stops it.
 import { slotOf } from "../../../proxy/routing/slots.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import { type Deployment, REPLY_TIMEOUT_MS } from "../deployment.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
+import { Omissions } from "../omissions.ts";
 import { CommandCursor } from "../resp-cursor.ts";
 import { TargetClock } from "./clock.ts";
 import { copyRequest, encodeRestore, encodeSet, encodeUnlink, expiryText } from "./encoding.ts";
@@ -25,7 +26,10 @@ import { Tally } from "./tally.ts";
 export class TargetWriter implements Omit<KeySink, "unsupported"> {
   /** True if the run sends commands that append or increment, which two simultaneous runs would both apply. */
   hasAppended = false;
-  readonly #tally: Tally;
+  /** True to keep a library of the target that has the same name. */
+  keepsLibraries = false;
+  readonly tally: Tally;
+  readonly omissions = new Omissions();
   readonly #libraries = new Libraries();
   #marker: string | undefined;
   /** A time that every master has passed. Updated in `ready`, to avoid reading the clock for each key. */
@@ -37,9 +41,9 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     readonly clock: TargetClock,
   ) {
     this.#pastMs = clock.earliestMs;
-    this.#tally = new Tally(this.#pastMs);
+    this.tally = new Tally(this.#pastMs);
     router.masters.onJoined = (link) => {
-      for (const code of this.#libraries.values()) loadLibrary(link, bytesOf(code));
+      for (const code of this.#libraries.values()) this.#load(link, bytesOf(code));
     };
   }
 
@@ -48,7 +52,11 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     const router = new Router(deployment, replyTimeoutMs);
     try {
       await router.masters.recordRoles();
-      return new TargetWriter(router, deployment.isCluster, await TargetClock.read(router.masters.links));
+      return new TargetWriter(
+        router,
+        deployment.isCluster,
+        await TargetClock.read(router.masters.links, deployment.shards),
+      );
     } catch (error) {
       router.close();
       throw error;
@@ -57,17 +65,17 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
 
   /** The number of keys that were passed to the sink and written. */
   get keys(): number {
-    return this.#tally.written;
+    return this.tally.written;
   }
 
   /** The number of keys that were not written, because they had expired on the target's clock. */
   get expiredKeys(): number {
-    return this.#tally.expired;
+    return this.tally.expired;
   }
 
   /** The number of distinct function libraries that were loaded. */
   get libraries(): number {
-    return this.#libraries.size;
+    return this.#libraries.size - (this.omissions.counts.existingLibraries ?? 0);
   }
 
   /** Rejects when the writer fails. Never resolves. */
@@ -80,43 +88,55 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   }
 
   library(code: Uint8Array): void {
-    if (this.#libraries.add(code)) for (const link of this.router.masters.links) loadLibrary(link, code);
+    if (this.#libraries.add(code)) for (const link of this.router.masters.links) this.#load(link, code);
   }
 
   string(key: SourceKey, value: Uint8Array): void {
     if (this.#dropIfExpired(key)) return;
     encodeSet(this.router, this.#slotOf(key.key), key, value);
-    this.#tally.add(key.expireAtMs);
+    this.tally.add(key.expireAtMs);
   }
 
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
     if (this.#dropIfExpired(key)) return;
     encodeRestore(this.router, this.#slotOf(key.key), key, blocks);
-    this.#tally.add(key.expireAtMs);
+    this.tally.add(key.expireAtMs);
   }
 
   pieces(source: SourceKey, type: PiecesType): PieceSink {
     if (this.#dropIfExpired(source)) return { add: () => {}, end: () => {} };
+    this.delete(source.database, source.key);
+    return this.append(source, type, (vanishesAtMs) => this.tally.add(vanishesAtMs));
+  }
+
+  /**
+   * Sends the pieces of a value to a key that does not exist.
+   * @param onEnd receives the earliest time at which the key can vanish, or Infinity
+   */
+  append(source: SourceKey, type: PiecesType, onEnd: (vanishesAtMs: number) => void): PieceSink {
     this.hasAppended ||= type === "list" || type === "string" || type === "stream";
     const { database, expireAtMs } = source;
     const key = new Uint8Array(source.key);
     const slot = this.#slotOf(key);
     /** A hash vanishes with its last field, which cannot happen before its latest field expiry. */
     let lastFieldExpiryMs: number | undefined;
-    this.delete(database, key);
     return {
       add: (requests) => {
         const cursor = new CommandCursor(requests);
         for (let start = 0; cursor.nextCommand(); start = cursor.at) {
-          if (cursor.is("HPEXPIREAT"))
-            lastFieldExpiryMs = Math.max(lastFieldExpiryMs ?? 0, cursor.readFieldExpiryMs());
+          if (cursor.is("HPEXPIREAT")) {
+            const atMs = cursor.readFieldExpiryMs();
+            lastFieldExpiryMs = Math.max(lastFieldExpiryMs ?? 0, atMs);
+            // The fields follow the word FIELDS and their number.
+            if (atMs < this.#pastMs) this.omissions.add("expiredFields", undefined, cursor.argumentsLeft - 2);
+          }
           copyRequest(this.router, database, slot, requests.subarray(start, cursor.skipArguments()), 1);
         }
       },
       end: () => {
         if (expireAtMs !== undefined)
           this.send(database, slot, encodeRequest(["PEXPIREAT", key, expiryText(expireAtMs)]), 1);
-        this.#tally.add(Math.min(expireAtMs ?? Infinity, lastFieldExpiryMs ?? Infinity));
+        onEnd(Math.min(expireAtMs ?? Infinity, lastFieldExpiryMs ?? Infinity));
       },
     };
   }
@@ -211,7 +231,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
 
   /** Returns an upper bound of the number of written keys that have expired by now. */
   mayHaveExpired(): number {
-    return this.#tally.mayHaveExpired(this.clock.latestMs);
+    return this.tally.mayHaveExpired(this.clock.latestMs);
   }
 
   /** Closes the connections. Writes that were not flushed may be lost. */
@@ -219,24 +239,36 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     this.router.close();
   }
 
+  #load(link: TargetLink, code: Uint8Array): void {
+    const request = encodeRequest(["FUNCTION", "LOAD", ...(this.keepsLibraries ? [] : ["REPLACE"]), code]);
+    const onConflict = (): void => this.omissions.add("existingLibraries", byteText(code));
+    sendChecked(link, ANY_DATABASE, request, this.keepsLibraries ? onConflict : undefined);
+  }
+
   #slotOf(key: Uint8Array): number {
     return this.isCluster ? slotOf(key, 0, key.length) : 0;
   }
 
-  /** An expired key still replaces an older key of its name. */
-  #dropIfExpired({ database, key, expireAtMs }: SourceKey): boolean {
+  /** Returns true, and counts the key, if it has expired on the target's clock. */
+  countIfExpired({ expireAtMs }: SourceKey): boolean {
     if (expireAtMs === undefined || expireAtMs >= this.#pastMs) return false;
-    this.delete(database, key);
-    this.#tally.expired++;
+    this.tally.expired++;
+    return true;
+  }
+
+  /** An expired key still replaces an older key of its name. */
+  #dropIfExpired(source: SourceKey): boolean {
+    if (!this.countIfExpired(source)) return false;
+    this.delete(source.database, source.key);
     return true;
   }
 }
 
-const loadLibrary = (link: TargetLink, code: Uint8Array): void =>
-  sendChecked(link, ANY_DATABASE, encodeRequest(["FUNCTION", "LOAD", "REPLACE", code]));
-
-function sendChecked(link: TargetLink, database: number, request: Uint8Array): void {
+/** @param onConflict handles the error for a name that is taken */
+function sendChecked(link: TargetLink, database: number, request: Uint8Array, onConflict?: () => void): void {
   link.send(database, request, 1, ([reply]) => {
+    if (onConflict && reply instanceof ReplyError && reply.message.endsWith(" already exists"))
+      return onConflict();
     // A master that has given away its last slot has become a replica. `confirm` detects a failover.
     if (reply instanceof ReplyError && !reply.message.startsWith("READONLY "))
       throw refusalError(link.address, request, reply.message);

@@ -3,9 +3,11 @@
 // are fetched once more from each live side, because the scans have read them at different moments.
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Dialogue } from "../../dialogue.ts";
+import type { ExpiryShift } from "../clocks.ts";
+import type { KeySink } from "../model.ts";
 import { blendedFraction, type Position, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
-import { Meter } from "../sinks.ts";
+import { Meter, shiftedSink } from "../sinks.ts";
 import { MARKER_NAME } from "../target/marker.ts";
 import { bucketOf, Buckets } from "./buckets.ts";
 import { Candidates } from "./candidates.ts";
@@ -30,6 +32,8 @@ export interface ComparisonOptions {
   readonly passBudgetBytes?: number;
   /** Returns Unix milliseconds. Default: the system's clock. */
   readonly now?: () => number;
+  /** Applies to side A. Default: none. */
+  readonly shift?: ExpiryShift;
 }
 
 const perSide = <T>(make: (side: SideName) => T): Record<SideName, T> => ({ A: make("A"), B: make("B") });
@@ -93,6 +97,8 @@ export class Comparison {
         expiredKeys: sinks[side].digests.expiredKeys,
         libraries: hasLibraries(this.sides[side]) ? libraries.count(side) : undefined,
         skippedTypes: sinks[side].skippedTypes,
+        skipped: sinks[side].skippedOf(this.sides[side]),
+        warnings: [...sinks[side].warnings],
       })),
       unfinishedSides,
       listedKeys,
@@ -150,7 +156,7 @@ export class Comparison {
     for (const database of databases) {
       const mapped = selection.targetDatabase(database);
       const keys = suspects.filter((suspect) => suspect.database === mapped).map(({ key }) => bytesOf(key));
-      if (keys.length > 0) await readKeys(database, keys, sink);
+      if (keys.length > 0) await readKeys(database, keys, this.#shifted(side, sink));
     }
   }
 
@@ -167,7 +173,7 @@ export class Comparison {
     const receivers = perSide(receiverOf);
     const digests = perSide((side) => this.#digestSink(receivers[side]));
     const sinks = perSide((side) => new SideSink(this.sides[side].selection, digests[side]));
-    const meters = perSide((side) => new Meter(sinks[side]));
+    const meters = perSide((side) => new Meter(this.#shifted(side, sinks[side])));
     const positionOf = (side: SideName): Position => {
       const { source, datasetBytes = 0 } = this.sides[side];
       const { keys, bytes } = meters[side];
@@ -188,6 +194,11 @@ export class Comparison {
       throw error;
     });
     return sinks;
+  }
+
+  #shifted(side: SideName, sink: KeySink): KeySink {
+    const { shift } = this.options;
+    return side === "A" && shift !== undefined ? shiftedSink(sink, shift) : sink;
   }
 
   #recorder(side: SideName, candidates: Candidates): DigestReceiver {

@@ -1,5 +1,7 @@
 // The sides that `verify` compares, what it keeps of a value, and the differences that it reports.
+import type { Shard } from "../deployment.ts";
 import type { KeySink, KeySource, SplittableType } from "../model.ts";
+import type { Skipped } from "../omissions.ts";
 import type { Selection } from "../selection.ts";
 import type { ScanSource } from "../source/scan.ts";
 import type { Digest } from "./digest.ts";
@@ -11,6 +13,8 @@ export interface Side {
   readonly description: string;
   /** The node IDs of a cluster's masters, or the address of a single server. Undefined for stored data. */
   readonly masters?: readonly string[];
+  /** The masters with their clocks. Undefined for stored data. */
+  readonly shards?: readonly Shard[];
   /** True for a live deployment that is not slotmesh. */
   readonly isForeign?: boolean;
   /** The facts that a live source reports are valid after a read. */
@@ -18,6 +22,8 @@ export interface Side {
   readonly selection: Selection;
   /** The search indexes of a live side. Undefined if the side denies FT._LIST. */
   readonly indexNames?: readonly string[] | undefined;
+  /** All keys of a live side whose scan leaves out the keys that are not selected, if known. */
+  readonly totalKeys?: number | undefined;
   /** The memory that the selected keys of a live side use, if known. */
   readonly datasetBytes?: number;
   /** Passes the current values of some keys to the sink. Undefined for stored data. */
@@ -82,6 +88,9 @@ export interface SideCounts {
   readonly libraries: number | undefined;
   /** The number of keys that `--skip-unsupported` has left out, by the description of their type. */
   readonly skippedTypes: ReadonlyMap<string, number>;
+  /** Everything else that was skipped. */
+  readonly skipped: Skipped;
+  readonly warnings: readonly string[];
 }
 
 export interface Outcome {

@@ -3,6 +3,7 @@ import { quoteIfNeeded } from "../../../resp/words.ts";
 import { count, indexCountText, librariesText, sum } from "../../counts.ts";
 import { escapeBytes } from "../../keys/key-text.ts";
 import { columns } from "../../table.ts";
+import { type Skipped, skippedLines } from "../omissions.ts";
 import { MARKER_NAME } from "../target/marker.ts";
 import type {
   DifferenceKind,
@@ -24,6 +25,10 @@ export interface SideReport {
   readonly libraries: number;
   /** The number of keys that `--skip-unsupported` has left out. */
   readonly skippedKeys: number;
+  /** The keys that expired before or around the end of the comparison, and were not compared. */
+  readonly expiredKeys: number;
+  /** Everything else that was skipped. */
+  readonly skipped: Skipped;
 }
 
 export interface VerifyReport {
@@ -53,9 +58,9 @@ export const isEqual = ({ differingKeys, libraries, indexes }: Outcome): boolean
 
 export function sideReport(
   description: string,
-  { keys, libraries = 0, skippedTypes }: SideCounts,
+  { keys, libraries = 0, skippedTypes, expiredKeys, skipped }: SideCounts,
 ): SideReport {
-  return { description, keys, libraries, skippedKeys: sum(skippedTypes.values()) };
+  return { description, keys, libraries, skippedKeys: sum(skippedTypes.values()), expiredKeys, skipped };
 }
 
 export const differencesReport = ({ listedKeys }: Outcome): VerifyReport["differences"] =>
@@ -68,6 +73,7 @@ export function countLines({ counts }: Outcome): string[] {
     lines.push(`${side} has ${count(keys, "key")}${rest}.`);
     for (const [type, skipped] of skippedTypes)
       lines.push(`Skipped ${count(skipped, "key")} of ${side}: ${type}.`);
+    lines.push(...skippedLines(counts[side as SideName].skipped, `${side}: Skipped`));
   }
   return lines;
 }
@@ -99,7 +105,8 @@ export function noteLines(
       `${side}: The key ${MARKER_NAME} marks a restore or import that is running or was interrupted. Let it finish, or run the same command again.`,
   );
   for (const [side, { source }] of Object.entries(sides))
-    for (const warning of source.warnings ?? []) notes.push(`${side}: ${warning}`);
+    for (const warning of [...(source.warnings ?? []), ...counts[side as SideName].warnings])
+      notes.push(`${side}: ${warning}`);
   for (const [side, { expiredKeys }] of Object.entries(counts))
     if (expiredKeys > 0)
       notes.push(
@@ -119,7 +126,13 @@ export function noteLines(
 export function verdictLine({ A, B }: Record<SideName, Side>, outcome: Outcome): string {
   const isPartial = [A, B].some(({ source }) => (source.warnings?.size ?? 0) > 0);
   if (isEqual(outcome) && matchWarnings(A, outcome.counts).length > 0) return "Nothing was compared.";
-  if (isEqual(outcome)) return `A and B are equal${isPartial ? ", as far as the users may read them" : ""}.`;
+  const hasWarnings = Object.values(outcome.counts).some(({ warnings }) => warnings.length > 0);
+  const limit = isPartial
+    ? ", as far as the users may read them"
+    : hasWarnings
+      ? ", within the limits above"
+      : "";
+  if (isEqual(outcome)) return `A and B are equal${limit}.`;
   const { differingKeys, isCountExact, listedKeys, libraries, indexes } = outcome;
   const subjects = [
     ...(differingKeys > 0 ? [`${isCountExact ? "" : "at least "}${count(differingKeys, "key")}`] : []),

@@ -1,8 +1,10 @@
 // Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
 import type { Target } from "../../../client/resp-client.ts";
 import { byteText } from "../../../resp/byte-text.ts";
+import { withClocks } from "../clocks.ts";
 import { readDatasetBytes } from "../connected-masters.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
+import { takeCensus, totalKeys } from "../import/census.ts";
 import { Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { readLibraries } from "../source/live/libraries.ts";
@@ -24,10 +26,11 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     const source = openStored(place.path, decoder);
     return { description: source.description, source, selection };
   }
-  const deployment = await surveyDeployment(place.server, { allowsUnassigned: true });
+  const deployment = await withClocks(await surveyDeployment(place.server, { allowsUnassigned: true }));
   return {
     description: deploymentText(deployment),
     masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
+    shards: deployment.shards,
     isForeign: deployment.shards.some(({ product }) => product !== "slotmesh"),
     indexNames: selection.includesIndexes
       ? await withLiveMasters(deployment, ({ all }) => readIndexNames(all))
@@ -35,6 +38,7 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     source: scanSource(deployment, decoder, selection),
     selection,
     datasetBytes: selection.includesAllKeys ? await readDatasetBytes(deployment) : 0,
+    totalKeys: selection.includesAllKeys ? undefined : totalKeys(await takeCensus(deployment)),
     unevenLibraries: () => unevenLibraries(deployment),
     async readKeys(database, keys, sink) {
       const reader = new KeyReader(deployment, decoder);

@@ -1,11 +1,13 @@
 // The operation behind `slotmesh verify`: compares two deployments, backups or RDB files, and prints the result.
-import { monotonicMs } from "../../../io/clock.ts";
+import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import type { Dialogue } from "../../dialogue.ts";
+import { CLOCK_STEP_MS, earliestClock, ExpiryShift } from "../clocks.ts";
 import { surveyDeployment } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { Comparison } from "./comparison.ts";
+import type { Outcome, Side, SideName } from "./model.ts";
 import * as report from "./report.ts";
 import { openSide, type Place, selectionOfB } from "./sides.ts";
 
@@ -37,8 +39,12 @@ export async function verify(
   };
   for (const [name, { description }] of Object.entries(sides)) dialogue.printLine(`${name}: ${description}`);
 
-  const outcome = await new Comparison(sides, dialogue, { limit }).run();
-  const notes = report.noteLines(sides, outcome);
+  if (!selection.includesIndexes)
+    dialogue.printLine(
+      `The selection skips the search indexes${selection.includesLibraries ? "" : " and function libraries"}.`,
+    );
+  const { outcome, clockNotes } = await compareAcrossClocks(sides, dialogue, limit);
+  const notes = [...clockNotes, ...report.noteLines(sides, outcome)];
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
     dialogue.printLine(line);
   dialogue.printLine(report.verdictLine(sides, outcome));
@@ -55,4 +61,41 @@ export async function verify(
     notes,
     elapsedMs: Math.round(monotonicMs() - startedAtMs),
   };
+}
+
+/**
+ * If the clocks differ, an import has shifted the expiry times, and may have rounded the difference the other way.
+ * A replica or a restore has kept them. The sides are equal if any of these explains all times.
+ */
+async function compareAcrossClocks(
+  sides: Record<SideName, Side>,
+  dialogue: Dialogue,
+  limit: number,
+): Promise<{ readonly outcome: Outcome; readonly clockNotes: readonly string[] }> {
+  const [a, b] = [sides.A.shards ?? [], sides.B.shards ?? []];
+  const shifts = [0, -CLOCK_STEP_MS / 4, CLOCK_STEP_MS / 4].map((biasMs) => new ExpiryShift(a, b, biasMs));
+  const distinct = [...shifts, ExpiryShift.NONE].filter(
+    (shift, i, all) => all.findIndex((other) => other.distanceMs(shift) === 0) === i,
+  );
+  const compare = async (shift: ExpiryShift) => {
+    const isShifted = shift.text !== undefined;
+    // A key counts as expired only when it has expired on every clock that its time may refer to.
+    const offsetMs = earliestClock(isShifted ? b : [...a, ...b])?.ms ?? 0;
+    const outcome = await new Comparison(sides, dialogue, {
+      limit,
+      shift,
+      now: () => nowMs() + offsetMs,
+    }).run();
+    const clocks = shift.text ?? shifts[0]!.text;
+    const meaning = isShifted
+      ? "The remaining times were compared instead of the expiry times."
+      : "The expiry times are equal, so the remaining times differ.";
+    return { outcome, clockNotes: clocks === undefined ? [] : [`${clocks} ${meaning}`] };
+  };
+  const first = await compare(distinct[0]!);
+  for (const shift of first.outcome.differingKeys > 0 ? distinct.slice(1) : []) {
+    const other = await compare(shift);
+    if (other.outcome.differingKeys === 0) return other;
+  }
+  return first;
 }

@@ -204,3 +204,14 @@ test("skips the keys of atomic slot migrations", () => {
   ];
   for (const file of files) expect(read(file, 1).asked).toEqual(["0:k"]);
 });
+
+test("a node loads the block of an unused module, and names restore for what only restore reads", () => {
+  const block = (...fields: number[][]): number[] => [
+    247,
+    ...moduleForm("graphdata", 13, [integerField(2), ...fields]).slice(1),
+  ];
+  const plain = digestWhenLoaded(rdbOf("REDIS0010", stringEntry("k")));
+  expect(digestWhenLoaded(rdbOf("REDIS0010", block(integerField(0)), stringEntry("k")))).toBe(plain);
+  for (const file of [rdbOf("REDIS0010", block(textField("graph"))), rdbOf("REDIS0015", stringEntry("k"))])
+    expect(() => digestWhenLoaded(file)).toThrow("slotmesh restore");
+});

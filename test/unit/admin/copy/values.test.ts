@@ -74,11 +74,10 @@ describe.each([...RECORDED_RELEASES])("the payloads of %s", (release) => {
   });
 });
 
-test("names unsupported types and versions", () => {
+test("names unsupported types", () => {
   const { array, vectors } = recordedPayloads("redis-8.8").unsupported;
   expect(decode(Buffer.from(array!, "hex"))).toBe("an array");
   expect(decode(Buffer.from(vectors!, "hex"))).toBe("a vector set");
-  expect(() => decode(payloadOf([0, ...text("v")], 15))).toThrow("slotmesh cannot read RDB version 15");
   expect(() => decode(payloadOf([99, ...text("v")]))).toThrow("is corrupt");
 });
 
@@ -203,4 +202,16 @@ describe("a module's value", () => {
     expect(bytes.length).toBeLessThan(10_000);
     expect(measurePayload([bytes], bytes.length).dataBytes).toBeGreaterThan(100_000);
   });
+});
+
+test("the AUX field that KeyDB puts after a value is ignored, as in RESTORE", () => {
+  const timestamp = [250, ...text("mvcc-tstamp"), ...text("1")];
+  expect(decodeAndCompare(payloadOf([0, ...text("v"), ...timestamp], 9))).toBe("string");
+  expect(decodeAndCompare(payloadOf([2, 1, ...text("m"), ...timestamp], 9))).toBe("payload 10");
+});
+
+test("a payload of a newer version is read if its type is known, and is unsupported otherwise", () => {
+  expect(decode(payloadOf([2, 1, ...text("m")], 15))).toBe("payload 10");
+  expect(decode(payloadOf([30, ...text("v")], 15))).toContain("unknown RDB type 30");
+  expect(decode(payloadOf([30, ...text("{}")], 9))).toContain("JSON document of Dragonfly");
 });

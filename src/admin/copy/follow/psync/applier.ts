@@ -8,6 +8,7 @@ import { joinBytes } from "../../../../resp/copies.ts";
 import { ReplyError } from "../../../../resp/errors.ts";
 import type { ReplyValue } from "../../../../resp/reply-reader.ts";
 import type { TargetWriter } from "../../target/writer.ts";
+import type { FollowOptions } from "../model.ts";
 import type { Change, Replay, Unit } from "./changes.ts";
 import type { Databases } from "../databases.ts";
 import { DivergedKeys } from "./diverged-keys.ts";
@@ -17,7 +18,7 @@ import type { OverwrittenKeys } from "./overwritten-keys.ts";
 /** Covers the drift of the clocks, and hash fields that a master still changes just after their expiry. */
 const CLOCK_MARGIN_MS = 2000;
 
-export interface ApplierParts {
+export interface ApplierParts extends Pick<FollowOptions, "shift"> {
   readonly writer: Pick<TargetWriter, "send" | "flushed" | "clock">;
   readonly databases: Databases;
   readonly expiries: ExpiryFilter;
@@ -82,8 +83,9 @@ export class Applier {
 
   /** Returns a predicate for the keys that may have an expiry time between `sinceMs` and now. */
   #expiryTest(sinceMs: number): (key: Uint8Array) => boolean {
-    const { expiries, writer } = this.parts;
-    const [fromMs, toMs] = [sinceMs - CLOCK_MARGIN_MS, writer.clock.latestMs + CLOCK_MARGIN_MS];
+    const { expiries, writer, shift } = this.parts;
+    const latestMs = writer.clock.latestMs - (shift?.leastMs ?? 0); // the filter has the source's times
+    const [fromMs, toMs] = [sinceMs - CLOCK_MARGIN_MS, latestMs + CLOCK_MARGIN_MS];
     return (key) => expiries.mayExpireBetween(key, fromMs, toMs);
   }
 

@@ -22,10 +22,12 @@ export interface KeyState {
   readonly offset: number;
 }
 
-/** Returns the time of this machine if TIME is denied. */
+/** Estimates the time if TIME is denied. */
 export async function readTimeMs(master: MasterLink): Promise<number> {
   const reply = await master.ask("TIME").catch(ignoreErrorReply);
-  return Array.isArray(reply) ? Number(reply[0]) * 1000 + Math.floor(Number(reply[1]) / 1000) : nowMs();
+  return Array.isArray(reply)
+    ? Number(reply[0]) * 1000 + Math.floor(Number(reply[1]) / 1000)
+    : nowMs() + (master.shard.clock?.ms ?? 0);
 }
 
 export const readOffset = async (master: MasterLink, replId: string): Promise<number> =>
@@ -77,7 +79,7 @@ export async function readKey(
   const isMissing = byteText(dump!, 0, 3) === "$-1";
   return {
     payload: isMissing ? undefined : dump!.subarray(dump!.indexOf(LF) + 1, -2),
-    expireAtMs: expireAtOf(expiryCommand, Number(readReply(expiry!))),
+    expireAtMs: expireAtOf(expiryCommand, Number(readReply(expiry!)), master.shard.clock?.ms),
     offset: offsetIn(readReply(info!), master, replId),
   };
 }

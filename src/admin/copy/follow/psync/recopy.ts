@@ -1,6 +1,5 @@
 // Replaces keys on the target with their current values on the source, in a bounded amount of memory.
 import type { KeySink } from "../../model.ts";
-import { type Selection, SelectingSink } from "../../selection.ts";
 import { KeyReader } from "../../source/key-reader.ts";
 import { isSplittable } from "../../source/live/large-value.ts";
 import type { MasterLink } from "../../source/master-link.ts";
@@ -23,7 +22,8 @@ const MAX_DUMP_BYTES = 33_554_432;
 
 export interface RecopyParts {
   readonly decoder: ValueDecoder;
-  readonly selection: Selection;
+  /** See `FollowOptions`. */
+  readonly sink: KeySink;
   readonly writer: TargetWriter;
   readonly databases: Databases;
   readonly expiries: ExpiryFilter;
@@ -39,8 +39,8 @@ export class Recopier {
     private readonly parts: RecopyParts,
     private readonly diverged: DivergedKeys,
   ) {
-    const { selection, writer, expiries, overwritten } = parts;
-    this.#sink = overwritten.recordLarge(recordExpiries(new SelectingSink(selection, writer), expiries));
+    const { sink, expiries, overwritten } = parts;
+    this.#sink = overwritten.recordLarge(recordExpiries(sink, expiries));
   }
 
   /** Resolves when the target has the stale keys. After a failure, the remaining keys are still stale. */
@@ -86,7 +86,7 @@ export class Recopier {
     if (!isSplittable(await inDatabase(master, database, () => master.ask("TYPE", key)))) return false;
     const fromOffset = await readOffset(master, replId);
     writer.delete(databases.targetOf(database), key);
-    const server = { entry: master.shard.target, isCluster: false, shards: [] };
+    const server = { entry: master.shard.target, isCluster: false, shards: [master.shard] };
     const reader = new KeyReader(server, decoder, { largeValueBytes, toleratesChanges: true });
     const ready = (): Promise<void> => this.#sink.ready().then(() => master.requireOpen());
     await reader.read(database, [key], overrideSink(this.#sink, { ready })).finally(() => reader.close());

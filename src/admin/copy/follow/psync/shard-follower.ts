@@ -4,12 +4,13 @@
 import { monotonicMs, pause } from "../../../../io/clock.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import type { Shard } from "../../deployment.ts";
-import type { KeySink, SourceKey } from "../../model.ts";
+import type { SourceKey } from "../../model.ts";
 import { LinkLost } from "../../source/link-input.ts";
 import { MasterChanged, MasterLink } from "../../source/master-link.ts";
 import type { ReplicaLink, StreamPosition } from "../../source/replica-link.ts";
 import { overrideSink } from "../../sinks.ts";
 import { ShardSnapshot } from "../../source/shard-snapshot.ts";
+import type { FollowOptions } from "../model.ts";
 import { Applier } from "./applier.ts";
 import { recordExpiries } from "./expiry-times.ts";
 import { readOffset, readTimeMs } from "./master-queries.ts";
@@ -30,9 +31,7 @@ const MAX_REST_MS = 500;
 /** An idle source also sends PINGs and expirations, but they are applied within this time. */
 const STALL_MS = 1000;
 
-export interface ShardParts extends RepairParts {
-  readonly sink: KeySink;
-}
+export interface ShardParts extends RepairParts, Pick<FollowOptions, "selection" | "shift"> {}
 
 /** The replica link, and the history that it reads. */
 interface Stream {
@@ -64,7 +63,7 @@ export class ShardFollower {
   ) {
     this.snapshot = new ShardSnapshot(shard, parts.decoder);
     this.#master = new MasterLink(shard);
-    this.#translator = new Translator(shard, parts.selection, parts.writer.isCluster);
+    this.#translator = new Translator(shard, parts.selection, parts.writer.isCluster, parts.shift);
     this.#applier = new Applier(parts);
     this.#repairs = new Repairs(parts, this.#applier.diverged);
     this.#resumption = new Resumption(shard);

@@ -9,6 +9,7 @@ import { slotOf } from "../../../../proxy/routing/slots.ts";
 import { keyText } from "../../../../rdb/errors.ts";
 import { encodeRequest, type Part } from "../../../../resp/encode.ts";
 import { OperatorError } from "../../../operator-error.ts";
+import { ExpiryShift } from "../../clocks.ts";
 import type { Shard } from "../../deployment.ts";
 import type { Selection } from "../../selection.ts";
 import { migrationError } from "../../source/master-link.ts";
@@ -44,6 +45,7 @@ export class Translator {
     private readonly shard: Shard,
     private readonly selection: Selection,
     private readonly isTargetCluster: boolean,
+    private readonly shift = ExpiryShift.NONE,
   ) {
     this.#owns = ownershipOf(shard);
   }
@@ -114,8 +116,11 @@ export class Translator {
     const effect = this.#effectOf(row, keys.length);
     const canReplay =
       expiries !== undefined &&
+      !this.#needsShift(keys[0]!, expiries) &&
       isRepeatable(row) &&
       !(effect === "transfer" && this.#hasClaims) &&
+      // RENAME and COPY keep an expiry time, which is wrong for a key whose masters have other clocks.
+      keys.every((key) => this.shift.of(key) === this.shift.of(keys[0]!)) &&
       keys.every((key) => this.#slotOf(key) === slot && this.selection.includes(database, key));
     if (!canReplay) return recopy(written);
     return [{ type: "replay", database, slot, request, inputs, outputs, expiries, effect }];
@@ -156,7 +161,8 @@ export class Translator {
       // A master deletes the leftover keys of slots that it has lost.
       if (isDeletion && !this.#owns(key)) return [];
       const written = this.selectWritten(database, [key]);
-      if (written.length === 0 || (options.length > 0 && !hasExpiry)) return recopy(written);
+      if (written.length === 0 || (options.length > 0 && !hasExpiry) || this.#needsShift(key, expiries))
+        return recopy(written);
       const parts: Part[] = isDeletion
         ? [args.view(0), key]
         : ["SET", key, args.view(at + 1), ...options.map((each) => args.view(each))];
@@ -201,6 +207,11 @@ export class Translator {
     const words = indexesFrom(args, 2).map((at) => args.latin1(at));
     if (fullName === "cluster|syncslots" && parsePeerRecord(words)?.type === "progress") return;
     throw migrationError(`${this.shard.address} ran ${commandText(args)}`);
+  }
+
+  /** A value can look like an expiry option, so the time in a command is never rewritten. */
+  #needsShift(key: Uint8Array, expiries: readonly number[]): boolean {
+    return expiries.length > 0 && this.shift.of(key) !== 0;
   }
 
   #isSkipped(database: number | undefined): boolean {

@@ -1,5 +1,6 @@
 // Lists the search indexes of a live deployment. No command returns an exact definition: FT.INFO omits options.
 import { indexesText } from "../../../../rdb/indexes/stored-index.ts";
+import { readInfo } from "./databases.ts";
 import type { Master } from "./masters.ts";
 import { isError, isUnknownCommand, itemsOf, textOf } from "./replies.ts";
 
@@ -13,3 +14,9 @@ export async function readIndexNames([master]: readonly Master[]): Promise<strin
 
 export const indexesLeftOut = (names: readonly string[]): string =>
   `SCAN cannot read the definition of the ${indexesText(names)}. Repeat FT.CREATE on the target, or allow PSYNC.`;
+
+export const mayHaveIndexes = async ({ link }: Master): Promise<boolean> =>
+  (await readInfo(link, "search")).get("search_number_of_indexes") !== "0";
+
+export const INDEXES_DENIED =
+  "Search indexes are left out, if there are any. To list them, allow FT._LIST with +ft._list.";

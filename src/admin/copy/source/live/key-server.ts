@@ -34,6 +34,7 @@ export class KeyServer {
     readonly database: number,
     readonly isAsking: boolean,
     readonly dialect: Dialect,
+    readonly clockOffsetMs: number | undefined,
   ) {}
 
   async pipeline(requests: readonly Request[]): Promise<Reply[]> {
@@ -75,11 +76,14 @@ export class KeyServer {
   }
 }
 
-/** Converts the reply to PEXPIRETIME or PTTL of an existing key. */
-export function expireAtOf(command: string, reply: number): number | undefined {
+/**
+ * Converts the reply to PEXPIRETIME or PTTL of an existing key to a time on the server's clock.
+ * @param offsetMs the server's clock minus this machine's
+ */
+export function expireAtOf(command: string, reply: number, offsetMs = 0): number | undefined {
   if (reply < 0) return undefined;
   // A larger number would be written with an exponent, or be rounded out of the range of a 64-bit integer.
-  return Math.min(command === "PTTL" ? nowMs() + reply : reply, Number.MAX_SAFE_INTEGER);
+  return Math.min(command === "PTTL" ? nowMs() + offsetMs + reply : reply, Number.MAX_SAFE_INTEGER);
 }
 
 /** Returns true if two replies to PEXPIRETIME or PTTL, at most `elapsedMs` apart, describe the same expiry. */

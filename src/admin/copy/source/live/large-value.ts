@@ -57,7 +57,7 @@ export class LargeValue implements ValueQueries {
     const [watched] = await server.pipeline([["WATCH", key]]);
     const expiry = Number(await this.ask([command, key]));
     if (expiry === NO_KEY) return "replaced";
-    const expireAtMs = expireAtOf(command, expiry);
+    const expireAtMs = expireAtOf(command, expiry, server.clockOffsetMs);
     const outline = await this.#outline();
     const pieces = sink.pieces({ database: server.database, key, expireAtMs }, type);
     try {

@@ -7,18 +7,21 @@ import {
   exists,
   listDirectory,
   problemOf,
-  readText,
+  readByteText,
   realPath,
   refuseSpecialFile,
   sizeOf,
 } from "../../../../io/disk.ts";
 import { crc32a } from "../../../../io/hash.ts";
 import { RdbError } from "../../../../rdb/errors.ts";
+import { bytesOf, fromUnicode } from "../../../../resp/byte-text.ts";
+import { quoteIfNeeded } from "../../../../resp/words.ts";
 import { count, grouped, sum } from "../../../counts.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
 import { type KeySink, qualifiedName, type SourceKey } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
+import { AOF_ADVICE } from "../rdb-keys.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
 import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
 import type { StoredSource } from "./open.ts";
@@ -30,6 +33,7 @@ const NAME_BUDGET_BYTES = 32 << 20;
 /** The estimated cost of a string in a Set, beyond its characters. */
 const NAME_OVERHEAD_BYTES = 96;
 const MAX_MANIFEST_BYTES = 64 << 20;
+const AOF_NAME = /\.(aof|manifest|\d+\.base\.rdb)$|^appendonlydir$/;
 const DAMAGED = "The backup is damaged: copy it again, or use another one.";
 const GUARANTEE_TEXTS = {
   "consistent-cut": "one consistent cut",
@@ -68,6 +72,11 @@ export class StoredBackup implements StoredSource {
     this.#checkSizes();
     this.#readBytes = 0;
     const { files } = this.manifest;
+    for (const name of listDirectory(this.directory))
+      if (/\.(rdb|aof)\b/.test(name) && !files.some((file) => file.name === name))
+        sink.warning?.(
+          `${quoteIfNeeded(fromUnicode(name))} is not read, because the manifest does not list it.`,
+        );
     const isOpen = inSlots(files.flatMap((file) => file.importingSlots));
     const owners = new Set<BackupFile>();
     const importers = new Set<BackupFile>();
@@ -76,6 +85,7 @@ export class StoredBackup implements StoredSource {
       const counter = new KeyCounter(file);
       const accepts: KeyFilter = (key) => {
         const kind = counter.add(key);
+        if (kind === "leftover") sink.skipped?.("hiddenKeys");
         if (kind === "imported") importers.add(file);
         if (kind === "owned" && isOpen(key)) {
           owners.add(file);
@@ -112,9 +122,14 @@ export class StoredBackup implements StoredSource {
     }
     for (const file of importers) {
       const isImported = inSlots(file.importingSlots);
-      const accepts: KeyFilter = (key) =>
-        isDue(key) && isImported(key) && !ownedNames.has(qualifiedName(key));
-      await this.#readFile(file, { ...filteredSink(sink, accepts), library: () => {} });
+      const accepts: KeyFilter = (key) => {
+        if (!isDue(key) || !isImported(key)) return false;
+        if (!ownedNames.has(qualifiedName(key))) return true;
+        sink.skipped?.("hiddenKeys");
+        return false;
+      };
+      // The first read of the file has reported everything but these keys.
+      await this.#readFile(file, { ...filteredSink(sink, accepts), library: () => {}, skipped: () => {} });
     }
   }
 
@@ -129,6 +144,8 @@ export class StoredBackup implements StoredSource {
   #checkSizes(): void {
     for (const file of this.manifest.files) {
       const path = join(this.directory, file.name);
+      if (!exists(path) && exists(`${path}.gz`))
+        throw new OperatorError(`${path}.gz is compressed. Decompress the files of the backup with gunzip.`);
       if (!exists(path)) throw this.#damaged(file, "is missing");
       requireInside(this.directory, path);
       const sizeBytes = sizeOf(path);
@@ -153,6 +170,8 @@ function explainNoManifest(directory: string): string {
   const names = listDirectory(directory);
   if (names.includes(DRAFT_NAME))
     return "is an incomplete backup, which is still running or was killed. Wait for it, or use another one.";
+  if (names.some((name) => AOF_NAME.test(name)))
+    return `contains an AOF, whose RDB file lacks the later writes. ${AOF_ADVICE}`;
   const child = names.toSorted().findLast((name) => hasManifest(join(directory, name)));
   if (child !== undefined)
     return `is not a backup, but contains backups. Name one of them, such as ${join(directory, child)}.`;
@@ -178,5 +197,10 @@ function readManifest(directory: string): ReturnType<typeof parseManifest> {
   requireInside(directory, path);
   refuseSpecialFile(path);
   if (sizeOf(path) > MAX_MANIFEST_BYTES) throw new OperatorError(`${path} is too large for a manifest`);
-  return parseManifest(readText(path), path);
+  // The decoder removes a byte order mark, which editors and PowerShell add.
+  const text = readByteText(path);
+  return parseManifest(
+    new TextDecoder(text.startsWith("\xff\xfe") ? "utf-16le" : "utf-8").decode(bytesOf(text)),
+    path,
+  );
 }

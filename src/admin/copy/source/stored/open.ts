@@ -10,17 +10,21 @@ import {
 } from "../../../../io/disk.ts";
 import { RdbError } from "../../../../rdb/errors.ts";
 import { parseHeader, RDB_HEADER_BYTES } from "../../../../rdb/header.ts";
+import { byteText } from "../../../../resp/byte-text.ts";
 import { OperatorError } from "../../../operator-error.ts";
 import { sizeText } from "../../../reshard/texts.ts";
 import type { KeySink, KeySource } from "../../model.ts";
+import { AOF_ADVICE } from "../rdb-keys.ts";
 import type { ValueDecoder } from "../values.ts";
 import { StoredBackup } from "./backup.ts";
 import { MANIFEST_NAME } from "./manifest.ts";
-import { readRdbFile } from "./rdb-file.ts";
+import { isGzip, readHead, readRdbFile } from "./rdb-file.ts";
 
 /** The first RDB version that ends with a checksum. */
 const CHECKSUM_VERSION = 5;
 const CHECKSUM_BYTES = 8;
+/** A command, a timestamp annotation, or a line of a manifest. */
+const AOF_START = /^(\*\d+\r\n|#TS:|(\xef\xbb\xbf)?file \S.* seq \d)/;
 
 /**
  * Every `read` checks sizes, checksums and counts, but it may yield keys before it finds a mismatch. To check the
@@ -62,11 +66,15 @@ class StoredRdb implements StoredSource {
     const file = new InputFile(path);
     try {
       this.sizeBytes = file.sizeBytes;
-      if (file.sizeBytes <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
-      const version = parseHeader(file.readAt(0, RDB_HEADER_BYTES));
+      const head = readHead(file, path);
+      if (AOF_START.test(byteText(head)) || (head.length === 0 && path.endsWith(".aof")))
+        throw new OperatorError(`${path} is a part of an AOF, not an RDB file. ${AOF_ADVICE}`);
+      if (head.length <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
+      const version = parseHeader(head, true);
       const checksum = file.readAt(file.sizeBytes - CHECKSUM_BYTES, CHECKSUM_BYTES);
       this.#stamp = stampOf(file);
-      const hasChecksum = version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0);
+      const hasChecksum =
+        isGzip(file) || (version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0));
       const warning = hasChecksum ? "" : ", no checksum: altered values cannot be detected";
       this.description = `${path} (RDB version ${version}, ${sizeText(file.sizeBytes)}${warning})`;
     } finally {

@@ -39,7 +39,7 @@ test("a future Valkey RDB is rejected with an error that names Valkey, as an AOF
     nodeWith({ "dump.rdb": VALKEY_RDB }),
   ]) {
     expect(() => loadDump(node)).toThrow(
-      /: Can't handle RDB format version 099 of Valkey\. The file was not modified$/,
+      /: Can't handle RDB format version 099 of Valkey\. The file was not modified/,
     );
   }
 });
