@@ -82,7 +82,7 @@ async function startOver(
 ): Promise<string> {
   const ranges = candidates.flatMap(({ view }) => view.nodes.flatMap(({ slots }) => slots));
   if (candidates.some(({ hasKeys }) => hasKeys))
-    return `cannot form the cluster: ${reason}. A new node must be empty: move a file such as dump.rdb out of its directory, restart its host, and load the file with slotmesh restore`;
+    return `cannot form the cluster: ${reason}. A new node must be empty: restart its host without the node's directory, and then load a file such as its dump.rdb with slotmesh restore`;
   if (new Set(slotsIn(ranges)).size === SLOT_COUNT) return `cannot form the cluster: ${reason}`;
   log.warn(`Restarting the formation of the cluster, because ${reason}.`);
   await sendAll(

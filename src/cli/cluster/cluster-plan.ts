@@ -100,7 +100,7 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     nodeTimeoutMs: config.number("cluster-node-timeout"),
     warnings: [
       ...checkSharing(config, nodes, isCluster),
-      ...(dir === undefined ? [] : findStrayData(config, absolute(dir), nodes, isCluster)),
+      ...(dir === undefined ? [] : findStrayData(config, absolute(dir))),
     ],
   };
 }

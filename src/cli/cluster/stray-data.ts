@@ -8,9 +8,9 @@ const DATA_DIRECTIVES = ["dbfilename", "appendfilename", "appenddirname"] as con
 /**
  * Returns a warning for each file.
  * @param dir the directory that contains `node-1`, `node-2` and so on
- * @param isCluster false if the nodes have no slots, so that each can load any file
+ * @param nodes the number of nodes that must start empty. Those of `slotmesh cluster` may have data.
  */
-export function findStrayData(config: Config, dir: string, nodes: number, isCluster = true): string[] {
+export function findStrayData(config: Config, dir: string, nodes = 0): string[] {
   const known = new Set(DATA_DIRECTIVES.map((name) => config.path(name)));
   const warningsFor = (folder: string, problem: string): string[] => {
     let names: readonly string[] = [];
@@ -24,9 +24,7 @@ export function findStrayData(config: Config, dir: string, nodes: number, isClus
       );
   };
   const unread = new Set([dir, ...(config.isDefault("dir") ? [] : [absolute(config.path("dir"))])]);
-  const newNodes = Array.from({ length: isCluster && nodes > 1 ? nodes : 0 }, (_, i) =>
-    absolute(`node-${i + 1}`, dir),
-  );
+  const newNodes = Array.from({ length: nodes }, (_, i) => absolute(`node-${i + 1}`, dir));
   return [
     ...[...unread].flatMap((folder) =>
       warningsFor(folder, "is not loaded, because each node has its own directory:"),
@@ -34,7 +32,10 @@ export function findStrayData(config: Config, dir: string, nodes: number, isClus
     ...newNodes
       .filter((folder) => !exists(absolute(config.path("cluster-config-file"), folder)))
       .flatMap((folder) =>
-        warningsFor(folder, "belongs to no cluster, and a new node must be empty: move it away, and"),
+        warningsFor(
+          folder,
+          "belongs to no cluster, and a new node must be empty: restart without that node's directory, and",
+        ),
       ),
   ];
 }
