@@ -5,6 +5,7 @@ import { byNumber } from "../reshard/texts.ts";
 import { checkCapacity } from "./checks/capacity.ts";
 import { checkCoverage } from "./checks/coverage.ts";
 import { checkDrift } from "./checks/drift.ts";
+import { withLostHosts } from "./checks/lost-hosts.ts";
 import { checkPersistence } from "./checks/persistence.ts";
 import { checkPlacement } from "./checks/placement.ts";
 import { checkReplication } from "./checks/replication.ts";
@@ -32,8 +33,8 @@ export function diagnose(survey: Survey): Report {
     ...survey,
     nodes: survey.nodes.toSorted((a, b) => byNumber.compare(a.address, b.address)),
   };
-  const findings = CHECKS.flatMap((check) => Array.from(check(sorted)))
-    .filter(({ nodes }) => nodes.length > 0)
+  const drafts = CHECKS.flatMap((check) => Array.from(check(sorted))).filter(({ nodes }) => nodes.length > 0);
+  const findings = withLostHosts(sorted, drafts)
     .map(({ id, severity, message, remedy, nodes }): Finding => ({
       id,
       severity,

@@ -19,12 +19,18 @@ export interface Readings {
   readonly openUsers?: readonly string[] | undefined;
   /** The whole days until each certificate expires, by role: `server`, `client` or `ca`. */
   readonly certificateDays?: ReadonlyMap<string, number> | undefined;
+  /**
+   * Those of the node's IP address and announced hostname for which its certificate is valid. Undefined without
+   * TLS, outside a cluster, and if the operator has named the one name that all certificates must have.
+   */
+  readonly certifiedNames?: readonly string[] | undefined;
   readonly rejected: readonly OptionalRequest[];
 }
 
 export interface NodeFacts extends PlacedNode, Readings {
   /** `host:port`, with the announced hostname if there is one. */
   readonly address: string;
+  readonly hostname?: string | undefined;
   readonly domainName: string;
   readonly slots: NodeLine["slots"];
   /** The node's flags in the entry node's view. */

@@ -7,6 +7,7 @@ export type Severity = (typeof SEVERITIES)[number];
 
 /** Scripts depend on these IDs. Findings of equal severity are reported in this order. */
 export const FINDING_IDS = [
+  "host-down",
   "cluster-down",
   "slots-uncovered",
   "node-unreachable",
@@ -33,6 +34,7 @@ export const FINDING_IDS = [
   "no-persistence",
   "snapshots-only",
   "certificate-expiring",
+  "certificate-mismatch",
   "no-authentication",
   "bus-unprotected",
   "no-masterauth",

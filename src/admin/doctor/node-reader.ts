@@ -4,9 +4,11 @@ import type { CommandLink } from "../../client/command-link.ts";
 import { isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { daysUntil } from "../../io/tls/expiry.ts";
+import type { TlsSession } from "../../io/transport/connection.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { errorReplyOf } from "../live-cluster.ts";
+import type { NodeLine } from "../node-view.ts";
 import type { Fields, OptionalRequest, Readings } from "./facts.ts";
 
 /** The timeout of a connection attempt and of each request. A node that takes longer is unreachable. */
@@ -31,22 +33,30 @@ export class NodeReader {
     private readonly denied: Set<OptionalRequest>,
   ) {}
 
-  /** Rejects if the connection fails, or if the node cannot serve requests, as while it loads its data. */
-  async read(isCluster: boolean): Promise<Readings> {
-    const [info, clusterInfo, config, users] = await Promise.all([
+  /**
+   * Rejects if the connection fails, or if the node cannot serve requests, as while it loads its data.
+   * @param line the node's line in the cluster. Undefined for a standalone server.
+   */
+  async read(line?: NodeLine): Promise<Readings> {
+    const [session, info, clusterInfo, config, users] = await Promise.all([
+      this.#tlsSession(),
       this.info(),
-      isCluster ? this.ask("CLUSTER INFO").then(fieldsIn) : undefined,
+      line !== undefined ? this.ask("CLUSTER INFO").then(fieldsIn) : undefined,
       this.ask("CONFIG GET", "*", ...HIDDEN_DIRECTIVES),
       this.ask("ACL LIST"),
     ]);
     const userLines = Array.isArray(users) ? users.map(String) : undefined;
     this.userList = userLines?.join("\n");
+    const { host, tlsServerName } = this.link.target;
+    const names =
+      line === undefined || tlsServerName ? undefined : [line.ip || host, line.hostname ?? []].flat();
     return {
       info,
       clusterInfo,
       settings: config === undefined ? undefined : settingsIn(config),
       openUsers: userLines && openUsersIn(userLines),
-      certificateDays: await this.#certificateDays(info),
+      certificateDays: certificateDaysOf(info, session),
+      certifiedNames: session?.isPeerValidFor && names?.filter(session.isPeerValidFor),
       rejected: this.#rejected,
     };
   }
@@ -68,19 +78,23 @@ export class NodeReader {
     return undefined;
   }
 
-  /** Only slotmesh reports its certificates in INFO. A TLS handshake shows another server's own certificate. */
-  async #certificateDays(info: Fields | undefined): Promise<Map<string, number>> {
-    const days = new Map<string, number>();
-    for (const role of ["server", "client", "ca"]) {
-      const value = info?.get(`tls_${role}_cert_expires_in_days`);
-      if (value !== undefined) days.set(role, Number(value));
-    }
-    if (days.has("server") || this.link.target.tls === undefined) return days;
+  async #tlsSession(): Promise<TlsSession | undefined> {
+    if (this.link.target.tls === undefined) return undefined;
     const connection = await connectTo(this.link.target, TIMEOUT_MS).catch(() => undefined);
     connection?.close();
-    const expiresAtMs = connection?.tls?.peerExpiresAtMs;
-    return expiresAtMs === undefined ? days : days.set("server", daysUntil(expiresAtMs));
+    return connection?.tls;
   }
+}
+
+/** Only slotmesh reports its certificates in INFO. A TLS handshake shows another server's own certificate. */
+function certificateDaysOf(info: Fields | undefined, session: TlsSession | undefined): Map<string, number> {
+  const days = new Map<string, number>();
+  if (session?.peerExpiresAtMs !== undefined) days.set("server", daysUntil(session.peerExpiresAtMs));
+  for (const role of ["server", "client", "ca"]) {
+    const value = info?.get(`tls_${role}_cert_expires_in_days`);
+    if (value !== undefined) days.set(role, Number(value));
+  }
+  return days;
 }
 
 const fieldsIn = (reply: ReplyValue | undefined): Fields | undefined =>

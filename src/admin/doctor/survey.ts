@@ -24,7 +24,7 @@ interface Visit {
   readonly reader?: NodeReader;
 }
 
-type Position = PlacedNode & Pick<NodeFacts, "address" | "domainName" | "slots" | "flags">;
+type Position = PlacedNode & Pick<NodeFacts, "address" | "hostname" | "domainName" | "slots" | "flags">;
 
 /** Surveys a cluster repeatedly without repeating denied requests or an unchanged comparison of users. */
 export class ClusterSurveyor {
@@ -55,6 +55,7 @@ export class ClusterSurveyor {
         ...placed,
         ...visits[i]!.facts,
         address: host === "" ? id : addressText({ host, port }),
+        hostname,
         domainName: nameOf(placed.domain) || "unknown",
         slots,
         flags,
@@ -84,7 +85,7 @@ export class ClusterSurveyor {
         line,
         node,
         reader,
-        facts: { ...(await reader.read(true)), view: summaryOf(node.initialView) },
+        facts: { ...(await reader.read(line)), view: summaryOf(node.initialView) },
       };
     } catch (error) {
       if (!(error instanceof OperatorError)) throw error;
@@ -99,7 +100,7 @@ export class ClusterSurveyor {
 export async function surveyServer(target: Target): Promise<Survey> {
   const address = addressText(target);
   const readings = await withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), (link) =>
-    new NodeReader(link, new Set()).read(false),
+    new NodeReader(link, new Set()).read(),
   ).catch((error: unknown) => Promise.reject(new OperatorError(`${address}: ${reasonOf(error)}`)));
   const { info } = readings;
   // The proxy calls itself standalone, but lists its shards.

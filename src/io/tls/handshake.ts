@@ -177,6 +177,8 @@ export class Handshake implements Resource, SocketReceiver {
       const name: unknown = peer.certificate?.subject?.CN;
       if (typeof name === "string") this.#session.peerCommonName = name;
       if (peer.certificate?.valid_to) this.#session.peerExpiresAtMs = Date.parse(peer.certificate.valid_to);
+      const { certificate } = peer;
+      if (!role.isServer) this.#session.isPeerValidFor = (host) => isValidFor(host, certificate!);
     }
     // The address is missing if the peer has already reset the connection.
     if (!socket.remoteAddress) return this.close();
@@ -223,7 +225,8 @@ function verifyPeer(
   if (authorities?.length === 0) return new TlsError("unknown-ca");
   const error = runtimeName === "Deno" ? verifyChain(certificate, purpose, authorities) : undefined;
   if (error !== undefined) return error;
-  const isMatch =
-    name === undefined || builtin("node:tls").checkServerIdentity(name, certificate) === undefined;
-  return isMatch ? undefined : new TlsError("wrong-name", name);
+  return name === undefined || isValidFor(name, certificate) ? undefined : new TlsError("wrong-name", name);
 }
+
+const isValidFor = (name: string, certificate: NonNullable<TlsPeer["certificate"]>): boolean =>
+  builtin("node:tls").checkServerIdentity(name, certificate) === undefined;

@@ -110,6 +110,8 @@ export interface TlsSession {
   readonly peerCommonName: string | undefined;
   /** When the peer's verified certificate expires, in Unix milliseconds. Undefined without a certificate. */
   readonly peerExpiresAtMs: number | undefined;
+  /** Returns true if the server's certificate is valid for a name or an IP address. Only on the client's side. */
+  readonly isPeerValidFor?: (name: string) => boolean;
   /**
    * The reason why the connection failed, if TLS explains it. Read it in the `closed` callback. In TLS 1.3, a
    * server rejects a client certificate only after `connect` has resolved.

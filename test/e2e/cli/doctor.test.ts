@@ -209,3 +209,20 @@ test("a sentinel and a proxy are refused", async () => {
       output: `slotmesh doctor: 127.0.0.1:${port} is a ${kind}: give the address of a master or a replica\n`,
     });
 });
+
+test("a node with the certificate of another machine is found, unless all certificates have the name in --sni", async () => {
+  const ca = new TestCa(tempDir(scope));
+  const tls = ca.issue("node", { hosts: ["127.0.0.1", "common.test"] });
+  const foreign = ca.issue("node", { hosts: ["10.0.0.11", "common.test"] });
+  const flags = { ...CLUSTER, "tls-cluster": "yes", "tls-auth-clients": "no" };
+  const servers = await Promise.all([1, 2].map(() => startSlotmesh(scope, flags, { password, tls })));
+  const [, second] = await form(servers, 2);
+  await second!.ok("CONFIG", "SET", ...Object.entries(foreign.flags).flat());
+  const args = [servers[0]!.port, ...tls.cliArgs];
+  expect((await slotmesh("doctor", ...args)).output).toMatch(
+    new RegExp(
+      `serious certificate-mismatch\\n.* not valid for 127.0.0.1.*\\n  nodes:  127.0.0.1:${servers[1]!.port}\\n`,
+    ),
+  );
+  expect((await doctor(...args, "--sni", "common.test")).join()).not.toContain("certificate-mismatch");
+});

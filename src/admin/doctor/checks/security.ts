@@ -25,6 +25,7 @@ const requiresCertificate = ({ settings }: NodeFacts): boolean =>
 
 export function* checkSecurity(survey: Survey): Iterable<Draft> {
   yield* checkCertificates(survey.nodes);
+  yield* checkNames(survey.nodes);
   yield* checkClients(survey);
   if (survey.isCluster) yield* checkPeers(survey.nodes);
 }
@@ -46,6 +47,34 @@ function* checkCertificates(nodes: readonly NodeFacts[]): Iterable<Draft> {
       };
     }
   }
+}
+
+/** Returns the name or address to which the cluster redirects clients. */
+const endpointOf = ({ settings, hostname, host }: NodeFacts): string =>
+  (settings?.get("cluster-preferred-endpoint-type") === "hostname" && hostname) || host;
+
+/**
+ * Nodes do not verify names, so only clients notice a wrong certificate. It is serious if another node's
+ * certificate fits better. Otherwise the clients probably verify no name, or a common one.
+ */
+function* checkNames(nodes: readonly NodeFacts[]): Iterable<Draft> {
+  const checked = nodes.filter(({ certifiedNames }) => certifiedNames !== undefined);
+  const isValid = (node: NodeFacts): boolean => node.certifiedNames!.includes(endpointOf(node));
+  const hasOwnName = ({ certifiedNames }: NodeFacts): boolean => certifiedNames!.length > 0;
+  const isSerious = (node: NodeFacts): boolean => checked.some(hasOwnName(node) ? isValid : hasOwnName);
+  for (const [isOutlier, group] of groupBy(
+    checked.filter((node) => !isValid(node)),
+    isSerious,
+  ))
+    yield {
+      id: "certificate-mismatch",
+      severity: isOutlier ? "serious" : "warning",
+      message: `The certificate of ${count(group.length, "node")} is not valid for ${listOf(group.map(endpointOf))}. Clients that verify names cannot connect.`,
+      remedy: isOutlier
+        ? "Give each machine its own certificate in tls-cert-file, with that name or address in subjectAltName."
+        : "Add the name or address to subjectAltName, or change cluster-preferred-endpoint-type. If all clients verify one common name, pass it to doctor in --sni.",
+      nodes: group,
+    };
 }
 
 function* checkClients({ nodes, isAnonymous, isCluster }: Survey): Iterable<Draft> {

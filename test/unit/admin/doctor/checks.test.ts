@@ -85,6 +85,13 @@ const acks = (layout: string, needed: number, changes: Changes = {}): Survey =>
   cluster(layout, { all: { settings: { "cluster-write-acks": needed } }, ...changes });
 const certificate = (role: string, days: number): Survey =>
   safe({ "a:1": { certificateDays: new Map([[role, days]]) } });
+/** @param names the names in the certificate of each host */
+function certified(names: Record<string, string[]>, endpoint = "ip"): Survey {
+  const survey = safe({ all: { settings: { "cluster-preferred-endpoint-type": endpoint } } });
+  for (const node of survey.nodes)
+    Object.assign(node, { hostname: `${node.host}.test`, certifiedNames: names[node.host] });
+  return survey;
+}
 const open = (user: string, settings: Values = {}): Survey =>
   safe({ "a:1": { openUsers: [user], settings } });
 const sized = (usedBytes: number, replica: Values): Survey =>
@@ -110,6 +117,34 @@ const FULL = { maxmemory: 100 };
 type Case = readonly [name: string, survey: Survey, severity?: Severity, nodes?: string];
 
 const CASES: Record<FindingId, readonly Case[]> = {
+  "host-down": [
+    ["all its nodes", safe({ "b:1": DOWN, "b:2": DOWN }), "serious", "b:1 b:2"],
+    ["a host with a spare replica", cluster("abcd bca cab", { "d:1": DOWN }), "warning", "d:1"],
+    ["one of its nodes", safe({ "b:1": DOWN })],
+    [
+      "a node that is loading",
+      safe({ "b:1": DOWN, "b:2": { failure: { kind: "unreachable", reason: "LOADING data" } } }),
+    ],
+    ["nodes that reject the login", safe({ "b:1": DENIED, "b:2": DENIED })],
+  ],
+  "certificate-mismatch": [
+    ["another host's certificate", certified({ a: ["a"], b: ["b"], c: [] }), "serious", "c:2 c:3"],
+    [
+      "another host's name",
+      certified({ a: ["a.test"], b: [], c: ["c.test"] }, "hostname"),
+      "serious",
+      "b:1 b:2",
+    ],
+    [
+      "names, but redirections to addresses",
+      certified({ a: ["a.test"], b: ["b.test"], c: ["c.test"] }),
+      "warning",
+      ALL,
+    ],
+    ["one certificate without names", certified({ a: [], b: [], c: [] }), "warning", ALL],
+    ["names", certified({ a: ["a.test"], b: ["b.test"], c: ["c.test"] }, "hostname")],
+    ["addresses", certified({ a: ["a"], b: ["b"], c: ["c"] })],
+  ],
   "cluster-down": [
     ["state fail", safe({ "b:2": { clusterInfo: fields({ cluster_state: "fail" }) } }), "serious", "b:2"],
     ["state ok", safe({ all: { clusterInfo: fields({ cluster_state: "ok" }) } })],
@@ -476,4 +511,18 @@ test("a user is open if it is enabled, needs no password and may do more than a 
       "user selector on nopass -@all (~a* -@all +get)",
     ]),
   ).toEqual(["default", "selector"]);
+});
+
+test("a host that is down comes first, and the other remedies defer to it", () => {
+  const [first, ...others] = diagnose(safe({ "b:1": DOWN, "b:2": DOWN })).findings;
+  expect(first).toMatchObject({
+    message: "Host b is down: none of its nodes answers.",
+    remedy: expect.stringContaining("A lost host"),
+  });
+  expect(others.map(({ id }) => id)).toContain("no-replica");
+  for (const { remedy } of others) expect(remedy).toStartWith("Resolve host-down first.");
+  expect(diagnose(safe({ "b:1": DOWN, "b:2": DOWN, "c:2": DOWN, "c:3": DOWN })).findings[0]).toMatchObject({
+    message: expect.stringContaining("Hosts b, c are down"),
+    remedy: expect.stringContaining("A lost majority"),
+  });
 });
