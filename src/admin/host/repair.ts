@@ -12,6 +12,7 @@ import { OperatorError } from "../operator-error.ts";
 import { repairPlacement } from "../placement/repair.ts";
 import { giveShareOfSlots } from "../placement/new-masters.ts";
 import type { HostLog, RecordStore } from "./host.ts";
+import { countOperations } from "./operation-lock.ts";
 import { type Activity, readState, type SharedState } from "./shared-state.ts";
 
 /** The longest random delay after two hosts have tried to start a repair at the same time. */
@@ -31,19 +32,23 @@ export class HostRepair {
   constructor(private readonly parts: RepairParts) {}
 
   /**
-   * Returns false, without a change, if another host is repairing or stopping. A host first announces its repair
-   * and then reads the others' states, so two hosts never both proceed. Rejects with an OperatorError.
+   * Returns false, without a change, if another host is repairing or stopping, or an operator's operation runs. A
+   * host first announces its repair and then reads the others' states, so two never both proceed. Rejects with an
+   * OperatorError.
    * @param entry a node of this host, with its view
    */
   async run(entry: { address: Address; view: NodeView }, addShards: boolean): Promise<boolean> {
     const { state, targetOf } = this.parts;
-    const others = entry.view.nodes
-      .filter((line) => !isUnreachable(line) && !this.#isOwn(entry.address, line))
-      .map(({ ip, port }) => ({ host: ip, port }));
-    if (await this.#isAny(others, "repair", "stop")) return false;
+    const nodes = entry.view.nodes
+      .filter((line) => !isUnreachable(line))
+      .map(({ ip, port }) => ({ host: ip || entry.address.host, port }));
+    const others = nodes.filter(({ host, port }) => !this.#isOwn(entry.address, { ip: host, port }));
+    const isBusy = async (): Promise<boolean> =>
+      (await this.#isAny(others, "repair", "stop")) || (await countOperations(this.parts.ask, nodes)) > 0;
+    if (await isBusy()) return false;
     await state.change({ activity: "repair" });
     try {
-      if (!(await this.#isAny(others, "repair", "stop"))) {
+      if (!(await isBusy())) {
         this.#cluster = await LiveCluster.connect(targetOf(entry.address));
         await this.#repair(this.#cluster, others, addShards);
         return true;
@@ -81,7 +86,7 @@ export class HostRepair {
 
   #isOwn({ host }: Address, { ip, port }: { ip: string; port: number }): boolean {
     const { firstPort, nodes } = this.parts.state.current;
-    return (ip === host || ip === "") && port >= firstPort && port < firstPort + nodes;
+    return ip === host && port >= firstPort && port < firstPort + nodes;
   }
 
   async #isAny(nodes: readonly Address[], ...activities: readonly Activity[]): Promise<boolean> {

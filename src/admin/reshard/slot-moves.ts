@@ -9,7 +9,7 @@ import { copyFunctions } from "../functions.ts";
 import { CLEANUP_TIMEOUT_MS, type Dialogue } from "../dialogue.ts";
 import type { Capacity } from "./memory/capacity.ts";
 import { requireMoveAccess } from "./permissions.ts";
-import { type LiveCluster, NodeReplyError } from "../live-cluster.ts";
+import { isAlive, type LiveCluster, NodeReplyError } from "../live-cluster.ts";
 import { ONE_PER_SLOT } from "./size/planner.ts";
 import { applyMoves, splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 import type { Survey } from "./survey.ts";
@@ -25,7 +25,7 @@ import {
   type Pair,
 } from "./transfer/dialect.ts";
 import { KeyByKeyMigration, MAX_GROUP, MAY_BE_OPEN } from "./transfer/key-by-key.ts";
-import { findObstacle } from "./transfer/obstacles.ts";
+import { findObstacle, missingReplicas } from "./transfer/obstacles.ts";
 
 /** An atomic batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
 export const MAX_KEYS_PER_BATCH = 100_000;
@@ -58,6 +58,8 @@ export class SlotMoves {
   readonly #keys: number;
   /** The dialects by node ID, which `check` reads. */
   readonly #dialects = new Map<string, Dialect>();
+  /** A sentence for each target that would refuse writes to its new slots. */
+  #replicaWarnings: readonly string[] = [];
   #movedSlots = 0;
   #movedKeys = 0;
   /** The batch that is being migrated. */
@@ -100,6 +102,7 @@ export class SlotMoves {
       ),
       ...(this.#planned.some(isKeyByKey) ? [KEY_BY_KEY_NOTE] : []),
       ...notes,
+      ...this.#replicaWarnings.map((warning) => `Warning: ${warning}`),
       ...(this.isEmpty && load?.isUneven
         ? ["The load is uneven, but no available move would improve it."]
         : []),
@@ -122,6 +125,26 @@ export class SlotMoves {
       const obstacle = await findObstacle(this.#pairOf(move), move.slots, this.survey.keys);
       if (obstacle !== undefined) throw new OperatorError(`${obstacle} Nothing was changed.`);
     }
+    this.#replicaWarnings = await this.#findMissingReplicas();
+  }
+
+  /** @param names the directives to check. Default: all that require replicas. */
+  async #findMissingReplicas(names?: readonly string[]): Promise<string[]> {
+    const sentences = Array.from(new Set(this.#moves.map(({ target }) => target)), (id) => {
+      const replicas = this.survey.nodes.filter((line) => line.masterId === id && isAlive(line));
+      return missingReplicas(this.cluster.node(id), names, replicas.length);
+    });
+    return (await Promise.all(sentences)).filter((sentence) => sentence !== undefined);
+  }
+
+  /**
+   * An import waits for the acknowledgements of the target's replicas. `check` only warns, because `add-node` must
+   * still introduce the new master: no replica can attach to it earlier.
+   */
+  async #requireReplicas(): Promise<void> {
+    const [obstacle] =
+      this.#replicaWarnings.length === 0 ? [] : await this.#findMissingReplicas(["cluster-write-acks"]);
+    if (obstacle !== undefined) throw new OperatorError(`${obstacle} No slots were moved.`);
   }
 
   /** @param beforeBatch can delay the next batch, or end the run by rejecting */
@@ -134,6 +157,7 @@ export class SlotMoves {
     dialogue.cleanUp = () => this.#interrupt().then(cleanUp);
     try {
       if (this.#dialects.size === 0) await this.check();
+      await this.#requireReplicas();
       await this.#checkPermissions();
       await this.#provideFunctions();
       for (const move of this.#moves) await this.#runMove(move, startedAtMs, beforeBatch);

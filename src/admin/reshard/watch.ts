@@ -2,6 +2,7 @@
 // decides to. Once the watch has started, a failure only makes it wait.
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import type { Dialogue } from "../dialogue.ts";
+import { exclusively } from "../host/operation-lock.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, type NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
@@ -111,7 +112,7 @@ class Watcher {
     this.#policy.onMovesStarted(
       plan.moves.map(({ slots, target }) => ({ slots, targetShard: shardOf(survey.nodes, target) })),
     );
-    await moves.run(() => this.#surveyIfHealthy());
+    await exclusively(this.cluster, this.dialogue, () => moves.run(() => this.#surveyIfHealthy()));
   }
 
   /** Waits for running migrations, including those of other operators. Rejects if any node is unreachable. */

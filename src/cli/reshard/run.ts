@@ -6,6 +6,7 @@ import { addNode } from "../../admin/membership/add-node.ts";
 import { TerminalDialogue } from "../dialogue.ts";
 import { drain } from "../../admin/membership/drain.ts";
 import { failover } from "../../admin/failover.ts";
+import { exclusively } from "../../admin/host/operation-lock.ts";
 import { connectCluster } from "../command-line/connection.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readOptions } from "./options.ts";
@@ -22,9 +23,12 @@ export async function runOperation(operation: Operation, args: readonly string[]
     const dialogue = new TerminalDialogue(options);
     if (options.isWatching) onOutputClosed(() => dialogue.interrupt());
     const cluster = await connectCluster(options.entry);
+    const run = (): Promise<void> =>
+      (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, dialogue);
     if (options.isWatching) await watchLoad(cluster, options, dialogue);
-    else if (options.isPlacement) await rebalancePlacement(cluster, options, dialogue);
-    else await RUN[operation](cluster, options, dialogue);
+    else if (operation === "failover" || options.isDryRun)
+      await run(); // a failover may be urgent
+    else await exclusively(cluster, dialogue, run);
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

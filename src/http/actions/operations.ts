@@ -2,6 +2,7 @@
 import { count } from "../../admin/counts.ts";
 import type { Dialogue } from "../../admin/dialogue.ts";
 import { failover, sentinelFailover } from "../../admin/failover.ts";
+import { exclusively } from "../../admin/host/operation-lock.ts";
 import { queryNodes } from "../../admin/keys/node-queries.ts";
 import { LiveCluster } from "../../admin/live-cluster.ts";
 import type { Snapshot } from "../../admin/monitor/model.ts";
@@ -32,7 +33,8 @@ export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nod
     async run(dialogue, own) {
       const cluster = await LiveCluster.connect(target);
       own(cluster);
-      await operate(cluster, { ...DEFAULTS, ...options }, dialogue);
+      const run = (): Promise<void> => operate(cluster, { ...DEFAULTS, ...options }, dialogue);
+      await (operate === failover ? run() : exclusively(cluster, dialogue, run));
     },
   });
   switch (request.kind) {

@@ -68,12 +68,18 @@ export async function findObstacle(
     : undefined;
 }
 
-/** Returns a sentence if the master refuses writes for lack of replicas. */
-export async function missingReplicas(node: LiveNode): Promise<string | undefined> {
-  const names = ["cluster-write-acks", "min-replicas-to-write"];
+/**
+ * Returns a sentence if the master refuses writes for lack of replicas.
+ * @param expected the number of replicas that are connected or about to connect, if known
+ */
+export async function missingReplicas(
+  node: LiveNode,
+  names: readonly string[] = ["cluster-write-acks", "min-replicas-to-write"],
+  expected = 0,
+): Promise<string | undefined> {
   const settings = await readSettings(node, ...names).catch(ignoreErrorReply);
   const info = infoFields((await node.text("INFO", "replication").catch(ignoreErrorReply)) ?? "");
-  const connected = Number(info.get("connected_slaves") ?? Infinity);
+  const connected = Math.max(expected, Number(info.get("connected_slaves") ?? Infinity));
   const name = names.find((each) => Number(settings?.get(each)) > connected);
   return (
     name &&

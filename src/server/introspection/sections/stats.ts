@@ -1,5 +1,6 @@
 // The Stats section of INFO, and CONFIG RESETSTAT.
 import type { Field } from "../../../resp/info-fields.ts";
+import { OPERATION_CHANNEL, OPERATIONS_FIELD } from "../../../resp/operation-channel.ts";
 import type { Stats } from "../../base/stats.ts";
 import type { Parts } from "../parts.ts";
 
@@ -35,6 +36,7 @@ export function statsFields(parts: StatsParts): readonly Field[] {
   const { totals } = stats;
   const { currentExceededMs } = eviction;
   const kilobytes = (rate: Parameters<Stats["rate"]>[0]): string => (stats.rate(rate) / 1024).toFixed(2);
+  const operations = pubsub.subscriberCount("channel", OPERATION_CHANNEL);
   return [
     ["total_connections_received", totals.connections],
     ["total_commands_processed", totals.commands],
@@ -65,6 +67,7 @@ export function statsFields(parts: StatsParts): readonly Field[] {
     ["pubsub_channels", pubsub.channelCount],
     ["pubsub_patterns", pubsub.patternCount],
     ["pubsubshard_channels", pubsub.shardChannelCount],
+    ...(operations === 0 ? [] : [[OPERATIONS_FIELD, operations] as const]),
     ["latest_fork_usec", 0],
     ["total_forks", 0],
     ["migrate_cached_sockets", migration.cachedLinkCount],

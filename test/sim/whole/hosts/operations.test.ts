@@ -1,0 +1,83 @@
+// An operator's operations and the repairs of the hosts run one at a time.
+import { expect } from "bun:test";
+import type { Dialogue } from "../../../../src/admin/dialogue.ts";
+import { exclusively } from "../../../../src/admin/host/operation-lock.ts";
+import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import { drain } from "../../../../src/admin/membership/drain.ts";
+import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
+import { scenario } from "../steps.ts";
+import { type SimHost, SimHosts } from "./hosts.ts";
+
+const HOSTS = { hosts: 3, nodes: 2, replicas: 1 };
+const OPTIONS = { node: "", by: "slots", weights: new Map<string, number>(), replicaOf: undefined } as const;
+
+async function connect(
+  host: SimHost,
+): Promise<{ cluster: LiveCluster; dialogue: Dialogue; lines: string[] }> {
+  const lines: string[] = [];
+  const dialogue: Dialogue = {
+    interruptMessage: undefined,
+    cleanUp: async () => {},
+    confirm: async (plan) => lines.push(plan) > 0,
+    printLine: (line) => void lines.push(line),
+    showProgress: () => {},
+  };
+  return { cluster: await LiveCluster.connect({ host: host.ip, port: 7000 }), dialogue, lines };
+}
+
+scenario("a drain waits until a new host has taken its share", async (sim) => {
+  const group = await SimHosts.start(sim, HOSTS);
+  const added = group.addHost().start();
+  const isRepairing = async (): Promise<boolean> =>
+    String(await added.call(0, "CONFIG", "GET", "cluster-host-state").catch(String)).includes(
+      "activity=repair",
+    );
+  await sim.until("the new host repairs", isRepairing, 60_000, 1);
+  const { cluster, dialogue, lines } = await connect(group.hosts[0]!);
+  await exclusively(cluster, dialogue, () => drain(cluster, { ...OPTIONS, node: added.ip }, dialogue));
+  expect(lines[0]).toBe(`waiting for the host ${added.ip} to repair the placement`);
+  added.kill();
+  await group.untilSafe();
+});
+
+scenario("a host and a second operator wait for an operation", async (sim) => {
+  const group = await SimHosts.start(sim, HOSTS);
+  const [first, second] = [await connect(group.hosts[0]!), await connect(group.hosts[1]!)];
+  let hasSecondRun = false;
+  await exclusively(first.cluster, first.dialogue, async () => {
+    void sim.spawn(exclusively(second.cluster, second.dialogue, async () => void (hasSecondRun = true)));
+    const added = group.addHost().start();
+    await sim.sleep(15_000);
+    expect(added.problem).toBe("taking over replicas and slots");
+    expect([hasSecondRun, second.lines]).toEqual([
+      false,
+      ["waiting for another rebalance, drain or add-node to finish"],
+    ]);
+  });
+  await group.untilSafe();
+  await sim.until("the second operation has run", () => hasSecondRun);
+});
+
+for (const [directive, outcome] of [
+  ["cluster-write-acks", "No slots were moved."],
+  ["min-replicas-to-write", "done"],
+] as const)
+  scenario(`a rebalance names a target that lacks the replicas of ${directive}`, async (sim) => {
+    const group = await SimHosts.start(sim, { ...HOSTS, directives: { [directive]: 1 } });
+    const [first, , last] = group.hosts as [SimHost, SimHost, SimHost];
+    await last.stop();
+    const failures = async (host: SimHost, i: number): Promise<number> =>
+      String(await host.call(i, "CLUSTER", "NODES")).match(/,fail /g)?.length ?? 0;
+    for (const host of group.running)
+      for (const i of [0, 1])
+        await sim.until("the host has failed", async () => (await failures(host, i)) === 2);
+    const { cluster, dialogue, lines } = await connect(first);
+    const { nodes } = cluster.entry.initialView;
+    const bare = nodes.find(({ ip }) => ip === last.ip)!.masterId!;
+    const weights = new Map([[bare, 1.1]]);
+    const result = await rebalance(cluster, { ...OPTIONS, weights }, dialogue).then(() => "done", String);
+    expect(lines[0]).toMatch(
+      new RegExp(`Warning: \\S+ refuses writes: it has 0 replicas and ${directive} 1`),
+    );
+    expect(result).toEndWith(outcome);
+  });
