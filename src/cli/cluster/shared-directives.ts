@@ -28,7 +28,7 @@ const PER_NODE_DIRECTIVES = [
   "unixsocket",
 ] as const;
 
-/** Sharing these ports is right only behind a gateway that can tell the nodes apart. */
+/** Sharing these ports is right only behind a gateway that distinguishes the nodes. */
 const ANNOUNCED_PORTS = [
   "replica-announce-port",
   "cluster-announce-client-port",
