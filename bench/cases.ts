@@ -26,6 +26,7 @@ import { run as peers } from "./peers/index.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
 import { run as persistence } from "./persistence.ts";
+import { run as loading } from "./persistence/loading.ts";
 import { run as rolling } from "./cluster/rolling-restart.ts";
 import { run as placement } from "./cluster/placement.ts";
 import { run as proxy } from "./proxy.ts";
@@ -163,6 +164,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "RDB and AOF",
     needs: ["redis-server", "redis-benchmark"],
   },
+  loading: { run: loading, seconds: 200, topic: "loading values around the encoding thresholds", needs: [] },
   migration: {
     run: migration,
     seconds: 420,

@@ -14,8 +14,8 @@ bun bench all                   every benchmark
 bun bench wire memory           the named benchmarks
 bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for peers and node
 bun bench commands --only xadd  only rows whose name contains the text (peers, node, memory, commands,
-                                bits, elements, drops, scripts, copy, json, search)
-bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search);
+                                bits, elements, drops, scripts, copy, json, search, loading)
+bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search, loading);
                                 default: 1000000
 bun bench --quick               a small fraction of the work, as a smoke test
 bun bench --json figures.json   the result file; default: .bench/latest.json

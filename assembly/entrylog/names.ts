@@ -5,6 +5,7 @@
 //   named block      | name length u32 | name offset in the block u32 | … | name |
 import { Bytes, compare } from "../base/bytes";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
+import { sortRecords } from "../heap/sort";
 
 /** Index of the name that `findName` last found, or its insertion position if it was not found. */
 export let nameIndex: u32 = 0;
@@ -50,6 +51,36 @@ export function findName(names: usize, ptr: usize, length: u32): usize {
   }
   nameIndex = low;
   return 0;
+}
+
+/** Makes the next `insertName` append its block, in place of a `findName`. End with `sortNames`. */
+export function seekNamesEnd(names: usize): void {
+  nameIndex = Names.count(names);
+}
+
+@unmanaged
+class NameCell {
+  block: usize;
+
+  isAfter(other: NameCell): bool {
+    return isNameAfter(this.block, other.block);
+  }
+}
+
+function isNameAfter(block: usize, other: usize): bool {
+  return compare(Name.ptr(block), Name.length(block), Name.ptr(other), Name.length(other)) > 0;
+}
+
+/** Returns false if out of memory. */
+export function sortNames(names: usize): bool {
+  return sortRecords<NameCell>(Names.array(names), Names.count(names));
+}
+
+/** Returns true if the names are sorted and distinct. */
+export function areNamesAscending(names: usize): bool {
+  for (let i: u32 = 1; i < Names.count(names); i++)
+    if (!isNameAfter(Names.at(names, i), Names.at(names, i - 1))) return false;
+  return true;
 }
 
 /** Grows the array if it is full. Returns false if out of memory. */

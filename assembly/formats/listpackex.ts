@@ -33,9 +33,14 @@ export function tripleTime(triple: usize): u64 {
   return readTime(timeElement(triple));
 }
 
+/** Returns the size of a time element. */
+export function timeBytes(atMs: u64): u32 {
+  return integerSize(storedTime(atMs));
+}
+
 /** Returns by how many bytes `setTripleTime` grows the listpack. The result may be negative. */
 export function timeGrowth(triple: usize, atMs: u64): i32 {
-  return <i32>integerSize(storedTime(atMs)) - <i32>elementBytes(timeElement(triple));
+  return <i32>timeBytes(atMs) - <i32>elementBytes(timeElement(triple));
 }
 
 /** Sets a triple's time and moves the triple: before all with the same time, or to the end for NEVER. */
@@ -81,9 +86,9 @@ function reverse(start: usize, end: usize): void {
   }
 }
 
-/** Completes the last triple, whose field and value were just appended, as a field without an expiry. */
-export function appendNoTime(lp: usize): void {
-  writeInteger(replaceBytes(lp, Listpack.end(lp), 0, NO_TIME_BYTES, 1), 0);
+/** Completes the last triple, whose field and value were just appended. Does not sort it. */
+export function appendTime(lp: usize, atMs: u64): void {
+  writeInteger(replaceBytes(lp, Listpack.end(lp), 0, timeBytes(atMs), 1), storedTime(atMs));
 }
 
 /** Converts a listpack of pairs in place. It grows by NO_TIME_BYTES per pair. */

@@ -34,7 +34,7 @@ import { KEEP_TIME, NEVER } from "../base/fieldtime";
 import { INDEX_BYTES } from "../table/deadlines";
 import { ItemExpiry } from "../table/itemexpiry";
 import { TimedHash } from "../kinds/timedhash";
-import { NO_TIME_BYTES, appendNoTime, setTripleTime, timeGrowth, tripleTime } from "../formats/listpackex";
+import { NO_TIME_BYTES, appendTime, setTripleTime, timeGrowth, tripleTime } from "../formats/listpackex";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { Events } from "../keyspace/events";
 import { removeFound } from "../keyspace/slottable";
@@ -188,7 +188,7 @@ function appendPair(entry: usize, field: usize, fieldLength: u32, value: usize, 
   const lp = Entry.value(hash);
   const at = replaceBytes(lp, Listpack.end(lp), 0, size, 2);
   writeElement(writeElement(at, field, fieldLength), value, length);
-  if (hasTriples(hash)) appendNoTime(lp);
+  if (hasTriples(hash)) appendTime(lp, NEVER);
   return hash;
 }
 

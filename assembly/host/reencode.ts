@@ -22,11 +22,10 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
-import { NEVER } from "../base/fieldtime";
-import { Intset } from "../formats/intset";
+import { INTSET_HEAD, Intset } from "../formats/intset";
 import { LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
-import { elementSize, integerSize } from "../formats/listpackelement";
-import { NO_TIME_BYTES } from "../formats/listpackex";
+import { elementSize } from "../formats/listpackelement";
+import { timeBytes } from "../formats/listpackex";
 import { fitsListpack, recordBytesFor, tableFrom } from "../hash/convert";
 import { countFields, isSmallPair } from "../hash/value";
 import { roundUp, sizeOf } from "../heap/heap";
@@ -38,7 +37,8 @@ import { Element } from "../kinds/element";
 import { beginElements, externalBytes, freeEntry, isInlineValue, nextElement } from "../kinds/kind";
 import { TimedHash } from "../kinds/timedhash";
 import { built, resumeBuild, siblingOf, siblingWithRecord, trimBuilt } from "../rdb/builder";
-import { addNewField, markAsTriples } from "../rdb/hash/builder";
+import { addElementField, expectFields, finishFields } from "../rdb/hash/builder";
+import { addToSet, finishMembers } from "../rdb/setbuilder";
 import { fitsPacked, packedCopy } from "../rdb/zsetbuilder";
 import { copySet, maxMembers } from "../set/add";
 import { SetValue } from "../set/value";
@@ -143,7 +143,7 @@ function mayPackHash(entry: usize): bool {
     if (!isSmallPair(Element.textLength, Element.valueLength, count)) return false;
     if (!fitsListpack(Element.expireAtMs)) return false;
     bytes += elementSize(Element.text, Element.textLength) + elementSize(Element.value, Element.valueLength);
-    if (isTimed) bytes += Element.expireAtMs == NEVER ? NO_TIME_BYTES : integerSize(<i64>Element.expireAtMs);
+    if (isTimed) bytes += timeBytes(Element.expireAtMs);
   }
   return roundUp(sizeWith(entry, bytes)) < totalBytes(entry);
 }
@@ -153,18 +153,26 @@ function packedHash(entry: usize): usize {
   if (empty == 0) return 0;
   emptyListpack(Entry.value(empty));
   resumeBuild(empty);
-  let isBuilt = !TimedHash.is(entry) || markAsTriples();
-  for (beginElements(entry); isBuilt && nextElement();)
-    isBuilt = addNewField(
-      Element.text,
-      Element.textLength,
-      Element.value,
-      Element.valueLength,
-      Element.expireAtMs,
-    );
-  if (!isBuilt) freeEntry(built);
+  let isBuilt = expectFields(countFields(entry), TimedHash.is(entry));
+  for (beginElements(entry); isBuilt && nextElement();) isBuilt = addElementField();
+  return takeBuilt(isBuilt && finishFields());
+}
+
+function intsetCopy(set: usize): usize {
+  const empty = siblingOf(set, ENCODING_INTSET, INTSET_HEAD, INTSET_HEAD);
+  if (empty == 0) return 0;
+  Intset.init(Entry.value(empty));
+  resumeBuild(empty);
+  let isBuilt = true;
+  for (beginElements(set); isBuilt && nextElement();) isBuilt = addToSet(Element.text, Element.textLength);
+  return takeBuilt(isBuilt && finishMembers());
+}
+
+/** Returns the entry under construction. Frees it and returns 0 if it is incomplete. */
+function takeBuilt(isComplete: bool): usize {
+  if (!isComplete) freeEntry(built);
   else if (isInlineValue(built)) trimBuilt();
-  return isBuilt ? built : 0;
+  return isComplete ? built : 0;
 }
 
 /** Like `otherHash`. */
@@ -185,7 +193,7 @@ function shrinkSet(slot: u32, entry: usize): void {
   const count = SetValue.count(entry);
   let set = entry;
   if (!SetValue.isIntset(set) && count <= maxMembers(ENCODING_INTSET) && hasOnlyIntegers(set))
-    set = keepSmaller(slot, set, copySet(set, ENCODING_INTSET));
+    set = keepSmaller(slot, set, intsetCopy(set));
   const isNarrow = SetValue.isIntset(set) && Intset.width(Entry.value(set)) == 2;
   if (!SetValue.isListpack(set) && !isNarrow && fitsSetListpack(set))
     set = keepSmaller(slot, set, copySet(set, ENCODING_LISTPACK));

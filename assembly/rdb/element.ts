@@ -22,9 +22,16 @@ import {
 import { parseDouble, parsedDouble } from "../base/double";
 import { built, buildError, fillBuilt, failCorrupt } from "./builder";
 import { addNode, addToList } from "./listbuilder";
-import { addField, convertHashIfLarge, addTimedField, takeTriples } from "./hash/builder";
+import {
+  addElementField,
+  addField,
+  convertHashIfLarge,
+  expectFields,
+  finishFields,
+  takeTriples,
+} from "./hash/builder";
 import { takeListpack } from "./listpackbuilder";
-import { addToSet, takeIntset, takeSetListpack } from "./setbuilder";
+import { addToSet, expectMembers, finishMembers, takeIntset, takeSetListpack } from "./setbuilder";
 import { addScored, packScored, takeScoredListpack } from "./zsetbuilder";
 import { Entry } from "../table/entry";
 import { parse, parsed } from "../base/integers";
@@ -73,7 +80,7 @@ import {
   zipmapValueLength,
 } from "../formats/zipmap";
 import { TableRecord } from "../table/record";
-import { isTriplesType, readTimedField, readTriples } from "./hash/in";
+import { hasFieldTimes, isTriplesType, readTimedField, readTriples } from "./hash/in";
 
 const INTEGER: usize = memory.data(8);
 
@@ -104,6 +111,13 @@ function checked(isAdded: bool): bool {
   return isAdded;
 }
 
+/** Chooses the encoding for a value of `count` elements. Returns false if out of memory. */
+export function expectElements(type: u32, count: u64): bool {
+  if (type == RDB_TYPE_SET) return checked(expectMembers(count));
+  if (Entry.type(built) != TYPE_HASH || isTriplesType(type)) return true;
+  return checked(expectFields(count, hasFieldTimes(type)));
+}
+
 /**
  * Reads the next element and adds it to the value. If `isKept` is false, the element is only read and is then
  * discarded. Returns false if the input is incomplete or corrupt, or if out of memory.
@@ -129,7 +143,7 @@ export function addElement(type: u32, isKept: bool): bool {
 /** Like `addElement`, for a hash with expiring fields. `earliestMs` is the time in the value's head. */
 export function addTimedElement(type: u32, earliestMs: u64, isKept: bool): bool {
   if (isTriplesType(type)) return readTriples() && checked(takeTriples(textPtr, textLength));
-  return readTimedField(type, earliestMs) && (!isKept || checked(addTimedField()));
+  return readTimedField(type, earliestMs) && (!isKept || checked(addElementField()));
 }
 
 /** Reads the next quicklist node. Its listpack is validated even if the value is not kept. */
@@ -239,16 +253,19 @@ function hasNoElements(value: usize, encoding: u32): bool {
   return unreachable();
 }
 
-/** Converts a completed value to the encoding that suits its size. */
-export function convertBuilt(): bool {
+/** Runs the checks that need all elements, and converts the value to the encoding that suits its size. */
+export function finishBuilt(type: u32): bool {
   switch (Entry.type(built)) {
     case TYPE_HASH:
-      return convertHashIfLarge();
+      return (
+        (type == RDB_TYPE_HASH_LISTPACK || isTriplesType(type) || finishFields()) && convertHashIfLarge()
+      );
+    case TYPE_SET:
+      return finishMembers();
     case TYPE_ZSET:
       return packScored();
     case TYPE_STRING:
     case TYPE_LIST:
-    case TYPE_SET:
     case TYPE_STREAM:
     case TYPE_EXTENDED:
       return true;

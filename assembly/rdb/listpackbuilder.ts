@@ -27,7 +27,8 @@ export function takeListpack(lp: usize, bytes: u32, width: u32): bool {
   return validateTuples(lp, width) && fillBuilt(ENCODING_LISTPACK, lp, bytes);
 }
 
-function validateTuples(lp: usize, width: u32): bool {
+/** Checks that a valid listpack consists of tuples of `width` elements, whose first elements are distinct. */
+export function validateTuples(lp: usize, width: u32): bool {
   const count = countElements(lp);
   if (count % width != 0) return failCorrupt();
   if (!beginDistinct(count / width)) return failOutOfMemory();

@@ -43,7 +43,15 @@ import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
 import { createEmptySet } from "../set/add";
 import { trackLoaded } from "./loaded";
 import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
-import { addElement, isBlob, isBuiltEmpty, convertBuilt, takeBlob, addTimedElement } from "./element";
+import {
+  addElement,
+  isBlob,
+  isBuiltEmpty,
+  expectElements,
+  finishBuilt,
+  takeBlob,
+  addTimedElement,
+} from "./element";
 import {
   RDB_PAYLOAD_DAMAGED,
   RDB_TYPE_HASH,
@@ -254,14 +262,9 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
 function readNext(value: usize): bool {
   if (Entry.type(Value.built(value)) == TYPE_STREAM) return readNextStreamPart(value);
   if (Value.type(value) == RDB_TYPE_MODULE) return readNextModulePart(value);
-  if (!Value.isCounted(value)) {
-    if (!readHead(Value.type(value))) return false;
-    Value.setLeft(value, headCount);
-    store<u64>(value, headTimeMs, EARLIEST_TIME);
-    return true;
-  }
   const type = Value.type(value);
   resumeBuild(Value.built(value));
+  if (!Value.isCounted(value)) return readCount(value, type);
   let isRead: bool;
   if (hasFieldTimes(type))
     isRead = addTimedElement(type, load<u64>(value, EARLIEST_TIME), Value.isKept(value));
@@ -269,6 +272,15 @@ function readNext(value: usize): bool {
   Value.setBuilt(value, built);
   if (isRead) Value.setLeft(value, Value.left(value) - 1);
   return isRead;
+}
+
+function readCount(value: usize, type: u32): bool {
+  if (!readHead(type)) return false;
+  Value.setLeft(value, headCount);
+  store<u64>(value, headTimeMs, EARLIEST_TIME);
+  const isPrepared = !Value.isKept(value) || expectElements(type, headCount);
+  Value.setBuilt(value, built);
+  return isPrepared;
 }
 
 function readNextStreamPart(value: usize): bool {
@@ -293,10 +305,10 @@ function finishValue(value: usize): i32 {
   if (!Value.isKept(value)) return RDB_VALUE_WHOLE;
   resumeBuild(Value.built(value));
   if (isBuiltEmpty()) return RDB_VALUE_EMPTY;
-  const isConverted = convertBuilt();
-  if (isConverted) trimBuilt();
+  const isFinished = finishBuilt(Value.type(value));
+  if (isFinished) trimBuilt();
   Value.setBuilt(value, built);
-  return isConverted ? RDB_VALUE_WHOLE : buildError;
+  return isFinished ? RDB_VALUE_WHOLE : buildError;
 }
 
 /**

@@ -1,21 +1,71 @@
 // Builds a set from its RDB elements. See builder.ts for the shared state and the error convention.
+//
+// Members are appended to an intset or a listpack without a search. Integers are sorted, and duplicates are
+// detected, in one pass at the end.
 import { ENCODING_INTSET, ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
-import { built, failCorrupt, failOutOfMemory, fillBuilt, resumeBuild } from "./builder";
-import { INTSET_HEAD, Intset, isIntset } from "../formats/intset";
+import { built, failCorrupt, failOutOfMemory, fillBuilt, growBuilt, resumeBuild } from "./builder";
+import { validateTuples } from "./listpackbuilder";
+import { INTSET_HEAD, Intset, bytesWith, insertInteger, isIntset } from "../formats/intset";
 import { Listpack } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
-import { addMember, changedSet, convertSet, maxMembers } from "../set/add";
+import { sortRecords } from "../heap/sort";
+import { NO_MEMORY, addMember, changedSet, convertSet, maxMembers } from "../set/add";
 import { Member } from "../set/member";
+import { SetValue } from "../set/value";
+import { Entry } from "../table/entry";
 import { isCompat8 } from "../wire/compat";
 
-/** Adds a member. A duplicate member means that the input is corrupt. */
+/** Prepares an empty set for `count` calls of `addToSet`. */
+export function expectMembers(count: u64): bool {
+  const mayStaySmall = count <= max(maxMembers(ENCODING_INTSET), maxMembers(ENCODING_LISTPACK));
+  return mayStaySmall || convertTo(ENCODING_RECORD);
+}
+
+/** Adds a member. A duplicate member means that the input is corrupt. End with `finishMembers`. */
 export function addToSet(ptr: usize, length: u32): bool {
   Member.fromText(ptr, length);
-  const added = addMember(built, false);
+  const count = SetValue.count(built);
+  if (SetValue.isIntset(built)) {
+    if (Member.isInteger() && count < maxMembers(ENCODING_INTSET)) return appendInteger(count);
+    if (!sortIntegers()) return false;
+  }
+  const added = addMember(built, false, true);
   resumeBuild(changedSet);
-  if (added == 1) return true;
-  return added == 0 ? failCorrupt() : failOutOfMemory();
+  if (added == NO_MEMORY) return failOutOfMemory();
+  // A conversion to a hashtable drops the duplicates of the listpack.
+  return SetValue.count(built) == count + 1 || failCorrupt();
+}
+
+export function finishMembers(): bool {
+  if (SetValue.isIntset(built)) return sortIntegers();
+  return SetValue.isTable(built) || validateTuples(Entry.value(built), 1);
+}
+
+function appendInteger(index: u32): bool {
+  if (!growBuilt(bytesWith(Entry.value(built), Member.integer()))) return false;
+  insertInteger(Entry.value(built), index, Member.integer());
+  return true;
+}
+
+@unmanaged
+class Integer<T extends number> {
+  value: T;
+
+  @inline isAfter(other: Integer<T>): bool {
+    return this.value > other.value;
+  }
+}
+
+function sortIntegers(): bool {
+  const set = Entry.value(built);
+  const count = Intset.count(set);
+  if (count == 0 || isIntset(set, Entry.valueLength(built))) return true;
+  let isSorted: bool;
+  if (Intset.width(set) == 2) isSorted = sortRecords<Integer<i16>>(set + INTSET_HEAD, count);
+  else if (Intset.width(set) == 4) isSorted = sortRecords<Integer<i32>>(set + INTSET_HEAD, count);
+  else isSorted = sortRecords<Integer<i64>>(set + INTSET_HEAD, count);
+  return isSorted ? isIntset(set, Entry.valueLength(built)) || failCorrupt() : failOutOfMemory();
 }
 
 /**

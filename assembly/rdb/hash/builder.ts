@@ -1,42 +1,57 @@
 // Builds a hash from its RDB elements. See ../builder.ts for the shared state and the error convention.
+//
+// Fields are appended to a listpack without a search. Duplicates are detected, and triples are sorted, in one
+// pass at the end.
 import { STATE_HASH_MAX_ENTRIES, ENCODING_LISTPACK_EX } from "../../abi";
-import { built, failOutOfMemory, failCorrupt, growBuilt, convertToRecord } from "../builder";
-import { appendText, takeListpack } from "../listpackbuilder";
+import {
+  built,
+  failOutOfMemory,
+  failCorrupt,
+  growBuilt,
+  convertToRecord,
+  replaceBuilt,
+  siblingOf,
+} from "../builder";
+import { appendText, takeListpack, validateTuples } from "../listpackbuilder";
 import { Entry } from "../../table/entry";
 import { tableFrom, fitsListpack, recordBytesFor } from "../../hash/convert";
 import { itemIsNew, setItem } from "../../hash/item";
-import { LISTPACK_LIMIT, countFields, isSmallPair, findField, isListpack } from "../../hash/value";
-import { Listpack } from "../../formats/listpack";
+import { LISTPACK_LIMIT, countFields, fieldWidth, isSmallPair, isListpack } from "../../hash/value";
+import { LISTPACK_HEAD, Listpack, skipElements } from "../../formats/listpack";
 import { NEVER } from "../../base/fieldtime";
+import { sortRecords } from "../../heap/sort";
+import { alloc, free } from "../../heap/heap";
 import { INDEX_BYTES } from "../../table/deadlines";
 import { TimedHash } from "../../kinds/timedhash";
-import { NO_TIME_BYTES, appendNoTime, setTripleTime, timeGrowth } from "../../formats/listpackex";
+import { appendTime, timeBytes, tripleTime } from "../../formats/listpackex";
 import { Element } from "../../kinds/element";
 
-/** Adds a field. A duplicate field means that the input is corrupt. */
-export function addField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64 = NEVER): bool {
-  if (isListpack(built) && findField(built, field, fieldLength) != 0) return failCorrupt();
-  return addNewField(field, fieldLength, value, length, atMs);
+/** Prepares an empty hash for `count` calls of `addField`. */
+export function expectFields(count: u64, isTimed: bool): bool {
+  if (isTimed && !markAsTriples()) return false;
+  return count <= load<u32>(STATE_HASH_MAX_ENTRIES) || convertToHashtable();
 }
 
-/** Like `addField`, without the search of a listpack for a duplicate. */
-export function addNewField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64): bool {
+/** Adds a field. A duplicate field means that the input is corrupt. End with `finishFields`. */
+export function addField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64 = NEVER): bool {
   if (isListpack(built)) {
     if (staysSmall(fieldLength, length) && fitsListpack(atMs)) {
-      const offset = Listpack.bytes(Entry.value(built)) - 1;
       if (!appendText(field, fieldLength) || !appendText(value, length)) return false;
-      return !TimedHash.is(built) || appendTime(offset, atMs);
+      return !TimedHash.is(built) || completeTriple(atMs);
     }
-    if (!convertToHashtable()) return false;
+    if (!validateFields() || !convertToHashtable()) return false;
   }
   if (!setItem(Entry.value(built), field, fieldLength, value, length, atMs)) return failOutOfMemory();
   return itemIsNew || failCorrupt();
 }
 
-/** Adds the field in `Element` with its time. A hash is built either only with this function or without it. */
-export function addTimedField(): bool {
-  if (!TimedHash.is(built) && !markAsTriples()) return false;
+/** Adds the field in `Element` with its time. */
+export function addElementField(): bool {
   return addField(Element.text, Element.textLength, Element.value, Element.valueLength, Element.expireAtMs);
+}
+
+export function finishFields(): bool {
+  return !isListpack(built) || (validateFields() && (!TimedHash.is(built) || sortTriples()));
 }
 
 /** Makes a listpack from `readTriples` the whole value. */
@@ -45,22 +60,66 @@ export function takeTriples(lp: usize, bytes: u32): bool {
 }
 
 /** Makes the listpack, which must be empty or consist of triples, that of a timed hash. */
-export function markAsTriples(): bool {
+function markAsTriples(): bool {
   Entry.setEncoding(built, ENCODING_LISTPACK_EX);
   return growBuilt(Entry.valueLength(built) + INDEX_BYTES);
 }
 
-/** Completes the last triple, which starts at `offset`, and moves it to its sorted position. */
-function appendTime(offset: u32, atMs: u64): bool {
-  if (!growBuilt(Entry.valueLength(built) + NO_TIME_BYTES)) return false;
-  appendNoTime(Entry.value(built));
-  if (!growBuilt(Entry.valueLength(built) + timeGrowth(Entry.value(built) + offset, atMs))) return false;
-  setTripleTime(Entry.value(built), Entry.value(built) + offset, atMs);
+function completeTriple(atMs: u64): bool {
+  if (!growBuilt(Entry.valueLength(built) + timeBytes(atMs))) return false;
+  appendTime(Entry.value(built), atMs);
   return true;
 }
 
+function validateFields(): bool {
+  return validateTuples(Entry.value(built), fieldWidth(built));
+}
+
+@unmanaged
+class Triple {
+  atMs: u64;
+  start: usize;
+  end: usize;
+
+  /** The order that `setTripleTime` gives: among equal times the newest is first, unless the time is NEVER. */
+  @inline isAfter(other: Triple): bool {
+    return this.atMs == other.atMs ? this.atMs != NEVER && this.start < other.start : this.atMs > other.atMs;
+  }
+}
+
+function sortTriples(): bool {
+  const count = countFields(built);
+  const triples = alloc(count * <u32>offsetof<Triple>());
+  if (triples == 0) return failOutOfMemory();
+  for (let i: u32 = 0, at = Listpack.first(Entry.value(built)); i < count; i++) {
+    const triple = changetype<Triple>(triples + i * offsetof<Triple>());
+    triple.atMs = tripleTime(at);
+    triple.start = at;
+    triple.end = at = skipElements(at, 3);
+  }
+  const isSorted = sortRecords<Triple>(triples, count) && reorderTriples(triples, count);
+  free(triples);
+  return isSorted || failOutOfMemory();
+}
+
+/** Replaces the listpack with a copy in the order of `triples`. Returns false if out of memory. */
+function reorderTriples(triples: usize, count: u32): bool {
+  const length = Entry.valueLength(built);
+  const fresh = siblingOf(built, ENCODING_LISTPACK_EX, length, length);
+  if (fresh == 0) return false;
+  memory.copy(Entry.value(fresh), Entry.value(built), length);
+  for (let i: u32 = 0, to = Entry.value(fresh) + LISTPACK_HEAD; i < count; i++) {
+    const triple = changetype<Triple>(triples + i * offsetof<Triple>());
+    memory.copy(to, triple.start, triple.end - triple.start);
+    to += triple.end - triple.start;
+  }
+  replaceBuilt(fresh);
+  return true;
+}
+
+/** Ignores the number of fields, because a listpack of 65 535 elements or more has to be scanned for it. */
 function staysSmall(fieldLength: u32, length: u32): bool {
-  if (!isSmallPair(fieldLength, length, countFields(built) + 1)) return false;
+  if (!isSmallPair(fieldLength, length, 0)) return false;
   return <u64>Entry.valueLength(built) + fieldLength + length <= <u64>LISTPACK_LIMIT;
 }
 

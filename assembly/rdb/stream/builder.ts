@@ -13,10 +13,11 @@ import {
   packLastMs,
   packLastSeq,
 } from "../../entrylog/entrypack";
-import { addConsumer, addGroup, findConsumer, findGroup } from "../../entrylog/groups";
+import { addConsumer, addGroup } from "../../entrylog/groups";
 import { insertId } from "../../entrylog/idchange";
 import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
 import { estimateRead } from "../../entrylog/lag";
+import { areNamesAscending, seekNamesEnd, sortNames } from "../../entrylog/names";
 import { updateFirstId } from "../../entrylog/remove";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
 import { isListpack } from "../../formats/listpackcheck";
@@ -271,7 +272,7 @@ function readGroup(state: usize, stream: usize, type: u32, isKept: bool): bool {
   }
   if (!readCount()) return false;
   if (isKept) {
-    if (findGroup(stream, textPtr, textLength) != 0) return failCorrupt();
+    seekNamesEnd(Stream.groups(stream));
     const group = addGroup(stream, textPtr, textLength, ms, seq, read);
     if (group == 0) return failOutOfMemory();
     LoadState.setGroup(state, group);
@@ -304,7 +305,7 @@ function readConsumer(state: usize, type: u32, isKept: bool): bool {
   if (timeAt == 0 || !readCount()) return false;
   if (isKept) {
     const group = LoadState.group(state);
-    if (findConsumer(group, textPtr, textLength) != 0) return failCorrupt();
+    seekNamesEnd(Group.consumers(group));
     const consumer = addConsumer(group, textPtr, textLength, load<i64>(timeAt));
     if (consumer == 0) return failOutOfMemory();
     Consumer.setActiveAt(consumer, load<i64>(hasActiveTime ? timeAt + 8 : timeAt));
@@ -364,7 +365,15 @@ function endGroup(state: usize, type: u32): bool {
   const left = LoadState.groups(state) - 1;
   LoadState.setGroups(state, left);
   LoadState.setPart(state, left == 0 ? partAfterGroups(type) : GROUP);
-  return true;
+  const group = LoadState.group(state); // 0 if the stream is only validated
+  if (group != 0 && !finishNames(Group.consumers(group))) return false;
+  return left != 0 || finishNames(Stream.groups(Entry.value(built)));
+}
+
+/** Groups and consumers are sorted at the end, because inserting each in order can take quadratic time. */
+function finishNames(names: usize): bool {
+  if (areNamesAscending(names)) return true;
+  return sortNames(names) ? areNamesAscending(names) || failCorrupt() : failOutOfMemory();
 }
 
 function partAfterGroups(type: u32): u32 {

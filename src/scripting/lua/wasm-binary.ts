@@ -9,7 +9,7 @@ export const CODE_SECTION = 10;
 const HEADER_BYTES = 8;
 const LOOP = 0x03;
 
-class Cursor {
+export class Cursor {
   at = 0;
 
   constructor(private readonly bytes: Uint8Array) {}
@@ -41,7 +41,7 @@ class Cursor {
 }
 
 /** Encodes an unsigned LEB128 number. */
-function encoded(value: number): Uint8Array {
+export function encoded(value: number): Uint8Array {
   const bytes: number[] = [];
   let rest = value;
   for (; rest >= 128; rest >>>= 7) bytes.push((rest & 127) | 128);
@@ -106,7 +106,7 @@ export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {
  * Skips the immediate operands of an instruction. Supports WebAssembly 1.0 and the sign-extension
  * instructions.
  */
-function skipImmediates(cursor: Cursor, opcode: number): void {
+export function skipImmediates(cursor: Cursor, opcode: number): void {
   let numbers = 0;
   if (opcode > 0xc4) throw new Error(`unsupported WebAssembly opcode ${opcode}`);
   if (opcode > 0x44) return; // numeric instructions

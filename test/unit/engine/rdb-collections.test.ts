@@ -14,6 +14,7 @@ import {
   listpack,
   payload,
   setForms,
+  streamForms,
   string,
   text,
   zsetForms,
@@ -198,11 +199,22 @@ describe("serialized collections", () => {
 
   test("are rejected if they have a duplicate member, a field without a value, or an invalid or unsorted score", () => {
     const fixture = new Fixture();
+    const long = "x".repeat(65);
+    const renameC = (form: number[]): number[] => form.with(form.lastIndexOf(0x63), 0x62);
     const bad = [
       ...setForms(["a", "b", "a"]),
       ...setForms(["1", "2", "1"]),
       ...hashForms([["a", "1"], ["a", "2"]]), // prettier-ignore
       ...zsetForms([["a", 1], ["a", 2]]), // prettier-ignore
+      // A duplicate precedes each conversion of the encoding.
+      ...setForms(["2", "1", "2", "a"]),
+      ...setForms(["a", "b", "a", long]),
+      setForms(["2", "2", ...Array.from({ length: 25 }, (_, i) => `${i + 3}`)])[1]!,
+      setForms(["a", "a", ...Array.from({ length: 25 }, (_, i) => `m${i}`)])[1]!,
+      ...hashForms([["a", "1"], ["a", "2"], ["b", long]]), // prettier-ignore
+      ...hashForms(Array.from({ length: 25 }, (_, i) => [`f${i % 24}`, "v"])),
+      ...streamForms([[1, 0, "f", "v"]], ["b", "a", "b"].map((name) => [name, new Map()])), // prettier-ignore
+      ...streamForms([[1, 0, "f", "v"]], [["g", new Map([["b", []], ["a", []], ["c", []]])]]).map(renameC), // prettier-ignore
       [16, ...string(listpack(["a", "1", "b"]))],
       [17, ...string(listpack(["a", "x"]))],
       [17, ...string(listpack(["a", "nan"]))],
