@@ -4,7 +4,7 @@
 
 // --- State block: variables that the engine and the host share ---------------------------------------------
 // Each constant is a fixed address below the module's static data (memoryBase in asconfig.json).
-/** f64: current Unix time in milliseconds. The host sets it before calling the engine. */
+/** f64: Unix time in milliseconds by which keys and fields expire. The host sets it before calling the engine. */
 export const STATE_NOW_MS = 64;
 /** u32: index of the selected database. */
 export const STATE_DB = 72;
@@ -105,6 +105,8 @@ export const STATE_WRITE_KIND = 324;
 export const STATE_LACKED_RUN = 328;
 /** u32: the total of free pages that it needed; 0 if enough pages were free, but not consecutive. */
 export const STATE_LACKED_PAGES = 332;
+/** f64: the time for keys' TTLs and for streams. It is later than STATE_NOW_MS only if a long script has advanced it. */
+export const STATE_COMMAND_MS = 336;
 /** u32: the number of prefixes in STATE_KEY_FILTER. With none, every modified key is reported. */
 export const STATE_KEY_FILTER_COUNT = 1004;
 /** Up to MAX_KEY_PREFIXES prefixes (keyspace/keyfilter.ts) of KEY_PREFIX_BYTES each: | length u8 | bytes | */

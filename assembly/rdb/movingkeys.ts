@@ -23,7 +23,7 @@ import {
   MOVING_LONG,
   MOVING_MORE,
   REFUSED_OUT_OF_MEMORY,
-  STATE_NOW_MS,
+  STATE_COMMAND_MS,
   STATE_RECORD_LENGTH,
   STATE_RESULT_LENGTH,
   STATE_RESULT_NUMBER,
@@ -248,7 +248,7 @@ function beginRestore(key: usize, entry: usize, isAsking: bool, replaces: bool):
   Record.bytes(Key.bytes(key), Key.length(key));
   // Send the remaining TTL instead of an absolute time; the target adds it to its own clock.
   const expireAtMs: f64 = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
-  Record.integer(expireAtMs == 0 ? 0 : <i64>max(1, expireAtMs - load<f64>(STATE_NOW_MS)));
+  Record.integer(expireAtMs == 0 ? 0 : <i64>max(1, expireAtMs - load<f64>(STATE_COMMAND_MS)));
 }
 
 function endRestore(replaces: bool): void {

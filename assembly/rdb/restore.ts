@@ -5,7 +5,14 @@
 // expired key, a corrupt payload, rare options, out of memory) returns LEFT_TO_HANDLER. The TypeScript
 // handler (src/commands/generic/dump.ts) then runs the command from the start, so nothing may be changed
 // before that return.
-import { EVENT_RESTORE, LEFT_TO_HANDLER, RECORDED, STATE_DB, STATE_NOW_MS, STATE_RESULT_PTR } from "../abi";
+import {
+  EVENT_RESTORE,
+  LEFT_TO_HANDLER,
+  RECORDED,
+  STATE_DB,
+  STATE_COMMAND_MS,
+  STATE_RESULT_PTR,
+} from "../abi";
 import { Args, isWord } from "../wire/args";
 import { crc64 } from "../base/crc64";
 import { Events } from "../keyspace/events";
@@ -61,7 +68,7 @@ export function restore(): i32 {
     else return LEFT_TO_HANDLER;
   }
   if (!parse(Args.ptr(TTL), Args.length(TTL)) || <u64>parsed > MAX_TTL_MS) return LEFT_TO_HANDLER;
-  const now = <i64>load<f64>(STATE_NOW_MS);
+  const now = <i64>load<f64>(STATE_COMMAND_MS);
   const expireAtMs = parsed == 0 || isAbsolute ? parsed : now + parsed;
   if (expireAtMs != 0 && expireAtMs <= now) return LEFT_TO_HANDLER;
   const type = typeOfPayload();

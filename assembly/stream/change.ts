@@ -23,7 +23,7 @@ import {
   REFUSED_SETID_TOP,
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
-  STATE_NOW_MS,
+  STATE_COMMAND_MS,
   TYPE_STREAM,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
@@ -136,7 +136,7 @@ function chooseId(to: usize, ms: u64, seq: u64): i32 {
   newMs = ms;
   newSeq = seq;
   if (!Trimming.hasId) {
-    newMs = max(<u64>load<f64>(STATE_NOW_MS), lastMs);
+    newMs = max(<u64>load<f64>(STATE_COMMAND_MS), lastMs);
     newSeq = 0;
     if (newMs != lastMs) return 0;
     newSeq = lastSeq + 1;

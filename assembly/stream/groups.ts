@@ -16,7 +16,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_STREAM_ID,
   REFUSED_SUBCOMMAND_SYNTAX,
-  STATE_NOW_MS,
+  STATE_COMMAND_MS,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
   TYPE_STREAM,
@@ -47,7 +47,7 @@ import { appendArgument, requestBytes, reserveRecords } from "./propagate";
 const DOLLAR: u8 = 0x24;
 
 export function nowMs(): i64 {
-  return <i64>load<f64>(STATE_NOW_MS);
+  return <i64>load<f64>(STATE_COMMAND_MS);
 }
 
 /**

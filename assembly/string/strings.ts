@@ -10,7 +10,7 @@ import {
   RECORDED,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
-  STATE_NOW_MS,
+  STATE_COMMAND_MS,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
 import { Args, isWord } from "../wire/args";
@@ -63,7 +63,7 @@ function setExpiring(): i32 {
   const unitMs: i64 = Args.count() != 5 ? 0 : isWord(3, "EX") ? 1000 : i64(isWord(3, "PX"));
   if (unitMs == 0 || !parse(Args.ptr(4), Args.length(4))) return LEFT_TO_HANDLER;
   if (parsed <= 0 || parsed > MAX_EXACT_TIME) return LEFT_TO_HANDLER;
-  const expireAtMs = load<f64>(STATE_NOW_MS) + <f64>(parsed * unitMs);
+  const expireAtMs = load<f64>(STATE_COMMAND_MS) + <f64>(parsed * unitMs);
   const key = Args.ptr(1);
   const keyLength = Args.length(1);
   const length = Args.length(2);

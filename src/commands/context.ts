@@ -167,7 +167,7 @@ export interface Client {
   readonly isDirty: boolean;
   /** True if the current command was called by a script. */
   readonly isInScript: boolean;
-  /** The result of the running script's first TIME, which `compat-version 8` repeats for later calls. */
+  /** The result of the running script's first TIME, which `compat-version 8` repeats until the script is busy. */
   scriptTimeUs: number | undefined;
   /**
    * True if the current request must not block, because it is part of a transaction or of the replication

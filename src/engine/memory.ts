@@ -217,10 +217,20 @@ export class Memory {
   /** The engine's current time, in Unix milliseconds. */
   set nowMs(value: number) {
     this.setF64(abi.STATE_NOW_MS, value);
+    this.commandMs = value;
   }
 
   get nowMs(): number {
     return this.getF64(abi.STATE_NOW_MS);
+  }
+
+  /** The time for keys' TTLs and for streams. Advancing it expires no key. Setting `nowMs` resets it. */
+  set commandMs(value: number) {
+    this.setF64(abi.STATE_COMMAND_MS, value);
+  }
+
+  get commandMs(): number {
+    return this.getF64(abi.STATE_COMMAND_MS);
   }
 
   set database(index: number) {

@@ -24,6 +24,8 @@ import type { Parts } from "../parts.ts";
 const SLICE_MS = 10;
 /** Minimum grace period for a slice that cannot be suspended, so that a brief stall does not abort it. */
 const MIN_OVERRUN_MS = 1000;
+/** TIME advances after this long even if the script is not busy, so that a script that polls TIME always ends. */
+const MAX_CONSTANT_TIME_MS = 5000;
 
 /** Functions get the same text. */
 const KILLED: Verdict = { error: "ERR Script killed by user with SCRIPT KILL..." };
@@ -46,7 +48,7 @@ export class LongScripts {
   #kind: ScriptKind = "SCRIPT";
   #calls = { hasWritten: false };
   #isKilled = false;
-  /** The script's start time. Its commands see this time throughout. */
+  /** The script's start time. A key that is alive at this time does not expire before the script ends. */
   #startMs = 0;
   #sliceEndMs = Infinity;
   #thresholdMs = 0;
@@ -69,6 +71,7 @@ export class LongScripts {
   checkProgress(canSuspend: boolean): Verdict {
     if (this.#isKilled) return KILLED;
     const now = nowMs();
+    this.#advanceClocks(now);
     if (now < this.#sliceEndMs) return "continue";
     if (canSuspend && this.#client?.transaction === undefined && this.#client?.isMaster === false)
       return "suspended";
@@ -77,6 +80,15 @@ export class LongScripts {
         ? this.#startMs + 2 * this.#thresholdMs
         : this.#sliceEndMs + Math.max(2 * this.#thresholdMs, MIN_OVERRUN_MS);
     return now > deadlineAtMs && !this.#calls.hasWritten ? TOO_LONG : "continue";
+  }
+
+  /** Redis 7.0 computes TTLs from the real time. Redis 8 freezes them, and freezes TIME until the script is busy. */
+  #advanceClocks(now: number): void {
+    const { config, memory } = this.parts;
+    if (this.#client === undefined) return;
+    if (config.compatVersion === "7.0") memory.commandMs = now;
+    else if (now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS))
+      this.#client.scriptTimeUs = undefined;
   }
 
   /** Suspends the current script and blocks its client. `runSlice` returns true after the last slice. */
@@ -101,6 +113,7 @@ export class LongScripts {
     frame.begin();
     const { nowMs: realNowMs } = memory;
     memory.nowMs = this.#startMs;
+    this.#advanceClocks(realNowMs);
     this.#sliceEndMs = realNowMs + SLICE_MS;
     const isFinished = runSlice();
     memory.nowMs = realNowMs;
