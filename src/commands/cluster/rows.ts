@@ -107,7 +107,6 @@ const mutatingSubcommands: readonly Command[] = [
   {
     name: "flushslot",
     preparation: "slotFlush",
-    needsAllKeys: true,
     arity: -3,
     flags: ["write", "admin", "no_async_loading"],
     categories: ["keyspace"],
@@ -228,7 +227,6 @@ const migrationSubcommands: readonly Command[] = [
   },
   {
     name: "migrateslots",
-    needsAllKeys: true,
     arity: -4,
     flags: adminWriteFlags,
     since: "9.0.0",
@@ -241,7 +239,6 @@ const migrationSubcommands: readonly Command[] = [
   },
   {
     name: "migration",
-    needsAllKeys: true,
     arity: -4,
     flags: adminWriteFlags,
     since: "8.4.0",
