@@ -121,6 +121,10 @@ export interface MemoryStats {
   /** Data waiting to be written to the AOF. */
   readonly aofBuffer: number;
   readonly replicaBuffers: number;
+  /** On a replica, the master's stream that is buffered during a full sync. */
+  readonly fullSyncBuffer: number;
+  /** The Lua interpreters of scripts and functions. */
+  readonly interpreters: number;
   readonly clientBuffers: number;
   readonly clusterLinks: number;
   /** Part of `engineUsed`. */

@@ -290,6 +290,18 @@ export const DIFFERENCES = {
       v8: "total_blocking_keys_on_nokey:0",
     },
     {
+      what: "`MEMORY STATS` has more fields",
+      example: "MEMORY STATS",
+      v7: "",
+      v8: "allocator.muzzy",
+    },
+    {
+      what: "Arguments in `COMMAND DOCS` have a `display_text`",
+      example: "COMMAND DOCS GET",
+      v7: "",
+      v8: "display_text",
+    },
+    {
       what: "`INFO keyspace` counts the hashes that have expiring fields",
       example: "SET k v; INFO keyspace",
       v7: "",
@@ -328,6 +340,11 @@ export const DIFFERENCES = {
     },
     {
       what: "`TIME` inside a script",
+      v7: "advances",
+      v8: "is constant until the script is busy",
+    },
+    {
+      what: "The time for keys' TTLs and for streams inside a long script",
       v7: "advances",
       v8: "is constant",
     },

@@ -32,7 +32,9 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
   const memory = ctx.server.admin.memoryStats();
   const databases = databasesInUse(ctx);
   const keys = databases.reduce((sum, { size }) => sum + size, 0);
-  const [first, last] = [buffersIn(memory), totalsOf(memory, keys)];
+  const isCompat8 = ctx.server.compatVersion === "8";
+  const isShown = ([name]: StatField): boolean => isCompat8 || !REDIS_8_FIELDS.has(name);
+  const [first, last] = [buffersIn(memory).filter(isShown), totalsOf(memory, keys).filter(isShown)];
   reply.map(first.length + databases.length + last.length);
   for (const field of first) writeField(reply, field);
   for (const { index } of databases) {
@@ -54,6 +56,18 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
 /** One field of MEMORY STATS. The value is an integer, unless `kind` marks it as a ratio or percentage. */
 type StatField = readonly [name: string, value: number, kind?: "ratio"];
 
+/** The fields that only `compat-version 8` has. */
+const REDIS_8_FIELDS: ReadonlySet<string> = new Set([
+  "replica.fullsync.buffer",
+  "clients.normal.shared",
+  "clients.normal.unshared",
+  "script.VMs",
+  "overhead.db.hashtable.lut",
+  "overhead.db.hashtable.rehashing",
+  "db.dict.rehashing.count",
+  "allocator.muzzy",
+]);
+
 function writeField(reply: Reply, [name, value, kind]: StatField): void {
   reply.bulk(name);
   if (kind === "ratio") reply.double(String(value));
@@ -71,12 +85,17 @@ function buffersIn(memory: MemoryStats): readonly StatField[] {
     ["total.allocated", memory.used],
     ["startup.allocated", memory.startup],
     ["replication.backlog", memory.backlog],
+    ["replica.fullsync.buffer", memory.fullSyncBuffer],
     ["clients.slaves", memory.replicaBuffers],
     ["clients.normal", memory.clientBuffers],
+    // These two count values that replies refer to, but slotmesh's replies are copies.
+    ["clients.normal.shared", 0],
+    ["clients.normal.unshared", 0],
     ["cluster.links", memory.clusterLinks],
     ["aof.buffer", memory.aofBuffer],
     ["lua.caches", 0],
     ["functions.caches", 0],
+    ["script.VMs", memory.interpreters],
   ];
 }
 
@@ -85,7 +104,11 @@ function totalsOf(memory: MemoryStats, keys: number): readonly StatField[] {
   const divide = (part: number, whole: number): number => (whole === 0 ? 0 : part / whole);
   const dataset = Math.max(0, used - overhead);
   return [
+    // Hash tables count as data. They grow in place, without a second table.
+    ["overhead.db.hashtable.lut", 0],
+    ["overhead.db.hashtable.rehashing", 0],
     ["overhead.total", overhead],
+    ["db.dict.rehashing.count", 0],
     ["keys.count", keys],
     ["keys.bytes-per-key", keys === 0 ? 0 : Math.floor(Math.max(0, used - startup) / keys)],
     ...(memory.searchIndexes > 0 ? [["search.indexes", memory.searchIndexes] as const] : []),
@@ -95,6 +118,7 @@ function totalsOf(memory: MemoryStats, keys: number): readonly StatField[] {
     ["allocator.allocated", engineUsed],
     ["allocator.active", engineActive],
     ["allocator.resident", engineResident],
+    ["allocator.muzzy", 0], // a page state that only jemalloc has
     ["allocator-fragmentation.ratio", divide(engineActive, engineUsed), "ratio"],
     ["allocator-fragmentation.bytes", engineActive - engineUsed],
     ["allocator-rss.ratio", divide(engineResident, engineActive), "ratio"],

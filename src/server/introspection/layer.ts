@@ -74,6 +74,7 @@ export function createIntrospection(lower: LowerLayers, shutdown: ShutdownContro
     maintenance: lower.search.maintenance,
     master,
     memory,
+    replica: replication.replica,
     scripting,
     stats,
   });

@@ -17,6 +17,7 @@ interface MemoryParts extends Parts<
   | "functions"
   | "aof"
   | "cluster"
+  | "replica"
 > {
   readonly maintenance: { readonly usedBytes: number };
   readonly master: { readonly fullSyncBytes: number };
@@ -79,6 +80,8 @@ function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
     backlog: backlogBytes,
     aofBuffer,
     replicaBuffers,
+    fullSyncBuffer: parts.replica.machine.bufferedBytes,
+    interpreters: lua,
     clientBuffers,
     clusterLinks,
     searchIndexes: parts.maintenance.usedBytes,

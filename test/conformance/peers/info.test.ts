@@ -1,21 +1,15 @@
-// Compares the field names of INFO under `compat-version 8` with Redis 8.8.
+// Compares the field names of INFO and MEMORY STATS under `compat-version 8` with Redis 8.8.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { parseInfo } from "../../support/info.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { attachReplica } from "../../support/replication/replication.ts";
+import { plain, type Plain } from "../../support/resp.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 
 const OMITTED: Readonly<Record<string, readonly string[]>> = {
-  "the allocator is not jemalloc": ["allocator_muzzy"],
-  "values are not reference-counted": ["mem_clients_normal_shared", "mem_clients_normal_unshared"],
-  "an import has no separate buffer for the changes during its snapshot": [
-    "mem_cluster_slot_migration_input_buffer",
-    "mem_cluster_slot_migration_input_buffer_peak",
-  ],
-  "a hashtable grows in place, without a second table": ["mem_overhead_db_hashtable_rehashing"],
   "there are no I/O threads": [
     "io_threaded_total_prefetch_batches",
     "io_threaded_total_prefetch_entries",
@@ -50,4 +44,19 @@ test.skipIf(!hasPeer("redis"))("INFO has every field of Redis 8.8, except the li
   expect([...theirs].filter((name) => !ours.has(name)).toSorted()).toEqual(
     Object.values(OMITTED).flat().toSorted(),
   );
+});
+
+test.skipIf(!hasPeer("redis"))("MEMORY STATS has the fields of Redis 8.8, in the same order", async () => {
+  const servers = await Promise.all([
+    startPeer(scope, "redis"),
+    startSlotmesh(scope, { "compat-version": "8" }),
+  ]);
+  const [theirs, ours] = await Promise.all(
+    servers.map(async (server) => {
+      const { value } = await (await server.connect()).reply("MEMORY", "STATS");
+      return (plain(value) as Plain[]).map((item, i) => (i % 2 === 0 ? item : typeof item));
+    }),
+  );
+  expect(ours).toEqual(theirs!);
+  expect(ours).toContain("allocator.muzzy");
 });

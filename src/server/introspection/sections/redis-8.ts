@@ -11,6 +11,16 @@ import type { Parts } from "../parts.ts";
 /** Redis's window for `active_clients`. */
 const ACTIVE_MS = 512;
 
+/** Memory that slotmesh never uses: jemalloc's, values that replies refer to, and second buffers or tables. */
+const ABSENT_MEMORY = [
+  "allocator_muzzy",
+  "mem_clients_normal_shared",
+  "mem_clients_normal_unshared",
+  "mem_cluster_slot_migration_input_buffer",
+  "mem_cluster_slot_migration_input_buffer_peak",
+  "mem_overhead_db_hashtable_rehashing",
+];
+
 interface Redis8Parts extends Parts<
   "acl" | "blocking" | "clients" | "commandLogs" | "config" | "persistence" | "replica" | "stats"
 > {
@@ -67,6 +77,7 @@ function memoryFields({ replica, slotMigrations, stats }: Redis8Parts): readonly
     ["used_memory_peak_time", Math.floor(stats.peakMemoryAtMs / 1000)],
     ["mem_replica_full_sync_buffer", replica.machine.bufferedBytes],
     ["mem_cluster_slot_migration_output_buffer", running.reduce((sum, job) => sum + job.backlogBytes, 0)],
+    ...ABSENT_MEMORY.map((name): Field => [name, 0]),
   ];
 }
 
