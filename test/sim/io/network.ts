@@ -67,6 +67,8 @@ export class Socket implements RawSocket<unknown> {
   /** Added to the route's delay for everything that this socket sends from now on. */
   extraDelayMs = 0;
   readonly #route: Route;
+  /** Blocks only this socket's segments. */
+  readonly #ownRoute = new Route();
   /** Sent segments that have not arrived yet. */
   readonly #inTransit: Segment[] = [];
   #lastDeliveryAtMs = 0;
@@ -119,7 +121,19 @@ export class Socket implements RawSocket<unknown> {
     this.#inTransit.push(segment);
     const deliveryAtMs = network.deliveryAtMs(this.#route) + this.extraDelayMs;
     this.#lastDeliveryAtMs = Math.max(this.#lastDeliveryAtMs, deliveryAtMs);
-    network.scheduler.at(this.#lastDeliveryAtMs, () => this.#route.whenOpen(this.#arrive));
+    network.scheduler.at(this.#lastDeliveryAtMs, () => this.#whenOpen(this.#arrive));
+  }
+
+  #whenOpen(run: () => void): void {
+    this.#ownRoute.whenOpen(() => this.#route.whenOpen(run));
+  }
+
+  /**
+   * Delays everything that this socket sends, its close included, until the returned function is called. Other
+   * connections between the two machines work. TCP's retransmission backoff has this effect after a partition.
+   */
+  silence(): () => void {
+    return this.#ownRoute.cut();
   }
 
   readonly #arrive = (): void => {
@@ -152,7 +166,7 @@ export class Socket implements RawSocket<unknown> {
     const chunks = this.#unread.splice(0, end < 0 ? Infinity : end) as Uint8Array[];
     if (chunks.length > 0) {
       const chunk = chunks.length === 1 ? chunks[0]! : new Uint8Array(Buffer.concat(chunks));
-      this.#route.whenOpen(() => this.peer.#onAcknowledged(chunk.length));
+      this.#whenOpen(() => this.peer.#onAcknowledged(chunk.length));
       this.events.data(this, chunk);
     } else if (this.#unread.shift() === "fin") {
       this.#noteEndOfInput();

@@ -4,7 +4,9 @@ import { DEFAULT_BUFFER_BYTES, type Route } from "../../io/network.ts";
 import { READING_MS } from "../../io/scheduler.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
+import { PORT } from "../connection.ts";
 import { FSYNC_MS, type Server } from "../server.ts";
+import { silenceConnection } from "../silence.ts";
 import type { Profile } from "./profiles.ts";
 import type { SyncMonitor } from "./sync-monitor.ts";
 
@@ -13,6 +15,8 @@ export const MAX_CLOCK_OFFSET_MS = 2000;
 
 /** A network delay that is too short to make a node look failed. */
 const SHORT_DELAY_MS = 100;
+
+const MAX_SILENCE_MS = 12_000;
 
 /** Log lines at which a node is in the middle of something. */
 const CRITICAL_MOMENT = /^computing|election|resync|sync:|rewrit|migration/i;
@@ -65,6 +69,7 @@ export class Faults {
         [2, () => this.#restartCleanly(server)],
         [this.profile.hasBlackouts ? 2 : 0, () => this.#blackout(this.cluster.shardOf(server))],
         [1, () => this.#resetConnections(server)],
+        [1, () => this.#silenceConnection(server)],
       ]);
     };
     this.#begin(strike());
@@ -83,6 +88,7 @@ export class Faults {
       [1, () => this.#resetConnections(any())],
       [2, () => this.#slowDown(any())],
       [1, () => this.#slowFsync(any())],
+      [2, () => this.#silenceConnection(any())],
     ];
     if (profile.crashes === "none") return [...mild, [3, () => this.#restartCleanly(any())]];
     const group = (): Server[] => (this.#random.chance(0.6) ? cluster.shardOf(any()) : cluster.servers);
@@ -92,6 +98,7 @@ export class Faults {
         [1, () => this.#blackout(group(), true)],
         [2, () => this.#delay(any(), SHORT_DELAY_MS)],
         [1, () => this.#resetConnections(any())],
+        [1, () => this.#silenceConnection(any())],
       ];
     return [
       [4, () => this.#crash(any())],
@@ -144,6 +151,18 @@ export class Faults {
     this.#sim.note(`* reset connections of ${server.name}`);
     for (const socket of this.#sim.network.sockets)
       if (socket.localAddress === server.host && this.#random.chance(0.6)) socket.reset();
+  }
+
+  /** Prefers a connection to the client port, such as that of a replica, a migration or a search, to the many bus links. */
+  async #silenceConnection(server: Server): Promise<void> {
+    const sim = this.#sim;
+    const all = [...sim.network.sockets].filter(
+      ({ process, peer }) => process === server.process && peer.process !== sim.driver,
+    );
+    const preferred = all.filter(({ localPort, remotePort }) => localPort === PORT || remotePort === PORT);
+    const sockets = preferred.length > 0 && this.#random.chance(0.7) ? preferred : all;
+    if (sockets.length > 0)
+      await silenceConnection(sim, this.#random.pick(sockets), this.#someTimeUpTo(MAX_SILENCE_MS));
   }
 
   async #partition(): Promise<void> {
