@@ -78,7 +78,9 @@ export class TagHistory {
   wasInterrupted = false;
   /** When all replicas had the result of the slot's last key-by-key migration. Infinity while one is running. */
   keyMigrationEndedAtMs = 0;
-  /** True if a node that imported the slot key by key has restarted from files that may have only some of the keys. */
+  /** The nodes that have restarted from files with only some keys of a key-by-key migration (see moved-keys.ts). */
+  readonly nodesLackingMovedKeys = new Set<string>();
+  /** True once such a node has been the only master of its shard. */
   mayLackMovedKeys = false;
 
   constructor(

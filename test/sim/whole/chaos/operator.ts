@@ -1,12 +1,13 @@
 // The operator: runs failovers, slot migrations, AOF rewrites and membership changes while faults strike.
 import type { Random } from "../../../support/random.ts";
 import type { Simulation } from "../../io/simulation.ts";
-import { type Cluster, ownsSlot, type Shard, viewOf } from "../cluster.ts";
+import { type Cluster, ownsSlot, viewOf } from "../cluster.ts";
 import { isError, PORT } from "../connection.ts";
 import { beginAtomicMigration, isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
 import type { Faults } from "./faults.ts";
 import type { TagHistory } from "./history.ts";
+import { MovedKeys } from "./moved-keys.ts";
 import type { Profile } from "./profiles.ts";
 import { stateOf } from "./sync-monitor.ts";
 
@@ -35,8 +36,7 @@ export class Operator {
   readonly #removed: Server[] = [];
   /** The target of each interrupted key-by-key migration, by slot. */
   readonly #interruptedTargets = new Map<number, Server>();
-  /** The key-by-key migrations that a restart in the target's shard can undo in part. */
-  readonly #unsavedImports: { readonly history: TagHistory; readonly shard: Shard }[] = [];
+  readonly #movedKeys: MovedKeys;
   /** The server through which a new node is joining. It must not be removed meanwhile. */
   #joinEntry: Server | undefined;
   #endAtMs = 0;
@@ -49,9 +49,9 @@ export class Operator {
   ) {
     this.#sim = cluster.sim;
     this.#random = cluster.sim.random;
+    this.#movedKeys = new MovedKeys(cluster);
     faults.onRestart = (server) => {
-      for (const { history, shard } of this.#unsavedImports)
-        if (shard.includes(server)) history.mayLackMovedKeys = true;
+      this.#movedKeys.onRestart(server);
       if (profile.replicas > 0 && this.#random.chance(0.4)) this.#inBackground(this.#failOver(server, 1500));
     };
   }
@@ -161,8 +161,8 @@ export class Operator {
     history.keyMigrationEndedAtMs = this.#sim.nowMs;
     if (history.wasInterrupted) this.#interruptedTargets.set(slot, target);
     else this.counts.keyMigrations++;
-    if (mayForget && !this.profile.isDurable)
-      this.#unsavedImports.push({ history, shard: cluster.shardOf(target) });
+    if (mayForget && !this.profile.isDurable && !history.wasInterrupted)
+      this.#movedKeys.onMigrated(history, cluster.shardOf(target));
   }
 
   /**

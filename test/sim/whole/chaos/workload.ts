@@ -284,7 +284,7 @@ export class Workload {
     if (!Array.isArray(replies.at(-1))) return;
     // A replica does not know that the slot is open, so it reports the keys on the other shard as missing.
     if (!server.isMaster && sentAtMs < history.keyMigrationEndedAtMs) return;
-    if (history.mayLackMovedKeys) return;
+    if (history.mayLackMovedKeys || history.nodesLackingMovedKeys.has(server.name)) return;
     const [from = 0, to = 0, ledgerLength = 0] = numbersOf(replies.at(-1)!);
     history.balances.push({ from, to, ledgerLength });
   }
