@@ -8,7 +8,7 @@ import { promote } from "../failover.ts";
 import { askText } from "../formation/candidates.ts";
 import { type Health, isInSync, isLasting, type ProblemKind } from "../health/health.ts";
 import { healthAt } from "../health/measure.ts";
-import { isUnreachable, type NodeLine } from "../node-view.ts";
+import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
 import { planHandover } from "../placement/handover.ts";
 import { placeNodes, zonesIn } from "../placement/survey.ts";
 import { addressesOf, type HostLog, type HostSettings } from "./host.ts";
@@ -82,6 +82,9 @@ async function runRound(handover: Handover): Promise<boolean> {
     .filter((node) => node.view.myself.slots.length > 0 && attemptsOf(node) > 0);
   if (masters.length === 0) return false;
   const { view, address } = masters[0]!;
+  const isEarly = monotonicMs() - handover.startedAtMs < CATCH_UP_TIMEOUT_MS;
+  if (isEarly && (await Promise.all(masters.map((each) => lacksReplicas(pool, view, each)))).includes(true))
+    return await pause(POLL_INTERVAL_MS).then(() => true);
   const zones = zonesIn(await pool.ask(address, "CLUSTER", "SHARDS").catch(() => undefined));
   const unreachable = new Set(view.nodes.filter(isUnreachable).map(({ id }) => id));
   const plan = planHandover(placeNodes(view.nodes, zones), new Set(own.map(idOf)), unreachable);
@@ -103,6 +106,13 @@ async function runRound(handover: Handover): Promise<boolean> {
   if (isStopping && demoted.length > 0)
     await Promise.all([pause(REDIRECT_MS), ...demoted.map((node) => untilCaughtUp(pool, node))]);
   return true;
+}
+
+/** Just after a failover, the former master already replicates, but has not announced its new role on the bus. */
+async function lacksReplicas({ ask }: LinkPool, view: NodeView, master: NodeReport): Promise<boolean> {
+  if (view.nodes.some(({ masterId }) => masterId === idOf(master))) return false;
+  const info = await askText(ask, master.address, "INFO", "replication").catch(() => "");
+  return Number(infoFields(info).get("connected_slaves")) > 0;
 }
 
 async function promoteBest(
