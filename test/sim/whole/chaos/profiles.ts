@@ -97,12 +97,16 @@ const powerFailures = (random: Random): Variant => ({
 const VARIANTS = { asynchronous, planned, writeAcks, writeAcksAndAlways, always, everysec, powerFailures };
 
 /** Each variant twice: with occasional slot migrations, and with little else than slot migrations. */
-export const PROFILE_COUNT = 2 * Object.keys(VARIANTS).length;
+const CHAOS_PROFILE_COUNT = 2 * Object.keys(VARIANTS).length;
+/** The last two are rolling restarts of hosts. */
+export const PROFILE_COUNT = CHAOS_PROFILE_COUNT + 2;
+
+export const isRollingRestart = (seed: number): boolean => seed % PROFILE_COUNT >= CHAOS_PROFILE_COUNT;
 
 /** One seed in this many fills memory. It is coprime with PROFILE_COUNT, so every profile gets such seeds. */
 const SEEDS_PER_FILL = 5;
 
-/** Consecutive seeds get consecutive profiles. */
+/** Consecutive seeds get consecutive profiles. The seed must not be that of a rolling restart. */
 export function profileOf(seed: number, random: Random): Profile {
   const index = seed % PROFILE_COUNT;
   const [name, create] = Object.entries(VARIANTS)[index >> 1]!;

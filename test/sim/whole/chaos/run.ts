@@ -4,6 +4,7 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { Cluster, ownsSlot, untilSolved, viewOf } from "../cluster.ts";
+import { runRollingRestart } from "../hosts/rolling-restart.ts";
 import { repairSlot } from "../migrations.ts";
 import { Router } from "../router.ts";
 import { BulkClient } from "./bulk-client.ts";
@@ -13,7 +14,7 @@ import { readFinalState } from "./final-state.ts";
 import { Ballast, exerciseFullNode } from "./full-memory.ts";
 import { SHORT_TTL_MS, type TagHistory } from "./history.ts";
 import { Operator } from "./operator.ts";
-import { profileOf } from "./profiles.ts";
+import { isRollingRestart, profileOf } from "./profiles.ts";
 import { checkSearches } from "./search/checker.ts";
 import { Indexes } from "./search/indexes.ts";
 import { Searchers } from "./search/searchers.ts";
@@ -28,8 +29,12 @@ const RECOVERY_MS = 40_000;
 /** What happened in a run, to show that the run tested something. */
 export type Counts = Record<string, number>;
 
-/** The scenario. It adds its numbers to `counts`. */
-export async function runChaos(sim: Simulation, counts: Counts = {}): Promise<void> {
+/** The scenario that the seed selects. It adds its numbers to `counts`. */
+export function runChaos(sim: Simulation, counts: Counts = {}): Promise<void> {
+  return isRollingRestart(sim.seed) ? runRollingRestart(sim, counts) : runCluster(sim, counts);
+}
+
+async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const profile = profileOf(sim.seed, sim.random);
   sim.note(`* profile ${JSON.stringify(profile)}`);
   const cluster = await Cluster.start(sim, profile);

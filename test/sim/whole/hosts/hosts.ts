@@ -13,7 +13,7 @@ import { NODE_TIMEOUT_MS, untilSolved } from "../cluster.ts";
 import { Connection, isError } from "../connection.ts";
 import { type Directives, Server } from "../server.ts";
 
-const FIRST_PORT = 7000;
+export const FIRST_PORT = 7000;
 const REPLY_TIMEOUT_MS = 1000;
 
 export interface HostsOptions {
@@ -43,6 +43,7 @@ export class SimHost {
   /** False to start without `--replicas`. */
   hasReplicasFlag = true;
   #run: Run | undefined;
+  #isStopping = false;
 
   constructor(
     private readonly group: SimHosts,
@@ -59,7 +60,12 @@ export class SimHost {
 
   /** The reason why the host is not ready. */
   get problem(): string | undefined {
-    return this.#run === undefined ? "not running" : this.#run.agent.problem;
+    if (this.#run === undefined) return "not running";
+    return this.#isStopping ? "stopping" : this.#run.agent.problem;
+  }
+
+  get masters(): Server[] {
+    return this.servers.filter(({ isMaster }) => isMaster);
   }
 
   /** Gives the stopped host an empty disk. */
@@ -109,10 +115,7 @@ export class SimHost {
         group.onStep(this, "record");
       },
     };
-    for (const [i, server] of this.servers.entries()) {
-      server.directives = { ...this.#directives(i, state), ...options.directives };
-      server.start();
-    }
+    for (const i of this.servers.keys()) this.#startNode(i, state);
     let reported: string | undefined;
     const onChange = (): void => {
       if (process.isAlive && agent.problem !== reported)
@@ -154,6 +157,22 @@ export class SimHost {
     };
   }
 
+  /** Starts the nodes that have exited, as the supervisor does. */
+  restartNodes(): void {
+    if (this.#run === undefined || this.#isStopping) return;
+    for (const [i, server] of this.servers.entries()) {
+      if (server.isRunning) continue;
+      this.#run.agent.onNodeRestart();
+      this.#startNode(i, this.#run.state);
+    }
+  }
+
+  #startNode(index: number, state: SharedState): void {
+    const server = this.servers[index]!;
+    server.directives = { ...this.#directives(index, state), ...this.group.options.directives };
+    server.start();
+  }
+
   kill(losesPower = false): void {
     this.#endAgent();
     for (const server of this.servers)
@@ -166,20 +185,27 @@ export class SimHost {
     const { sim } = this.group;
     const { process, agent, pool, state, settings } = this.#run!;
     let isHandedOver = false;
+    sim.note(`* SIGTERM to ${this.name}`);
+    this.#isStopping = true;
     process.post(() => {
       agent.stop();
       const work = state.change({ activity: "stop" }).then(() => handOver(pool, settings, this.#log));
       void sim.spawn(work).then(() => (isHandedOver = true));
     });
-    await sim.until(`${this.name} has handed over`, () => isHandedOver);
-    for (const i of this.servers.keys()) void this.call(i, "SHUTDOWN");
-    await sim.until(`${this.name} has stopped`, () => !this.servers.some(({ isRunning }) => isRunning));
+    await sim.until(`${this.name} has handed over`, () => isHandedOver, 60_000);
+    // A node whose disk is full refuses to stop.
+    const hasStopped = async (): Promise<boolean> => {
+      await Promise.all(this.servers.map((server, i) => server.isRunning && this.call(i, "SHUTDOWN")));
+      return !this.servers.some(({ isRunning }) => isRunning);
+    };
+    await sim.until(`${this.name} has stopped`, hasStopped, 60_000, 100);
     this.#endAgent();
   }
 
   #endAgent(): void {
     const process = this.#run?.process;
     this.#run = undefined;
+    this.#isStopping = false;
     if (process === undefined) return;
     process.isAlive = false;
     process.within(() => this.group.sim.network.onExit(process));

@@ -1,54 +1,59 @@
 // A client that keeps writing new keys to simulated hosts, and verifies that the acknowledged ones survive.
-import { expect } from "bun:test";
-import type { Argument, Plain } from "../../../support/resp.ts";
+import type { Plain } from "../../../support/resp.ts";
 import { isError } from "../connection.ts";
+import { HostsClient } from "./client.ts";
 import type { SimHosts } from "./hosts.ts";
 
 const INTERVAL_MS = 40;
+/** So many consecutive keys include one of every shard. */
+const STREAK = 20;
 
 export class Writes {
-  readonly #acknowledged: string[] = [];
+  readonly acknowledged: string[] = [];
+  readonly #client: HostsClient;
+  /** The number of writes that have succeeded since one failed. */
+  #streak = 0;
   #isStopped = false;
 
   constructor(private readonly group: SimHosts) {
+    this.#client = new HostsClient(group);
     void group.sim.spawn(this.#run());
   }
 
   async #run(): Promise<void> {
     for (let n = 0; !this.#isStopped; n++) {
-      const key = `key:${n}`;
-      void this.#send("SET", key, key).then((reply) => reply === "OK" && this.#acknowledged.push(key));
+      void this.#write(`key:${n}`);
       await this.group.sim.sleep(INTERVAL_MS);
     }
   }
 
-  /** Starts at a random host, and follows redirections. */
-  async #send(...request: readonly Argument[]): Promise<Plain> {
-    const { hosts, sim } = this.group;
-    let reply = await sim.random.pick(hosts).call(0, ...request);
-    for (let hop = 0; hop < 3 && isError(reply); hop++) {
-      const [, ip, port] = /^-MOVED \d+ (.*):(\d+)/.exec(reply) ?? [];
-      const host = hosts.find((each) => each.ip === ip);
-      if (host !== undefined) reply = await host.call(Number(port) - 7000, ...request);
-    }
-    return reply;
+  async #write(key: string): Promise<void> {
+    const reply = await this.#client.call("SET", key, key);
+    if (reply === "OK") this.acknowledged.push(key);
+    this.#streak = reply === "OK" ? this.#streak + 1 : 0;
   }
 
+  /** Waits until all shards accept writes. */
   untilProgress(): Promise<void> {
-    const before = this.#acknowledged.length;
-    return this.group.sim.until("writes succeed", () => this.#acknowledged.length > before + 5);
+    this.#streak = 0;
+    return this.group.sim.until("writes succeed", () => this.#streak >= STREAK);
   }
 
+  /** Stops writing. Rejects if an acknowledged write is lost. */
   async verify(): Promise<void> {
     await this.untilProgress();
     this.#isStopped = true;
-    for (const key of this.#acknowledged) {
-      let value: Plain = null;
-      await this.group.sim.until(
-        `${key} is readable`,
-        async () => !isError((value = await this.#send("GET", key))),
-      );
-      expect<Plain>(value).toBe(key);
-    }
+    const keys = [...this.acknowledged];
+    const values = await Promise.all(keys.map((key) => this.#read(key)));
+    const lost = keys.filter((key, i) => values[i] !== key);
+    if (lost.length > 0)
+      throw new Error(`${lost.length} of ${keys.length} acknowledged writes are lost, first ${lost[0]}`);
+  }
+
+  async #read(key: string): Promise<Plain> {
+    let value: Plain = null;
+    const isRead = async (): Promise<boolean> => !isError((value = await this.#client.call("GET", key)));
+    await this.group.sim.until(`${key} is readable`, isRead);
+    return value;
   }
 }

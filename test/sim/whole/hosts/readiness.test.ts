@@ -1,0 +1,82 @@
+// A host is ready only while its nodes could take over, so a rolling restart can trust its readiness.
+import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import type { Directives } from "../server.ts";
+import { silenceConnection } from "../silence.ts";
+import { scenario } from "../steps.ts";
+import { slowDownIndexBuilds, socketsToReplicas, whileDiskIsFull } from "./faults.ts";
+import { type SimHost, SimHosts } from "./hosts.ts";
+import { SILENCE_MS } from "./rolling-restart.ts";
+import { MAX_SEARCH_GAP_MS, Searches } from "./searches.ts";
+import { Writes } from "./writes.ts";
+
+const NODE_TIMEOUT_MS = 3000;
+
+async function startHosts(sim: Simulation, more?: Directives): Promise<[SimHosts, SimHost]> {
+  const directives = { "cluster-node-timeout": NODE_TIMEOUT_MS, appendfsync: "everysec", ...more };
+  const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1, directives });
+  return [group, sim.random.pick(group.hosts)];
+}
+
+scenario("a host that stops while the link to its replica is silent loses no write", async (sim) => {
+  const [group, host] = await startHosts(sim);
+  const writes = new Writes(group);
+  const [socket] = await socketsToReplicas(sim, host);
+  void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<->"));
+  await writes.untilProgress();
+  for (const each of group.hosts) await each.untilReady();
+  await host.stop();
+  await writes.verify();
+});
+
+scenario(
+  "a replica whose link is silent connects again, and its host is not ready until then",
+  async (sim) => {
+    const [group, host] = await startHosts(sim);
+    const writes = new Writes(group);
+    const [socket] = await socketsToReplicas(sim, host);
+    const { peer } = socket!;
+    const replicaHost = group.hosts.find(({ servers }) =>
+      servers.some(({ process }) => process === peer.process),
+    )!;
+    void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<->"));
+    await sim.until("the replica's host is not ready", () => replicaHost.problem !== undefined, 10_000);
+    await sim.until("the replica's host is ready", () => replicaHost.problem === undefined, 20_000);
+    expect(peer.isClosed).toBe(true);
+    await writes.verify();
+  },
+);
+
+scenario("a restarted host takes its master back only when it has built its indexes", async (sim) => {
+  const [group, host] = await startHosts(sim);
+  const searches = await Searches.start(group);
+  await host.stop();
+  const buildMs = 2 * MAX_SEARCH_GAP_MS;
+  slowDownIndexBuilds(sim, buildMs);
+  const startedAtMs = sim.nowMs;
+  await host.start().untilReady();
+  expect(sim.nowMs - startedAtMs).toBeGreaterThan(buildMs);
+  expect(host.masters).toHaveLength(1);
+  searches.verify();
+});
+
+scenario("a host whose disk is full is not ready, and hands its master over", async (sim) => {
+  const [group, host] = await startHosts(sim);
+  const writes = new Writes(group);
+  await whileDiskIsFull(sim, host, async () => {
+    await sim.until("the master is handed over", () => host.masters.length === 0);
+    await writes.untilProgress();
+    expect(host.problem).toBeDefined();
+  });
+  await group.untilSafe();
+  await writes.verify();
+});
+
+scenario("a host that stops just after it has received a master hands that master over", async (sim) => {
+  const [group, host] = await startHosts(sim);
+  const index = host.servers.findIndex(({ isMaster }) => !isMaster);
+  expect(await host.call(index, "CLUSTER", "FAILOVER")).toBe("OK");
+  await sim.until("the replica is promoted", () => host.masters.length === 2);
+  await host.stop();
+  expect(group.running.flatMap(({ masters }) => masters)).toHaveLength(3);
+});

@@ -1,0 +1,129 @@
+// A random run on simulated hosts: a rolling restart that stops the next host as soon as all hosts are ready, while
+// clients write and search, and while faults occur that only readiness can reveal.
+import type { Random } from "../../../support/random.ts";
+import type { Simulation } from "../../io/simulation.ts";
+import type { Counts } from "../chaos/run.ts";
+import { untilSolved } from "../cluster.ts";
+import { silenceConnection } from "../silence.ts";
+import { slowDownIndexBuilds, socketsToReplicas, whileDiskIsFull } from "./faults.ts";
+import { type HostsOptions, type SimHost, SimHosts } from "./hosts.ts";
+import { MAX_SEARCH_GAP_MS, Searches } from "./searches.ts";
+import { Writes } from "./writes.ts";
+
+/** Virtual time within which hosts must become ready, or notice a fault. */
+const RECOVERY_MS = 30_000;
+/** Longer than RECOVERY_MS and shorter than `repl-timeout`, so that only a new connection ends it in time. */
+export const SILENCE_MS = 50_000;
+const NODE_TIMEOUTS_MS = [2000, 3000];
+
+function chooseOptions(random: Random): HostsOptions {
+  const replicas = random.pick([1, 1, 1, 2]);
+  const directives = {
+    "cluster-node-timeout": random.pick(NODE_TIMEOUTS_MS),
+    "cluster-write-acks": replicas === 2 ? random.below(2) : 0,
+    appendfsync: random.pick(["everysec", "everysec", "always"]),
+    // A small backlog causes full syncs, after which a replica builds its indexes again.
+    "repl-backlog-size": random.pick(["16kb", "1mb"]),
+  };
+  return { hosts: 3, nodes: 1 + replicas, replicas, directives };
+}
+
+/** The scenario. It adds its numbers to `counts`. */
+export async function runRollingRestart(sim: Simulation, counts: Counts = {}): Promise<void> {
+  const { random } = sim;
+  const options = chooseOptions(random);
+  const buildMs = random.pick([0, 2 * MAX_SEARCH_GAP_MS]);
+  sim.note(`* profile ${JSON.stringify({ name: "rollingRestart", ...options, buildMs })}`);
+  const group = await SimHosts.start(sim, options);
+  const searches = await Searches.start(group);
+  const writes = new Writes(group);
+  await writes.untilProgress();
+  slowDownIndexBuilds(sim, buildMs);
+
+  const restart = new RollingRestart(group, writes, searches);
+  for (const host of random.shuffle(group.hosts)) await restart.restartWithFault(host);
+  sim.note("* the faults have ended");
+  await group.untilSafe();
+  await writes.verify();
+  searches.verify();
+
+  const clients = { hostWrites: writes.acknowledged.length, hostSearches: searches.answered };
+  for (const [name, count] of Object.entries({ ...restart.counts, ...clients }))
+    counts[name] = (counts[name] ?? 0) + count;
+}
+
+class RollingRestart {
+  readonly counts = { hostRestarts: 0, silentReplicas: 0, fullDisks: 0 };
+  readonly #sim: Simulation;
+
+  constructor(
+    private readonly group: SimHosts,
+    private readonly writes: Writes,
+    private readonly searches: Searches,
+  ) {
+    this.#sim = group.sim;
+  }
+
+  /** Begins and ends with all hosts ready. */
+  restartWithFault(host: SimHost): Promise<void> {
+    const { random } = this.#sim;
+    const anyHost = (): SimHost => random.pick(this.group.hosts);
+    const soon = (): Promise<void> => this.#sim.sleep(random.below(3000));
+    const restart = (): Promise<void> => this.#restart(host);
+    const together = async (...parts: Promise<void>[]): Promise<void> => void (await Promise.all(parts));
+    return random.weighted([
+      [1, restart],
+      [3, () => this.#silenceReplicaOf(host).then(soon).then(restart)],
+      [2, () => together(soon().then(() => this.#silenceReplicaOf(anyHost())), restart())], // prettier-ignore
+      [2, () => this.#fillDiskUntilHandover(anyHost()).then(restart)],
+      // With one host down and another one unable to write, a shard may be unavailable.
+      [1, () => this.searches.duringOutage(together(soon().then(() => this.#fillDiskBriefly(anyHost())), restart()))], // prettier-ignore
+    ]);
+  }
+
+  async #restart(host: SimHost): Promise<void> {
+    const sim = this.#sim;
+    await this.#untilAllReady();
+    await host.stop();
+    await sim.sleep(sim.random.pick([100, 2 * Math.max(...NODE_TIMEOUTS_MS)]));
+    host.start();
+    this.counts.hostRestarts++;
+    await this.#untilAllReady();
+  }
+
+  #untilAllReady(): Promise<void> {
+    return untilSolved(this.#sim, RECOVERY_MS, async () => {
+      const host = this.group.hosts.find(({ problem }) => problem !== undefined);
+      return host && `${host.name} is not ready: ${host.problem}`;
+    });
+  }
+
+  /** Resolves when the silence begins. */
+  async #silenceReplicaOf(host: SimHost): Promise<void> {
+    const sim = this.#sim;
+    const sockets = await socketsToReplicas(sim, host);
+    if (sockets.length === 0) return;
+    void sim.spawn(silenceConnection(sim, sim.random.pick(sockets), SILENCE_MS));
+    this.counts.silentReplicas++;
+  }
+
+  async #fillDiskUntilHandover(host: SimHost): Promise<void> {
+    const sim = this.#sim;
+    const hasHandedOver = (): boolean => host.problem !== undefined && host.masters.length === 0;
+    const fault = whileDiskIsFull(sim, host, async () => {
+      await sim.until(`${host.name}, whose disk is full, is not ready and has no master`, hasHandedOver);
+      await this.writes.untilProgress();
+    });
+    // A node with `appendfsync always` exits, and its shard waits for an automatic failover.
+    const exits = this.group.options.directives?.["appendfsync"] === "always";
+    await (exits ? this.searches.duringOutage(fault) : fault);
+    this.counts.fullDisks++;
+  }
+
+  async #fillDiskBriefly(host: SimHost): Promise<void> {
+    const sim = this.#sim;
+    await whileDiskIsFull(sim, host, () => sim.sleep(sim.random.between(500, 5000)));
+    this.counts.fullDisks++;
+    await this.#untilAllReady();
+  }
+}
