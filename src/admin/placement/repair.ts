@@ -10,6 +10,7 @@ import { findNewMasters, planPlacement } from "./planner.ts";
 import { checkReplicaMemory } from "./replica-memory.ts";
 import { withoutReplicaMigration } from "./replica-migration.ts";
 import type { PlacementOptions } from "./roster.ts";
+import { withSparesFirst } from "./sequence.ts";
 import { type RunOptions, StepRunner } from "./step-runner.ts";
 import { readPlacement } from "./survey.ts";
 import { remainingProblems, stepText } from "./texts.ts";
@@ -35,7 +36,7 @@ export class Repair {
     private readonly nodes: readonly PlacedNode[],
     private readonly options: RepairOptions,
   ) {
-    this.steps = planPlacement(nodes, options);
+    this.steps = withSparesFirst(nodes, planPlacement(nodes, options));
     const presentMasters = new Map<string, string>();
     let current = nodes;
     for (const step of this.steps) {

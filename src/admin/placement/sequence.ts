@@ -1,5 +1,5 @@
 // Orders replica moves so that a shard receives a node before it gives one away.
-import { firstBy, type PlacedNode, type Step, Tally } from "./model.ts";
+import { firstBy, isSpare, type PlacedNode, shardsOf, type Step, Tally } from "./model.ts";
 import type { Move } from "./replicas.ts";
 import type { Roster } from "./roster.ts";
 
@@ -54,4 +54,23 @@ export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
     attach(move.node, move.masterId);
   }
   return steps;
+}
+
+/**
+ * Attaches the spares before any other step. A shard with fewer replicas than `cluster-write-acks` refuses writes,
+ * and cannot fail over, because its lost replicas remain on its in-sync list.
+ */
+export function withSparesFirst(nodes: readonly PlacedNode[], steps: readonly Step[]): Step[] {
+  const spares = new Set(shardsOf(nodes).flatMap((shard) => (isSpare(shard) ? shard.master.id : [])));
+  /** The present master of the shard of each present or future master with slots. */
+  const masters = new Map(nodes.filter(({ hasSlots }) => hasSlots).map(({ id }) => [id, id]));
+  const [first, rest]: [Step[], Step[]] = [[], []];
+  for (const step of steps) {
+    const master = masters.get(step.master);
+    if (step.kind === "failover" && master !== undefined) masters.set(step.node, master);
+    if (spares.delete(step.node) && master !== undefined) first.push({ ...step, master });
+    else rest.push(step);
+    spares.delete(step.master);
+  }
+  return [...first, ...rest];
 }
