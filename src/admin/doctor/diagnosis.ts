@@ -5,6 +5,7 @@ import { byNumber } from "../reshard/texts.ts";
 import { checkCapacity } from "./checks/capacity.ts";
 import { checkCoverage } from "./checks/coverage.ts";
 import { checkDrift } from "./checks/drift.ts";
+import { checkElections } from "./checks/elections.ts";
 import { withLostHosts } from "./checks/lost-hosts.ts";
 import { checkPersistence } from "./checks/persistence.ts";
 import { checkPlacement } from "./checks/placement.ts";
@@ -17,6 +18,7 @@ import { type Domain, type Finding, FINDING_IDS, type Report, SEVERITIES } from 
 
 const CHECKS = [
   checkTopology,
+  checkElections,
   checkPlacement,
   checkReplication,
   checkCapacity,

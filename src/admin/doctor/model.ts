@@ -10,6 +10,7 @@ export const FINDING_IDS = [
   "host-down",
   "cluster-down",
   "slots-uncovered",
+  "failover-blocked",
   "node-unreachable",
   "node-suspected",
   "views-differ",

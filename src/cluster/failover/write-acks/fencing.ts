@@ -79,13 +79,20 @@ export function pollCandidates(step: StepContext): void {
   if (isMaster(myself) && myself.slotCount === 0) return unfence(step); // another candidate has taken the slots
   state.fence = { ...fence, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
   if (state.election.phase === "idle") releaseFence(step, myself.id);
+  // The other candidates that are running wait for the same replicas.
+  const isBlocked = state.election.phase === "delayed";
+  if (isBlocked && !fence.isOverdue)
+    step.log(
+      "warning",
+      "Currently unable to failover: acknowledged writes may be only on replicas that do not reply; start them or the master, or accept losing those writes with CLUSTER FAILOVER TAKEOVER.",
+    );
   for (const id of competingCandidatesOf(state)) {
     const node = nodes.get(id);
     if (node === undefined) {
       releaseFence(step, id);
       continue;
     }
-    if (!fence.isOverdue)
+    if (!fence.isOverdue && !(isBlocked && node.linkUp))
       step.log(
         "warning",
         `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,

@@ -107,6 +107,8 @@ const lacking = (isCertain: boolean): Survey => ({
 });
 
 const DOWN: Change = { failure: { kind: "unreachable", reason: "no answer" } };
+const FAILED: Change = { ...DOWN, isAlive: false };
+const SUSPECTED: Change = { ...DOWN, flags: new Set(["fail?"]) };
 const DENIED: Change = { failure: { kind: "denied", reason: "WRONGPASS" } };
 const UNLINKED: Change = { info: { master_link_status: "down" } };
 const NO_FAILOVER: Change = { flags: new Set(["nofailover"]) };
@@ -152,6 +154,25 @@ const CASES: Record<FindingId, readonly Case[]> = {
   "slots-uncovered": [
     ["one slot", safe({ "a:1": { slots: [{ start: 1, end: 5460 }] } }), "serious", ALL],
     ["the owner is down", safe({ "a:1": DOWN })],
+  ],
+  "failover-blocked": [
+    ["no replica runs", safe({ "a:1": FAILED, "b:1": DOWN }), "serious", "a:1"],
+    ["a replica runs", safe({ "a:1": FAILED })],
+    ["the nodes still reach the master", safe({ "a:1": DOWN, "b:1": DOWN })],
+    [
+      "half of the masters",
+      cluster("ac bd cb da", { "a:1": FAILED, "b:2": SUSPECTED }),
+      "serious",
+      "a:1 b:2",
+    ],
+    [
+      "as many lost replicas as acks",
+      acks("abc bca cab", 1, { "a:1": FAILED, "b:1": DOWN }),
+      "serious",
+      "a:1",
+    ],
+    ["fewer lost replicas than acks", acks("abc bca cab", 2, { "a:1": FAILED, "b:1": DOWN })],
+    ["no acks", acks("abc bca cab", 0, { "a:1": FAILED, "b:1": DOWN })],
   ],
   "node-unreachable": [
     ["a master", safe({ "a:1": DOWN }), "serious", "a:1"],

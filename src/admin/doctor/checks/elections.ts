@@ -1,0 +1,46 @@
+// Explains why no replica replaces a master that is down.
+import { count } from "../../counts.ts";
+import { groupBy } from "../../placement/model.ts";
+import { isRunning, type NodeFacts, numberIn, type Survey } from "../facts.ts";
+import { type Draft, listOf, subject } from "./draft.ts";
+
+const START = "Start the missing nodes with their data.";
+
+export function* checkElections({ nodes }: Survey): Iterable<Draft> {
+  const masters = nodes.filter(({ hasSlots }) => hasSlots);
+  // Without a majority, the flag never changes from PFAIL to FAIL.
+  const down = masters.filter(
+    ({ failure, isAlive, flags }) => failure?.kind === "unreachable" && (!isAlive || flags.has("fail?")),
+  );
+  const replicasOf = ({ id }: NodeFacts): NodeFacts[] => nodes.filter(({ masterId }) => masterId === id);
+  const causeOf = (master: NodeFacts): string | undefined => {
+    const replicas = replicasOf(master);
+    const running = replicas.filter(isRunning);
+    if (running.length === 0) return "no replica is running";
+    if (2 * down.length >= masters.length) return "an election needs a majority of the masters";
+    // Any `acks` replicas may be the only ones with a write, so an election must ask all but `acks - 1` of them.
+    const acks = numberIn(running[0]!.settings, "cluster-write-acks");
+    if (acks === 0 || replicas.length - running.length < acks) return undefined;
+    return `with cluster-write-acks ${acks}, an acknowledged write may be only on the master and ${count(acks, "missing replica")}`;
+  };
+  const offsetOf = ({ info }: NodeFacts): number => numberIn(info, "slave_repl_offset");
+  for (const [cause, group] of groupBy(down, causeOf)) {
+    if (cause === undefined) continue;
+    const best = group.flatMap((master) =>
+      replicasOf(master)
+        .filter(isRunning)
+        .toSorted((a, b) => offsetOf(b) - offsetOf(a))
+        .slice(0, 1),
+    );
+    yield {
+      id: "failover-blocked",
+      severity: "serious",
+      message: `${subject(group, "master", "is", "are")} down and cannot be replaced: ${cause}.`,
+      remedy:
+        best.length === 0
+          ? `${START} If their disks are lost, so are the keys: follow the runbook "A lost majority" from step 4.`
+          : `${START} If their disks are lost, give up the writes that only they had: run CLUSTER FAILOVER TAKEOVER on ${listOf(best.map(({ address }) => address))}.`,
+      nodes: group,
+    };
+  }
+}
