@@ -108,9 +108,17 @@ export function environmentBytes(name: string): string {
 /** Returns true if an environment variable is set, even to an empty string. */
 export const hasEnvironment = (name: string): boolean => process.env[name] !== undefined;
 
+/** The sources of the memory and CPU figures. The simulator replaces them, so that INFO depends only on its seed. */
+export const usageSources = {
+  residentBytes: (): number => process.memoryUsage.rss(),
+  memory: (): { heapUsed: number; heapTotal: number; external: number } => process.memoryUsage(),
+  cpuUs: (): { user: number; system: number } => process.cpuUsage(),
+  threadStat: (): string => readFileSync("/proc/thread-self/stat", "latin1"),
+};
+
 /** Returns the resident set size, in bytes. */
 export function residentBytes(): number {
-  return process.memoryUsage.rss();
+  return usageSources.residentBytes();
 }
 
 /**
@@ -119,7 +127,7 @@ export function residentBytes(): number {
  * garbage
  */
 export function jsHeapUsage(): { liveBytes: number; totalBytes: number } {
-  const { heapUsed, heapTotal, external } = process.memoryUsage();
+  const { heapUsed, heapTotal, external } = usageSources.memory();
   return { liveBytes: Math.max(0, heapUsed - external), totalBytes: heapTotal };
 }
 
@@ -136,7 +144,7 @@ export function releaseStartupMemory(): void {
 
 /** Returns the CPU time that the process has used, in seconds. */
 export function cpuSeconds(): { user: number; system: number } {
-  const { user, system } = process.cpuUsage();
+  const { user, system } = usageSources.cpuUs();
   return { user: user / 1e6, system: system / 1e6 };
 }
 
@@ -145,7 +153,7 @@ export function threadCpuSeconds(): { user: number; system: number } | undefined
   try {
     // The fields follow the parenthesized thread name, which may contain any character. Times are in ticks of
     // 10 ms.
-    const fields = readFileSync("/proc/thread-self/stat", "latin1").split(") ").at(-1)!.split(" ");
+    const fields = usageSources.threadStat().split(") ").at(-1)!.split(" ");
     return { user: Number(fields[11]) / 100, system: Number(fields[12]) / 100 };
   } catch {
     return undefined;

@@ -2,6 +2,7 @@
 // from the seed, so the same seed gives the same run.
 import { monotonicMs, nowMs, restoreSteadyClock } from "../../../src/io/clock.ts";
 import { replaceResolver } from "../../../src/io/dns.ts";
+import { usageSources } from "../../../src/io/process.ts";
 import { replaceRandomSource } from "../../../src/io/random.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
@@ -19,6 +20,13 @@ const START_AT_MS = Date.UTC(2030, 0, 1);
 const MAX_DURATION_MS = 600_000;
 /** Number of log lines that a failure message includes. */
 const SHOWN_LINES = 60;
+
+const FIXED_USAGE: typeof usageSources = {
+  residentBytes: () => 2 ** 26,
+  memory: () => ({ heapUsed: 2 ** 23, heapTotal: 2 ** 24, external: 0 }),
+  cpuUs: () => ({ user: 0, system: 0 }),
+  threadStat: () => "0 ".repeat(13),
+};
 
 /** Virtual time does not pass while Lua code runs, so a script asks for CPU time with this log line. */
 const COMPUTING = /^computing for (\d+) ms$/;
@@ -161,7 +169,7 @@ export class Simulation {
     return new Error(`${reason}\nrepeat with SLOTMESH_SEED=${this.seed}; the log ends:\n${tail}`, { cause });
   }
 
-  /** Replaces src/io's time, sockets, DNS, disk, randomness and log output. Returns a function that undoes this. */
+  /** Replaces src/io's time, sockets, DNS, disk, randomness, usage figures and log output. Returns a function that undoes this. */
   #install(): () => void {
     const { scheduler } = this;
     const realTime = replaceTime({ wallMs: () => 0, elapsedMs: () => 0 });
@@ -186,6 +194,8 @@ export class Simulation {
     // The connection attempts of a process that has exited never end, so they would stay in the count.
     const socketCount = openSockets.count;
     const restoreDisk = this.disk.install();
+    const realUsage = { ...usageSources };
+    Object.assign(usageSources, FIXED_USAGE);
     const realBatch = writeBatch;
     const realWrite = Log.prototype.write;
     Log.prototype.write = (level, text) => {
@@ -198,6 +208,7 @@ export class Simulation {
     return () => {
       Log.prototype.write = realWrite;
       replaceWriteBatch(realBatch);
+      Object.assign(usageSources, realUsage);
       restoreDisk();
       replaceTransport(realTransport);
       replaceResolver(realResolver);
