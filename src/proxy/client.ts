@@ -17,6 +17,7 @@ import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, sendToAnyNode, split } from "./fan-out.ts";
+import { sortIfLocal, unconfinedPatterns } from "./sort-patterns.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { commonPartition } from "./routing/common-partition.ts";
@@ -191,11 +192,22 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     else this.#input.putBack(this.request()); // an inline request was unescaped in place
   }
 
+  /** No reply may be pending. */
+  #postponeUntil(ready: Promise<void>): void {
+    this.#postpone();
+    void ready.then(() => {
+      this.#isDraining = false;
+      this.#resume();
+    });
+  }
+
   #handle(count: number): void {
     const { pool } = this;
     const { requests, args } = pool;
     if ((this.#set !== pool.set || this.#revision !== pool.set.revision) && !this.transaction.isActive) {
       if (this.#pendingReplies.count > 0) return this.#postpone();
+      const subscribed = pool.set.redirects?.subscribed;
+      if (subscribed !== undefined) return this.#postponeUntil(subscribed);
       this.#set = pool.set;
       this.#refreshLinks();
     }
@@ -242,6 +254,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       case "whole": {
         const partition = this.partitionOfKeys(id);
         if (isBlocking) return this.forwardDedicated(partition, true);
+        const row = this.pool.commands.table.rows[id]!;
+        this.pool.keylessScripts.check(this, row);
+        const patterns = unconfinedPatterns(this, row, partition);
+        if (patterns.length > 0) return void sortIfLocal(this, patterns, partition);
         return this.forward(partition, this.reserveReply(), this.pool.commands.table.flags[id]!);
       }
       case "split":
@@ -271,7 +287,14 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   crossSlotError(subject: string): ReplyError {
-    return new ReplyError(`CROSSSLOT ${subject} belong to different shards`);
+    const { redirects, settings } = this.#set;
+    const [open, close] = redirects === undefined ? settings.spread.hashTag : "{}";
+    const partitions = redirects === undefined ? "shards" : "slots";
+    const advice =
+      open === undefined
+        ? "set 'hash_tag' in the proxy configuration, and give them the same hash tag"
+        : `give them the same ${open}hash tag${close}`;
+    return new ReplyError(`CROSSSLOT ${subject} belong to different ${partitions}: ${advice}`);
   }
 
   get kind(): ClientKind {
@@ -309,6 +332,21 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (decoder.multibulk)
       return this.sendOn(links, partition, receiver, this.pool.requests.bytes, decoder.start, decoder.at);
     this.sendOn(links, partition, receiver, this.request());
+  }
+
+  /**
+   * Calls `send` with a link to every shard. No redirect corrects a request without keys, so a cluster's masters are
+   * checked first, and input is suspended until the reply is complete.
+   */
+  withAllShards(pendingReply: PendingReply, send: (links: readonly Link[]) => void): void {
+    const set = this.#set;
+    if (set.redirects === undefined) return send(this.links.all);
+    this.waitForReply(pendingReply);
+    void set.redirects.syncMasters().then(() => {
+      if (this.isDisconnected) return;
+      this.links = set.linksOf(this.profile, this.id);
+      send(this.links.all);
+    });
   }
 
   /** @param flags the command's flags */

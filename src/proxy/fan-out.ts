@@ -3,7 +3,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { keyRunOf } from "./routing/key-run.ts";
 import { type Merge, Merger } from "./routing/merge.ts";
-import { releaseBuffer } from "./buffer-pool.ts";
+import { releaseBuffer } from "./routing/buffer-pool.ts";
 import { type Parts, writeParts } from "./routing/split.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { type PendingReply } from "./pending-reply.ts";
@@ -75,9 +75,11 @@ export function sendToAnyNode(client: ProxyClient): void {
 /** @param skipsUnreachable ignore failed shards unless all fail; only for merges that ignore the order */
 export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
   const bytes = client.request();
-  const { all } = client.links;
-  const fanOut = new FanOutReply(client.reserveReply(), merge, all.length, NO_KEYS, skipsUnreachable);
-  for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
+  const pendingReply = client.reserveReply();
+  client.withAllShards(pendingReply, (all) => {
+    const fanOut = new FanOutReply(pendingReply, merge, all.length, NO_KEYS, skipsUnreachable);
+    for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
+  });
 }
 
 /** Merges the shards' replies once all have arrived. */

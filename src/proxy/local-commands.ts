@@ -27,7 +27,7 @@ import { info } from "./info.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
-import { unsubscribeAll, pubSubHandlers } from "./subscribing.ts";
+import { publish, subscriptionHandlers, unsubscribeAll } from "./subscribing.ts";
 
 /** Handles the current request. May throw a ReplyError. */
 export type LocalHandler = (client: ProxyClient, args: Args) => void;
@@ -103,6 +103,11 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
 const onAllShards = (merge: Merge): LocalHandler =>
   outsideTransaction((client) => sendToAllShards(client, merge, true));
 
+const loadScript: LocalHandler = (client, args) => {
+  client.pool.keylessScripts.inspect(args.latin1(2), client.pool.commands.table);
+  onAllShards("any")(client, args);
+};
+
 export const forwardToFirstShard: LocalHandler = (client) => {
   if (client.transaction.isOpen) client.transaction.add(undefined);
   else client.forward(0, client.reserveReply());
@@ -132,7 +137,7 @@ export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
   "reset",
   "watch",
   "exec",
-  ...pubSubHandlers.map(([name]) => name).filter((name) => name.endsWith("subscribe")),
+  ...subscriptionHandlers.map(([name]) => name),
 ]);
 
 const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
@@ -147,7 +152,7 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ["scan", scan],
   ...Object.entries(CLIENT_SUBCOMMANDS).map(([name, write]) => [`client|${name}`, replying(write)] as const),
   ...Object.entries(ACL_SUBCOMMANDS).map(([name, write]) => [`acl|${name}`, replying(write)] as const),
-  ["script|load", onAllShards("any")],
+  ["script|load", loadScript],
   ["script|exists", onAllShards("every")],
   ["script|show", onAllShards("first success")],
   ["module|list", replying(({ pool }, _args, reply) => writeModules(pool.commands.modules, reply))],
@@ -157,7 +162,9 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ...["count", "docs", "getkeys", "getkeysandflags", "info", "list"].map(
     (name) => [`command|${name}`, forwardToFirstShard] as const,
   ),
-  ...pubSubHandlers.map(([name, handle]) => [name, outsideTransaction(handle)] as const),
+  ...subscriptionHandlers.map(([name, handle]) => [name, outsideTransaction(handle)] as const),
+  ["publish", publish("channel")],
+  ["spublish", publish("shard")],
   ["multi", (client) => client.transaction.begin()],
   ["exec", (client) => client.transaction.execute()],
   ["discard", (client) => client.transaction.discard()],

@@ -19,6 +19,7 @@ import { applyUsers } from "./access/user-changes.ts";
 import { ACL_ENVIRONMENT } from "./config/acl-environment.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
+import { KeylessScripts } from "./keyless-scripts.ts";
 import { PubSubHub } from "./pubsub-hub.ts";
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 import { RequestTable } from "./request-table.ts";
@@ -45,8 +46,9 @@ export class Pool {
   commands: ProxyCommands = knownCommands;
   set: ShardSet;
   readonly hub: PubSubHub;
-  /** Called when the mapping of keys to shards changes. */
-  readonly topologyListeners = new Set<() => void>([() => this.hub.reroute(this.set)]);
+  readonly keylessScripts: KeylessScripts;
+  /** `hub`, and the hubs that subscribe as other users. */
+  readonly hubs = new Set<PubSubHub>();
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
   /** The databases that all shards are known to have. */
@@ -74,7 +76,8 @@ export class Pool {
     this.users.replaceAll(settings.users);
     this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
     this.set = this.#createShardSet(settings);
-    this.hub = new PubSubHub(this.set);
+    this.hubs.add((this.hub = new PubSubHub(this.set)));
+    this.keylessScripts = new KeylessScripts(log);
   }
 
   get port(): number {
@@ -159,7 +162,7 @@ export class Pool {
 
   #createShardSet(settings: PoolSettings): ShardSet {
     const Shards = settings.cluster.length === 0 ? FixedShards : ClusterShards;
-    return new Shards(settings, this.log, () => this.topologyListeners.forEach((listener) => listener()));
+    return new Shards(settings, this.log, () => this.hubs.forEach((hub) => hub.reroute(this.set)));
   }
 
   stop(): void {

@@ -1,13 +1,15 @@
-// Pub/Sub for a pool. A channel is routed to a shard like a key, and the proxy subscribes there once for all
-// its clients. A pattern may match channels on any shard. A topic is a channel, pattern or shard channel; a
-// feed is the subscriber connection to one shard.
+// Pub/Sub for a pool. The proxy subscribes once for all its clients, on every shard that can publish a message or
+// count its recipients. A topic is a channel, pattern or shard channel; a feed is the subscriber connection to one
+// shard.
 import { withoutSecret } from "../client/redirect.ts";
-import { after, type Timer } from "../io/clock.ts";
+import { after, pause, type Timer } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
+import { Glob } from "../resp/glob.ts";
 import type { ConnectionProfile, ShardLogin } from "./shards/link.ts";
+import { isNotificationChannel, NotificationFilter } from "./shards/notification-filter.ts";
 import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
-import type { ShardSet } from "./shards/shard-set.ts";
+import type { MasterWatcher, ShardSet } from "./shards/shard-set.ts";
 import { bulksOf, errorText, isError } from "./shards/reply-collector.ts";
 import type { Shard } from "./shards/shard.ts";
 
@@ -28,17 +30,26 @@ interface Topic {
   readonly name: string;
   readonly clients: Set<Subscriber>;
   feeds: readonly SubscriberLink[];
+  /** The feeds whose failure fails a subscription. In a cluster, the one feed whose broadcasts are delivered. */
+  required: readonly SubscriberLink[];
   /** The feeds that have not confirmed the subscription yet. */
   readonly unconfirmed: Set<SubscriberLink>;
   /** Number of consecutive redirects of a shard channel. */
   redirections: number;
-  /** Called when all feeds have confirmed, or with an error when a feed fails. */
+  /** Called when all responsive feeds have confirmed, or with an error. */
   waiting: ((error: ReplyError | undefined) => void)[];
 }
 
 /** After a redirect, SSUBSCRIBE is repeated with this delay, up to `MAX_REDIRECTIONS` times. */
 const RESUBSCRIBE_DELAY_MS = 200;
 const MAX_REDIRECTIONS = 25;
+/** How long a client waits for a feed that is not required. The feed still subscribes when its shard recovers. */
+const OPTIONAL_FEED_WAIT_MS = 2000;
+const WAIT_STEP_MS = 200;
+const POLL_INTERVAL_MS = 5;
+/** The errors that concern one request. Any other error concerns the whole connection. */
+const REQUEST_ERROR = /^(NOPERM|BUSY|CLUSTERDOWN) /;
+const DENIED = /^(NOPERM|NOAUTH|WRONGPASS) /;
 
 const MESSAGES: Readonly<Record<string, TopicKind>> = {
   message: "channel",
@@ -55,9 +66,17 @@ const TOO_MANY_REDIRECTIONS = new ReplyError(
 const SUNSUBSCRIBE = VERBS.shard[1];
 const PUSH = ">".charCodeAt(0);
 
-export class PubSubHub {
+/** A PUBLISH or SPUBLISH request. */
+export interface PublishRequest {
+  readonly kind: "channel" | "shard";
+  readonly channel: string;
+  readonly partition: number;
+}
+
+export class PubSubHub implements MasterWatcher {
   readonly #feeds = new Map<Shard, SubscriberLink>();
   readonly #topics = new Map<string, Topic>();
+  readonly #patterns = new Map<Topic, Glob>();
   readonly #timeouts = new Set<Timer>();
 
   constructor(
@@ -79,6 +98,41 @@ export class PubSubHub {
       feed.close();
       this.#feeds.delete(shard);
     }
+    this.#resolveConfirmed();
+  }
+
+  async untilSubscribed(shard: Shard): Promise<void> {
+    const feed = this.#feeds.get(shard);
+    if (feed === undefined) return;
+    for (let ms = 0; ms < OPTIONAL_FEED_WAIT_MS && !feed.isUnresponsive; ms += POLL_INTERVAL_MS) {
+      if (![...this.#topics.values()].some(({ unconfirmed }) => unconfirmed.has(feed))) return;
+      await pause(POLL_INTERVAL_MS);
+    }
+  }
+
+  /** Returns how many subscriptions of this hub the shard may count for a message, and how many clients receive it. */
+  countsOf({ kind, channel }: PublishRequest, shard: Shard): readonly [counted: number, recipients: number] {
+    const topics = [this.#topics.get(`${kind} ${channel}`)].filter((topic) => topic !== undefined);
+    if (kind === "channel" && this.#patterns.size > 0) {
+      const bytes = bytesOf(channel);
+      for (const [topic, glob] of this.#patterns) if (glob.matches(bytes)) topics.push(topic);
+    }
+    const feed = this.#feeds.get(shard);
+    let [counted, recipients] = [0, 0];
+    for (const topic of topics) {
+      if (feed !== undefined && topic.feeds.includes(feed)) counted++;
+      if (isActive(topic, this.set.redirects === undefined ? feed : topic.required[0]))
+        recipients += topic.clients.size;
+    }
+    return [counted, recipients];
+  }
+
+  /** Returns the number of shards, beyond the first, on which this hub is subscribed to a channel. */
+  extraSubscriptionsOf(channel: string): number {
+    const topic = this.#topics.get(`channel ${channel}`);
+    return topic === undefined
+      ? 0
+      : Math.max(0, topic.feeds.filter((feed) => isActive(topic, feed)).length - 1);
   }
 
   /** @param done called once the subscription is active, or with an error */
@@ -96,37 +150,55 @@ export class PubSubHub {
         name,
         clients: new Set(),
         feeds: [],
+        required: [],
         unconfirmed: new Set(),
         redirections: 0,
         waiting: [],
       };
       this.#topics.set(key, topic);
+      if (kind === "pattern") this.#patterns.set(topic, new Glob(bytesOf(name)));
       this.#subscribeTopic(topic);
     }
     topic.clients.add(client);
-    if (topic.unconfirmed.size === 0) return done(undefined);
+    if (isConfirmed(topic)) return done(undefined);
     topic.waiting.push(done);
+    /** Waits in steps, so that a stall of this process does not use up the limit. */
+    const limitWait = (limitMs: number, onTimeout: (feed: SubscriberLink) => void): void => {
+      const timer = after(Math.min(limitMs, WAIT_STEP_MS), () => {
+        this.#timeouts.delete(timer);
+        if (!topic.waiting.includes(done)) return;
+        if (limitMs > WAIT_STEP_MS) limitWait(limitMs - WAIT_STEP_MS, onTimeout);
+        else topic.unconfirmed.forEach(onTimeout);
+      });
+      this.#timeouts.add(timer);
+    };
     const { timeoutMs } = this.set.settings;
-    if (timeoutMs === 0) return;
-    const timer = after(timeoutMs, () => {
-      this.#timeouts.delete(timer);
-      this.#checkTimeout(topic, done, timeoutMs);
-    });
-    this.#timeouts.add(timer);
+    if (timeoutMs > 0) limitWait(timeoutMs, (feed) => feed.abort(`no reply within ${timeoutMs} ms`));
+    if (topic.feeds.length > topic.required.length)
+      limitWait(OPTIONAL_FEED_WAIT_MS, (feed) => this.#stopWaitingFor(feed));
   }
 
-  #checkTimeout({ waiting, unconfirmed }: Topic, done: Topic["waiting"][number], limitMs: number): void {
-    if (waiting.includes(done)) for (const feed of unconfirmed) feed.abort(`no reply within ${limitMs} ms`);
+  #stopWaitingFor(feed: SubscriberLink): void {
+    if (feed.isUnresponsive) return;
+    feed.isUnresponsive = true;
+    this.#resolveConfirmed();
+  }
+
+  #resolveConfirmed(): void {
+    for (const topic of this.#topics.values()) if (isConfirmed(topic)) resolveWaiting(topic, undefined);
   }
 
   unsubscribe(client: Subscriber, kind: TopicKind, name: string): void {
     const topic = this.#topics.get(`${kind} ${name}`);
     if (topic === undefined || !topic.clients.delete(client) || topic.clients.size > 0) return;
     this.#topics.delete(`${kind} ${name}`);
+    this.#patterns.delete(topic);
+    if (this.#topics.size === 0) this.set.redirects?.watchers.delete(this);
     for (const feed of topic.feeds) feed.unsubscribe(kind, name);
   }
 
   close(): void {
+    this.set.redirects?.watchers.delete(this);
     for (const feed of this.#feeds.values()) feed.close();
     this.#feeds.clear();
     for (const timer of this.#timeouts) timer.stop();
@@ -135,9 +207,10 @@ export class PubSubHub {
   #feedOf(shard: Shard): SubscriberLink {
     const known = this.#feeds.get(shard);
     if (known !== undefined) return known;
+    const filter = new NotificationFilter(shard);
     const feed: SubscriberLink = new SubscriberLink(
       shard,
-      (message) => this.#onMessage(feed, message),
+      (message) => this.#onMessage(feed, filter, message),
       (reason) => this.#onFeedFailed(feed, new ReplyError(reason)),
       this.owner?.login,
     );
@@ -145,19 +218,28 @@ export class PubSubHub {
     return feed;
   }
 
-  #feedsOf({ kind, name }: Topic): readonly SubscriberLink[] {
+  #shardsOf(topic: Topic): readonly [required: readonly Shard[], optional: readonly Shard[]] {
     const { set } = this;
-    // A cluster broadcasts messages to all nodes, so an existing feed can be reused.
-    const known = [...this.#feeds.keys()].find((shard) => set.shards.includes(shard));
-    if (set.broadcastsMessages && kind !== "shard") return [this.#feedOf(known ?? set.shards[0]!)];
-    if (kind === "pattern") return set.shards.map((shard) => this.#feedOf(shard));
-    const bytes = bytesOf(name);
-    return [this.#feedOf(set.shardAt(set.partitionOf(bytes, 0, bytes.length)))];
+    const { shards, redirects } = set;
+    const bytes = bytesOf(topic.name);
+    /** The shard to which proxies send PUBLISH, and which counts the recipients. */
+    const owner = set.shardAt(set.partitionOf(bytes, 0, bytes.length));
+    // A transaction, a script or a notification publishes on the shard of its keys.
+    if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
+    if (topic.kind === "shard") return [[owner], []];
+    // Any node supplies a cluster's broadcasts. With the oldest feed, resharding neither loses nor repeats one.
+    const source = [...this.#feeds.keys()].find((shard) => shards.includes(shard)) ?? shards[0]!;
+    if (mayReceiveNotifications(topic)) return [[source], [...shards, ...redirects.newMasters]];
+    // A hub with its own login serves one client, which the nodes' PUBSUB NUMSUB must count once.
+    return [[source], this.owner === undefined ? [owner] : []];
   }
 
   #subscribeTopic(topic: Topic): void {
+    if (mayReceiveNotifications(topic)) this.set.redirects?.watchers.add(this);
     const before = topic.feeds;
-    topic.feeds = this.#feedsOf(topic);
+    const [required, optional] = this.#shardsOf(topic);
+    topic.required = required.map((shard) => this.#feedOf(shard));
+    topic.feeds = [...new Set([...required, ...optional])].map((shard) => this.#feedOf(shard));
     for (const feed of topic.feeds) {
       if (before.includes(feed)) continue;
       topic.unconfirmed.add(feed);
@@ -166,49 +248,95 @@ export class PubSubHub {
     for (const feed of topic.unconfirmed) if (!topic.feeds.includes(feed)) topic.unconfirmed.delete(feed);
   }
 
-  #onMessage(feed: SubscriberLink, message: Uint8Array): void {
-    if (isError(message)) {
-      const error = withoutSecret(errorText(message));
-      if (this.set.redirects?.followRedirect(error) !== undefined)
-        return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
-      return this.#onFeedFailed(feed, new ReplyError(error));
-    }
+  #onMessage(feed: SubscriberLink, filter: NotificationFilter, message: Uint8Array): void {
+    if (isError(message)) return this.#onError(feed, withoutSecret(errorText(message)));
+    feed.isUnresponsive = false;
     const [word = "", name = ""] = bulksOf(message, 2);
     const published = MESSAGES[word];
-    if (published !== undefined) return this.#deliver(this.#topics.get(`${published} ${name}`), message);
-    const isLost = word === SUNSUBSCRIBE && this.#topics.get(`shard ${name}`)?.feeds.includes(feed) === true;
-    if (isLost) this.set.redirects?.refreshTopology();
-    const confirmed = CONFIRMATIONS.get(word);
-    const topic = confirmed === undefined ? undefined : this.#topics.get(`${confirmed} ${name}`);
-    if (topic?.unconfirmed.delete(feed) !== true || topic.unconfirmed.size > 0) return;
-    resolveWaiting(topic, undefined);
+    if (published !== undefined)
+      return this.#onPublished(this.#topics.get(`${published} ${name}`), feed, filter, message);
+    const lost = word === SUNSUBSCRIBE ? this.#topics.get(`shard ${name}`) : undefined;
+    if (lost !== undefined && isActive(lost, feed)) {
+      lost.unconfirmed.add(feed);
+      feed.subscribe(lost.kind, name); // the reply is a redirect to the slot's new owner
+    }
+    feed.onConfirmed(word, name);
+    const topic = this.#topicOf(word, name);
+    if (topic !== undefined) confirm(topic, feed);
   }
 
-  /**
-   * Retries after a redirect. If the slot's new owner is known, `reroute` has already subscribed there.
-   * Otherwise the nodes still disagree, and this node may turn out to be the owner.
-   */
-  #resubscribe(feed: SubscriberLink): void {
-    for (const topic of this.#topics.values()) {
-      if (topic.kind !== "shard" || !topic.unconfirmed.has(feed)) continue;
-      if (++topic.redirections <= MAX_REDIRECTIONS) feed.subscribe(topic.kind, topic.name);
-      else resolveWaiting(topic, TOO_MANY_REDIRECTIONS);
-    }
+  #onPublished(
+    topic: Topic | undefined,
+    feed: SubscriberLink,
+    filter: NotificationFilter,
+    message: Uint8Array,
+  ): void {
+    if (topic === undefined) return;
+    const { redirects } = this.set;
+    if (redirects === undefined || topic.kind === "shard") return deliver(topic, message);
+    const channel = topic.kind === "pattern" ? bulksOf(message, 3)[2]! : topic.name;
+    if (isNotificationChannel(channel)) filter.add(message, redirects, () => deliver(topic, message));
+    else if (feed === topic.required[0]) deliver(topic, message);
   }
 
-  #deliver(topic: Topic | undefined, message: Uint8Array): void {
-    let pushed: Uint8Array | undefined;
-    for (const client of topic?.clients ?? []) {
-      if (client.profile.protocol === 2) client.push(message);
-      else client.push((pushed ??= asPush(message)));
+  /** Returns the topic of a subscription request or its confirmation. */
+  #topicOf(verb = "", name = ""): Topic | undefined {
+    return this.#topics.get(`${CONFIRMATIONS.get(verb)} ${name}`);
+  }
+
+  #onError(feed: SubscriberLink, text: string): void {
+    const topic = this.#topicOf(...(feed.takeFailedRequest() ?? []));
+    const error = new ReplyError(text);
+    const isRedirect = this.set.redirects?.followRedirect(text) !== undefined;
+    if (!isRedirect && !REQUEST_ERROR.test(text)) return this.#onFeedFailed(feed, error);
+    if (topic?.unconfirmed.has(feed) !== true) return;
+    // After a redirect, `reroute` subscribes at the slot's new owner. While the nodes still disagree, this node may
+    // turn out to be the owner.
+    if (!DENIED.test(text)) after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(topic, feed));
+    if (isRedirect) {
+      if (++topic.redirections > MAX_REDIRECTIONS) resolveWaiting(topic, TOO_MANY_REDIRECTIONS);
+      return;
     }
+    if (isFatal(topic, feed, error)) resolveWaiting(topic, error);
+    else if (!DENIED.test(text)) this.#stopWaitingFor(feed);
+    else confirm(topic, feed);
+    this.owner?.onFeedFailed(error);
+  }
+
+  #resubscribe({ kind, name, clients, unconfirmed }: Topic, feed: SubscriberLink): void {
+    if (clients.size > 0 && unconfirmed.has(feed)) feed.subscribe(kind, name);
   }
 
   #onFeedFailed(feed: SubscriberLink, error: ReplyError): void {
-    for (const topic of this.#topics.values()) {
-      if (topic.unconfirmed.has(feed)) resolveWaiting(topic, error);
-    }
+    for (const topic of this.#topics.values())
+      if (topic.unconfirmed.has(feed) && isFatal(topic, feed, error)) resolveWaiting(topic, error);
+    this.#stopWaitingFor(feed);
     this.owner?.onFeedFailed(error);
+  }
+}
+
+/** A shard that is down publishes nothing. A shard that denies access has notifications that would be missing. */
+const isFatal = (topic: Topic, feed: SubscriberLink, { message }: ReplyError): boolean =>
+  topic.required.includes(feed) || (DENIED.test(message) && mayReceiveNotifications(topic));
+
+const mayReceiveNotifications = ({ kind, name }: Topic): boolean =>
+  kind === "pattern" || (kind === "channel" && isNotificationChannel(name));
+
+const isConfirmed = ({ unconfirmed, required }: Topic): boolean =>
+  [...unconfirmed].every((feed) => feed.isUnresponsive && !required.includes(feed));
+
+const isActive = ({ feeds, unconfirmed }: Topic, feed: SubscriberLink | undefined): boolean =>
+  feed?.isConnected === true && feeds.includes(feed) && !unconfirmed.has(feed);
+
+function confirm(topic: Topic, feed: SubscriberLink): void {
+  if (topic.unconfirmed.delete(feed) && isConfirmed(topic)) resolveWaiting(topic, undefined);
+}
+
+function deliver({ clients }: Topic, message: Uint8Array): void {
+  let pushed: Uint8Array | undefined;
+  for (const client of clients) {
+    if (client.profile.protocol === 2) client.push(message);
+    else client.push((pushed ??= asPush(message)));
   }
 }
 

@@ -10,11 +10,11 @@ import { sendRequest } from "./shards/reply-collector.ts";
 const DBSIZE = encodeRequest(["DBSIZE"]);
 
 export function randomKey(client: ProxyClient): void {
-  const { all } = client.links;
   const request = client.request();
   const pendingReply = client.reserveReply();
   client.waitForReply(pendingReply);
-  void Promise.all(all.map(sizeOf)).then((sizes) => {
+  client.withAllShards(pendingReply, async (all) => {
+    const sizes = await Promise.all(all.map(sizeOf));
     const error = sizes.find((size) => size instanceof ReplyError);
     if (error !== undefined) return pendingReply.fail(error);
     let remaining = randomFraction() * sizes.reduce<number>((sum, size) => sum + Number(size), 0);

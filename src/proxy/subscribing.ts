@@ -1,7 +1,11 @@
 // Implements PUBLISH, SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants for a proxy client.
 import type { Args } from "../engine/args.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import type { ReplyError } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
+import type { PublishRequest } from "./pubsub-hub.ts";
+import { deliverReply } from "./shards/link.ts";
+import { errorText, isError, ReplyCollector } from "./shards/reply-collector.ts";
 import { type Subscriptions, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 
 /** Returns the count for a confirmation. As in Redis, shard channels are counted separately. */
@@ -84,16 +88,42 @@ export function unsubscribeAll(client: ProxyClient): void {
     for (const name of client.subscriptions[kind]) removeSubscription(client, kind, name);
 }
 
-/** Routes by channel name, to the shard where the proxy subscribes to that channel. */
-function publish(client: ProxyClient): void {
-  client.forward(client.partitionOfArg(1), client.reserveReply());
+/** Converts a shard's reply to PUBLISH to the reply for the client. */
+export type Recount = (reply: Uint8Array) => Uint8Array;
+
+/**
+ * A shard counts a hub once, however many clients it has, and a cluster node omits the hubs on other nodes. Returns
+ * the correction for a message that is about to be published in the partition, or undefined if none is needed.
+ */
+export function recountOf(
+  client: ProxyClient,
+  request: PublishRequest,
+  partition: number,
+): Recount | undefined {
+  let [counted, recipients] = [0, 0];
+  for (const hub of client.pool.hubs) {
+    const counts = hub.countsOf(request, client.shardSet.shardAt(partition));
+    counted += counts[0];
+    recipients += counts[1];
+  }
+  if (counted + recipients === 0) return undefined;
+  return (reply) =>
+    isError(reply) ? reply : bytesOf(`:${Math.max(0, Number(errorText(reply)) - counted) + recipients}\r\n`);
 }
 
-export const pubSubHandlers = [
-  ...TOPIC_KINDS.flatMap((kind) => [
-    [VERBS[kind][0], subscribe(kind)] as const,
-    [VERBS[kind][1], unsubscribe(kind)] as const,
-  ]),
-  ["publish", publish],
-  ["spublish", publish],
-] as const;
+/** Routes by channel name. */
+export const publish =
+  (kind: PublishRequest["kind"]) =>
+  (client: ProxyClient, args: Args): void => {
+    const request = { kind, channel: args.latin1(1), partition: client.partitionOfArg(1) };
+    if (client.transaction.isOpen) return client.transaction.addPublish(request);
+    const pendingReply = client.reserveReply();
+    const recount = recountOf(client, request, request.partition);
+    const receiver = recount && new ReplyCollector((reply) => deliverReply(pendingReply, recount(reply)));
+    client.forward(request.partition, receiver ?? pendingReply);
+  };
+
+export const subscriptionHandlers = TOPIC_KINDS.flatMap((kind) => [
+  [VERBS[kind][0], subscribe(kind)] as const,
+  [VERBS[kind][1], unsubscribe(kind)] as const,
+]);

@@ -4,6 +4,7 @@
 import type { UserRules } from "../acl/user-rules.ts";
 import { flagBit } from "../commands/flags.ts";
 import { after } from "../io/clock.ts";
+import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest } from "../resp/encode.ts";
 import {
   abortedBy,
@@ -15,16 +16,27 @@ import {
   TRANSACTION_ABORTED,
   WATCH_INSIDE_MULTI,
 } from "../resp/errors.ts";
+import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
+import { SORT_SUBJECT, unconfinedPatterns } from "./sort-patterns.ts";
+import type { PublishRequest } from "./pubsub-hub.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
-import { ASKING, deliverError, MAX_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirecting-request.ts";
+import {
+  ASKING,
+  deliverError,
+  MAX_REDIRECTS,
+  TRY_AGAIN_MS,
+  whenReady,
+} from "./shards/redirecting-request.ts";
 import type { Redirects } from "./shards/shard-set.ts";
 import { errorBytes, errorText, ignoreReply, isError, ReplyCollector } from "./shards/reply-collector.ts";
+import { type Recount, recountOf } from "./subscribing.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
 const UNWATCH = encodeRequest(["UNWATCH"]);
+const LF = 10;
 
 interface Watch {
   readonly partition: number;
@@ -38,6 +50,8 @@ export class Transaction {
   /** Size of the queued requests. */
   queuedBytes = 0;
   #requests: Uint8Array[] = [];
+  /** The queued PUBLISH and SPUBLISH requests, by position. */
+  readonly #publishes = new Map<number, PublishRequest>();
   /** True if a command was rejected, so EXEC must fail. */
   #isAborted = false;
   /** Undefined until a command has determined the partition. */
@@ -100,6 +114,14 @@ export class Transaction {
     this.client.reply((reply) => reply.simple("QUEUED"));
   }
 
+  /** Queues PUBLISH or SPUBLISH. Only a cluster's shard channel determines the partition. */
+  addPublish(request: PublishRequest): void {
+    const { shardSet, pool } = this.client;
+    const hasSlot = request.kind === "shard" && shardSet.redirects !== undefined;
+    this.#publishes.set(this.#requests.length, request);
+    this.add(hasSlot ? pool.commands.table.resolveArgs(pool.args) : undefined);
+  }
+
   /** Throws a ReplyError unless the request can run in the same partition as the queued commands. */
   #checkPartition(id: number): void {
     const { table, routes } = this.client.pool.commands;
@@ -111,6 +133,9 @@ export class Transaction {
         "ERR the proxy does not support this command inside a transaction: it cannot be routed to a single shard",
       );
     const partition = this.client.partitionOfKeys(id);
+    this.client.pool.keylessScripts.check(this.client, table.rows[id]!);
+    if (unconfinedPatterns(this.client, table.rows[id]!, partition).length > 0)
+      throw this.client.crossSlotError(SORT_SUBJECT);
     if (partition !== (this.#partition ?? partition))
       throw this.client.crossSlotError("the keys of a transaction");
     this.#partition = partition;
@@ -119,7 +144,8 @@ export class Transaction {
   execute(): void {
     if (!this.isOpen) throw EXEC_WITHOUT_MULTI;
     const requests = this.#requests;
-    const partition = this.#partition ?? this.#watch?.partition ?? 0;
+    const publishes = [...this.#publishes];
+    const partition = this.#partition ?? this.#watch?.partition ?? publishes[0]?.[1].partition ?? 0;
     const watch = this.#watch;
     const error = this.#isAborted ? TRANSACTION_ABORTED : this.#recheckPermissions();
     this.#close();
@@ -129,8 +155,13 @@ export class Transaction {
     }
     const { client } = this;
     this.#watch = undefined;
+    const recounting = (receiver: ReplyReceiver): ReplyReceiver => {
+      const recounts = new Map(publishes.map(([i, each]) => [i, recountOf(client, each, partition)]));
+      if (![...recounts.values()].some(Boolean)) return receiver;
+      return new ReplyCollector((reply) => deliverReply(receiver, withRecounts(reply, recounts)));
+    };
     if (watch === undefined) {
-      const receiver = client.reserveReply();
+      const receiver = recounting(client.reserveReply());
       return new TransactionAttempt(client, requests, receiver, client.createRetryGuard()).send(
         client.links.writes[partition]!,
       );
@@ -141,9 +172,13 @@ export class Transaction {
     }
     // The connection was lost, so the watched keys may have changed.
     if (watch.connection !== watch.link.nextConnection) return client.reply((reply) => reply.nullArray());
-    new TransactionAttempt(client, requests, client.reserveDedicatedReply(), () => true, true).send(
-      watch.link,
-    );
+    new TransactionAttempt(
+      client,
+      requests,
+      recounting(client.reserveDedicatedReply()),
+      () => true,
+      true,
+    ).send(watch.link);
   }
 
   /** Returns the error for EXEC if a reload has revoked the permission for a queued command. */
@@ -189,10 +224,22 @@ export class Transaction {
   #close(): void {
     this.isOpen = false;
     this.#requests = [];
+    this.#publishes.clear();
     this.queuedBytes = 0;
     this.#isAborted = false;
     this.#partition = undefined;
   }
+}
+
+/** Corrects the elements of the reply to EXEC, by position. An error or a null reply has no elements. */
+function withRecounts(reply: Uint8Array, recounts: ReadonlyMap<number, Recount | undefined>): Uint8Array {
+  const scanner = new ReplyScanner();
+  const parts = [reply.subarray(0, reply.indexOf(LF) + 1)];
+  for (let at = parts[0]!.length, i = 0; at < reply.length; i++) {
+    const element = reply.subarray(at, (at = scanner.next(reply, at)));
+    parts.push(recounts.get(i)?.(element) ?? element);
+  }
+  return joinBytes(parts);
 }
 
 /** Sends a transaction. After a cluster redirect none of its commands has run, so it is sent again. */
@@ -275,6 +322,6 @@ class TransactionAttempt implements ReplyReceiver {
       const none = this.client.pool.encodeReply(this.client.profile.protocol, (to) => to.nullArray());
       return deliverReply(this.receiver, none);
     }
-    this.send(found.shard.link(this.client.profile, this.client.id), found.isAsking);
+    whenReady(found, () => this.send(found.shard.link(this.client.profile, this.client.id), found.isAsking));
   }
 }

@@ -76,8 +76,11 @@ export function clusterPubSub(name: string, words: Words): Extension | undefined
   if (!/^pubsub\|(shard)?numsub$/.test(name)) return undefined;
   return async (client) => {
     const replies = await askAllNodes(client, words);
-    const countOf = (i: number): number => replies.reduce((sum, reply) => sum + Number(reply[i * 2 + 1]), 0);
     const channels = words.slice(2);
+    const hubs = name === "pubsub|numsub" ? [...client.pool.hubs] : [];
+    const countOf = (i: number): number =>
+      replies.reduce<number>((sum, reply) => sum + Number(reply[i * 2 + 1]), 0) -
+      hubs.reduce((sum, hub) => sum + hub.extraSubscriptionsOf(channels[i]!), 0);
     return `*${channels.length * 2}\r\n${channels.map((channel, i) => `${bulkText(channel)}:${countOf(i)}\r\n`).join("")}`;
   };
 }

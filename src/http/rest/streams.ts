@@ -6,6 +6,7 @@ import { reasonOf } from "../../io/reason.ts";
 import type { Pool } from "../../proxy/pool.ts";
 import { PubSubHub } from "../../proxy/pubsub-hub.ts";
 import { bulksOf, errorText, isError } from "../../proxy/shards/reply-collector.ts";
+import type { Shard } from "../../proxy/shards/shard.ts";
 import { VERBS } from "../../proxy/shards/subscriber-link.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
@@ -30,6 +31,7 @@ export class EventStream {
   #unconfirmedCount = 0;
   #heartbeatAtMs = processMs() + HEARTBEAT_MS;
   #isClosed = false;
+  readonly #monitors = new Map<Shard, RespClient<Uint8Array>>();
   readonly #cleanups: (() => void)[] = [];
 
   constructor(
@@ -53,10 +55,9 @@ export class EventStream {
       login: profile.login,
       onFeedFailed: ({ message }) => void (/^(NOPERM|NOAUTH|WRONGPASS)/.test(message) && this.#end(message)),
     });
-    const reroute = (): void => hub.reroute(pool.set);
-    pool.topologyListeners.add(reroute);
+    pool.hubs.add(hub);
     this.#cleanups.push(() => {
-      pool.topologyListeners.delete(reroute);
+      pool.hubs.delete(hub);
       hub.close();
     });
     const subscriber = { profile, push: (message: Uint8Array) => this.#emit(bulksOf(message).join(",")) };
@@ -70,12 +71,23 @@ export class EventStream {
       });
   }
 
-  /** Monitors every current master, until one of them closes the connection. */
+  /** Monitors every master, until one of them closes the connection. */
   monitor(): void {
-    const { shards } = this.pool.set;
-    this.#unconfirmedCount = shards.length;
+    this.#unconfirmedCount = this.pool.set.shards.length;
     this.#emit('"OK"');
-    for (const { address, connectOptions } of shards) {
+    this.#cleanups.push(() => this.#monitors.forEach((client) => client.close()));
+    this.#monitorMasters();
+  }
+
+  #monitorMasters(): void {
+    const { shards } = this.pool.set;
+    for (const [shard, client] of this.#monitors) {
+      if (shards.includes(shard)) continue;
+      client.close();
+      this.#monitors.delete(shard);
+    }
+    for (const shard of shards.filter((each) => !this.#monitors.has(each))) {
+      const { address, connectOptions } = shard;
       const client = new RespClient<Uint8Array>(
         { ...address!, ...connectOptions, ...this.login.profile.login },
         {
@@ -91,7 +103,7 @@ export class EventStream {
         },
       );
       client.request("MONITOR");
-      this.#cleanups.push(() => client.close());
+      this.#monitors.set(shard, client);
     }
   }
 
@@ -101,7 +113,9 @@ export class EventStream {
       (isAccepted) => isAccepted || this.#end("WRONGPASS the server no longer accepts the token's login"),
       (error: unknown) => this.#end(`ERR ${fromUnicode(reasonOf(error))}`),
     );
-    if (this.#early !== undefined || processMs() < this.#heartbeatAtMs) return;
+    if (this.#early !== undefined || this.#isClosed) return;
+    if (this.#monitors.size > 0) this.#monitorMasters();
+    if (processMs() < this.#heartbeatAtMs) return;
     this.#heartbeatAtMs = processMs() + HEARTBEAT_MS;
     this.http.writeStream(":\n\n");
   }

@@ -5,7 +5,7 @@ import type { User } from "../../acl/users.ts";
 import { requestDenied, sortPatternDenied } from "../../commands/acl/denials.ts";
 import { commandTable } from "../../commands/families.ts";
 import { PermissionCheck } from "../../commands/permissions.ts";
-import { readSort } from "../../commands/sort/request.ts";
+import { findSourceAndStoreKeys, findSourceKey, readSort } from "../../commands/sort/request.ts";
 import { type Row, UNKNOWN } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
@@ -23,10 +23,10 @@ const UNNAMED_KEYS_DENIED = new ReplyError(
 );
 
 const permissions = new PermissionCheck(commandTable);
-/** By command ID: true for SORT and SORT_RO, whose patterns name keys that no key spec can locate. */
-const hasPatterns = commandTable.rows.map(
-  ({ command }) => command.keys?.some(({ begin }) => begin === "unknown") === true,
-);
+
+/** True for SORT and SORT_RO, whose patterns name keys that no key spec can locate. */
+export const hasSortPatterns = ({ command }: Row): boolean =>
+  command.findKeys === findSourceKey || command.findKeys === findSourceAndStoreKeys;
 
 /**
  * Returns the error for a restricted user's request, or undefined if the request is allowed.
@@ -41,7 +41,7 @@ export function refusalOf(user: User, id: number, args: Args): ReplyError | unde
   if (runs !== undefined) return SCRIPT_DENIED;
   if (equivalents !== undefined && !canUseAllKeys(user, row)) return UNNAMED_KEYS_DENIED;
   if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
-  return hasPatterns[id] ? sortRefusalOf(user, row, args) : undefined;
+  return hasSortPatterns(row) ? sortRefusalOf(user, row, args) : undefined;
 }
 
 /** Checks a queued or blocked request again, after the user's rules have changed. */

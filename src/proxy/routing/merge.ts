@@ -3,7 +3,7 @@
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { copyBytes } from "../../resp/copies.ts";
-import { releaseBuffer, acquireBuffer } from "../buffer-pool.ts";
+import { releaseBuffer, acquireBuffer } from "./buffer-pool.ts";
 import type { Parts } from "./split.ts";
 
 export type Merge =

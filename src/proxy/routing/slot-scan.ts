@@ -124,6 +124,7 @@ export interface OwnSlots {
   readonly served: ReadonlySet<number>;
   /** The `host:port` of the target node for each slot in the MIGRATING state. */
   readonly migrating: ReadonlyMap<number, string>;
+  readonly importing: ReadonlySet<number>;
 }
 
 export function readOwnSlots(text: string): OwnSlots {
@@ -139,5 +140,8 @@ export function readOwnSlots(text: string): OwnSlots {
     const to = addresses.get(id);
     if (moving !== undefined && to !== undefined) migrating.set(Number(moving), to);
   }
-  return { served, migrating };
+  const importing = new Set(
+    own.filter((word) => word.includes("-<-")).map((word) => parseInt(word.slice(1))),
+  );
+  return { served, migrating, importing };
 }

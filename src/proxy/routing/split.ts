@@ -4,7 +4,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { copyBytes } from "../../resp/copies.ts";
 import { head, headerLength } from "../../resp/encode.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
-import { acquireBuffer, MAX_POOLED_BUFFERS } from "../buffer-pool.ts";
+import { acquireBuffer, MAX_POOLED_BUFFERS } from "./buffer-pool.ts";
 import type { KeyRun } from "./key-run.ts";
 
 const CR = 13;

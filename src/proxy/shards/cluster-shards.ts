@@ -12,10 +12,10 @@ import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "./link.ts";
 import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
-import type { Links, Redirects, ShardSet } from "./shard-set.ts";
+import type { Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { keyOf, Shard } from "./shard.ts";
-import { ReplyCollector } from "./reply-collector.ts";
+import { ReplyCollector, replyWithin } from "./reply-collector.ts";
 
 /** The slot map is refreshed periodically and after a redirect or failure, but at a limited rate. */
 const REFRESH_INTERVAL_MS = 5000;
@@ -23,12 +23,19 @@ const MIN_REFRESH_INTERVAL_MS = 100;
 /** A node that is silent for this long may be about to fail over, so the map is refreshed more often. */
 const REPLY_TIMEOUT_MS = 1000;
 const FAST_REFRESH_INTERVAL_MS = 500;
+/** For this long after a slot has moved, notifications from its former master may still be in transit. */
+const FORMER_MASTER_MS = 1000;
 const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
+
+interface NewMaster {
+  redirectedAtMs: number;
+  /** Undefined once the watchers have subscribed. */
+  subscribed: Promise<void> | undefined;
+}
 
 export class ClusterShards implements ShardSet, Redirects {
   shards: readonly Shard[] = [];
   revision = 0;
-  readonly broadcastsMessages = true;
   readonly redirects = this;
   readonly slots: SlotHistory<Shard> = {
     masterOf: (slot) => {
@@ -37,6 +44,10 @@ export class ClusterShards implements ShardSet, Redirects {
     },
     movedAtMs: new Float64Array(SLOT_COUNT),
   };
+  readonly watchers = new Set<MasterWatcher>();
+  readonly #newMasters = new Map<Shard, NewMaster>();
+  /** By slot: the master before the last move. */
+  readonly #formerMasters: (Shard | undefined)[] = Array.from({ length: SLOT_COUNT });
   /** All nodes, by address. */
   readonly #nodes = new Map<string, Shard>();
   /** The targets of scripts' redirects that are not in `#nodes`, by address. */
@@ -79,6 +90,14 @@ export class ClusterShards implements ShardSet, Redirects {
     return [...new Set(this.#owners.flat())].filter((node) => node !== this.#unassigned);
   }
 
+  get newMasters(): readonly Shard[] {
+    return [...this.#newMasters.keys()].filter((node) => !this.shards.includes(node));
+  }
+
+  get subscribed(): Promise<void> | undefined {
+    return [...this.#newMasters.values()].find(({ subscribed }) => subscribed !== undefined)?.subscribed;
+  }
+
   get #destinations(): readonly Shard[] {
     return [...this.nodes, this.#unassigned];
   }
@@ -97,6 +116,14 @@ export class ClusterShards implements ShardSet, Redirects {
 
   shardAt(partition: number): Shard {
     return this.#owners[partition]![0]!;
+  }
+
+  isServedBy(slot: number, shard: Shard): boolean {
+    const nodes = this.#owners[slot]!;
+    // A redirect to a replica means a failover. The former master then repeats the new master's notifications.
+    if (nodes[0] === shard) return !nodes.some((node) => node !== shard && this.#newMasters.has(node));
+    const hasJustMoved = steadyMs() - this.slots.movedAtMs[slot]! < FORMER_MASTER_MS;
+    return hasJustMoved && this.#formerMasters[slot] === shard;
   }
 
   linksOf(profile: ConnectionProfile, n: number): Links {
@@ -121,10 +148,7 @@ export class ClusterShards implements ShardSet, Redirects {
     for (const key of this.#links.keys()) if (key.startsWith(`${keyOf(profile)} `)) this.#links.delete(key);
   }
 
-  followRedirect(
-    error: string,
-    origin?: RedirectOrigin,
-  ): { readonly shard: Shard; readonly isAsking: boolean } | undefined {
+  followRedirect(error: string, origin?: RedirectOrigin): RedirectTarget | undefined {
     const redirect = parseRedirect(error);
     if (redirect === undefined) return undefined;
     const { kind, host, port } = redirect;
@@ -132,7 +156,39 @@ export class ClusterShards implements ShardSet, Redirects {
     const needsCheck = origin !== undefined && !this.#nodes.has(addressText(address)) && isScript(origin);
     const shard = needsCheck ? this.#unconfirmedNode(address, origin) : this.#node(address);
     if (kind === "MOVED") this.refreshTopology();
-    return { shard, isAsking: kind === "ASK" };
+    if (!needsCheck && !this.shards.includes(shard)) this.#addNewMaster(shard);
+    return { shard, isAsking: kind === "ASK", subscribed: this.#newMasters.get(shard)?.subscribed };
+  }
+
+  #addNewMaster(shard: Shard): void {
+    if (this.watchers.size === 0) return;
+    const known = this.#newMasters.get(shard);
+    if (known !== undefined) return void (known.redirectedAtMs = monotonicMs());
+    const added: NewMaster = { redirectedAtMs: monotonicMs(), subscribed: undefined };
+    this.#newMasters.set(shard, added);
+    this.changed();
+    added.subscribed = Promise.all([...this.watchers].map((watcher) => watcher.untilSubscribed(shard))).then(
+      () => (added.subscribed = undefined),
+    );
+  }
+
+  async syncMasters(): Promise<void> {
+    const { shards } = this;
+    const views = await Promise.all(shards.map((node) => slotsOn(node).catch(() => undefined)));
+    if (this.#hasStopped) return;
+    const silent = shards.filter((_, i) => views[i] === undefined);
+    for (const [i, node] of shards.entries()) {
+      // A node may lag behind about the slots of other nodes, so that part counts only if they do not reply.
+      const hasMoved = ({ first, last, nodes: [master] }: SlotOwners): boolean =>
+        [node, ...silent].some(
+          (former) =>
+            master !== undefined &&
+            addressText(master) !== former.name &&
+            this.#owners.slice(first, last + 1).some((nodes) => nodes[0] === former),
+        );
+      const view = views[i];
+      if (view !== undefined && (!this.isLocated || view.some(hasMoved))) this.#handleSlots(view, node);
+    }
   }
 
   retire(): void {
@@ -150,11 +206,8 @@ export class ClusterShards implements ShardSet, Redirects {
   #tick(): void {
     const nodes = this.#destinations;
     for (const node of nodes) node.checkTimeout();
-    const isAnyUnresponsive = nodes.some((node) => node.isUnresponsive(REPLY_TIMEOUT_MS));
-    if (
-      monotonicMs() - this.#refreshedAtMs >=
-      (isAnyUnresponsive ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS)
-    )
+    const isUrgent = this.watchers.size > 0 || nodes.some((node) => node.isUnresponsive(REPLY_TIMEOUT_MS));
+    if (monotonicMs() - this.#refreshedAtMs >= (isUrgent ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS))
       this.refreshTopology();
   }
 
@@ -248,9 +301,15 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#removeUnusedNodes();
   }
 
-  /** Removes the nodes that serve no slot, except the configured seed nodes. */
+  /** Removes the nodes that serve no slot, except the configured seed nodes and the recent targets of redirects. */
   #removeUnusedNodes(): void {
-    const used = new Set(this.#owners.flat());
+    for (const [node, { redirectedAtMs, subscribed }] of this.#newMasters) {
+      const isObsolete = this.shards.includes(node) || monotonicMs() - redirectedAtMs > RETIRED_MS;
+      if (!isObsolete || subscribed !== undefined) continue;
+      this.#newMasters.delete(node);
+      this.changed();
+    }
+    const used = new Set([...this.#owners.flat(), ...this.#newMasters.keys()]);
     for (const address of this.settings.cluster) used.add(this.#node(address));
     for (const [name, node] of this.#nodes) {
       if (used.has(node)) continue;
@@ -284,16 +343,27 @@ export class ClusterShards implements ShardSet, Redirects {
     });
     if (isSame || masters.size === 0) return;
     const movedAtMs = steadyMs();
-    for (const [slot, [master]] of owners.entries())
-      if (master !== this.#owners[slot]![0]) this.slots.movedAtMs[slot] = movedAtMs;
+    for (const [slot, [master]] of owners.entries()) {
+      if (master === this.shardAt(slot)) continue;
+      this.slots.movedAtMs[slot] = movedAtMs;
+      this.#formerMasters[slot] = this.shardAt(slot);
+    }
     const serving = new Set(owners.flat());
     for (const node of new Set(this.#owners.flat()))
       if (!serving.has(node) || (this.shards.includes(node) && !masters.has(node))) node.onDemoted();
     this.#owners = owners;
+    const added = [...masters].filter((master) => !this.shards.includes(master));
     this.shards = [...masters];
     this.#links.clear();
     if (this.settings.preconnects) for (const master of masters) master.link(DEFAULT_PROFILE, 0).open();
     this.revision++;
     this.changed();
+    for (const master of added) this.#addNewMaster(master);
   }
+}
+
+/** Rejects unless the node replies with a slot map in time. */
+async function slotsOn(node: Shard): Promise<readonly SlotOwners[]> {
+  const reply = await replyWithin(REPLY_TIMEOUT_MS, node.link(DEFAULT_PROFILE, 0), CLUSTER_SLOTS);
+  return readSlots(reply === undefined ? null : readReply(reply), node.address?.host ?? "");
 }

@@ -17,7 +17,6 @@ export const RETIRED_MS = 60_000;
 export class FixedShards implements ShardSet {
   readonly shards: readonly Shard[];
   readonly revision = 0;
-  readonly broadcastsMessages = false;
   readonly redirects = undefined;
   readonly slots = undefined;
   readonly #distribution: Distribution;

@@ -6,7 +6,7 @@ import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./link.ts";
-import type { Redirects } from "./shard-set.ts";
+import type { Redirects, RedirectTarget } from "./shard-set.ts";
 import type { Shard } from "./shard.ts";
 import { errorText, ignoreReply } from "./reply-collector.ts";
 
@@ -21,6 +21,12 @@ export function deliverError(receiver: ReplyReceiver, error: Uint8Array): void {
   const text = byteText(error);
   const safe = withoutSecret(text);
   deliverReply(receiver, safe === text ? error : bytesOf(`${safe.trimEnd()}\r\n`));
+}
+
+/** Calls `send` as soon as the target may receive requests. Calls for one target keep their order. */
+export function whenReady({ subscribed }: RedirectTarget, send: () => void): void {
+  if (subscribed === undefined) send();
+  else void subscribed.then(send);
 }
 
 export interface RetryContext {
@@ -86,9 +92,11 @@ export class RedirectingRequest implements ReplyReceiver {
       link: this.link,
     });
     if (found === undefined) return false;
-    this.link = this.retryContext.linkTo(found.shard);
-    if (found.isAsking) this.link.send(ignoreReply, ASKING);
-    this.send();
+    whenReady(found, () => {
+      this.link = this.retryContext.linkTo(found.shard);
+      if (found.isAsking) this.link.send(ignoreReply, ASKING);
+      this.send();
+    });
     return true;
   }
 }

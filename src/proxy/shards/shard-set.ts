@@ -27,8 +27,6 @@ export interface ShardSet {
   readonly isLocated: boolean;
   /** Incremented when the shards or their partitions change. */
   readonly revision: number;
-  /** True if a message published on one shard reaches the subscribers on all shards. */
-  readonly broadcastsMessages: boolean;
   partitionOf(bytes: Uint8Array, from: number, to: number): number;
   shardAt(partition: number): Shard;
   /** @param n selects one of the shared connections; any non-negative integer */
@@ -44,17 +42,36 @@ export interface ShardSet {
   stop(): void;
 }
 
+export interface RedirectTarget {
+  readonly shard: Shard;
+  readonly isAsking: boolean;
+  /** If defined, the request must wait for this promise, so that subscribers receive its keyspace notifications. */
+  readonly subscribed?: Promise<void> | undefined;
+}
+
+/** Subscribes on every master, and therefore needs to learn of a new master early. */
+export interface MasterWatcher {
+  /** Resolves once the subscriptions are active on the node, or after a timeout. */
+  untilSubscribed(shard: Shard): Promise<void>;
+}
+
 export interface Redirects {
+  readonly watchers: Set<MasterWatcher>;
+  /** The targets of redirects that the slot map does not list as masters yet. Empty without watchers. */
+  readonly newMasters: readonly Shard[];
+  /** Defined while watchers subscribe on a new master. Requests wait, so that no notification is missed. */
+  readonly subscribed: Promise<void> | undefined;
+  /** Returns true if the node is the slot's master in the slot map, or was until a moment ago. */
+  isServedBy(slot: number, shard: Shard): boolean;
+  /** Updates the slot map if a master has lost a slot. */
+  syncMasters(): Promise<void>;
   /** The masters and replicas in the slot map. `nodes` also has the seeds, which may be other names for them. */
   readonly servingNodes: readonly Shard[];
   /**
    * Returns the target of a MOVED or ASK error, or undefined for any other error.
    * @param origin required if the error may be the reply of a script
    */
-  followRedirect(
-    error: string,
-    origin?: RedirectOrigin,
-  ): { readonly shard: Shard; readonly isAsking: boolean } | undefined;
+  followRedirect(error: string, origin?: RedirectOrigin): RedirectTarget | undefined;
   /** Schedules a refresh of the slot map. */
   refreshTopology(): void;
 }

@@ -4,6 +4,7 @@ import { type Failure, RespClient } from "../../client/resp-client.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { Fifo } from "./fifo.ts";
 import type { ShardLogin } from "./link.ts";
 import { withoutArguments } from "../../resp/errors.ts";
 import type { Shard } from "./shard.ts";
@@ -30,7 +31,11 @@ const CONNECT_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
 
 export class SubscriberLink {
+  /** True from a failure or a timeout until the shard replies again. */
+  isUnresponsive = false;
   readonly #subscriptions = noSubscriptions();
+  /** The requests that have no reply yet. */
+  #requests = new Fifo<readonly [verb: string, name: string]>();
   #client: RespClient<Uint8Array> | undefined;
   #isReady = false;
   #isClosed = false;
@@ -41,7 +46,7 @@ export class SubscriberLink {
    * @param onFailure receives an error text if the shard is unreachable or rejects AUTH; the link retries
    */
   constructor(
-    private readonly shard: Shard,
+    readonly shard: Shard,
     private readonly onMessage: (message: Uint8Array) => void,
     private readonly onFailure: (error: string) => void,
     private readonly login?: ShardLogin,
@@ -49,15 +54,34 @@ export class SubscriberLink {
     shard.masterChangeListeners.add(this.#reconnect);
   }
 
+  get isConnected(): boolean {
+    return this.#isReady;
+  }
+
   subscribe(kind: TopicKind, name: string): void {
     this.#subscriptions[kind].add(name);
     if (this.#client === undefined) this.#reconnect();
-    else if (this.#isReady) this.#client.request(VERBS[kind][0], bytesOf(name));
+    else if (this.#isReady) this.#request(VERBS[kind][0], name);
   }
 
   unsubscribe(kind: TopicKind, name: string): void {
-    if (this.#subscriptions[kind].delete(name) && this.#isReady)
-      this.#client?.request(VERBS[kind][1], bytesOf(name));
+    if (this.#subscriptions[kind].delete(name) && this.#isReady) this.#request(VERBS[kind][1], name);
+  }
+
+  #request(verb: string, name: string): void {
+    this.#requests.push([verb, name]);
+    this.#client?.request(verb, bytesOf(name));
+  }
+
+  /** Call for each error reply. Returns the request that caused it. */
+  takeFailedRequest(): readonly [verb: string, name: string] | undefined {
+    return this.#requests.shift();
+  }
+
+  /** Call for each confirmation. A master also sends SUNSUBSCRIBE confirmations without a request. */
+  onConfirmed(verb: string, name: string): void {
+    const { first } = this.#requests;
+    if (first?.[0] === verb && first[1] === name) this.#requests.shift();
   }
 
   /** Drops the connection, reports the reason and reconnects later. */
@@ -75,34 +99,32 @@ export class SubscriberLink {
     this.#retry?.stop();
     this.#client?.close();
     this.#client = undefined;
+    this.#requests = new Fifo();
     this.#isReady = false;
   }
 
   readonly #reconnect = (): void => {
     this.#disconnect();
-    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0)) return;
+    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0))
+      return void (this.isUnresponsive = false);
     const { address, connectOptions } = this.shard;
     if (address === undefined) return this.abort("its address is unknown");
     const target = { ...address, ...connectOptions, ...this.login };
-    const client: RespClient<Uint8Array> = new RespClient(target, {
+    this.#client = new RespClient(target, {
       read: (reader) => reader.nextEncoded(),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       isAuthOptional: true,
-      connected: () => this.#subscribeAll(client),
+      connected: () => this.#subscribeAll(),
       onReply: this.onMessage,
       closed: (failure) => this.#onClosed(failure),
     });
-    this.#client = client;
   };
 
-  #subscribeAll(client: RespClient<Uint8Array>): void {
+  /** Sends one request per name, so that an error concerns only that name. */
+  #subscribeAll(): void {
     this.#isReady = true;
-    for (const kind of TOPIC_KINDS) {
-      const names = [...this.#subscriptions[kind]].map(bytesOf);
-      // The channels of one SSUBSCRIBE must be in the same slot.
-      if (kind === "shard") for (const name of names) client.request(VERBS[kind][0], name);
-      else if (names.length > 0) client.request(VERBS[kind][0], ...names);
-    }
+    for (const kind of TOPIC_KINDS)
+      for (const name of this.#subscriptions[kind]) this.#request(VERBS[kind][0], name);
   }
 
   #onClosed({ kind, reason, cause }: Failure): void {

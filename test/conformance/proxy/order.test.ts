@@ -131,14 +131,15 @@ test("a subscriber receives each message once after the proxy reconnects to its 
     proxy.connect(),
     shards[1]!.connect(),
   ]);
-  const channel = `${keys[1]}`;
+  const channel = `{${keys[1]}}reconnected`;
   await listener.must("SUBSCRIBE", channel);
   await direct.must("CLIENT", "KILL", "TYPE", "pubsub");
   await other.must("SUBSCRIBE", channel);
-  const isSubscribed = async (): Promise<boolean> => (await publisher.ask("PUBLISH", channel, "test")) === 1;
+  const isSubscribed = async (): Promise<boolean> => (await direct.ask("PUBLISH", channel, "test")) === 1;
   await eventually(isSubscribed, "the proxy has exactly one subscription again");
   await Bun.sleep(200); // long enough for a duplicate connection to appear
-  expect(await publisher.ask("PUBLISH", channel, "last")).toBe(1);
+  expect(await direct.ask("PUBLISH", channel, "last")).toBe(1);
+  expect(await publisher.ask("PUBLISH", channel, "last")).toBe(2);
 });
 
 test("a half-closed client receives its replies, and requests after QUIT are ignored", async () => {

@@ -1,5 +1,5 @@
 // Reusable buffers for assembling requests and replies. Allocating a buffer costs more than filling it.
-import { GrowingBytes } from "../resp/growing-bytes.ts";
+import { GrowingBytes } from "../../resp/growing-bytes.ts";
 
 const pool: GrowingBytes[] = [];
 const BUFFER_BYTES = 32_768;

@@ -1,0 +1,172 @@
+// Checks that the proxy never answers for one shard in place of all: a request gets the whole answer or an error.
+import { beforeAll, describe, expect, onTestFinished, spyOn, test } from "bun:test";
+import { startCluster } from "../../../src/embed/index.ts";
+import { Link } from "../../../src/proxy/shards/link.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import type { Client } from "../../support/client.ts";
+import { slotOf } from "../../support/load/slots.ts";
+import { type InProcessProxy, serverLines, startInProcessProxy } from "../../support/proxy/proxy.ts";
+import { type Server, startRedis } from "../../support/servers.ts";
+
+const scope = fileScope();
+const KEYS = Array.from({ length: 20 }, (_, i) => `${i}:key`);
+let shards: Server[];
+let proxy: InProcessProxy;
+let client: Client;
+
+beforeAll(async () => {
+  shards = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
+  proxy = await startInProcessProxy(scope, { hash: "md5", hash_tag: "{}", servers: serverLines(shards) });
+  client = await proxy.connect();
+});
+
+/** The commands without keys that may go to a single shard. Add a command only if that answer is complete. */
+const ONE_SHARD = [
+  /^(time|command(\|.*)?|.*\|help)$/, // every shard has the same answer
+  /^publish$/, // the proxy subscribes on the channel's shard
+  /^scan$/, // the cursor continues with the other shards
+];
+/** One node of a cluster answers for all. */
+const ONE_NODE = /^ft\./;
+/** Inside MULTI, the transaction's shard runs these commands, which the proxy otherwise answers itself. */
+const QUEUED = /^(ping|echo|unwatch)$/;
+
+/** Records the requests that any proxy in this process sends to a shard, until the test ends. */
+function recordRequests(): { readonly link: Link; readonly text: string }[] {
+  const sent: ReturnType<typeof recordRequests> = [];
+  const { send } = Link.prototype;
+  const spy = spyOn(Link.prototype, "send").mockImplementation(function (
+    this: Link,
+    receiver,
+    bytes,
+    from,
+    to,
+  ) {
+    const text = Buffer.from(bytes.subarray(from, to))
+      .toString()
+      .replaceAll(/[*$]\d+\r\n/g, "");
+    // The proxy also polls the slot map.
+    if (text !== "CLUSTER\r\nSLOTS\r\n")
+      sent.push({ link: this, text: text.replaceAll("\r\n", " ").toLowerCase() });
+    send.call(this, receiver, bytes, from, to);
+  });
+  onTestFinished(() => spy.mockRestore());
+  return sent;
+}
+
+describe.each(["independent masters", "a cluster"])("in front of %s", (kind) => {
+  let backend: Parameters<typeof startInProcessProxy>[1];
+  beforeAll(async () => {
+    if (kind !== "a cluster") return void (backend = { servers: serverLines(shards) });
+    const cluster = await startCluster({ masters: 3, replicas: 0 });
+    scope.defer(() => cluster.stop());
+    backend = { cluster: [`127.0.0.1:${cluster.ports[0]}`] };
+  });
+
+  test.each([true, false])(
+    "no command without keys goes to one shard by default, fan_out: %p",
+    async (fansOut) => {
+      const own = await startInProcessProxy(scope, { ...backend, fan_out: fansOut });
+      const pool = own.proxy.pools[0]!;
+      const sent = recordRequests();
+      const [single, queued] = [[] as string[], [] as string[]];
+      for (const { fullName, command, subcommands } of pool.commands.table.rows) {
+        const words = fullName.split("|");
+        if ((command.keys ?? []).length > 0 || (subcommands.length > 0 && command.arity !== -1)) continue;
+        const request = [...words, ...Array<string>(Math.abs(command.arity) - words.length).fill("0")];
+        const [plain, inMulti] = await Promise.all([own.connect(), own.connect()]);
+        sent.length = 0;
+        void (await plain.reply(...request));
+        // RANDOMKEY chooses a shard by the sizes of all.
+        const start = fullName === "randomkey" ? "dbsize" : words.join(" ");
+        const links = new Set(sent.filter(({ text }) => text.startsWith(start)).map(({ link }) => link));
+        if (links.size > 0 && links.size < 3) single.push(fullName);
+        await inMulti.ok("MULTI");
+        if ((await inMulti.ask(...request)) === "QUEUED") queued.push(fullName);
+        for (const each of [plain, inMulti]) each.close();
+      }
+      const isAllowed = (name: string): boolean => ONE_SHARD.some((pattern) => pattern.test(name));
+      expect(single).toContain("time");
+      expect(
+        single.filter((name) => !isAllowed(name) && !(kind === "a cluster" && ONE_NODE.test(name))),
+      ).toEqual([]);
+      expect(queued).toContain("publish");
+      expect(queued.filter((name) => name === "scan" || !(isAllowed(name) || QUEUED.test(name)))).toEqual([]);
+    },
+  );
+
+  test("a script without keys is refused if it covers the keyspace", async () => {
+    const own = await (await startInProcessProxy(scope, backend)).connect();
+    const refusal =
+      /^-ERR a script without keys runs on one shard, so its (KEYS|DBSIZE|SCAN|FLUSHALL|RANDOMKEY) /;
+    for (const call of ["'keys', '*'", '"DBSIZE"', " 'scan', 0", "'flushall'", "'randomkey'"]) {
+      const script = `return redis.call(${call})`;
+      expect(await own.ask("EVALSHA", await own.text("SCRIPT", "LOAD", script), 0)).toMatch(refusal);
+      expect(await own.ask("EVAL", script, 0)).toMatch(refusal);
+      await own.ok("MULTI");
+      expect(await own.ask("EVAL_RO", script, 0)).toMatch(refusal);
+      expect(await own.ask("EXEC")).toStartWith("-EXECABORT");
+    }
+    expect(await own.ask("EVAL", "return redis.call('keys', '{a}*')", 1, "{a}")).toEqual([]);
+    const harmless = `-- redis.call('keys')\nlocal text = "redis.call('keys')" return #redis.call('time')`;
+    expect(await own.ask("EVAL", harmless, 0)).toBe(2);
+  });
+});
+
+test("a script without keys runs unchecked on a single shard, and causes one warning on several", async () => {
+  const single = await startInProcessProxy(scope, { servers: serverLines(shards.slice(0, 1)) });
+  expect(await (await single.connect()).ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
+  expect(single.logText()).not.toContain("without keys");
+  for (const n of [1, 2]) expect(await client.ask("EVAL", `return ${n}`, 0)).toBe(n);
+  expect(proxy.logText().match(/scripts and functions without keys run on shard shard-0/g)).toHaveLength(1);
+});
+
+test("SORT is refused if a pattern names a key on another shard", async () => {
+  const refusal = /^-CROSSSLOT the key of SORT and the keys of its patterns belong to different shards/;
+  await client.must("RPUSH", "{s}list", ...KEYS);
+  await client.must("RPUSH", "{s}names", "{s}0:key");
+  expect(await client.ask("SORT", "{s}list", "BY", "nosort", "GET", "*")).toEqual(KEYS.map(() => null));
+  await client.ok("MSET", ...KEYS.flatMap((key, i) => [key, -i, `{s}${key}`, -i]));
+  expect(await client.ask("SORT", "{s}list", "BY", "*")).toMatch(refusal);
+  expect(await client.ask("SORT_RO", "{s}list", "ALPHA", "GET", "#", "GET", "*->field")).toMatch(refusal);
+  expect(await client.ask("SORT", "{s}list", "BY", "{s}*")).toEqual(KEYS.toReversed());
+  expect(await client.ask("SORT", "{s}names", "ALPHA", "GET", "*")).toEqual(["0"]);
+  expect(await client.ask("SORT", "{s}0:key", "BY", "*")).toStartWith("-WRONGTYPE");
+  await client.mustAll([["MULTI"], ["SORT", "{s}list", "BY", "{s}*"]]);
+  expect(await client.ask("SORT", "{s}list", "BY", "*")).toMatch(refusal);
+  await client.ok("DISCARD");
+});
+
+test("CROSSSLOT names shards or slots, and suggests a hash tag", async () => {
+  const cluster = await startCluster({ masters: 3, replicas: 0 });
+  scope.defer(() => cluster.stop());
+  const errorOf = async (settings: Parameters<typeof startInProcessProxy>[1], ...request: string[]) =>
+    (await (await startInProcessProxy(scope, settings)).connect()).ask(...request);
+  expect(cluster.ownerOf("b")).toBe(cluster.ownerOf("f"));
+  expect(await errorOf({ cluster: [`127.0.0.1:${cluster.ports[0]}`] }, "RENAME", "b", "f")).toBe(
+    "-CROSSSLOT the keys 'b' and 'f' belong to different slots: give them the same {hash tag}",
+  );
+  const settings = { hash: "md5", servers: serverLines(shards) };
+  expect(await errorOf({ ...settings, hash_tag: "<>" }, "SUNION", ...KEYS)).toEndWith(
+    "different shards: give them the same <hash tag>",
+  );
+  expect(await errorOf(settings, "SUNION", ...KEYS)).toContain("different shards: set 'hash_tag'");
+});
+
+test("a command for all shards includes a master that has just received its first slot", async () => {
+  const cluster = await startCluster({ masters: 2, replicas: 0 });
+  scope.defer(() => cluster.stop());
+  const settings = { cluster: [`127.0.0.1:${cluster.ports[0]}`], fan_out: true };
+  const target = await cluster.addNode();
+  const clients = await Promise.all(
+    [0, 1, 2, 3].map(async () => (await startInProcessProxy(scope, settings)).connect()),
+  );
+  await clients[0]!.ok("SET", "k", 1);
+  await cluster.reshard({ slots: [{ start: slotOf("k"), end: slotOf("k") }], to: target });
+  expect(await clients[0]!.ask("KEYS", "*")).toEqual(["k"]);
+  expect(await clients[1]!.ask("RANDOMKEY")).toBe("k");
+  const sha = await clients[2]!.text("SCRIPT", "LOAD", "return 1");
+  expect(await clients[2]!.ask("EVALSHA", sha, 1, "k")).toBe(1);
+  await clients[3]!.ok("FLUSHALL");
+  expect(await target.command("DBSIZE")).toBe(0);
+});
