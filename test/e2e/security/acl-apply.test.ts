@@ -90,7 +90,7 @@ test("status reports users that differ, unless it may not list them", async () =
   await (await connect(replica)).ok("ACL", "SETUSER", "app", "-get");
   expect(await cli("status")).toMatch(/users differ on \d+: app /);
   expect(await cli("status", "--json")).toContain('"differingUsers":["app"]');
-  expect(await cli("status", "--user", "app")).toMatch(/^cluster .*1\/1\nexit \d$/s);
+  expect(await cli("status", "--user", "app")).toMatch(/^cluster .*1\/1 +none +(-|\d+ B)\nexit \d$/s);
   expect(await apply({})).toContain(`change app: add commands get (on ${replica.address})`);
 });
 
