@@ -142,6 +142,14 @@ test("a subscriber receives each message once after the proxy reconnects to its 
   expect(await publisher.ask("PUBLISH", channel, "last")).toBe(2);
 });
 
+test("a stalled shard does not block a subscription to another shard's channel, and joins it later", async () => {
+  const channel = `{${keys[1]}}stalled`;
+  const [listener, direct] = await Promise.all([proxy.connect(), shards[0]!.connect()]);
+  await whileFirstShardStopped(() => listener.must("SUBSCRIBE", channel));
+  await eventually(async () => (await direct.ask("PUBLISH", channel, "late")) === 1);
+  expect(String((await listener.read()).raw)).toContain("late");
+});
+
 test("a half-closed client receives its replies, and requests after QUIT are ignored", async () => {
   const client = await Client.open(proxy.port);
   client.write(`GET ${keys[0]}\r\nGET ${keys[1]}\r\n`.repeat(20));
