@@ -1,7 +1,6 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { addressText } from "../../client/address.ts";
 import { isErrorReply, withLink } from "../../client/command-link.ts";
 import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -9,8 +8,6 @@ import type { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "../../proxy/commands.ts";
 import { Pool, waitUntilLocated } from "../../proxy/pool.ts";
-import { readSlots } from "../../proxy/routing/slots.ts";
-import { waitForTopologyChange } from "../../proxy/scanning.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "../../proxy/shards/link.ts";
 import { errorText, isError, replyWithin, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { byteText } from "../../resp/byte-text.ts";
@@ -19,7 +16,6 @@ import { ReplyError } from "../../resp/errors.ts";
 import { forCluster, forOneServer } from "./commands.ts";
 import { detectCluster, openLink, passwordOf, poolSettings } from "./discovery.ts";
 import type { Credentials, Limits, RestBackend } from "./options.ts";
-import { parseReplies } from "./resp-text.ts";
 
 /** A master that is silent for this long does not delay the requests for other masters any further. */
 const PROBE_TIMEOUT_MS = 1000;
@@ -152,17 +148,6 @@ export class Backend {
     const responsive = shards.filter((shard) => !shard.isUnresponsive(PROBE_TIMEOUT_MS / 2));
     const shard = responsive.find(({ counts }) => counts.connections > 0) ?? responsive[0] ?? shards[0]!;
     return shard.link(profile, 0);
-  }
-
-  /** Brings the cluster's list of masters up to date. The pool learns of a change only from a redirect or a timer. */
-  async syncMasters(): Promise<void> {
-    const { set } = this.pool;
-    const [slots] = parseReplies(await this.probe(this.anyLink(DEFAULT_PROFILE), ["CLUSTER", "SLOTS"]));
-    if (slots === undefined) return;
-    const ranges = Array.isArray(slots) ? readSlots(slots, set.shards[0]!.address!.host) : [];
-    const masters = new Set(ranges.flatMap(({ nodes }) => nodes.slice(0, 1).map(addressText)));
-    if (masters.size !== set.shards.length || set.shards.some(({ name }) => !masters.has(name)))
-      await waitForTopologyChange(set);
   }
 
   /** Adds the commands that only the servers know. Resolves to the reason if that fails. */

@@ -37,10 +37,6 @@ const RUNS_CLIENT_CODE = "eval_ro";
 const ANY_MASTER =
   /^(echo|ping|info|lolwut|acl\|(whoami|cat|genpass|getuser|list|users)|config\|get|module\|list|function\|(list|dump|stats)|cluster\|(info|keyslot|nodes|shards|slots))$/;
 
-/** Returns true if a command covers every master of a cluster. No redirect corrects such a command. */
-export const needsCurrentMasters = ({ routes }: ProxyCommands, { id, fullName }: Row): boolean =>
-  routes.of[id]!.type === "everywhere" || /^(script\|(load|exists)|randomkey|scan)$/.test(fullName);
-
 /** Returns undefined for an unknown command or subcommand. */
 export function rowOf(table: CommandTable, [name = "", subcommand]: Words): Row | undefined {
   const row = table.named(name);
@@ -83,9 +79,6 @@ export function forCluster(commands: ProxyCommands): ProxyCommands {
   const handlerOf = ({ id, fullName }: Row): LocalHandler | undefined => {
     const handler = localHandlers[id];
     if (ANY_MASTER.test(fullName)) return forwardToFirstShard;
-    if (fullName === "publish")
-      return (client, args) =>
-        client.transaction.isOpen ? client.transaction.add(undefined) : handler!(client, args);
     if (!fullName.startsWith("acl|") && (handler !== undefined || routes.of[id]!.type !== "refused"))
       return handler;
     const error = new ReplyError(

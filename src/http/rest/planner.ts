@@ -3,7 +3,7 @@ import { flagBit } from "../../commands/flags.ts";
 import type { Row } from "../../commands/table.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type Backend, isCluster } from "./backend.ts";
-import { isRestToken, needsCurrentMasters, readOnlyError, refusalOf, rowOf } from "./commands.ts";
+import { isRestToken, readOnlyError, refusalOf, rowOf } from "./commands.ts";
 import { clusterPubSub, type Extension, loadRewritten, restToken, scanWithType } from "./extensions.ts";
 import type { Arguments, Command, Words } from "./json-request.ts";
 import { hasKeyLockingFlag, KeyLockingScripts } from "./key-locking.ts";
@@ -70,8 +70,9 @@ export class Planner {
     const { pool } = this.backend;
     const error = refusalOf(pool.commands.table, row, isReadOnly);
     if (error !== undefined) return refusal(error);
-    if (isCluster(pool) && needsCurrentMasters(pool.commands, row))
-      return this.backend.syncMasters().then(() => this.#planAllowed(row, words));
+    // No redirect corrects a SCAN that is sent to a former master.
+    if (isCluster(pool) && row.fullName === "scan")
+      return pool.set.redirects!.syncMasters().then(() => this.#planAllowed(row, words));
     return this.#planAllowed(row, words);
   }
 

@@ -163,11 +163,6 @@ export class PoolClient extends ProxyClient {
     return replies.find((reply) => NO_TRANSACTIONS.test(errorText(reply)));
   }
 
-  /** Only a cluster has several partitions here, and two slots can be on one shard. */
-  override crossSlotError(subject: string): ReplyError {
-    return new ReplyError(`CROSSSLOT ${subject} belong to different slots: give them the same {hash tag}`);
-  }
-
   override onMultiFailed(error: ReplyError): void {
     this.isTransactionUnsent = error instanceof UnreachableError;
   }

@@ -242,6 +242,13 @@ test("PUBLISH counts the HTTP streams of a cluster", async () => {
   await Promise.all(NAMES.map((name) => rest.open(`GET /subscribe/${name}`).until("subscribe,")));
   await rest.open("GET /psubscribe/a:*").until("psubscribe,");
   for (const name of NAMES) expect(await rest.must("PUBLISH", name, "x")).toBe(name === "a:aa" ? 2 : 1);
+  for (const key of NAMES) {
+    const { body } = await rest.post("/multi-exec", [
+      ["SET", key, 1],
+      ["PUBLISH", "b:bb", "x"],
+    ]);
+    expect(body).toEqual([{ result: "OK" }, { result: 1 }]);
+  }
 });
 
 test("a master that is down does not fail a subscription, and joins it when it returns", async () => {
