@@ -2,7 +2,6 @@
 // decides to. Once the watch has started, a failure only makes it wait.
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import type { Dialogue } from "../dialogue.ts";
-import { exclusively } from "../host/operation-lock.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, type NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
@@ -25,18 +24,27 @@ const STATUS_TEXTS = {
   rebalance: "The imbalance has lasted.",
 } as const;
 
+/** Runs the work once no other operation runs. */
+type WithLock = (work: () => Promise<void>) => Promise<void>;
+
 interface Settings {
   readonly windowMs: number;
   /** Weights by node ID. A weight applies to the node's shard, so it survives a failover. */
   readonly weights: ReadonlyMap<string, number>;
   readonly isDryRun: boolean;
   readonly allowEviction: boolean | undefined;
+  readonly withLock: WithLock;
 }
 
 const stoppedMessage = (): string => "Stopped watching.";
 
 /** Runs until it is interrupted, or rejects when the cluster is closed. A dry run only prints its plans. */
-export async function watchLoad(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
+export async function watchLoad(
+  cluster: LiveCluster,
+  options: Options,
+  dialogue: Dialogue,
+  withLock: WithLock,
+): Promise<void> {
   const { windowMs = DEFAULT_WINDOW_MS, allowEviction } = options;
   const { nodes } = cluster.entry.initialView;
   const weights = await resolveWeights(nodes, options);
@@ -45,7 +53,7 @@ export async function watchLoad(cluster: LiveCluster, options: Options, dialogue
     `for ${LASTING_WINDOWS} windows of ${windowMs / 1000} s.`;
   const isDryRun = !(await dialogue.confirm(rule, "Keep rebalancing until Ctrl-C?"));
   await LoadSampler.use(cluster, dialogue, (sampler) =>
-    new Watcher(cluster, dialogue, sampler, { windowMs, weights, isDryRun, allowEviction }).run(),
+    new Watcher(cluster, dialogue, sampler, { windowMs, weights, isDryRun, allowEviction, withLock }).run(),
   );
 }
 
@@ -112,7 +120,7 @@ class Watcher {
     this.#policy.onMovesStarted(
       plan.moves.map(({ slots, target }) => ({ slots, targetShard: shardOf(survey.nodes, target) })),
     );
-    await exclusively(this.cluster, this.dialogue, () => moves.run(() => this.#surveyIfHealthy()));
+    await this.settings.withLock(() => moves.run(() => this.#surveyIfHealthy()));
   }
 
   /** Waits for running migrations, including those of other operators. Rejects if any node is unreachable. */

@@ -25,7 +25,8 @@ export async function runOperation(operation: Operation, args: readonly string[]
     const cluster = await connectCluster(options.entry);
     const run = (): Promise<void> =>
       (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, dialogue);
-    if (options.isWatching) await watchLoad(cluster, options, dialogue);
+    if (options.isWatching)
+      await watchLoad(cluster, options, dialogue, (work) => exclusively(cluster, dialogue, work));
     else if (operation === "failover" || options.isDryRun)
       await run(); // a failover may be urgent
     else await exclusively(cluster, dialogue, run);
