@@ -17,7 +17,6 @@ import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, sendToAnyNode, split } from "./fan-out.ts";
-import { sortIfLocal, unconfinedPatterns } from "./sort-patterns.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { commonPartition } from "./routing/common-partition.ts";
@@ -254,10 +253,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       case "whole": {
         const partition = this.partitionOfKeys(id);
         if (isBlocking) return this.forwardDedicated(partition, true);
-        const row = this.pool.commands.table.rows[id]!;
-        this.pool.keylessScripts.check(this, row);
-        const patterns = unconfinedPatterns(this, row, partition);
-        if (patterns.length > 0) return void sortIfLocal(this, patterns, partition);
+        this.pool.partialAnswers.check(this, this.pool.commands.table.rows[id]!, partition);
         return this.forward(partition, this.reserveReply(), this.pool.commands.table.flags[id]!);
       }
       case "split":

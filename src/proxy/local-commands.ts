@@ -104,7 +104,7 @@ const onAllShards = (merge: Merge): LocalHandler =>
   outsideTransaction((client) => sendToAllShards(client, merge, true));
 
 const loadScript: LocalHandler = (client, args) => {
-  client.pool.keylessScripts.inspect(args.latin1(2), client.pool.commands.table);
+  client.pool.partialAnswers.inspect(args.latin1(2), client.pool.commands.table);
   onAllShards("any")(client, args);
 };
 

@@ -19,7 +19,7 @@ import { applyUsers } from "./access/user-changes.ts";
 import { ACL_ENVIRONMENT } from "./config/acl-environment.ts";
 import { ProxyClient } from "./client.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
-import { KeylessScripts } from "./keyless-scripts.ts";
+import { PartialAnswers } from "./partial-answers.ts";
 import { PubSubHub } from "./pubsub-hub.ts";
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 import { RequestTable } from "./request-table.ts";
@@ -46,7 +46,7 @@ export class Pool {
   commands: ProxyCommands = knownCommands;
   set: ShardSet;
   readonly hub: PubSubHub;
-  readonly keylessScripts: KeylessScripts;
+  readonly partialAnswers: PartialAnswers;
   /** `hub`, and the hubs that subscribe as other users. */
   readonly hubs = new Set<PubSubHub>();
   readonly requests = new RequestTable();
@@ -77,7 +77,7 @@ export class Pool {
     this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
     this.set = this.#createShardSet(settings);
     this.hubs.add((this.hub = new PubSubHub(this.set)));
-    this.keylessScripts = new KeylessScripts(log);
+    this.partialAnswers = new PartialAnswers(log);
   }
 
   get port(): number {

@@ -19,7 +19,6 @@ import {
 import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
-import { SORT_SUBJECT, unconfinedPatterns } from "./sort-patterns.ts";
 import type { PublishRequest } from "./pubsub-hub.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
 import {
@@ -133,9 +132,7 @@ export class Transaction {
         "ERR the proxy does not support this command inside a transaction: it cannot be routed to a single shard",
       );
     const partition = this.client.partitionOfKeys(id);
-    this.client.pool.keylessScripts.check(this.client, table.rows[id]!);
-    if (unconfinedPatterns(this.client, table.rows[id]!, partition).length > 0)
-      throw this.client.crossSlotError(SORT_SUBJECT);
+    this.client.pool.partialAnswers.check(this.client, table.rows[id]!, partition);
     if (partition !== (this.#partition ?? partition))
       throw this.client.crossSlotError("the keys of a transaction");
     this.#partition = partition;

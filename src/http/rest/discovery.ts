@@ -90,6 +90,7 @@ export function poolSettings(backend: RestBackend, isCluster: boolean, limits: L
     failureLimit: 1,
     retryAfterMs: 0,
     fansOut: true,
+    refusesPartial: false,
     compatVersion: "7.0",
     listenerTls: undefined,
     shardTls: outboundTls(backend),

@@ -28,6 +28,7 @@ const DEFAULTS = {
   sentinel_user: "",
   sentinel_auth: "",
   fan_out: false,
+  refuse_partial: false,
   compat_version: "7.0",
   stats_port: 0,
   workers: 1,

@@ -75,6 +75,8 @@ export interface PoolSettings extends PoolTls {
   readonly retryAfterMs: number;
   /** FLUSHALL, KEYS and their like go to all shards. */
   readonly fansOut: boolean;
+  /** Refuse the scripts and SORT requests that would see one shard in place of all. */
+  readonly refusesPartial: boolean;
   /** Applies to the replies that the proxy writes itself. */
   readonly compatVersion: CompatVersion;
 }
@@ -193,6 +195,7 @@ class PoolReader {
       failureLimit: Math.max(1, fields.number("server_failure_limit")), // 0 acts like 1
       retryAfterMs: fields.number("server_retry_timeout"),
       fansOut: fields.flag("fan_out"),
+      refusesPartial: fields.flag("refuse_partial"),
       compatVersion: fields.oneOf("compat_version", ["7.0", "8"]),
       ...readTls(fields),
     };

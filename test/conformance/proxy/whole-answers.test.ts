@@ -16,7 +16,12 @@ let client: Client;
 
 beforeAll(async () => {
   shards = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
-  proxy = await startInProcessProxy(scope, { hash: "md5", hash_tag: "{}", servers: serverLines(shards) });
+  proxy = await startInProcessProxy(scope, {
+    hash: "md5",
+    hash_tag: "{}",
+    refuse_partial: true,
+    servers: serverLines(shards),
+  });
   client = await proxy.connect();
 });
 
@@ -95,8 +100,17 @@ describe.each(["independent masters", "a cluster"])("in front of %s", (kind) => 
     },
   );
 
-  test("a script without keys is refused if it covers the keyspace", async () => {
-    const own = await (await startInProcessProxy(scope, backend)).connect();
+  test("by default, a script that covers the keyspace runs, and causes one warning", async () => {
+    const lenient = await startInProcessProxy(scope, backend);
+    const own = await lenient.connect();
+    expect(await own.ask("EVAL", "return 1", 0)).toBe(1);
+    expect(lenient.logText()).not.toContain("partial answer");
+    for (let i = 0; i < 2; i++) expect(await own.ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
+    expect(lenient.logText().match(/partial answer.*refuse_partial.*its DBSIZE/g)).toHaveLength(1);
+  });
+
+  test("with refuse_partial, a script without keys is refused if it covers the keyspace", async () => {
+    const own = await (await startInProcessProxy(scope, { ...backend, refuse_partial: true })).connect();
     const refusal =
       /^-ERR a script without keys runs on one shard, so its (KEYS|DBSIZE|SCAN|FLUSHALL|RANDOMKEY) /;
     for (const call of ["'keys', '*'", '"DBSIZE"', " 'scan', 0", "'flushall'", "'randomkey'"]) {
@@ -113,25 +127,22 @@ describe.each(["independent masters", "a cluster"])("in front of %s", (kind) => 
   });
 });
 
-test("a script without keys runs unchecked on a single shard, and causes one warning on several", async () => {
-  const single = await startInProcessProxy(scope, { servers: serverLines(shards.slice(0, 1)) });
+test("a script without keys runs unchecked on a single shard", async () => {
+  const single = await startInProcessProxy(scope, {
+    refuse_partial: true,
+    servers: serverLines(shards.slice(0, 1)),
+  });
   expect(await (await single.connect()).ask("EVAL", "return redis.call('dbsize')", 0)).toBeNumber();
-  expect(single.logText()).not.toContain("without keys");
-  for (const n of [1, 2]) expect(await client.ask("EVAL", `return ${n}`, 0)).toBe(n);
-  expect(proxy.logText().match(/scripts and functions without keys run on shard shard-0/g)).toHaveLength(1);
 });
 
-test("SORT is refused if a pattern names a key on another shard", async () => {
+test("with refuse_partial, SORT is refused if a pattern may name a key on another shard", async () => {
   const refusal = /^-CROSSSLOT the key of SORT and the keys of its patterns belong to different shards/;
   await client.must("RPUSH", "{s}list", ...KEYS);
-  await client.must("RPUSH", "{s}names", "{s}0:key");
-  expect(await client.ask("SORT", "{s}list", "BY", "nosort", "GET", "*")).toEqual(KEYS.map(() => null));
   await client.ok("MSET", ...KEYS.flatMap((key, i) => [key, -i, `{s}${key}`, -i]));
   expect(await client.ask("SORT", "{s}list", "BY", "*")).toMatch(refusal);
   expect(await client.ask("SORT_RO", "{s}list", "ALPHA", "GET", "#", "GET", "*->field")).toMatch(refusal);
   expect(await client.ask("SORT", "{s}list", "BY", "{s}*")).toEqual(KEYS.toReversed());
-  expect(await client.ask("SORT", "{s}names", "ALPHA", "GET", "*")).toEqual(["0"]);
-  expect(await client.ask("SORT", "{s}0:key", "BY", "*")).toStartWith("-WRONGTYPE");
+  expect(await client.ask("SORT", "{s}list", "BY", "nosort", "GET", "#")).toEqual(KEYS);
   await client.mustAll([["MULTI"], ["SORT", "{s}list", "BY", "{s}*"]]);
   expect(await client.ask("SORT", "{s}list", "BY", "*")).toMatch(refusal);
   await client.ok("DISCARD");

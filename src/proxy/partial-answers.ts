@@ -1,11 +1,13 @@
-// A script without keys runs on the first shard. That is right if it reads no data, which the proxy cannot prove.
-// The proxy refuses a script that visibly covers the whole keyspace, and logs a warning about the others.
+// Finds the requests that see one shard although they need all: a script without keys that visibly covers the whole
+// keyspace, and SORT with patterns that may name keys of other shards. Earlier releases ran them, so the proxy only
+// logs a warning, unless `refuse_partial` is set.
 import type { CommandTable, Row } from "../commands/table.ts";
 import { digest } from "../io/hash.ts";
 import type { Log } from "../io/serving/log.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
+import { hasUnconfinedPatterns } from "./sort-patterns.ts";
 
 /** Matches a comment, a string, or a call with a literal command name. Only the call has groups. */
 const TOKEN =
@@ -25,7 +27,7 @@ function keyspaceCallOf(source: string, table: CommandTable): string | undefined
   return undefined;
 }
 
-export class KeylessScripts {
+export class PartialAnswers {
   /** The result of `keyspaceCallOf` by SHA1, for the scripts that have such a call. */
   readonly #keyspaceCalls = new Map<string, string>();
   #hasWarned = false;
@@ -40,23 +42,33 @@ export class KeylessScripts {
     return name;
   }
 
-  /** Throws a ReplyError if the current request is a script that would answer for one shard in place of all. */
-  check({ pool, shardSet }: ProxyClient, { command: { runs } }: Row): void {
-    const { args, commands, settings } = pool;
-    if (runs === undefined || shardSet.shards.length === 1 || args.number(2) !== 0) return;
+  /** Checks the current request, which runs on the partition. Throws a ReplyError to refuse it. */
+  check(client: ProxyClient, row: Row, partition: number): void {
+    const { name, refusesPartial } = client.pool.settings;
+    if (client.shardSet.shards.length === 1 || (this.#hasWarned && !refusesPartial)) return;
+    const error = hasUnconfinedPatterns(client, row, partition)
+      ? client.crossSlotError("the key of SORT and the keys of its patterns")
+      : this.#scriptError(client, row);
+    if (error === undefined) return;
+    if (refusesPartial) throw error;
+    this.#hasWarned = true;
+    this.log.warn(
+      `Pool ${name}: a request may have got a partial answer. A proxy with 'refuse_partial: true' replies: ${error.message}`,
+    );
+  }
+
+  #scriptError(
+    { pool: { args, commands } }: ProxyClient,
+    { command: { runs } }: Row,
+  ): ReplyError | undefined {
+    if (runs === undefined || args.number(2) !== 0) return undefined;
     const name =
       runs === "script"
         ? this.inspect(args.latin1(1), commands.table)
         : this.#keyspaceCalls.get(args.latin1(1).toLowerCase());
-    if (name !== undefined)
-      throw new ReplyError(
-        `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, or pass a key to choose a shard`,
-      );
-    // A cluster node itself rejects a key of another shard.
-    if (this.#hasWarned || shardSet.redirects !== undefined) return;
-    this.#hasWarned = true;
-    this.log.warn(
-      `Pool ${settings.name}: scripts and functions without keys run on shard ${shardSet.shardAt(0).name}, and see only its data. Pass the keys that they use as key arguments.`,
+    if (name === undefined) return undefined;
+    return new ReplyError(
+      `ERR a script without keys runs on one shard, so its ${name} would miss the others: send ${name} outside the script, or pass a key to choose a shard`,
     );
   }
 }
