@@ -255,3 +255,20 @@ scenario(
     expect([await contentsOf(source), await contentsOf(target)]).toEqual([staying, expected]);
   },
 );
+
+scenario("a user without key permissions migrates a slot and back", async (sim) => {
+  const { source, target } = await setUp(sim);
+  await source.must("SET", key("a"), "v");
+  await source.must("ACL", "SETUSER", "operator", "on", ">pw", "+cluster");
+  const operator = source.connect();
+  const migrate = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id];
+  expect(await operator.pipeline([["AUTH", "operator", "pw"], migrate])).toEqual(["OK", "OK"]);
+  expect((await untilMigrationEnds(sim, source)).state).toBe("success");
+  expect(await target.call("GET", key("a"))).toBe("v");
+  await sim.until("the source accepts the import", async () => {
+    const [reply] = await operator.pipeline([["CLUSTER", "MIGRATION", "IMPORT", 0, 0]]);
+    return /^[\da-f]{40}$/.test(String(reply));
+  });
+  await sim.until("the key has returned", async () => (await source.call("GET", key("a"))) === "v");
+  expect((await operator.pipeline([["GET", key("a")]]))[0]).toStartWith("-NOPERM");
+});
