@@ -4,7 +4,7 @@ import { accessOf } from "../http/rest/target-access.ts";
 import type { RestBackend, TokenOptions } from "../http/rest/options.ts";
 import { RestServer } from "../http/rest/server.ts";
 import { reasonOf } from "../io/reason.ts";
-import { toUnicode } from "../resp/byte-text.ts";
+import { textOrBytes } from "../resp/byte-text.ts";
 import type { RestEndpoint } from "./api.ts";
 import { dataNodesOf, type Deployment } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -43,7 +43,7 @@ function readLogin(value: unknown): TokenOptions {
 
 function withRequirepass(login: TokenOptions, deployment: Deployment): TokenOptions {
   if (login.username !== undefined || login.password !== undefined) return login;
-  return { ...login, password: toUnicode(someDataNode(deployment).running.config.text("requirepass")) };
+  return { ...login, password: textOrBytes(someDataNode(deployment).running.config.text("requirepass")) };
 }
 
 function someDataNode(deployment: Deployment): EmbeddedNode {

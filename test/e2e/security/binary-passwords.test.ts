@@ -3,6 +3,7 @@ import { beforeAll, expect, test } from "bun:test";
 import { createPrivateKey } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { SETTLE_MS } from "../../support/hosts/host-group.ts";
@@ -80,4 +81,12 @@ test("slotmesh rest", async () => {
   spawn(scope, command, { env: { SLOTMESH_REST_TOKEN: token } });
   const headers = { authorization: `Bearer ${token}` };
   await eventually(async () => (await fetch(`http://127.0.0.1:${port + 3}/set/key/value`, { headers })).ok);
+});
+
+test("rest() of an embedded server", async () => {
+  await using server = await startServer();
+  await server.command("CONFIG", "SET", "requirepass", Buffer.from("p\xff", "latin1"));
+  const { url, token } = await server.rest();
+  const response = await fetch(`${url}/set/key/value`, { headers: { authorization: `Bearer ${token}` } });
+  expect(await response.json()).toEqual({ result: "OK" });
 });
