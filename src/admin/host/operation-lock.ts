@@ -49,10 +49,12 @@ async function findRival(cluster: LiveCluster, ask: Ask, announce: Ask): Promise
   const { host, port } = cluster.entry.target;
   const entry = { host, port };
   if ((await readState(ask, entry).catch(() => undefined)) === undefined) return undefined;
-  const own = await announce(entry, "SUBSCRIBE", OPERATION_CHANNEL).then(
-    () => 1,
-    () => 0,
-  );
+  const own = await announce(entry, "HELLO", 2, "SETNAME", OPERATION_CHANNEL) // needs no permission
+    .then(() => announce(entry, "SUBSCRIBE", OPERATION_CHANNEL))
+    .then(
+      () => 1,
+      () => 0,
+    );
   const lines = (await viewOf(await cluster.connectTo(cluster.entry.initialView.myself))).nodes.filter(
     (line) => !isUnreachable(line),
   );

@@ -162,7 +162,7 @@ function createInfo(
     Persistence: () => persistenceFields({ aof, changes, conditions, persistence, replica }),
     Hotkeys: () => hotKeys.infoFields(),
     Search: () => searchFields(maintenance),
-    Stats: () => statsFields({ changes, defrag, eviction, keys, migration, pubsub, stats, tracking }),
+    Stats: () => statsFields({ changes, defrag, eviction, keys, migration, pubsub, stats, table, tracking }),
   };
   const redis8 = redis8Sections({
     acl,

@@ -113,7 +113,7 @@ export class NodePubSub implements PubSub {
   }
 
   subscriberCount(kind: SubscriptionKind, name: string): number {
-    return this.#subscribersOf(kind, name)?.size ?? 0;
+    return this.subscribersOf(kind, name)?.size ?? 0;
   }
 
   subscribe(client: Client, kind: SubscriptionKind, name: string): Uint8Array {
@@ -122,7 +122,7 @@ export class NodePubSub implements PubSub {
     if (!all[kind].has(name)) {
       all[kind].add(name);
       connection.entryNameBytes += name.length;
-      (this.#subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
+      (this.subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
     }
     this.#bufferUntilConfirmed(connection);
     return confirmation(connection, kind, VERBS[kind][0], name);
@@ -228,7 +228,7 @@ export class NodePubSub implements PubSub {
     this.slotStats.published(slot, length * count);
   }
 
-  #subscribersOf(kind: SubscriptionKind, name: string): Subscribers | undefined {
+  subscribersOf(kind: SubscriptionKind, name: string): Subscribers | undefined {
     return kind === "pattern" ? this.#patterns.get(name)?.subscribers : this.#subscribers[kind].get(name);
   }
 
@@ -254,7 +254,7 @@ export class NodePubSub implements PubSub {
     if (all === undefined || !all[kind].delete(name)) return;
     client.entryNameBytes -= name.length;
     if (all.channel.size + all.pattern.size + all.shard.size === 0) client.subscriptions = undefined;
-    const subscribers = this.#subscribersOf(kind, name);
+    const subscribers = this.subscribersOf(kind, name);
     if (subscribers?.delete(client) !== true || subscribers.size > 0) return;
     this.#interest = undefined;
     if (kind === "pattern") this.#patterns.delete(name);

@@ -2,6 +2,7 @@
 import type { Field } from "../../../resp/info-fields.ts";
 import { OPERATION_CHANNEL, OPERATIONS_FIELD } from "../../../resp/operation-channel.ts";
 import type { Stats } from "../../base/stats.ts";
+import { canRun } from "../../search/cluster/access.ts";
 import type { Parts } from "../parts.ts";
 
 interface StatsParts extends Parts<
@@ -30,13 +31,16 @@ export function resetStatistics(parts: ResetParts): void {
   slotStats.reset();
 }
 
-export function statsFields(parts: StatsParts): readonly Field[] {
+export function statsFields(parts: StatsParts & Parts<"table">): readonly Field[] {
   const { changes, defrag, eviction, migration, pubsub, stats, tracking } = parts;
   const { lookups } = parts.keys.databases;
   const { totals } = stats;
   const { currentExceededMs } = eviction;
   const kilobytes = (rate: Parameters<Stats["rate"]>[0]): string => (stats.rate(rate) / 1024).toFixed(2);
-  const operations = pubsub.subscriberCount("channel", OPERATION_CHANNEL);
+  // An application's user must not be able to block the repairs and the operators.
+  const operations = [...(pubsub.subscribersOf("channel", OPERATION_CHANNEL) ?? [])].filter(
+    ({ name, user }) => name === OPERATION_CHANNEL && canRun(parts.table, user, "config|get"),
+  ).length;
   return [
     ["total_connections_received", totals.connections],
     ["total_commands_processed", totals.commands],

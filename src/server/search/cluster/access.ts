@@ -7,7 +7,7 @@ import type { Config } from "../../../config/config.ts";
 import { isRead, type Request } from "../../../search/cluster/messages.ts";
 
 /** False for a command that `rename-command` has renamed or removed. */
-function canRun(
+export function canRun(
   table: CommandTable,
   user: User,
   name: string,

@@ -5,6 +5,8 @@ import { exclusively } from "../../../../src/admin/host/operation-lock.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { drain } from "../../../../src/admin/membership/drain.ts";
 import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
+import { OPERATION_CHANNEL } from "../../../../src/resp/operation-channel.ts";
+import { Connection } from "../connection.ts";
 import { scenario } from "../steps.ts";
 import { type SimHost, SimHosts } from "./hosts.ts";
 
@@ -56,6 +58,18 @@ scenario("a host and a second operator wait for an operation", async (sim) => {
   });
   await group.untilSafe();
   await sim.until("the second operation has run", () => hasSecondRun);
+});
+
+scenario("the subscriptions of applications and proxies do not take the lock", async (sim) => {
+  const group = await SimHosts.start(sim, HOSTS);
+  const host = group.hosts[0]!;
+  const [application, proxy] = [new Connection(sim, host.ip, 7000), new Connection(sim, host.ip, 7000)];
+  await proxy.must("ACL", "SETUSER", "app", "on", ">secret", "&*", "+@all", "-@admin");
+  await application.must("HELLO", 2, "AUTH", "app", "secret", "SETNAME", OPERATION_CHANNEL);
+  for (const client of [application, proxy]) await client.call("SUBSCRIBE", OPERATION_CHANNEL);
+  expect(await host.call(0, "PUBSUB", "NUMSUB", OPERATION_CHANNEL)).toEqual([OPERATION_CHANNEL, 2]);
+  group.addHost().start();
+  await group.untilSafe();
 });
 
 for (const [directive, outcome] of [
