@@ -1,9 +1,8 @@
 // Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
 // statistics from its INFO. This also works with a cluster of redis-server nodes.
 import { reasonOf } from "../io/reason.ts";
-import { infoFields } from "../resp/info-fields.ts";
 import { type Health, type Info, refusesWrites } from "./health/health.ts";
-import { measureHealth } from "./health/measure.ts";
+import { measureHealth, readHealthInfo } from "./health/measure.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
 import { type DifferingUsers, UserComparison } from "./monitor/user-comparison.ts";
@@ -116,7 +115,8 @@ export class StatusCollector {
   }
 
   async #infoOf(line: NodeLine): Promise<Info> {
-    return infoFields(await (await this.cluster.connectTo(line)).text("INFO"));
+    const node = await this.cluster.connectTo(line);
+    return await readHealthInfo((command) => node.ask(command));
   }
 
   /** @param infos by node ID */

@@ -3,8 +3,10 @@
 import { printableLine } from "../../resp/printable.ts";
 import { sizeText } from "../reshard/texts.ts";
 
-/** The fields of a reply to INFO. */
+/** The fields of a reply to INFO. After a failed save, `readHealthInfo` adds `STOPPED_BY_SAVE`. */
 export type Info = ReadonlyMap<string, string>;
+
+export const STOPPED_BY_SAVE = "stopped_by_save_error";
 
 /** The problems of replication. A node without them has its master's data. */
 const SYNC_PROBLEMS = ["loading", "full-sync", "disconnected", "lagging"] as const;
@@ -68,9 +70,7 @@ function lagProblem(node: Info, lagBytes: number): Problem {
 
 /** True if the node replies MISCONF to writes, or would do so as a master. */
 export const refusesWrites = (node: Info): boolean =>
-  node.get("aof_last_write_status") === "err" ||
-  // Other servers lack the second field. By default, they stop writes.
-  (node.get("rdb_last_bgsave_status") === "err" && node.get("rdb_error_stops_writes") !== "0");
+  node.get("aof_last_write_status") === "err" || node.has(STOPPED_BY_SAVE);
 
 function findPersistenceProblem(node: Info): Problem | undefined {
   if (!refusesWrites(node) && node.get("cluster_config_last_write_status") !== "err") return undefined;

@@ -4,11 +4,20 @@ import type { Ask } from "../../client/link-pool.ts";
 import { pause, processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { infoFields } from "../../resp/info-fields.ts";
-import { type Health, healthOf, type Info, isInSync } from "./health.ts";
+import { errorReplyOf } from "../live-cluster.ts";
+import { type Health, healthOf, type Info, isInSync, STOPPED_BY_SAVE } from "./health.ts";
 
 /** A replica lags if it needs longer than this to reach the offset that its master had. */
 export const MAX_LAG_MS = 1000;
 const POLL_INTERVAL_MS = 50;
+
+/** INFO does not show whether a failed save stops writes. PING is then refused like a write. */
+export async function readHealthInfo(ask: (command: string) => Promise<unknown>): Promise<Info> {
+  const info = infoFields(String(await ask("INFO")));
+  if (info.get("rdb_last_bgsave_status") !== "err") return info;
+  const reply = await ask("PING").catch(errorReplyOf);
+  return String(reply).startsWith("MISCONF ") ? new Map(info).set(STOPPED_BY_SAVE, "1") : info;
+}
 
 /**
  * Gives a replica `MAX_LAG_MS` to reach its master's offset. A single comparison of the offsets would mistake a
@@ -32,7 +41,7 @@ export async function measureHealth(
 
 /** Finds a replica's master through the replica's INFO. Rejects if the node does not answer. */
 export async function healthAt(ask: Ask, address: Address): Promise<Health> {
-  const read = async (at: Address): Promise<Info> => infoFields(String(await ask(at, "INFO")));
+  const read = (at: Address): Promise<Info> => readHealthInfo((command) => ask(at, command));
   const node = await read(address);
   const alone = healthOf(node);
   if (!isInSync(alone) || node.get("role") === "master") return alone;

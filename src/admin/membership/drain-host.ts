@@ -124,8 +124,7 @@ async function untilStayingInSync(cluster: LiveCluster, leaving: ReadonlySet<str
   await Promise.all(
     masters.map((master) => {
       const replicas = staying.filter(({ masterId }) => masterId === master.id);
-      const candidates = replicas.map(({ id }) => id);
-      return untilInSync(cluster, master, replicas, namesOf(nodes), candidates);
+      return untilInSync(cluster, master, replicas, namesOf(nodes));
     }),
   );
 }

@@ -140,13 +140,7 @@ export class StepRunner {
         line.id !== except &&
         !this.options.leaving?.has(line.id),
     );
-    await untilInSync(
-      this.cluster,
-      this.#lineOf(master),
-      replicas,
-      this.#nameOf,
-      candidate ? [candidate] : [],
-    );
+    await untilInSync(this.cluster, this.#lineOf(master), replicas, this.#nameOf, candidate);
   }
 
   async #failOver({ node, master }: Step): Promise<void> {

@@ -1,7 +1,7 @@
 // Waits until replicas are healthy, and gives up on a replica that makes no progress.
 import { monotonicMs } from "../../io/clock.ts";
-import { infoFields } from "../../resp/info-fields.ts";
 import { type Health, healthOf, type Info, isInSync, isLasting } from "../health/health.ts";
+import { readHealthInfo } from "../health/measure.ts";
 import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
@@ -19,14 +19,14 @@ const countOnline = (master: Info): number =>
  * Waits until each replica has reached an offset that its master had while it was streaming to all of them. With
  * `cluster-write-acks`, the stream up to that offset announces them as in sync. Rejects with an OperatorError if
  * a node fails or a replica is stuck.
- * @param candidates the IDs of the replicas that must also be able to take over. It is enough for one to be able to.
+ * @param candidate the ID of a replica that must also be able to take over
  */
 export async function untilInSync(
   cluster: LiveCluster,
   master: NodeLine,
   replicas: readonly NodeLine[],
   nameOf: (id: string) => string,
-  candidates: readonly string[] = [],
+  candidate?: string,
 ): Promise<void> {
   let target: Info | undefined;
   for (let idleMs = 0, lastLagBytes = Infinity; ;) {
@@ -40,15 +40,14 @@ export async function untilInSync(
     const isSameHistory = target?.get("master_replid") === upstream.get("master_replid");
     target = isStreaming ? (isSameHistory ? target : upstream) : undefined;
     const healths = infos.map((info) => healthOf(info, target ?? upstream));
-    const chosen = healths.filter((_, i) => candidates.includes(replicas[i]!.id));
-    const hasCandidate = chosen.length === 0 || chosen.some(({ problem }) => problem === undefined);
-    if (isStreaming && healths.every(isInSync) && hasCandidate) return;
+    const chosen = healths.find((_, i) => replicas[i]!.id === candidate);
+    if (isStreaming && healths.every(isInSync) && chosen?.problem === undefined) return;
 
     const failure = (health: Health): OperatorError => {
       const text = health.problem?.text ?? `is not online on ${nameOf(master.id)}; see its log`;
       return new OperatorError(`${nameOf(replicas[healths.indexOf(health)]!.id)} ${text}`);
     };
-    if (chosen.length > 0 && chosen.every(isLasting)) throw failure(chosen[0]!);
+    if (chosen !== undefined && isLasting(chosen)) throw failure(chosen);
     if (idleMs > MAX_IDLE_MS) throw failure(healths.find((health) => !isInSync(health)) ?? healths[0]!);
     await cluster.pause(POLL_INTERVAL_MS);
     const lagBytes = isStreaming ? Math.max(...healths.map((health) => health.lagBytes!)) : Infinity;
@@ -61,7 +60,8 @@ export async function untilInSync(
 /** A node that is loading its data refuses a new connection's first request. */
 export async function readInfo(cluster: LiveCluster, line: NodeLine): Promise<Info> {
   try {
-    return infoFields(await (await cluster.connectTo(line)).text("INFO"));
+    const node = await cluster.connectTo(line);
+    return await readHealthInfo((command) => node.ask(command));
   } catch (error) {
     if (isLoadingError(error)) return LOADING;
     throw error;

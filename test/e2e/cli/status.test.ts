@@ -104,16 +104,24 @@ test("the lag of a replica and the memory limits are shown", async () => {
   expect(await table()).toMatch(/ 64\.0 MB +2\.\d KiB\n(.*\n)?\d+ is 2\.\d KiB behind its master/);
 });
 
-test("a master that refuses writes because of its disk fails the status", async () => {
-  const server = await startSlotmesh(scope, { requirepass: password, save: "3600 1" }, { password });
+test.each([
+  ["redis-server", startRedis],
+  ["slotmesh", startSlotmesh],
+] as const)("a failed save of %s fails the status only if it stops writes", async (_, start) => {
+  const flags = { "cluster-enabled": "yes", requirepass: password, save: "3600 1" };
+  const server = await start(scope, flags, { password });
   mkdirSync(join(server.dir, "dump.rdb"));
   const client = await server.connect();
+  await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
   await client.must("BGSAVE");
   await eventually(async () => String(await client.ask("SET", "key", "value")).startsWith("-MISCONF"));
   const { code, stdout } = await status(server.port);
   expect(code).toBe(1);
   expect(stdout).toContain("16,384 refusing writes");
   expect(stdout).toContain(`${server.port} cannot write to its disk`);
+  await client.ok("CONFIG", "SET", "stop-writes-on-bgsave-error", "no");
+  await client.ok("SET", "key", "value");
+  expect(await status(server.port)).toMatchObject({ code: 0, stdout: expect.not.stringContaining("disk") });
   await server.stop("SIGKILL");
 });
 

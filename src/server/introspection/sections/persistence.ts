@@ -25,9 +25,6 @@ export function persistenceFields(parts: PersistenceParts): readonly Field[] {
     ["rdb_bgsave_in_progress", progress === undefined ? 0 : 1],
     ["rdb_last_save_time", persistence.lastSaveSeconds],
     ["rdb_last_bgsave_status", persistence.lastSucceeded ? "ok" : "err"],
-    ...(persistence.lastSucceeded
-      ? []
-      : [["rdb_error_stops_writes", conditions.isStoppedBySaveError ? 1 : 0] satisfies Field]),
     ["rdb_last_bgsave_time_sec", persistence.lastSeconds],
     ["rdb_current_bgsave_time_sec", progress?.seconds ?? -1],
     ["rdb_saves", persistence.saves],

@@ -3,13 +3,22 @@ import { expect } from "bun:test";
 import type { Dialogue } from "../../../../src/admin/dialogue.ts";
 import { failover } from "../../../../src/admin/failover.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import { drain } from "../../../../src/admin/membership/drain.ts";
 import { untilInSync } from "../../../../src/admin/placement/sync.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
-import { scenario, startCluster } from "../steps.ts";
+import { scenario, startCluster, untilInfo } from "../steps.ts";
 import { slowDownIndexBuilds } from "./faults.ts";
 
 const BUILD_MS = 90_000;
+
+const recordingIn = (lines: string[]): Dialogue => ({
+  interruptMessage: undefined,
+  cleanUp: async () => {},
+  confirm: async (plan) => lines.push(plan) > 0,
+  printLine: (line) => void lines.push(line),
+  showProgress: () => {},
+});
 
 async function startShard(sim: Simulation) {
   const directives = { appendonly: "yes" };
@@ -17,7 +26,7 @@ async function startShard(sim: Simulation) {
   const cluster = await LiveCluster.connect({ host: master!.host, port: PORT });
   const { nodes } = await cluster.untilAgreed();
   const [source, line] = [master, replica].map((server) => nodes.find(({ id }) => id === server!.id)!);
-  const wait = (candidates: string[]) => untilInSync(cluster, source!, [line!], () => "node", candidates);
+  const wait = (candidate?: string) => untilInSync(cluster, source!, [line!], () => "node", candidate);
   return { master: master!, replica: replica!, cluster, wait };
 }
 
@@ -27,14 +36,7 @@ scenario("a manual failover waits for the replica's indexes", async (sim) => {
   const startedAtMs = sim.nowMs;
   await master.must("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC");
   const plans: string[] = [];
-  const dialogue: Dialogue = {
-    interruptMessage: undefined,
-    cleanUp: async () => {},
-    confirm: async (plan) => plans.push(plan) > 0,
-    printLine: () => {},
-    showProgress: () => {},
-  };
-  await failover(cluster, { node: replica.id }, dialogue);
+  await failover(cluster, { node: replica.id }, recordingIn(plans));
   expect(plans[0]).toContain("finishes building its search indexes");
   expect(sim.nowMs - startedAtMs).toBeGreaterThan(BUILD_MS);
   expect(replica.isMaster).toBe(true);
@@ -45,9 +47,9 @@ scenario("a repair waits for a candidate's indexes without a limit", async (sim)
   slowDownIndexBuilds(sim, BUILD_MS);
   const startedAtMs = sim.nowMs;
   await master.must("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC");
-  await wait([]);
+  await wait();
   expect(sim.nowMs - startedAtMs).toBeLessThan(BUILD_MS);
-  await wait([replica.id]);
+  await wait(replica.id);
   expect(sim.nowMs - startedAtMs).toBeGreaterThan(BUILD_MS);
 });
 
@@ -59,6 +61,22 @@ scenario("a repair stops at a candidate whose disk is full, but not at another r
     "the AOF fails",
     async () => (await replica.info("persistence")).aof_last_write_status === "err",
   );
-  await wait([]);
-  expect(await wait([replica.id]).catch(String)).toContain("node cannot write to its disk");
+  await wait();
+  expect(await wait(replica.id).catch(String)).toContain("node cannot write to its disk");
+});
+
+scenario("a drain that promotes no replica finishes although a replica cannot save", async (sim) => {
+  const directives = { appendonly: "yes" };
+  const { servers } = await startCluster(sim, { masters: 1, replicas: 2, directives });
+  const [master, staying, leaving] = servers;
+  await staying!.must("CONFIG", "SET", "save", "3600 1");
+  staying!.volume.capacityBytes = 0;
+  await staying!.call("BGSAVE");
+  await untilInfo(sim, staying!, "persistence", "rdb_last_bgsave_status", "err");
+  staying!.volume.capacityBytes = Infinity; // CLUSTER FORGET saves nodes.conf
+  const cluster = await LiveCluster.connect({ host: master!.host, port: PORT });
+  const lines: string[] = [];
+  const options = { node: leaving!.host, by: "slots", weights: new Map(), replicaOf: undefined } as const;
+  await drain(cluster, options, recordingIn(lines));
+  expect(lines.at(-1)).toContain("was removed from the cluster");
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { healthOf, isInSync, isLasting } from "../../../../src/admin/health/health.ts";
+import { healthOf, isInSync, isLasting, STOPPED_BY_SAVE } from "../../../../src/admin/health/health.ts";
 import { measureHealth } from "../../../../src/admin/health/measure.ts";
 
 type Values = Record<string, string | number>;
@@ -23,13 +23,8 @@ test.each<[string, Values, string | undefined, "behind" | "in sync" | "lasting"]
   ["a load", { loading: 1 }, "loading", "behind"],
   ["an AOF error", { aof_last_write_status: "err" }, "persistence", "lasting"],
   ["a nodes.conf error", { cluster_config_last_write_status: "err" }, "persistence", "lasting"],
-  ["a failed save", { rdb_last_bgsave_status: "err" }, "persistence", "lasting"],
-  [
-    "a harmless failed save",
-    { rdb_last_bgsave_status: "err", rdb_error_stops_writes: 0 },
-    undefined,
-    "in sync",
-  ],
+  ["a failed save", { [STOPPED_BY_SAVE]: 1 }, "persistence", "lasting"],
+  ["a harmless failed save", { rdb_last_bgsave_status: "err" }, undefined, "in sync"],
   ["an unfinished index", indexes(1, 0), "indexing", "in sync"],
   ["an index without memory", indexes(1, 1), "index-memory", "lasting"],
 ])("a replica with %s", (_, changes, kind, state) => {
