@@ -9,8 +9,8 @@ export function connectionHint(message: string, target: Target): string {
   return hint.replaceAll("--", "--source-").replace("REDISCLI_AUTH", "the URL or SLOTMESH_SOURCE_AUTH");
 }
 
-/** A variable that is filled from a file often does. */
-const endsInLineBreak = (password: Target["password"]): boolean =>
+/** A variable that is filled from a file often ends in a line break. */
+export const endsInLineBreak = (password: Target["password"]): boolean =>
   /[\r\n]$/.test(password instanceof Uint8Array ? byteText(password) : String(password));
 
 function hintFor(message: string, { tls, password, tlsAdvice }: Target): string {

@@ -15,7 +15,8 @@ import { isUrl } from "../command-line/server-url.ts";
 /** Bodies and replies are strings, and JSON or Base64 makes a reply longer. */
 const MAX_SIZE_BYTES = 256 * 1024 * 1024;
 const MAX_COUNT = 2 ** 31 - 1;
-const URL_DATABASE = /(?<!\/)\/(\d+)$/;
+/** The path of a URL. A password and a query may also contain a slash and digits. */
+const URL_DATABASE = /(?<=^\w+:\/\/(?:.*@)?[^/?@]+)\/(\d+)(?=(?:\?[^@]*)?$)/s;
 
 export function readBackend(flags: Flags): RestBackend {
   const [first, ...others] = flags.words;

@@ -1,6 +1,6 @@
 // Implements `slotmesh rest`: serves Upstash's HTTP API in front of running servers until Ctrl-C. Standard output
 // has only the clients' settings, so that it can be redirected to an `.env` file.
-import { connectionHint } from "../../admin/connection-hints.ts";
+import { connectionHint, endsInLineBreak } from "../../admin/connection-hints.ts";
 import { count } from "../../admin/counts.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { LogLevel } from "../../cluster/events.ts";
@@ -48,6 +48,8 @@ async function serve(flags: Flags): Promise<void> {
   const file = flags.text("token-file");
   const restricted = (entries: readonly TokenEntry[]): readonly TokenEntry[] =>
     flags.has("read-only") ? entries.map((entry) => ({ ...entry, isReadOnly: true })) : entries;
+  if (endsInLineBreak(backend.sentinel?.password))
+    printWarning("SLOTMESH_SENTINEL_AUTH ends in a line break, which counts as a part of the password");
   limitClients();
   enablePoller();
   const entries = restricted(readTokens(file));

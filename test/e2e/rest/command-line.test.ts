@@ -125,6 +125,21 @@ test("serves a sentinels' master, and warns about plain HTTP beyond loopback", a
   await child.stop();
 });
 
+test("selects the database of a URL that has a query", async () => {
+  const child = await start(["rest", `redis://${server.address}/3?ssl_ca_certs=/certs/1`]);
+  await connect(child).set("key", "value");
+  expect(await connect(child).exec<string>(["INFO", "keyspace"])).toContain("db3:keys=1");
+  await child.stop();
+});
+
+test("names a line break at the end of the sentinels' password", async () => {
+  const args = ["rest", server.port, "--master", "mymaster"];
+  const child = spawn(scope, commandOf(args), { env: { SLOTMESH_SENTINEL_AUTH: "secret\n" } });
+  await child.waitForOutput("a part of the password", START_TIMEOUT_MS);
+  expect(child.output).toContain("SLOTMESH_SENTINEL_AUTH ends in a line break");
+  await child.stop();
+});
+
 test("waits for its server, and opens its port only once every token is valid", async () => {
   const [port, httpPort] = [await freePort(), await freePort()];
   const tokens = Array.from({ length: 50 }, (_, n) => ADMIN + n);
