@@ -15,7 +15,6 @@ import type { PsyncRequest } from "../replication/psync.ts";
 import type { LinkState } from "../replication/replica.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import type { Reply, Slice } from "../resp/reply.ts";
-import type { Catalog } from "../search/catalog.ts";
 import type { Blocking } from "./blocking.ts";
 import type { Migration, Restores, SlotMigrations } from "./migration.ts";
 import type { Administration, SlotStats } from "./administration.ts";
@@ -228,7 +227,6 @@ export interface Server {
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
   readonly search: Search;
-  readonly indexCatalog: Pick<Catalog, "definitions">;
   readonly table: CommandTable;
   /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;
@@ -387,6 +385,8 @@ export interface Search {
   /** REPLCONF SEARCH, the request of another node of the cluster. */
   readonly serve: SearchHandler;
   names(): string[];
+  /** Returns the arguments of the index's FT.CREATE, or undefined if the client may neither describe nor drop it. */
+  definitionFor(client: Client, name: string): readonly string[] | undefined;
 }
 
 /** Transaction state of clients: queued commands and watched keys. */

@@ -44,7 +44,6 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     hotKeys,
     restores,
     search: lower.search.search,
-    indexCatalog: lower.base.catalog,
     scripting,
     transactions,
     databases,

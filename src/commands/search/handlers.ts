@@ -2,7 +2,6 @@
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { definitionWords } from "../../search/definition/words.ts";
 import { writeName } from "../../search/results/reply.ts";
 import type { Context } from "../context.ts";
 
@@ -47,20 +46,17 @@ export function serveSearch({ client, server }: Context, args: Args, reply: Repl
   server.search.serve(client, wordsOf(args, "REPLCONF", 1).slice(1), reply);
 }
 
-export function list({ server }: Context, args: Args, reply: Reply): void {
+/** WITHDEFINITIONS replaces each name with the arguments of FT.CREATE, because FT.INFO omits some options. */
+export function list({ client, server }: Context, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("FT._LIST");
-  if (args.count === 2 && args.is(1, "WITHDEFINITIONS")) return listDefinitions(server, reply);
+  const hasDefinitions = args.count === 2 && args.is(1, "WITHDEFINITIONS");
   const names = server.search.names();
-  reply.set(names.length);
-  for (const name of names) writeName(reply, name);
-}
-
-/** Replies with the arguments of each index's FT.CREATE. FT.INFO omits some options. */
-function listDefinitions({ indexCatalog }: Context["server"], reply: Reply): void {
-  const definitions = indexCatalog.definitions().map(definitionWords);
-  reply.array(definitions.length);
-  for (const words of definitions) {
-    reply.array(words.length);
-    for (const word of words) reply.bulkLatin1(word);
+  if (hasDefinitions) reply.array(names.length);
+  else reply.set(names.length);
+  for (const name of names) {
+    const words = hasDefinitions ? server.search.definitionFor(client, name) : undefined;
+    if (words === undefined) writeName(reply, name);
+    else reply.array(words.length);
+    for (const word of words ?? []) reply.bulkLatin1(word);
   }
 }

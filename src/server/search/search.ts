@@ -14,6 +14,7 @@ import { tombstoneOf } from "../../search/cluster/reconciliation.ts";
 import { writeInfo } from "../../search/definition/info.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";
+import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
 import { parseSearch } from "../../search/query/parse.ts";
 import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
@@ -66,6 +67,18 @@ export class NodeSearch implements Search {
 
   names(): string[] {
     return this.parts.catalog.definitions().map(({ name }) => name);
+  }
+
+  definitionFor(client: Client, name: string): readonly string[] | undefined {
+    const definition = this.#definition(name);
+    for (const command of ["ft.info", "ft.dropindex"] as const)
+      try {
+        this.#visibility(client, command, definition);
+        return definitionWords(definition);
+      } catch (error) {
+        if (!(error instanceof ReplyError)) throw error;
+      }
+    return undefined;
   }
 
   create(client: Client, words: readonly string[], reply: Reply): void {

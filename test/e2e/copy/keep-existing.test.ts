@@ -94,6 +94,20 @@ test("--replace keeps an identical index, and replaces one that differs only in 
   expect(String(await single.onMasters("INFO", "commandstats"))).toMatch(/ft.dropindex:calls=1,/i);
 });
 
+test("only a user who may describe or drop an index can list its definition", async () => {
+  const definition = ["i", "SCHEMA", "secret", "NUMERIC"];
+  await single.onMasters("FT.CREATE", ...definition);
+  const client = await single.masters[0]!.connect();
+  const listAs = async (rules: string): Promise<unknown> => {
+    const { username, password } = await single.addUser("lister", `~* +ft._list ${rules}`);
+    await client.ok("AUTH", username, password);
+    return await client.must("FT._LIST", "WITHDEFINITIONS");
+  };
+  expect(await listAs("+ft.info|other")).toEqual(["i"]);
+  for (const rules of ["+ft.info", "+ft.dropindex"])
+    expect(await listAs(rules)).toEqual([expect.arrayContaining(definition)]);
+});
+
 test("the flag reaches the restore, and excludes --replace", async () => {
   for (const [value, { client }] of [source, single].entries()) await client.must("SET", "k", value);
   const args = ["restore", await saveRdb(scope, source), single.address, "--yes", "--keep-existing"];
