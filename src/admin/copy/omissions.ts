@@ -36,7 +36,8 @@ export class Omissions {
   }
 }
 
+export const nonZero = (skipped: Skipped): Skipped =>
+  Object.fromEntries(Object.entries(skipped).filter(([, number]) => number > 0));
+
 export const skippedLines = (skipped: Skipped, verb = "Skipped"): string[] =>
-  Object.entries(skipped).flatMap(([kind, number]) =>
-    number > 0 ? `${verb} ${TEXTS[kind as Omission](number)}.` : [],
-  );
+  Object.entries(nonZero(skipped)).map(([kind, number]) => `${verb} ${TEXTS[kind as Omission](number)}.`);

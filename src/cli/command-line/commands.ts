@@ -442,7 +442,7 @@ export const COMMANDS = {
     exits: {
       ...RESHARD_EXITS,
       0: "the keys were imported and counted",
-      1: "the import was rejected or failed, or --follow was stopped before it was safe to switch",
+      1: "the import was rejected or failed, or --follow was stopped while it was not safe to switch",
     },
   },
   verify: {

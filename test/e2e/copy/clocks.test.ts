@@ -95,6 +95,15 @@ test("keys that are dropped while a clock is hidden are counted, with a warning"
   });
 });
 
+test("verify warns if it skips keys of a side that hides its clock", async () => {
+  await late.clientOf(1).must("SET", "k", 1, "EX", HOUR_S);
+  const server = { ...late.target, ...(await late.addUser("verifier", "~* +@all -info -time")) };
+  const [options, dialogue] = [{ selection: new Selection() }, new RecordingDialogue()];
+  const { notes } = await verify({ server }, { server: exact.target }, options, dialogue);
+  expect(notes).toContainEqual(expect.stringContaining("A: The clock could not be read"));
+  expect(dialogue.lines.at(-1)).not.toBe("A and B are equal.");
+});
+
 test("the clock of the machine that runs the commands does not matter", async () => {
   const options = wrongClock(scope, SKEW_MS);
   await redis.client.must("SET", "k", 1, "EX", HOUR_S);

@@ -8,7 +8,7 @@ import { verify } from "../../../src/admin/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { failureOf, takeBackup } from "../../support/copy/backups.ts";
 import { runCli } from "../../support/copy/cli.ts";
-import { startDeployment } from "../../support/copy/deployments.ts";
+import { hasProduct, startDeployment } from "../../support/copy/deployments.ts";
 import { RecordingDialogue } from "../../support/copy/dialogue.ts";
 import { asUser, Following, runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
@@ -182,6 +182,72 @@ test.each(["psync", "scan"] as const)(
     });
   },
 );
+
+test("stopping fails if the writes have resumed after it was safe to switch", async () => {
+  const following = new Following(source, target, {}, 1500);
+  await following.safe();
+  const failure = failureOf(following.unsafe().then(() => following.finish()));
+  while (Bun.peek.status(failure) === "pending") await source.client.must("INCR", "n");
+  expect(await failure).toMatch(/stopped while the source was receiving writes.*needs an empty target/s);
+});
+
+test("stopping early succeeds if the source is idle, and reports that it is safe to switch", async () => {
+  await source.client.must("SET", "k", 1);
+  const following = new Following(source, target, {}, Infinity);
+  await following.copied();
+  expect(await following.finish()).toMatchObject({ countCheck: { result: "equal" } });
+  expect(following.dialogue.text).toContain("safe to switch if the writers are stopped");
+});
+
+test("a scan counts the keys that a master keeps in another master's slot", async () => {
+  const cluster = await startDeployment(scope, { product: "redis-7.0", masters: 2 });
+  const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
+  const [slot, id] = [await first!.must("CLUSTER", "KEYSLOT", "a"), await second!.text("CLUSTER", "MYID")];
+  await first!.mustAll([
+    ["CLUSTER", "SETSLOT", Number(slot), "IMPORTING", id],
+    ["ASKING"],
+    ["SET", "a", 1],
+    ["CLUSTER", "SETSLOT", Number(slot), "STABLE"],
+  ]);
+  const skipped = { hiddenKeys: 1 };
+  const following = new Following(cluster, target, { method: "scan" });
+  expect((await following.finish()).skipped).toEqual(skipped);
+  expect((await runImport(cluster, target, { method: "scan" })).skipped).toEqual(skipped);
+  const options = { selection: new Selection({ match: Buffer.from("*") }) };
+  const sides = [{ server: cluster.target }, { server: target.target }] as const;
+  expect((await verify(...sides, options, new RecordingDialogue())).a.skipped).toEqual(skipped);
+});
+
+test("verify counts the hash fields that have expired", async () => {
+  const expired = [1, 0, 0, 0, 0, 0, 0, 0];
+  const hash = [
+    24,
+    ...text("h"),
+    ...expired,
+    2,
+    1,
+    ...text("f"),
+    ...text("v"),
+    0,
+    ...text("g"),
+    ...text("v"),
+  ];
+  await target.client.must("HSET", "h", "g", "v");
+  expect(await verifyFile(fileOf(rdbOf("REDIS0012", hash)))).toMatchObject({
+    ok: true,
+    a: { skipped: { expiredFields: 1 } },
+  });
+});
+
+test.if(hasProduct("redis"))("a stream with idempotent producers gets a warning", async () => {
+  const newer = await startDeployment(scope, { product: "redis" });
+  await newer.client.must("XADD", "s", "*", "f", 1);
+  expect((await runImport(newer, target)).warnings).toEqual([]);
+  await newer.client.must("XADD", "s", "IDMP", "producer", "first", "*", "f", 2);
+  const warnings = [expect.stringContaining("idempotent producers")];
+  for (const method of ["psync", "scan"] as const)
+    expect(await runImport(newer, target, { method, replaces: true })).toMatchObject({ warnings });
+});
 
 test("a sentinel is named, with its master", async () => {
   const info = "redis_mode:sentinel\r\nmaster0:name=m,status=ok,address=127.0.0.1:7000,slaves=1\r\n";

@@ -56,6 +56,10 @@ export class Following {
     return this.#until(() => this.#state === "safe", "safe to switch");
   }
 
+  unsafe(): Promise<void> {
+    return this.#until(() => this.#state === "following", "a state other than safe");
+  }
+
   /** Like the first Ctrl-C. */
   finish(): Promise<ImportReport> {
     this.#stop.resolve();

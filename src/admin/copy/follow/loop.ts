@@ -22,14 +22,14 @@ export interface LoopOptions {
 }
 
 /**
- * Resolves once the operator has stopped the loop and the target has all earlier writes.
+ * Resolves to the last state once the operator has stopped the loop and the target has all earlier writes.
  * @param beforeSafe runs before each `safe` status. It rejects if the target may have lost writes.
  */
 export async function followUntilStopped(
   follower: Pick<Follower, "lag" | "catchUp">,
   { onStatus, stopped, quietMs = QUIET_MS }: LoopOptions,
   beforeSafe: () => Promise<void>,
-): Promise<void> {
+): Promise<FollowStatus["state"]> {
   let isStopped = false;
   void stopped.then(() => (isStopped = true));
   let lastWrites: number | undefined;
@@ -51,7 +51,7 @@ export async function followUntilStopped(
   for (;;) {
     const timer = after(SLOW_POLL_MS, retract);
     await poll().finally(() => timer.stop());
-    if (isStopped) return await follower.catchUp();
+    if (isStopped) return await follower.catchUp().then(() => status!.state);
     // The next poll shows whether the source stayed idle during the catch-up.
     if (!hasCaughtUp && monotonicMs() - quietSinceMs >= quietMs) {
       await follower.catchUp();
@@ -60,7 +60,7 @@ export async function followUntilStopped(
   }
 }
 
-/** Decides whether it is safe to switch after all, if the operator has stopped the loop before the first `safe`. */
+/** Decides whether it is safe to switch after all, if the operator has stopped the loop in another state. */
 export async function staysIdle(
   follower: Pick<Follower, "lag" | "catchUp">,
   { quietMs = QUIET_MS }: Pick<LoopOptions, "quietMs">,

@@ -8,7 +8,7 @@ import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.
 import { followWithPsync } from "../follow/psync/follower.ts";
 import { followWithTracking } from "../follow/tracking/follower.ts";
 import { type KeySource, warningLine } from "../model.ts";
-import { type Skipped, skippedLines } from "../omissions.ts";
+import { nonZero, type Skipped, skippedLines } from "../omissions.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
 import { Meter, shiftedSink } from "../sinks.ts";
@@ -32,7 +32,9 @@ const HIDDEN_CLOCK =
 const CHANGED_CLOCK =
   "The clock of the source or the target was set during the import, so expiry times may be wrong. Check them with slotmesh verify.";
 const STOPPED_EARLY =
-  "the import was stopped while the source was receiving writes, so the target is incomplete. Do not switch. Run the same command again to start over.";
+  "the import was stopped while the source was receiving writes, so the target is incomplete. Do not switch.";
+const STAYED_IDLE = "The source has stayed idle. It is safe to switch if the writers are stopped.";
+const START_OVER = "Run the same command again to start over.";
 const AFTER_RELEASE =
   "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
 
@@ -116,9 +118,8 @@ class ImportRun {
 
   #skipped(): Skipped {
     const { omissions, unselectedKeys } = this.#sink;
-    const planned = Object.entries(this.plan.unselected).filter(([, number]) => number > 0);
     return {
-      ...(this.plan.method === "psync" ? { unselectedKeys } : Object.fromEntries(planned)),
+      ...(this.plan.method === "psync" ? { unselectedKeys } : nonZero(this.plan.unselected)),
       ...omissions.counts,
       ...this.writer.omissions.counts,
       ...this.#indexes.omissions.counts,
@@ -202,14 +203,16 @@ class ImportRun {
       mayPrune: () => plan.prunes && !destination.isReleased,
     };
     const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
+    let wasEarly = false;
     const follow = async (): Promise<CountComparison> => {
       await this.#showCopy(follower, follower.copied);
       dialogue.interruptMessage = () =>
-        `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : "Run the same command again to start over."}`;
+        `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : START_OVER}`;
       const loop = startLoop();
-      await followUntilStopped(follower, loop, () => writer.confirm().then(() => destination.release()));
-      if (!destination.isReleased && !(await staysIdle(follower, loop)))
-        throw new OperatorError(STOPPED_EARLY);
+      const release = (): Promise<void> => writer.confirm().then(() => destination.release());
+      wasEarly = (await followUntilStopped(follower, loop, release)) !== "safe";
+      if (wasEarly && !(await staysIdle(follower, loop)))
+        throw new OperatorError(destination.isReleased ? STOPPED_EARLY : `${STOPPED_EARLY} ${START_OVER}`);
       const { writes } = await follower.lag();
       return await compareCounts(plan, {
         hasChanged: async () => (await follower.lag()).writes !== writes,
@@ -222,6 +225,7 @@ class ImportRun {
     // The number of written keys means nothing after following, so the destination checks only for evictions.
     await this.#finish({ least: 0, most: Infinity });
     const isConclusive = comparison.result === "equal" || comparison.result === "complete";
+    if (wasEarly && comparison.result !== "source-changed") dialogue.printLine(STAYED_IDLE);
     const verdict = isConclusive ? "passed" : "inconclusive: it does not prove that the target is complete";
     return {
       ...comparison,

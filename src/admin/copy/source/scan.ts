@@ -45,6 +45,7 @@ export function scanSource(
     if (libraries === undefined) warnings.add(LIBRARIES_DENIED);
     for (const { code } of libraries?.values() ?? []) sink.library(code);
     listing = new KeyListing(masters, selection);
+    listing.onHiddenKey = () => sink.skipped?.("hiddenKeys");
     for await (const pages of listing.rounds())
       await Promise.all(pages.map(({ database, keys }) => keyReader.read(database, keys, sink)));
     if (listing.partlyHidden.size > 0) warnings.add(DATABASES_DENIED);

@@ -6,6 +6,7 @@ import {
   RDB_TYPE_ARRAY,
   RDB_TYPE_MODULE,
   RDB_TYPE_STREAM,
+  RDB_TYPE_STREAM_4,
   RDB_TYPE_STRING,
   RDB_VERSION,
 } from "../../../../assembly/rdb/format.ts";
@@ -45,6 +46,15 @@ import { ValueEngine } from "./value-engine.ts";
 import { collectionPieces, SEQUENCE_TYPES, stringPieces } from "./value-pieces.ts";
 
 const always = (): boolean => true;
+
+const PRODUCERS_LOST =
+  "A stream has idempotent producers (XADD IDMP). Only Redis 8.6 and later keep their state, and verify ignores it.";
+
+/** A stream that never had a producer ends with three zeros: the number of producers, and two counters. */
+const hasProducers = (type: number, blocks: readonly Uint8Array[]): boolean =>
+  STREAM_TYPES.has(type) &&
+  type >= RDB_TYPE_STREAM_4 &&
+  joinBytes(blocks.slice(-3)).subarray(-3).some(Boolean);
 
 export const newerVersionWarning = (version: number): string =>
   `RDB version ${version} is newer than slotmesh knows. Only the types of version ${knownVersion(version)} are read.`;
@@ -143,7 +153,7 @@ export class ValueDecoder extends ValueEngine {
     // For the oldest type, a server derives the groups' counters from the entries, so both must arrive together.
     if (splitter === undefined || type === RDB_TYPE_STREAM) return this.#collect(key, type, sink);
     const inPieces = (): RdbValue =>
-      splitter.open(this, key, type, sink, (value) => this.#payload(key, type, [value]));
+      splitter.open(this, key, type, sink, (value) => this.#payload(key, type, [value], sink));
     if (splitter.has(key)) return inPieces();
     return this.#collect(
       key,
@@ -166,12 +176,13 @@ export class ValueDecoder extends ValueEngine {
     const onComplete = (blocks: readonly Uint8Array[]): void => {
       value.abandon();
       if (value.isEmpty) sink.skipped?.("emptyKeys");
-      else sink.payload(key, this.#payload(key, type, blocks));
+      else sink.payload(key, this.#payload(key, type, blocks, sink));
     };
     return new CollectedValue(value, onComplete, always, inPieces, limitBytes);
   }
 
-  #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[]): Uint8Array[] {
+  #payload(key: SourceKey, type: number, blocks: readonly Uint8Array[], sink: KeySink): Uint8Array[] {
+    if (hasProducers(type, blocks)) sink.warning?.(PRODUCERS_LOST);
     const version = this.rdb.versionOfType(type);
     const newestVersion = STREAM_TYPES.has(type) ? this.streamVersion : RDB_VERSION;
     return version > newestVersion

@@ -16,6 +16,8 @@ export interface DigestReceiver {
 }
 
 export class DigestSink implements Omit<KeySink, "unsupported"> {
+  /** The number of hash fields that had expired before the comparison. */
+  expiredFields = 0;
   readonly #offeredByPeriod = new Float64Array(LAST_PERIOD + 1);
   #failure: { readonly error: unknown } | undefined;
 
@@ -52,7 +54,7 @@ export class DigestSink implements Omit<KeySink, "unsupported"> {
     const onEnd = (value: ValueDigest): void => this.#onValue(owned, value);
     return type === "stream"
       ? digestStreamPieces(owned.key, this.payloads, onEnd)
-      : digestPieces(type, this.periods, onEnd);
+      : digestPieces(type, this.periods, onEnd, () => this.expiredFields++);
   }
 
   async ready(): Promise<void> {

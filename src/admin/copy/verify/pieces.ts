@@ -18,9 +18,14 @@ export function digestPieces(
   type: SplittableType,
   periods: Periods,
   onEnd: (value: ValueDigest) => void,
+  onExpiredField?: () => void,
 ): PieceSink {
   const digester =
-    type === "string" ? appends() : type === "hash" ? new HashCommands(periods) : additions(type);
+    type === "string"
+      ? appends()
+      : type === "hash"
+        ? new HashCommands(periods, onExpiredField)
+        : additions(type);
   return piecesInto(digester, onEnd);
 }
 
@@ -82,7 +87,10 @@ class HashCommands implements CommandDigester {
   /** The expiry times of the waiting fields. */
   readonly #expiries = new Map<string, number>();
 
-  constructor(private readonly periods: Periods) {}
+  constructor(
+    private readonly periods: Periods,
+    private readonly onExpiredField?: () => void,
+  ) {}
 
   run(command: string, cursor: RespCursor, words: number): void {
     if (command === "HSET") {
@@ -112,6 +120,7 @@ class HashCommands implements CommandDigester {
       const expireAtMs = this.#expiries.get(field);
       if (expireAtMs === undefined) this.#hash.addAll(cursor, 2, "before");
       else this.#hash.addExpiringField(cursor, expireAtMs, this.periods);
+      if ((expireAtMs ?? Infinity) < this.periods.startedAtMs) this.onExpiredField?.();
       unmatched.delete(field);
     }
     if (unmatched.size > 0) throw new Error("an HPEXPIREAT does not follow the HSET of its field");

@@ -1,9 +1,12 @@
 // Selects the keys of one side, and notes what the comparison must know about the side apart from its keys.
 import type { SourceKey } from "../model.ts";
-import type { Skipped } from "../omissions.ts";
+import { nonZero, type Skipped } from "../omissions.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import type { DigestSink } from "./digest-sink.ts";
 import type { Side } from "./model.ts";
+
+const HIDDEN_CLOCK =
+  "The clock could not be read, so the keys and fields that count as expired may be alive. Allow INFO or TIME.";
 
 export class SideSink extends SelectingSink {
   /** The side's databases that have keys, before `--map-db`. */
@@ -24,7 +27,15 @@ export class SideSink extends SelectingSink {
   }
 
   skippedOf({ totalKeys = 0 }: Side): Skipped {
-    const unselectedKeys = this.unselectedKeys + Math.max(0, totalKeys - this.#offeredKeys);
-    return { ...(unselectedKeys > 0 && { unselectedKeys }), ...this.omissions.counts };
+    const { counts } = this.omissions;
+    const unlistedKeys = Math.max(0, totalKeys - this.#offeredKeys - (counts.hiddenKeys ?? 0));
+    const { expiredFields } = this.digests;
+    return nonZero({ unselectedKeys: this.unselectedKeys + unlistedKeys, expiredFields, ...counts });
+  }
+
+  warningsOf({ shards = [] }: Side): string[] {
+    const hasSkipped = this.digests.expiredKeys + this.digests.expiredFields > 0;
+    const isDoubtful = hasSkipped && shards.some(({ clock }) => clock === undefined);
+    return isDoubtful ? [...this.warnings, HIDDEN_CLOCK] : [...this.warnings];
   }
 }

@@ -118,6 +118,7 @@ class TrackingFollower implements Follower {
   /** Copies the changed keys between the pages, so that they do not pile up during a long scan. */
   async #scan(): Promise<void> {
     this.#listing = new KeyListing(this.#masters!, this.options.selection);
+    if (!this.#isRescanning) this.#listing.onHiddenKey = () => this.options.sink.skipped?.("hiddenKeys");
     for await (const pages of this.#listing.rounds()) {
       await this.#mirror.copyPages(pages);
       await this.#copyChanged();

@@ -40,6 +40,8 @@ class RecentKeys {
 export class KeyListing {
   /** The masters on which the user can see only some databases. */
   readonly partlyHidden = new Set<string>();
+  /** Called for each key in a slot that its master does not own. */
+  onHiddenKey: (() => void) | undefined;
   #expectedKeys = 0;
   #listedKeys = 0;
 
@@ -92,8 +94,11 @@ export class KeyListing {
       ...(this.type ? ["TYPE", this.type] : []),
     ];
     // A node can keep the keys of a slot that it has lost.
-    const isOwned = (key: Uint8Array): boolean =>
-      shard.nodeId === undefined || hasSlot(slots, slotOf(key, 0, key.length));
+    const isOwned = (key: Uint8Array): boolean => {
+      if (shard.nodeId === undefined || hasSlot(slots, slotOf(key, 0, key.length))) return true;
+      this.onHiddenKey?.();
+      return false;
+    };
     let cursor = "0";
     do {
       const [reply] = await link.pipelineIn(database, [["SCAN", cursor, "COUNT", PAGE_KEYS, ...filters]]);
@@ -101,7 +106,7 @@ export class KeyListing {
       const keys = itemsOf(names).map(bulkOf);
       cursor = textOf(next);
       this.#listedKeys += filters.length > 0 ? PAGE_KEYS : keys.length;
-      yield { database, keys: keys.filter((key) => isOwned(key) && recent.add(key)) };
+      yield { database, keys: keys.filter((key) => recent.add(key) && isOwned(key)) };
     } while (cursor !== "0");
   }
 }
