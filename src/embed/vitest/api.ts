@@ -68,7 +68,7 @@ export interface ClusterFixture extends EmbeddedCluster {
  * test gets a running one.
  *
  * Tests that run concurrently get separate servers and clusters. These share one clock, so `clock.advance` rejects
- * with an Error in a concurrent test.
+ * with an Error in a concurrent test, and while any other test has a fixture.
  */
 export interface Fixtures {
   /** A single server. */

@@ -6,7 +6,8 @@
 import { test as base, type TestAPI, type TestContext, vi } from "vitest";
 import { startCluster, startServer } from "../index.ts";
 import type { Fixtures, TestOptions } from "./api.ts";
-import { clusterFixture, extend, serverFixture } from "./client-options.ts";
+import { clusterFixture, serverFixture } from "./client-options.ts";
+import { endLoan, isClockInUse, type Loan, startLoan, withGuardedClock } from "./loans.ts";
 import { readTestOptions } from "./options.ts";
 import { type Handle, Pool } from "./pool.ts";
 
@@ -26,11 +27,11 @@ const pools: Pick<Pool<Handle>, "stop">[] = [];
 export function createTest(options: TestOptions = {}): TestAPI<Fixtures> {
   const { server, cluster } = readTestOptions(options);
   const servers = new Pool(
-    async () => serverFixture(await startServer(server.startOptions), server.login),
+    async () => withGuardedClock(serverFixture(await startServer(server.startOptions), server.login)),
     server.seed,
   );
   const clusters = new Pool(
-    async () => clusterFixture(await startCluster(cluster.startOptions), cluster.login),
+    async () => withGuardedClock(clusterFixture(await startCluster(cluster.startOptions), cluster.login)),
     cluster.seed,
   );
   pools.push(servers, clusters);
@@ -62,23 +63,22 @@ async function borrow<Fixture extends Handle>(
   pool: Pool<Fixture>,
   { task, signal, onTestFinished }: Pick<TestContext, "task" | "signal" | "onTestFinished">,
 ): Promise<Fixture> {
-  const acquiring = pool.acquire();
+  const loan: Loan = { task, fixture: undefined, hasAdvanced: false };
+  const acquiring = startLoan(loan).then(() => pool.acquire());
   const wasAborted = signal.aborted; // true in a retry after a timeout
   let isFinished = false;
   onTestFinished(async () => {
     isFinished = true;
+    endLoan(loan);
     const instance = await acquiring.catch(() => undefined); // the error has already failed the test
-    if (instance !== undefined) await pool.release(instance);
+    if (instance === undefined) return;
+    if (!isClockInUse()) await instance.fixture.clock.reset();
+    await pool.release(instance);
   }, RELEASE_TIMEOUT_MS);
   const { fixture } = await acquiring;
   // Vitest would still run the body of the test, beside the next test.
   if (isFinished || signal.aborted !== wasAborted)
     throw new Error("the test timed out while its fixture was starting");
-  return task.concurrent ? extend(fixture, { clock: { ...fixture.clock, advance: refuseAdvance } }) : fixture;
-}
-
-async function refuseAdvance(): Promise<void> {
-  throw new Error(
-    "a concurrent test cannot advance the clock, because the keys of other tests would expire: give the test the option { concurrent: false }",
-  );
+  loan.fixture = fixture;
+  return fixture;
 }

@@ -35,7 +35,6 @@ export class Pool<Fixture extends Handle> {
 
   /** Resets an instance for the next test. Discards it if that fails, as it does for a stopped cluster. */
   async release(instance: Instance<Fixture>): Promise<void> {
-    await instance.fixture.clock.reset();
     try {
       await instance.fixture.reset();
       this.#idle.push(instance);

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { readdirSync, readFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
-import { FIXTURE_CASES } from "../../support/embed/vitest/cases.ts";
+import { adviceCase, FIXTURE_CASES } from "../../support/embed/vitest/cases.ts";
 import { type Files, linkedProject, VITEST } from "../../support/install/linked-project.ts";
 import { run } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
@@ -29,6 +29,10 @@ test.each(variants(MODES, 0))(
   async (flags) => void (await expectToPass(FIXTURE_CASES, flags)),
   RUN_MS,
 );
+
+test("the advice of a refused clock.advance works with sequence.concurrent", async () => {
+  await expectToPass(adviceCase("{ concurrent: false }"), "--sequence.concurrent");
+});
 
 test("without isolation, the files of a worker share one server", async () => {
   const file = `

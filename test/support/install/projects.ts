@@ -1,7 +1,7 @@
 // Sample user projects for the installation tests. Each project installs slotmesh from its npm tarball and
 // uses it with a particular test runner, bundler or TypeScript configuration.
 import { readdirSync, readFileSync } from "node:fs";
-import { FIXTURE_CASES } from "../embed/vitest/cases.ts";
+import { adviceCase, FIXTURE_CASES } from "../embed/vitest/cases.ts";
 import { type Files, VITEST } from "./linked-project.ts";
 import { CLUSTERS_PAGE, INJECTED_FAILURE, recipeFor, withFailure } from "./recipes.ts";
 import { ROOT } from "../servers.ts";
@@ -302,6 +302,12 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     command: [...VITEST, "--environment=jsdom"],
   },
   { name: "vitest 3.2", packages: ["ioredis", "redis", "vitest@3.2"], files: FIXTURE_CASES, command: VITEST },
+  {
+    name: "vitest 3.2 with sequence.concurrent",
+    packages: ["vitest@3.2"],
+    files: adviceCase("{ concurrent: false, sequential: true }"),
+    command: [...VITEST, "--sequence.concurrent"],
+  },
   {
     name: "vitest 3.1",
     packages: ["vitest@3.1"],

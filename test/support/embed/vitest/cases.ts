@@ -12,3 +12,15 @@ export const FIXTURE_CASES: Files = {
   "lifecycle.test.ts": asProjectFile("lifecycle"),
   "clients.test.ts": asProjectFile("clients"),
 };
+
+/** Follows the advice of a refused `clock.advance`. Run it with `--sequence.concurrent`. */
+export const adviceCase = (option: string): Files => ({
+  "advice.test.ts": `
+    import { test } from "slotmesh/vitest";
+    import { describe, expect } from "vitest";
+    describe.concurrent("a suite", () => {
+      test("is refused", ({ server }) => expect(server.clock.advance(1)).rejects.toThrow("${option}"));
+    });
+    test("follows the advice", ${option}, ({ server }) => server.clock.advance(1));
+    test("runs later", ({ server }) => server.command("PING"));`,
+});

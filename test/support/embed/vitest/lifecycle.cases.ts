@@ -1,6 +1,6 @@
 // Vitest tests of when the fixtures start, reset and stop. The order matters: most tests check what the previous test
 // left behind. test/e2e/embed/vitest.test.ts runs this file.
-import { afterEach, beforeEach, describe, expect, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, vi } from "vitest";
 import { startServer } from "../../../../src/embed/index.ts";
 import type { Fixtures, ServerFixture } from "../../../../src/embed/vitest/api.ts";
 import { createTest, test } from "../../../../src/embed/vitest/index.ts";
@@ -113,6 +113,55 @@ describe.concurrent("concurrent tests", () => {
   });
 
   test("can opt out to advance it", { concurrent: false }, ({ server }) => server.clock.advance(1));
+});
+
+describe("in two concurrent suites", () => {
+  const [written, refused] = [gate(), gate()];
+
+  describe.concurrent("one", () => {
+    test("keeps its keys", async ({ server }) => {
+      await server.command("SET", "key", "value", "PX", HOUR_MS);
+      written.open();
+      await refused.opened;
+      expect(await server.command("GET", "key")).toBe("value");
+    });
+  });
+
+  describe.concurrent("the other", () => {
+    test("cannot advance the clock although it opts out", { concurrent: false }, async ({ server }) => {
+      await written.opened;
+      const outcome = await server.clock.advance(2 * HOUR_MS).catch(String);
+      refused.open();
+      expect(outcome).toMatch(/"keeps its keys" has a fixture.*out of all concurrent suites/);
+    });
+  });
+});
+
+describe("the clock stays advanced when a test of another suite ends", () => {
+  const [advanced, ended] = [gate(), gate()];
+
+  describe.concurrent("one", () => {
+    test("advances", { concurrent: false }, async ({ server }) => {
+      await server.clock.advance(HOUR_MS).finally(advanced.open);
+      await ended.opened;
+      expect(server.clock.now() - Date.now()).toBeGreaterThan(HOUR_MS / 2);
+    });
+  });
+
+  describe.concurrent("the other", () => {
+    beforeAll(() => advanced.opened);
+    afterAll(ended.open);
+    test("ends", ({ server }) => expect(server.port).toBeGreaterThan(0));
+  });
+});
+
+describe("after the concurrent suites", () => {
+  test("(skips itself)", ({ server, skip }) => skip(server.port > 0));
+  small("a test with two fixtures advances the clock", async ({ server, cluster }) => {
+    await cluster.command("SET", "key", "value", "PX", HOUR_MS);
+    await server.clock.advance(2 * HOUR_MS);
+    expect(await cluster.command("GET", "key")).toBe(null);
+  });
 });
 
 let seedings = 0;
