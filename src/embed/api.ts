@@ -9,8 +9,9 @@
 export type DirectiveValue = string | number | boolean | readonly (string | number)[];
 
 /**
- * Configuration directives, named as in redis.conf: `{ maxmemory: "1gb", "cluster-node-timeout": 2000 }`. The
- * process-level directives `daemonize`, `pidfile` and `supervised` are ignored with a warning.
+ * Configuration directives, named as in redis.conf: `{ maxmemory: "1gb", "cluster-node-timeout": 2000 }`. A
+ * directive without effect causes a warning. These include `port` and `dir`, which are options, and the
+ * process-level directives, such as `daemonize` and `pidfile`.
  */
 export type Directives = Readonly<Record<string, DirectiveValue>>;
 
@@ -294,6 +295,7 @@ export interface EmbeddedDeployment extends TlsAccess {
    * `ACL LOG`. Blocking commands time out. Clients of masters and replicas that use Pub/Sub, `MONITOR`,
    * `CLIENT TRACKING`, `MULTI` or `WATCH` are disconnected. Cached scripts are kept, because clients remember which
    * ones they have loaded. A server that started as a replica keeps its master's data. The clock is not changed.
+   * Earlier calls of `command` and `fill` finish first, even if a fault has delayed them.
    * Keys that were loaded from `dir` are deleted too, and so is their copy in the files if persistence is on.
    *
    * Idle clients normally stay connected. In the following cases, `reset` restarts all nodes in their initial roles,

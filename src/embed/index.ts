@@ -19,6 +19,7 @@ import type {
   ServerOptions,
 } from "./api.ts";
 import { ArgumentError } from "./validation/arguments.ts";
+import { warn } from "./validation/warnings.ts";
 import { resumeClock, withClock } from "./nodes/clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
@@ -106,6 +107,11 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
     const started = await startMembers(dirs, masters, shared);
     nodes.push(...started.nodes);
     await untilJoined(started, { masters, replicas, timeoutMs });
+    const found = nodes.filter(({ cluster }) => cluster.isMaster).length;
+    if (found !== masters && !started.areNew && (options.masters ?? options.replicas) !== undefined)
+      warn(
+        `startCluster ignores 'masters' and 'replicas', because 'dir' contains a cluster with ${found} masters`,
+      );
     const startExtraNode = (): Promise<Member> => {
       const member = startUnjoinedNode(`${dir}/node-${dirs.length + added.length + 1}`, shared).then(
         (node) => {

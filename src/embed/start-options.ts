@@ -1,6 +1,5 @@
 // Validates the options of `startServer`, `startCluster` and `startSentinels`. An invalid option causes an
 // ArgumentError, or a warning if it can be ignored.
-import { findDirective } from "../config/directives.ts";
 import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
 import {
   ArgumentError,
@@ -15,6 +14,12 @@ import {
   readString,
   readTimeout,
 } from "./validation/arguments.ts";
+import {
+  explainUnknown,
+  START_OPTIONS,
+  type StartFunction,
+  warnOfOverrides,
+} from "./validation/start-warnings.ts";
 import { MANAGED_DIRECTIVES } from "./nodes/tls.ts";
 import { readUsers } from "./nodes/users.ts";
 
@@ -38,19 +43,16 @@ const READERS = {
     typeof value === "function" ? (value as OnCrash) : ignoreInvalid("onCrash", "a function", value),
 };
 
-type Name = keyof typeof READERS;
-type Values<N extends Name> = { readonly [K in N]?: ReturnType<(typeof READERS)[K]> };
+type Values = { readonly [Name in keyof typeof READERS]?: ReturnType<(typeof READERS)[Name]> };
 
-function read<N extends Name>(method: string, value: unknown, names: readonly N[]): Values<N> {
-  const options: Options = readOptionalOptions(method, value, names, (name) =>
-    !(name in READERS) && findDirective(name) !== undefined
-      ? `'${name}' is a directive and belongs in config`
-      : undefined,
-  );
+function read(method: StartFunction, value: unknown): Values {
+  const names = START_OPTIONS[method];
+  const options: Options = readOptionalOptions(method, value, names, (name) => explainUnknown(method, name));
   const given = names.filter((name) => options[name] !== undefined);
   const values = Object.fromEntries(given.map((name) => [name, READERS[name](options[name])]));
   refuseConflicts(values);
-  return values as Values<N>;
+  warnOfOverrides(method, values);
+  return values;
 }
 
 function refuseConflicts({ config = {}, tls, users = {} }: ServerOptions): void {
@@ -62,35 +64,9 @@ function refuseConflicts({ config = {}, tls, users = {} }: ServerOptions): void 
     throw new ArgumentError("users and config.aclfile cannot be combined: remove one of them");
 }
 
-export const readServerOptions = (value: unknown): ServerOptions =>
-  read("startServer", value, ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash"]);
-
-export const readClusterOptions = (value: unknown): ClusterOptions =>
-  read("startCluster", value, [
-    "masters",
-    "replicas",
-    "port",
-    "dir",
-    "config",
-    "users",
-    "tls",
-    "timeoutMs",
-    "onCrash",
-  ]);
-
-export const readSentinelsOptions = (value: unknown): SentinelsOptions =>
-  read("startSentinels", value, [
-    "sentinels",
-    "masters",
-    "replicas",
-    "port",
-    "config",
-    "users",
-    "tls",
-    "downAfterMs",
-    "timeoutMs",
-    "onCrash",
-  ]);
+export const readServerOptions = (value: unknown): ServerOptions => read("startServer", value);
+export const readClusterOptions = (value: unknown): ClusterOptions => read("startCluster", value);
+export const readSentinelsOptions = (value: unknown): SentinelsOptions => read("startSentinels", value);
 
 function readCount(name: string, value: unknown, min: number): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= MAX_COUNT)

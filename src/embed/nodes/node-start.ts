@@ -10,9 +10,10 @@ import {
 import { expand } from "../../io/glob.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { reachableHost } from "../../admin/node-address.ts";
+import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
 import { Config } from "../../config/config.ts";
-import { FatalConfigError, type Line } from "../../config/lines.ts";
-import { applyLines } from "../../config/parse.ts";
+import { FatalConfigError, type Line, throwConfigError } from "../../config/lines.ts";
+import { applyLines, type LineListener } from "../../config/parse.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
 import { configure } from "../../config/start.ts";
 import { Node } from "../../server/node.ts";
@@ -110,8 +111,13 @@ async function startOnFreePort(
 }
 
 /** Constructs a node without starting it. Throws a StartError if the configuration is invalid. */
-export const makeNode = (config: Config, isDurable: boolean): Node =>
-  withStartError(() => new Node(config, isDurable));
+export function makeNode(config: Config, isDurable: boolean): Node {
+  const node = withStartError(() => new Node(config, isDurable));
+  const password = config.text("requirepass");
+  if (password !== "" && !isAccepted(node.layers.access.acl.users, defaultLogin(config)))
+    warn("config.requirepass has no effect, because users.default or the ACL file defines the default user");
+  return node;
+}
 
 /** Builds the configuration of a master or a replica. Throws like `configOf`. */
 export function nodeConfig(
@@ -125,7 +131,18 @@ export function nodeConfig(
 }
 
 /** Directives that apply to a whole process. An embedded node ignores them. */
-const PROCESS_DIRECTIVES = ["daemonize", "pidfile", "supervised"] as const;
+const PROCESS_DIRECTIVES = [
+  "daemonize",
+  "pidfile",
+  "supervised",
+  "set-proc-title",
+  "proc-title-template",
+] as const;
+
+const LISTENER: LineListener = {
+  refuse: throwConfigError,
+  onIgnored: ({ words }, why) => warn(`the directive '${words[0]}' is ignored: ${why}`),
+};
 
 /**
  * Builds a node's configuration from directives. Throws a StartError if they are invalid.
@@ -138,12 +155,21 @@ export function configOf(directives: Directives, isDurable: boolean, users: AclU
     const words = [name, ...wordsOf(value)].map(fromUnicode);
     return { text: words.join(" "), words, where: "the options" };
   });
-  withStartError(() => applyLines(config, [...lines, ...userLines(users)], { read: readByteText, expand }));
+  withStartError(() =>
+    applyLines(config, [...lines, ...userLines(users)], { read: readByteText, expand }, LISTENER),
+  );
   const conflict = config.conflict();
   if (conflict !== undefined) throw new StartError(conflict);
-  for (const warning of config.lineWarnings) warn(warning);
+  // The node logs these too, but by default to a file that `stop` removes.
+  const ignored = config
+    .ignoredDirectives()
+    .filter((name) => !PROCESS_DIRECTIVES.some((each) => each === name));
+  for (const warning of [...config.lineWarnings, ...config.ignoredDirectiveWarnings(ignored)]) warn(warning);
   for (const name of PROCESS_DIRECTIVES)
     if (!config.isDefault(name)) warn(`the directive '${name}' has no effect on an embedded node`);
+  for (const name of ["port", "dir"] as const)
+    if (config.included.has(name))
+      warn(`the directive '${name}' of an included file is ignored: use the option '${name}'`);
   return config;
 }
 

@@ -16,6 +16,7 @@ import { tempDir } from "../../support/temp.ts";
 
 const dir = tempDir(fileScope());
 writeFileSync(`${dir}/file`, "");
+writeFileSync(`${dir}/port.conf`, "port 6379\n");
 
 /** Calls a function without type checking. */
 const call = (method: (...args: never[]) => unknown, ...args: readonly unknown[]): unknown =>
@@ -38,6 +39,8 @@ async function warningsOf(work: () => unknown): Promise<string> {
 }
 
 const starts = { startCluster, startSentinels, startServer };
+const SMALL = { masters: 1, replicas: 0 };
+const SMALL_SET = { ...SMALL, sentinels: 1 };
 
 test.each<[keyof typeof starts, unknown, string]>([
   ["startCluster", { masters: "3" }, 'not "3"'],
@@ -63,11 +66,54 @@ test.each<[keyof typeof starts, unknown, string]>([
   ["startCluster", { masters: 1, replica: 1 }, "did you mean 'replicas'?"],
   ["startCluster", { masters: 1, config: { supervised: "auto" } }, "'supervised' has no effect"],
   ["startSentinels", { sentinels: 1, replicas: 0, master: 1 }, "did you mean 'masters'?"],
+  ["startServer", { password: "x" }, "no password unless config.requirepass"],
+  ["startServer", { username: "app" }, "the option 'users'"],
+  ["startServer", { timeout: 5000 }, "the option 'timeoutMs'"],
+  ["startServer", { Port: 1 }, "did you mean 'port'?"],
+  ["startServer", { maxmemoryPolicy: "allkeys-lru" }, "'maxmemory-policy' is a directive"],
+  ["startServer", { replicas: 1 }, "it belongs to startCluster and startSentinels"],
+  ["startServer", { config: { port: 18_501 } }, "config.port: use the option 'port'"],
+  ["startServer", { config: { DIR: dir } }, "config.DIR: use the option 'dir'"],
+  [
+    "startServer",
+    { config: { include: `${dir}/port.conf` } },
+    "included file is ignored: use the option 'port'",
+  ],
+  ["startServer", { config: { "io-threads": 4 } }, "'io-threads' has no effect"],
+  ["startServer", { config: { loadmodule: "rejson.so" } }, "'loadmodule' is ignored"],
+  ["startServer", { config: { "set-proc-title": false } }, "'set-proc-title' has no effect"],
+  ["startServer", { config: { requirepass: "a" }, users: { default: "on >b" } }, "requirepass has no effect"],
+  ["startCluster", { ...SMALL, nodeTimeout: 1 }, "'cluster-node-timeout' is a directive"],
+  ["startCluster", { ...SMALL, config: { port: 18_501 } }, "config.port: use the option 'port'"],
+  ["startCluster", { ...SMALL, config: { "cluster-enabled": "no" } }, "use startServer or startSentinels"],
+  ["startCluster", { ...SMALL, config: { databases: 4 } }, "only database 0"],
+  ["startCluster", { ...SMALL, config: { masteruser: "a" }, users: { default: "off" } }, "config.masterauth"],
+  ["startSentinels", { ...SMALL_SET, dir }, "it belongs to startServer and startCluster"],
+  ["startSentinels", { ...SMALL_SET, config: { dir } }, "a temporary directory"],
+  ["startSentinels", { ...SMALL_SET, config: { "cluster-enabled": true } }, "use startCluster"],
+  ["startSentinels", { ...SMALL_SET, config: { "cluster-node-timeout": 99 } }, "the option 'downAfterMs'"],
 ])("%s(%j) starts with one warning", async (name, options, message) => {
   const warnings = await warningsOf(async () => {
     await ((await call(starts[name], options)) as EmbeddedCluster).stop();
   });
   expect(warnings.split("\n")).toEqual([expect.stringContaining(message), ""]);
+});
+
+test("directives that agree with the options cause no warning", async () => {
+  const [port, own] = [await freePortRun(1), tempDir(fileScope())];
+  const config = { port, dir: own, "cluster-enabled": "yes", requirepass: "secret" };
+  const start = async (): Promise<void> => (await startCluster({ ...SMALL, port, dir: own, config })).stop();
+  expect(await warningsOf(start)).toBe("");
+});
+
+test("a directory that contains a cluster of another shape causes a warning", async () => {
+  const own = tempDir(fileScope());
+  const start = (masters: number, replicas: number): Promise<string> =>
+    warningsOf(async () => (await startCluster({ masters, replicas, dir: own })).stop());
+  expect([await start(2, 0), await start(2, 0)]).toEqual(["", ""]);
+  expect(await start(1, 1)).toContain(
+    "ignores 'masters' and 'replicas', because 'dir' contains a cluster with 2",
+  );
 });
 
 test("pidfile is accepted, and no file is written", async () => {
