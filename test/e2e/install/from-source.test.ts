@@ -8,6 +8,7 @@ import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/in
 import { freePort, freePortRun, untilFree } from "../../support/ports.ts";
 import { spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
+import { commitAll, copyFromCheckout, SOURCES } from "../../support/install/repository.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -17,22 +18,6 @@ const dir = tempDir(scope);
 const REPOSITORY = `${dir}/repository`;
 const README = readFileSync(`${ROOT}README.md`, "utf8");
 
-const SOURCES = [
-  ".npmrc",
-  "LICENSE",
-  "asconfig.json",
-  "assembly",
-  "bun.lock",
-  "package.json",
-  "src",
-  "tsconfig.json",
-];
-/**
- * The compiled WebAssembly files. They are copied into the test repository, so that the tests do not have to
- * compile them.
- */
-const ENGINE = ["engine.wasm", "engine.hash", "lua.allocator.wasm", "lua.allocator.hash"];
-
 const USE_LIBRARY = `
 import { startCluster } from "slotmesh";
 const cluster = await startCluster({ masters: 1, replicas: 0 });
@@ -41,19 +26,8 @@ await cluster.stop();
 `;
 
 beforeAll(async () => {
-  for (const part of [...SOURCES, ...ENGINE.map((file) => `build/${file}`)])
-    cpSync(`${ROOT}${part}`, `${REPOSITORY}/${part}`, { recursive: true });
-  const git = [
-    "git",
-    "-c",
-    "user.name=test",
-    "-c",
-    "user.email=test@localhost",
-    "-c",
-    "commit.gpgsign=false",
-  ];
-  for (const args of [["init"], ["add", "--force", "."], ["commit", "-m", "Add the sources"]])
-    await succeeds([...git, ...args], REPOSITORY);
+  copyFromCheckout(SOURCES, REPOSITORY);
+  await commitAll(REPOSITORY);
 });
 
 test.each(
