@@ -10,8 +10,8 @@ import { TlsError } from "../../io/tls/errors.ts";
 
 const MAX_WAIT_SECONDS = 60;
 const RETRY_MS = 250;
-/** The sentinels or the seeds answer, but no master does yet. */
-const MASTER_IS_DOWN = /cannot log in as .*Connection refused$/;
+/** A server is loading its data, or the sentinels or the seeds answer but no master does yet. */
+const IS_STARTING = /: LOADING |cannot log in as .*Connection refused$/;
 
 /** Calls `start` once a server accepts connections. Rejects with a StartError if none does in time. */
 export async function whenReachable<T>(backend: RestBackend, log: Log, start: () => Promise<T>): Promise<T> {
@@ -21,7 +21,7 @@ export async function whenReachable<T>(backend: RestBackend, log: Log, start: ()
     try {
       if (reason === undefined) return await start();
     } catch (error) {
-      if (!MASTER_IS_DOWN.test(reasonOf(error))) throw error;
+      if (!IS_STARTING.test(reasonOf(error))) throw error;
       reason = reasonOf(error);
     }
     if (processMs() >= endMs) throw new StartError(reason);

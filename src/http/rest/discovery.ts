@@ -48,6 +48,7 @@ async function hasSlots(link: CommandLink): Promise<boolean> {
     if (error.message.includes("cluster support disabled")) return false;
     const mode = fieldsOf(await link.ask("HELLO", 2)).get("mode"); // needs no permission
     if (mode === "standalone") return false;
+    if (isErrorReply(error, "LOADING")) throw error;
     if (mode === "sentinel")
       throw new Error("it is a sentinel, so the name of a master is required", { cause: error });
     throw new Error(`a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${error.message}`, {

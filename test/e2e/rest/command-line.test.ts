@@ -4,6 +4,7 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { Redis } from "@upstash/redis";
 import { startSentinels } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 import { eventually } from "../../support/eventually.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { freePort, freePortRun } from "../../support/ports.ts";
@@ -154,6 +155,17 @@ test("waits for its server, and opens its port only once every token is valid", 
   await startRedis(scope, {}, { port });
   const ping = (): Promise<Response> => fetch(`http://127.0.0.1:${httpPort}/ping?_token=${tokens.at(-1)}`);
   expect(await (await eventually(ping)).text()).toBe('{"result":"PONG"}');
+});
+
+test("waits for a node in cluster mode that is loading its data", async () => {
+  let slots = "-LOADING Redis is loading the dataset in memory\r\n";
+  const hello = "*2\r\n$4\r\nmode\r\n$7\r\ncluster\r\n";
+  const node = startScriptedServer(scope, (request) => (request.includes("HELLO") ? hello : slots));
+  const child = spawn(scope, commandOf(["rest", node.port, "--http-port", await freePort()]));
+  await child.waitForOutput(`for a server: cannot use 127.0.0.1:${node.port}: LOADING`, START_TIMEOUT_MS);
+  slots = "*0\r\n";
+  await child.waitForOutput("Ctrl-C");
+  await child.stop();
 });
 
 const FAILURES: [problem: string, args: () => Arguments, env: Environment, message: string][] = [
