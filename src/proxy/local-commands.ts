@@ -1,4 +1,5 @@
 // The commands that the proxy handles itself instead of routing them by key, such as connection commands.
+import { READ_ONLY_CLIENT_NAME } from "../acl/read-only-client.ts";
 import { setClientName } from "../commands/connection/clients.ts";
 import { modulesInHello, writeModules } from "../commands/server/built-in-modules.ts";
 import type { Args } from "../engine/args.ts";
@@ -78,6 +79,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
   if (!client.isAuthenticated) throw HELLO_NO_AUTH;
   const protocol = version === 3n ? 3 : 2;
   if (protocol !== client.profile.protocol) client.changeProfile({ ...client.profile, protocol });
+  if (client.name === READ_ONLY_CLIENT_NAME) client.changeProfile({ ...client.profile, isReadOnly: true });
   reply.protocol = protocol;
   reply.map(7);
   for (const [name, value] of [

@@ -1,5 +1,4 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
-import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { isErrorReply, withLink } from "../../client/command-link.ts";
 import { processMs } from "../../io/clock.ts";
@@ -93,9 +92,8 @@ export class Backend {
       id: ++this.#loginCount,
       username: credentials.username,
       password: passwordOf(credentials),
-      name: isReadOnly ? READ_ONLY_CLIENT_NAME : undefined,
     };
-    return { protocol: 2, database: this.pool.settings.database, login };
+    return { protocol: 2, database: this.pool.settings.database, login, isReadOnly };
   }
 
   release(profile: LoginProfile): void {
@@ -166,12 +164,13 @@ export class Backend {
     ).then((infos) => infos.every((info) => info.includes("\nslotmesh_version:"))));
   }
 
-  /** Only slotmesh restricts the scripts of a read-only token. */
-  async warnOfScripts(): Promise<void> {
-    if (await this.isSlotmesh()) return;
+  /** Tries a harmless administrative command in a script. Other servers and slotmesh before 0.3.0 run it. */
+  async warnOfScripts(profile: LoginProfile): Promise<void> {
+    const script = "return redis.acl_check_cmd('slowlog', 'len') and redis.pcall('slowlog', 'len')";
+    if (!(await this.probe(this.anyLink(profile), ["EVAL_RO", script, 0])).startsWith(":")) return;
     this.log.warn(
-      "On a server other than slotmesh, the stored scripts that a read-only token runs can call every " +
-        "administrative command of its user: give the token a user with -@admin",
+      `This server lets the stored scripts of a read-only token of '${profile.login.username ?? DEFAULT_USER}' ` +
+        "call administrative commands, such as CLUSTER DELSLOTS: give the token a user with -@admin",
     );
   }
 

@@ -75,7 +75,6 @@ export class Tokens {
     await this.backend.verify(profile).catch((error: unknown) => {
       throw new StartError(`cannot log in as '${credentials.username ?? DEFAULT_USER}': ${reasonOf(error)}`);
     });
-    if (readOnly && credentials.username === undefined) await this.backend.warnOfScripts();
     if (token === undefined) return this.#generate(this.#generated, profile, readOnly);
     if (this.find(token) !== undefined) throw new StartError("two logins have the same token");
     return this.#register(token, profile, readOnly).token;

@@ -10,6 +10,7 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { addressText, connectTo, type Address } from "../../client/address.ts";
+import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { isNoPasswordError } from "../../client/resp-client.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { Fifo } from "./fifo.ts";
@@ -34,8 +35,6 @@ export interface ShardLogin {
   readonly id: number;
   readonly username: string | undefined;
   readonly password: string | Uint8Array | undefined;
-  /** The client name of the connections. */
-  readonly name?: string | undefined;
   /** Once true, a late redirect or retry opens no connection, because nothing would close it. */
   isReleased?: boolean;
 }
@@ -50,6 +49,8 @@ export interface ConnectionProfile {
   /** Send READONLY, so that cluster replicas serve reads. */
   readonly readsReplicas?: true;
   readonly login?: ShardLogin;
+  /** Send READ_ONLY_CLIENT_NAME, so that slotmesh restricts the scripts. */
+  readonly isReadOnly?: boolean;
 }
 
 export const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
@@ -292,12 +293,12 @@ export class Link {
   }
 
   #handshakeRequests(): readonly (readonly Part[])[] {
-    const { protocol, database, readsReplicas, login } = this.profile;
+    const { protocol, database, readsReplicas, login, isReadOnly } = this.profile;
     const { username, password } = login ?? this.destination.connectOptions;
     return [
       ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
       ...(protocol === 3 ? [["HELLO", 3]] : []),
-      ...(login?.name === undefined ? [] : [["HELLO", protocol, "SETNAME", login.name]]),
+      ...(isReadOnly === true ? [["HELLO", protocol, "SETNAME", READ_ONLY_CLIENT_NAME]] : []),
       ...(database === 0 ? [] : [["SELECT", database]]),
       ...(readsReplicas === true ? [["READONLY"]] : []),
     ];

@@ -17,8 +17,8 @@ const DEMOTION_GRACE_MS = 1000;
 /** Any request can cause a handshake, so failures are logged at a limited rate. */
 const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
 
-export const keyOf = ({ protocol, database, readsReplicas, login }: ConnectionProfile): string =>
-  `${protocol} ${database} ${readsReplicas} ${login?.id}`;
+export const keyOf = ({ protocol, database, readsReplicas, login, isReadOnly }: ConnectionProfile): string =>
+  `${protocol} ${database} ${readsReplicas} ${login?.id} ${isReadOnly}`;
 
 export class Shard implements Destination {
   readonly name: string;

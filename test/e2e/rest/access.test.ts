@@ -1,10 +1,14 @@
 // Tests the tokens of the HTTP API: ACL users, read-only tokens, ACL RESTTOKEN, origins and TLS.
 import { beforeAll, expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { commandTable } from "../../../src/commands/families.ts";
 import { refusalOf } from "../../../src/http/rest/commands.ts";
+import { Log } from "../../../src/io/serving/log.ts";
 import { TlsContext } from "../../../src/io/tls/context.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
+import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { loopback, type RestClient, startRest } from "../../support/rest-client.ts";
 import { startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -111,6 +115,31 @@ test("the stored code of a read-only token cannot call administrative commands",
         expect((await reader.post(path, [command])).body).toEqual([refused]);
     }
   }
+});
+
+test("a proxy passes the restriction of a read-only token's scripts on to its shards", async () => {
+  const proxy = await startInProcessProxy(scope, { servers: [`127.0.0.1:${port}:1`], redis_auth: password });
+  const writer = await startRest(scope, { ...loopback(proxy.port), password });
+  const reader = await writer.as({ password, readOnly: true });
+  const call = ["EVALSHA_RO", await writer.must("SCRIPT", "LOAD", "return redis.call(unpack(ARGV))"), 0];
+  expect(await reader.must(...call, "ECHO", "hi")).toBe("hi");
+  expect(await reader.errorOf(...call, "SLOWLOG", "RESET")).toContain("cannot run administrative commands");
+  expect(await writer.must(...call, "SLOWLOG", "RESET")).toBe("OK");
+});
+
+test("the log names each user whose read-only token can still call administrative commands", async () => {
+  const file = join(tempDir(scope), "log");
+  writeFileSync(file, "");
+  const options = { log: new Log(file, Date.now) };
+  const redis = await startRest(scope, loopback((await startRedis(scope)).port), options);
+  for (const [username, rule] of Object.entries({ wide: "+@admin", narrow: "-@admin" })) {
+    await redis.must("ACL", "SETUSER", username, "on", ">secret", "+@all", rule);
+    await redis.as({ username, password: "secret", readOnly: true });
+  }
+  await (await startRest(scope, { ...loopback(port), password }, options)).as({ password, readOnly: true });
+  expect(readFileSync(file, "utf8").match(/read-only token of .*? /g)).toEqual([
+    "read-only token of 'wide' ",
+  ]);
 });
 
 test("of the commands without keys, a read-only token may run only those listed here", () => {
