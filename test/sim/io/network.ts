@@ -100,6 +100,10 @@ export class Socket implements RawSocket<unknown> {
     return this.remote.address;
   }
 
+  get hasBytesInTransit(): boolean {
+    return this.#inTransit.length > 0;
+  }
+
   get remotePort(): number {
     return this.remote.port;
   }

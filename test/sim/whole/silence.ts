@@ -5,6 +5,8 @@ import { nameOf, type Simulation } from "../io/simulation.ts";
 /** Which segments a silence delays: those that the socket sends, those that it receives, or both. */
 export type Direction = "->" | "<-" | "<->";
 
+export const DIRECTIONS: readonly Direction[] = ["<->", "<->", "->", "<-"];
+
 const endOf = ({ process, localPort }: Socket): string => `${nameOf(process.host)}:${localPort}`;
 
 /** Resolves when the silence has ended: after `durationMs`, or earlier if both processes have closed the connection. */
@@ -12,7 +14,7 @@ export async function silenceConnection(
   sim: Simulation,
   socket: Socket,
   durationMs: number,
-  direction = sim.random.pick<Direction>(["<->", "<->", "->", "<-"]),
+  direction = sim.random.pick(DIRECTIONS),
 ): Promise<void> {
   const { peer } = socket;
   const senders = { "->": [socket], "<-": [peer], "<->": [socket, peer] }[direction];

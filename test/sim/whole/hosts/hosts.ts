@@ -64,6 +64,15 @@ export class SimHost {
     return this.#isStopping ? "stopping" : this.#run.agent.problem;
   }
 
+  /** Checks the nodes now, as `GET /ready` does, and returns `problem`. */
+  async probe(): Promise<string | undefined> {
+    const run = this.#run;
+    let isChecked = false;
+    run?.process.post(() => void run.agent.checkNodes().then(() => (isChecked = true)));
+    await this.group.sim.until("the nodes are checked", () => isChecked || run?.process.isAlive !== true);
+    return this.problem;
+  }
+
   get masters(): Server[] {
     return this.servers.filter(({ isMaster }) => isMaster);
   }
@@ -251,6 +260,10 @@ export class SimHosts {
   addHost(nodes = this.options.nodes): SimHost {
     this.hosts.push(new SimHost(this, `host${this.hosts.length + 1}.test`, nodes));
     return this.hosts.at(-1)!;
+  }
+
+  hostOf(process: Process): SimHost {
+    return this.hosts.find(({ servers }) => servers.some(({ host }) => host === process.host))!;
   }
 
   get running(): SimHost[] {

@@ -36,11 +36,10 @@ scenario(
     const writes = new Writes(group);
     const [socket] = await socketsToReplicas(sim, host);
     const { peer } = socket!;
-    const replicaHost = group.hosts.find(({ servers }) =>
-      servers.some(({ process }) => process === peer.process),
-    )!;
+    const replicaHost = group.hostOf(peer.process);
     void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<->"));
-    await sim.until("the replica's host is not ready", () => replicaHost.problem !== undefined, 10_000);
+    await sim.until("the master has sent a write", () => socket!.hasBytesInTransit);
+    expect(await replicaHost.probe()).toContain("behind its master");
     await sim.until("the replica's host is ready", () => replicaHost.problem === undefined, 20_000);
     expect(peer.isClosed).toBe(true);
     await writes.verify();

@@ -1,10 +1,11 @@
 // A random run on simulated hosts: a rolling restart that stops the next host as soon as all hosts are ready, while
 // clients write and search, and while faults occur that only readiness can reveal.
 import type { Random } from "../../../support/random.ts";
+import type { Socket } from "../../io/network.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Counts } from "../chaos/run.ts";
 import { untilSolved } from "../cluster.ts";
-import { silenceConnection } from "../silence.ts";
+import { DIRECTIONS, silenceConnection } from "../silence.ts";
 import { slowDownIndexBuilds, socketsToReplicas, whileDiskIsFull } from "./faults.ts";
 import { type HostsOptions, type SimHost, SimHosts } from "./hosts.ts";
 import { MAX_SEARCH_GAP_MS, Searches } from "./searches.ts";
@@ -103,8 +104,20 @@ class RollingRestart {
     const sim = this.#sim;
     const sockets = await socketsToReplicas(sim, host);
     if (sockets.length === 0) return;
-    void sim.spawn(silenceConnection(sim, sim.random.pick(sockets), SILENCE_MS));
+    const [socket, direction] = [sim.random.pick(sockets), sim.random.pick(DIRECTIONS)];
+    void sim.spawn(silenceConnection(sim, socket, SILENCE_MS, direction));
+    if (direction !== "<-") void sim.spawn(this.#verifyNotReady(socket));
     this.counts.silentReplicas++;
+  }
+
+  /** @param socket a master's silent connection to its replica */
+  async #verifyNotReady(socket: Socket): Promise<void> {
+    const host = this.group.hostOf(socket.peer.process);
+    await this.#sim.sleep(500);
+    if (!socket.hasBytesInTransit) return;
+    await host.probe(); // may share a check that began before the silence
+    if ((await host.probe()) === undefined && !socket.isClosed && !socket.peer.isClosed)
+      throw new Error(`${host.name} is ready, although the link of its replica is silent`);
   }
 
   async #fillDiskUntilHandover(host: SimHost): Promise<void> {
