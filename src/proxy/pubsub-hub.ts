@@ -117,7 +117,7 @@ export class PubSubHub implements MasterWatcher {
       const bytes = bytesOf(channel);
       for (const [topic, glob] of this.#patterns) if (glob.matches(bytes)) topics.push(topic);
     }
-    const feed = this.#feeds.get(shard);
+    const feed = this.#feeds.get(shard.server);
     let [counted, recipients] = [0, 0];
     for (const topic of topics) {
       if (feed !== undefined && topic.feeds.includes(feed)) counted++;
@@ -204,7 +204,7 @@ export class PubSubHub implements MasterWatcher {
     for (const timer of this.#timeouts) timer.stop();
   }
 
-  #feedOf(shard: Shard): SubscriberLink {
+  #feedOf({ server: shard }: Shard): SubscriberLink {
     const known = this.#feeds.get(shard);
     if (known !== undefined) return known;
     const filter = new NotificationFilter(shard);
@@ -239,7 +239,7 @@ export class PubSubHub implements MasterWatcher {
     const before = topic.feeds;
     const [required, optional] = this.#shardsOf(topic);
     topic.required = required.map((shard) => this.#feedOf(shard));
-    topic.feeds = [...new Set([...required, ...optional])].map((shard) => this.#feedOf(shard));
+    topic.feeds = [...new Set([...required, ...optional].map((shard) => this.#feedOf(shard)))];
     for (const feed of topic.feeds) {
       if (before.includes(feed)) continue;
       topic.unconfirmed.add(feed);

@@ -1,4 +1,5 @@
 // Independent shards that the configuration lists, by address or by their master name in Sentinel.
+import { isSameAddress } from "../../client/address.ts";
 import { after, nowMs, type Timer } from "../../io/clock.ts";
 import { md5 } from "../../io/hash.ts";
 import { randomFraction } from "../../io/random.ts";
@@ -40,6 +41,9 @@ export class FixedShards implements ShardSet {
     this.shards = shards.map((shard, i) => new Shard(shard, settings, log, now, () => this.#eject(i)));
     for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // the new master may be healthy
     this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
+    // Sentinel can change the addresses.
+    for (const shard of this.#discovery === undefined ? this.shards : [])
+      shard.server = this.shards.find(({ address }) => isSameAddress(address!, shard.address!))!;
     if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
   }
 

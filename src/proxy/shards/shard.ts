@@ -23,6 +23,8 @@ export const keyOf = ({ protocol, database, readsReplicas, login, isReadOnly }: 
 export class Shard implements Destination {
   readonly name: string;
   address: Address | undefined;
+  /** The first shard at the same address. A configuration may list one server under several names. */
+  server: Shard = this;
   confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,

@@ -236,6 +236,17 @@ describe("while a cluster changes", () => {
   });
 });
 
+test("a server that is listed under several names supplies each message once", async () => {
+  await using server = await startServer({ config });
+  const servers = [0, 1, 2].map((i) => `127.0.0.1:${server.port}:1 shard-${i}`);
+  const { proxy, client } = await deploy({ hash: "md5", servers });
+  const subscriber = await Subscriber.open(proxy, `SUBSCRIBE ${SET} ${NAMES.join(" ")}`);
+  for (const name of NAMES) expect(await client.must("PUBLISH", name, "m")).toBe(1);
+  const expected = NAMES.map((name) => `${name} m`);
+  expect(await subscriber.take(expected)).toEqual(expected);
+  await expectSetEvents(client, subscriber);
+});
+
 test("PUBLISH counts the HTTP streams of a cluster", async () => {
   const { cluster } = await deployCluster();
   const rest = await startRest(scope, loopback(cluster.ports[0]!));
