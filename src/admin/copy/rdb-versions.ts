@@ -5,12 +5,11 @@ import {
   RDB_VERSION_NEWEST,
   RDB_VERSION_SHARED,
 } from "../../../assembly/rdb/format.ts";
-import { VERSION } from "../../config/version.ts";
 import type { Product, Shard } from "./deployment.ts";
 
 /** Releases with their RDB versions, newest first. Valkey's own version adds only field expiries. */
 const RELEASES: Readonly<Record<Product, readonly (readonly [release: string, rdbVersion: number])[]>> = {
-  slotmesh: [[VERSION, RDB_VERSION_NEWEST]],
+  slotmesh: [["0.2.0", RDB_VERSION_NEWEST]],
   Redis: [
     ["8.8", RDB_VERSION_NEWEST],
     ["7.4", RDB_VERSION_FIELD_EXPIRY],
