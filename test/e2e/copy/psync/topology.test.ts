@@ -84,6 +84,8 @@ test.each(products(0))("follows the promoted replica after a failover of %s", as
     await writes.run(200);
     await writes.stop();
     await follower.catchUp();
-    expect(await differences(source, target)).toEqual([]);
+    // These servers do not replicate `entries-read`, so the promoted replica lacks counters that the target has.
+    const ignoredFacts = product === "slotmesh" || product === "redis-7.0" ? ["entries read"] : [];
+    expect(await differences(source, target, { ignoredFacts })).toEqual([]);
   });
 });
