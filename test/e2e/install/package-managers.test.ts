@@ -1,6 +1,6 @@
 // Runs the documented command of each package manager that installs slotmesh from a git URL. The default run installs a
 // miniature with slotmesh's manifests. The long run installs slotmesh itself, and runs the README's example.
-import { describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
@@ -13,6 +13,9 @@ import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+// An installation leaves tens of thousands of files.
+afterEach(() => scope.close(), INSTALL_MS);
+
 const PAGE = readFileSync(`${ROOT}docs/operators/runtimes.md`, "utf8");
 
 interface Manager {
