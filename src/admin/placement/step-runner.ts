@@ -111,8 +111,13 @@ export class StepRunner {
       const line = lines.find((each) => each.id === id);
       return line === undefined || line.masterId !== masterId || line.slots.length > 0 !== hasSlots;
     };
+    // A later failover, such as that of a stopping host, can undo a step before all nodes have reported it.
+    const isOvertaken = ({ id, slots, configEpoch }: NodeLine): boolean =>
+      slots.length > 0 &&
+      members.some((node) => node.id === id && !node.hasSlots && node.masterId !== undefined) &&
+      configEpoch > this.#lineOf(id).configEpoch;
     const isSettled = (lines: readonly NodeLine[]): boolean =>
-      members.every((node) => !isChanged(lines, node));
+      members.every((node) => !isChanged(lines, node)) || lines.some(isOvertaken);
     const { nodes } = await this.cluster.untilAgreed({
       isSatisfied: (view) => !isSettling || isSettled(view.nodes),
     });
