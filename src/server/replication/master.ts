@@ -21,7 +21,7 @@ import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import { streamVersionOf } from "./replica-formats.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import type { ReplicaTypes } from "./replica-types.ts";
-import { WriteAcks, type WriteAcksParts } from "./write-acks.ts";
+import { ACK_EVERY_MS, WriteAcks, type WriteAcksParts } from "./write-acks.ts";
 import type { WriteHold } from "./write-hold.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Stats } from "../base/stats.ts";
@@ -385,6 +385,14 @@ export class ReplicationMaster {
     this.#pingedAtMs = steadyMs();
   }
 
+  /** Returns true if only the replica's direction of the link is silent, which the replica itself cannot notice. */
+  #tickSilence(link: ReplicaLink, lastActivityAtMs: number, now: number): boolean {
+    const node = this.parts.state.cluster?.state.nodes.get(link.member?.id ?? "");
+    const heartbeat = node && { atMs: node.replicationOffsetAtMs, offset: node.replicationOffset };
+    const receivedAtMs = lastActivityAtMs + ACK_EVERY_MS; // the silence begins when the next ACK is due
+    return link.silence.tick({ isOnline: true, offset: link.ackOffset, receivedAtMs }, heartbeat, now);
+  }
+
   /** Closes a replica that has timed out or exceeded its output buffer limit. */
   #check(link: ReplicaLink, now: number): void {
     const { config, backlog } = this.parts;
@@ -397,6 +405,10 @@ export class ReplicationMaster {
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );
     }
+    if (link.phase === "online" && this.#tickSilence(link, lastActivityAtMs, now))
+      return link.client.close(
+        "Disconnecting replica: its link is silent, although the cluster bus reaches it",
+      );
     if (link.phase === "online") this.parts.fullSyncs.formats.check(link);
     const progressAtMs = link.checkProgress(now);
     if (link.phase === "transferring" && now - progressAtMs > timeoutMs) {

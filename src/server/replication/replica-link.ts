@@ -6,6 +6,7 @@ import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
 import type { ConnectedReplica, ReplicaIdentity } from "../../replication/in-sync-replicas.ts";
+import { LinkSilence } from "../../replication/link-silence.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { FullSyncReader } from "./full-sync.ts";
 import type { Totals } from "../base/stats.ts";
@@ -59,6 +60,7 @@ export class ReplicaLink implements ConnectedReplica {
   /** The replication offset that the replica has fsynced to its AOF. */
   syncedOffset = 0;
   ackAtMs = 0;
+  readonly silence = new LinkSilence();
   /** When the output exceeded the soft limit; 0 while it is below the limit. */
   overSoftSinceMs = 0;
   isStuck = false;

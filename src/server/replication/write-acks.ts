@@ -23,7 +23,7 @@ import type { ReplicationState } from "./state.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 
 /** The interval at which an idle replica sends ACKs. */
-const ACK_EVERY_MS = 1000;
+export const ACK_EVERY_MS = 1000;
 /** How long writes wait for replicas after a planned failover, before they are rejected. */
 const ATTACH_TIMEOUT_MS = 500;
 const ATTACH_POLL_MS = 5;

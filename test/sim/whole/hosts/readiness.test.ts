@@ -79,3 +79,33 @@ scenario("a host that stops just after it has received a master hands that maste
   await host.stop();
   expect(group.running.flatMap(({ masters }) => masters)).toHaveLength(3);
 });
+
+scenario("a master disconnects a replica whose acknowledgements do not arrive", async (sim) => {
+  const [group, host] = await startHosts(sim, { "cluster-write-acks": 1 });
+  const writes = new Writes(group);
+  const [socket] = await socketsToReplicas(sim, host);
+  void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<-"));
+  await sim.until("the replica has left the silent connection", () => socket!.peer.isClosed, 10_000);
+  await writes.verify();
+});
+
+scenario(
+  "a repair ends when a host stops and hands back the master that it has just received",
+  async (sim) => {
+    const [group, host] = await startHosts(sim);
+    await Searches.start(group);
+    host.kill();
+    await sim.until(
+      "its master is replaced",
+      () => group.running.flatMap(({ masters }) => masters).length === 3,
+    );
+    await sim.sleep(2000);
+    slowDownIndexBuilds(sim, 2000); // so that another host runs the repair
+    host.start();
+    await sim.until("its former master is a replica", () => host.masters.length === 0);
+    await sim.until("the host has its master back", () => host.masters.length === 1);
+    await host.stop();
+    host.start();
+    await sim.until("the host is ready", () => host.problem === undefined, 10_000);
+  },
+);

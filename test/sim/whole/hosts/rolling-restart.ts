@@ -15,6 +15,7 @@ import { Writes } from "./writes.ts";
 const RECOVERY_MS = 30_000;
 /** Longer than RECOVERY_MS and shorter than `repl-timeout`, so that only a new connection ends it in time. */
 export const SILENCE_MS = 50_000;
+const RECONNECT_MS = 10_000;
 const NODE_TIMEOUTS_MS = [2000, 3000];
 
 function chooseOptions(random: Random): HostsOptions {
@@ -106,6 +107,10 @@ class RollingRestart {
     if (sockets.length === 0) return;
     const [socket, direction] = [sim.random.pick(sockets), sim.random.pick(DIRECTIONS)];
     void sim.spawn(silenceConnection(sim, socket, SILENCE_MS, direction));
+    const isReplaced = (): boolean => socket.peer.isClosed || socket.isClosed;
+    const repair = sim.spawn(sim.until("a node closes the silent connection", isReplaced, RECONNECT_MS));
+    // A search waits for the acknowledgements of earlier writes, and the other replica may be restarting.
+    if (this.group.options.directives?.["cluster-write-acks"] === 1) void this.searches.duringOutage(repair);
     if (direction !== "<-") void sim.spawn(this.#verifyNotReady(socket));
     this.counts.silentReplicas++;
   }
