@@ -59,7 +59,7 @@ export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Prom
   if (difference === undefined)
     return (await watch.hasChanged())
       ? changed
-      : conclude("complete", "The target lacks no selected key that has not expired.");
+      : conclude("complete", "Every selected key is on the target or has expired.");
   if ((await watch.hasChanged()) !== false)
     return { ...changed, text: `${changed.text} For example, ${difference}.` };
   throw new OperatorError(
