@@ -66,7 +66,7 @@ scenario("the subscriptions of applications and proxies do not take the lock", a
   const [application, proxy] = [new Connection(sim, host.ip, 7000), new Connection(sim, host.ip, 7000)];
   await proxy.must("ACL", "SETUSER", "app", "on", ">secret", "&*", "+@all", "-@admin");
   await application.must("HELLO", 2, "AUTH", "app", "secret", "SETNAME", OPERATION_CHANNEL);
-  for (const client of [application, proxy]) await client.call("SUBSCRIBE", OPERATION_CHANNEL);
+  for (const client of [application, proxy]) await client.must("SUBSCRIBE", OPERATION_CHANNEL);
   expect(await host.call(0, "PUBSUB", "NUMSUB", OPERATION_CHANNEL)).toEqual([OPERATION_CHANNEL, 2]);
   group.addHost().start();
   await group.untilSafe();

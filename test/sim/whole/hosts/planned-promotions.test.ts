@@ -71,7 +71,7 @@ scenario("a drain that promotes no replica finishes although a replica cannot sa
   const [master, staying, leaving] = servers;
   await staying!.must("CONFIG", "SET", "save", "3600 1");
   staying!.volume.capacityBytes = 0;
-  await staying!.call("BGSAVE");
+  await staying!.must("BGSAVE");
   await untilInfo(sim, staying!, "persistence", "rdb_last_bgsave_status", "err");
   staying!.volume.capacityBytes = Infinity; // CLUSTER FORGET saves nodes.conf
   const cluster = await LiveCluster.connect({ host: master!.host, port: PORT });
