@@ -32,6 +32,7 @@ describe("stale keys are deleted", () => {
   bedScenario("by a lagging replica when it is promoted", { replicas: [2, 0, 0] }, async (bed) => {
     await fillSlot(bed);
     bed.stallReplication("r0a");
+    await bed.must("r0a", "CONFIG SET masterauth wrong"); // the replica would otherwise reconnect and catch up
     await moveSlot(bed, "m0", "m1");
     await bed.sim.sleep(10_000);
     expect(bed.keyCount("r0a", SLOT)).toBe(KEYS);

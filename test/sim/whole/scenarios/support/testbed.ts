@@ -217,7 +217,7 @@ export class Testbed {
     this.server(name).process!.isPaused = false;
   }
 
-  /** Makes a replica stop reading from its master. Its bus links keep working. */
+  /** Makes a replica stop reading from its master. Its bus links keep working, so it reconnects after two seconds or more. */
   stallReplication(name: string): void {
     this.sim.note(`* ${name} stops reading from its master`);
     for (const socket of this.sim.network.sockets)
