@@ -9,6 +9,7 @@ import { type Catalog, type CatalogEntry, isSameVersion, supersedes } from "../.
 import type { Answer } from "../../../search/cluster/coverage.ts";
 import type { Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../search/cluster/reconciliation.ts";
+import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
@@ -82,7 +83,7 @@ export class Coordinator {
   #read<Value>(operation: Operation, name: string, plan: (definition: IndexDefinition) => Plan<Value>): void {
     const { catalog, state } = this.parts;
     const gather = (entry: CatalogEntry | undefined): void => {
-      if (entry?.definition === undefined) throw noSuchIndex(name);
+      if (entry?.definition === undefined) throw this.#absenceError(entry, noSuchIndex(name));
       new Gathering(this.parts, operation, {
         ...plan(entry.definition),
         entry,
@@ -131,7 +132,7 @@ export class Coordinator {
     checkFor: (entry: CatalogEntry) => "check" | "checkIdle" | undefined,
   ): void {
     const start = (entry: CatalogEntry | undefined): void => {
-      if (entry?.definition === undefined) throw UNKNOWN_INDEX;
+      if (entry?.definition === undefined) throw this.#absenceError(entry, UNKNOWN_INDEX);
       const write = (): void => {
         operation.retries.renew();
         const request = { type: "write", entries: [tombstoneOf(entry)] } as const;
@@ -153,10 +154,17 @@ export class Coordinator {
     askQuorum(this.parts, operation, { type: "prepare", name }, start);
   }
 
+  /** A node that is still joining has asked no master with slots, so it cannot know that an index does not exist. */
+  #absenceError(tombstone: CatalogEntry | undefined, error: ReplyError): ReplyError {
+    return tombstone === undefined && countShardsWithSlots(this.parts.state) === 0 ? NO_SLOT_OWNER : error;
+  }
+
   #nameOf(user: User): string {
     return user === this.parts.users.superuser ? SUPERUSER : user.name;
   }
 }
+
+const NO_SLOT_OWNER = new ReplyError("TRYAGAIN this node does not know any master with slots yet");
 
 const timeoutFor = (limitMs: number): number =>
   limitMs === 0 ? UNLIMITED_MS : Math.max(limitMs, RETRY_WINDOW_MS) + TRANSIT_MS;

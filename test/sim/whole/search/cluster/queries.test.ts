@@ -2,6 +2,7 @@
 import { expect } from "bun:test";
 import { valueIn } from "../../../../support/search/bare-node.ts";
 import { NODE_TIMEOUT_MS } from "../../cluster.ts";
+import { PORT } from "../../connection.ts";
 import { migrateKeyByKey, repairSlot } from "../../migrations.ts";
 import {
   addServer,
@@ -223,3 +224,14 @@ scenario(
     expect(await find(master)).toEqual(ALL);
   },
 );
+
+scenario("a joining node that knows no master yet does not deny that an index exists", async (sim) => {
+  const cluster = await startWithIndex(sim);
+  const server = await cluster.startServer();
+  const heal = cut(sim, cluster.servers, [server]);
+  await server.must("CLUSTER", "MEET", cluster.servers[0]!.host, PORT);
+  for (const line of [SEARCH, "FT.INFO i", "FT.DROPINDEX i"])
+    expect(await attempt(server, line)).toStartWith("-TRYAGAIN this node does not know any master");
+  heal();
+  await sim.until("the node finds all documents", async () => Bun.deepEquals(await find(server), ALL));
+});
