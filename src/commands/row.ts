@@ -133,7 +133,7 @@ export interface Command {
    * evicted for a request whose worst case exceeds an empty node.
    */
   readonly maxGrowth?: (args: Args) => number;
-  /** The connection of the command carries the keys of whole slots, so its user needs read and write access to all keys. */
+  /** The command carries or deletes the keys of whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
   /**
    * For a command that acts on keys which it does not name: the commands that have the same effect on one key. A

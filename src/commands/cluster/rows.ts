@@ -107,6 +107,7 @@ const mutatingSubcommands: readonly Command[] = [
   {
     name: "flushslot",
     preparation: "slotFlush",
+    needsAllKeys: true,
     arity: -3,
     flags: ["write", "admin", "no_async_loading"],
     categories: ["keyspace"],

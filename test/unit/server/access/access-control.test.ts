@@ -48,6 +48,7 @@ test.each([
   "XREADGROUP COUNT 1 GROUP g streams STREAMS secret >",
   "MIGRATE 127.0.0.1 1 secret 0 1",
   "MIGRATE 127.0.0.1 1  0 1 AUTH keys KEYS app secret",
+  "CLUSTER FLUSHSLOT 0",
   "CLUSTER SYNCSLOTS x y",
 ])("%s cannot reach a key outside the user's patterns", (request) => {
   expect(run(withUser("~app ~get ~STREAMS +@all").user, request)).toBe(NO_KEY);
@@ -57,7 +58,6 @@ test.each([
   "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE x",
   "CLUSTER GETSLOTMIGRATIONS",
   "CLUSTER CANCELSLOTMIGRATIONS",
-  "CLUSTER FLUSHSLOT 0",
   "CLUSTER MIGRATION IMPORT 0 0",
   "CLUSTER MIGRATION STATUS ALL",
   "CLUSTER MIGRATION CANCEL ALL",
