@@ -40,6 +40,10 @@ export function infoFields(text: string): ReadonlyMap<string, string> {
   return fields;
 }
 
+/** Returns 0 if the field is missing. */
+export const numberIn = (fields: ReadonlyMap<string, string> | undefined, name: string): number =>
+  Number(fields?.get(name)) || 0;
+
 /** Returns the databases other than 0 that a reply to INFO keyspace lists. */
 export const otherDatabasesIn = (keyspace: string): number[] =>
   Array.from(keyspace.matchAll(/^db([1-9]\d*):/gm), ([, database]) => Number(database));

@@ -66,9 +66,6 @@ export interface Survey {
   readonly redisCli: string;
 }
 
-/** Returns 0 if the field is missing. */
-export const numberIn = (fields: Fields | undefined, name: string): number => Number(fields?.get(name)) || 0;
-
 export const isRunning = ({ isAlive, failure }: NodeFacts): boolean =>
   isAlive && failure?.kind !== "unreachable";
 

@@ -1,5 +1,6 @@
 // Decides whether a node is healthy. For a replica, the question is: could it take over now, without a loss or an
 // outage? Readiness, handover, failback, `failover`, `drain`, `status` and `doctor` all use this answer.
+import { numberIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { sizeText } from "../reshard/texts.ts";
 
@@ -24,8 +25,6 @@ export interface Health {
   /** The bytes of the master's stream that a replica lacks. Undefined if the offsets are not comparable. */
   readonly lagBytes: number | undefined;
 }
-
-const numberIn = (info: Info | undefined, name: string): number => Number(info?.get(name)) || 0;
 
 /**
  * @param master the INFO of the node's master. A replica must have reached its offset, so read it earlier than

@@ -1,7 +1,8 @@
 // Checks how close the nodes and their hosts are to their limits of memory and connections.
+import { numberIn } from "../../../resp/info-fields.ts";
 import { groupBy } from "../../placement/model.ts";
 import { percent } from "../../reshard/texts.ts";
-import { type NodeFacts, numberIn, servingShards, type Survey } from "../facts.ts";
+import { type NodeFacts, servingShards, type Survey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 

@@ -1,7 +1,8 @@
 // Reports what the survey could not read, so that a missing finding is not mistaken for a passed check.
+import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
-import { numberIn, type OptionalRequest, type Survey } from "../facts.ts";
+import { type OptionalRequest, type Survey } from "../facts.ts";
 import { type Draft, listOf } from "./draft.ts";
 
 /** The checks that depend on each request. */

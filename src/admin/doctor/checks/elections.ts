@@ -1,7 +1,8 @@
 // Explains why no replica replaces a master that is down.
+import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
-import { isRunning, type NodeFacts, numberIn, type Survey } from "../facts.ts";
+import { isRunning, type NodeFacts, type Survey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
 const START = "Start the missing nodes with their data.";

@@ -1,4 +1,5 @@
 // Checks whether each shard has enough working replicas.
+import { numberIn } from "../../../resp/info-fields.ts";
 import { modulesText, typesText } from "../../../rdb/module-types.ts";
 import { count } from "../../counts.ts";
 import { MAX_LAG_MS } from "../../health/measure.ts";
@@ -8,7 +9,6 @@ import {
   isRunning,
   isWorking,
   type NodeFacts,
-  numberIn,
   servingShards,
   type ShardFacts,
   type Survey,

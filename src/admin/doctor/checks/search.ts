@@ -1,5 +1,6 @@
 // Checks whether every node has the search indexes, and memory for them.
-import { isWorking, type NodeFacts, numberIn, type Survey } from "../facts.ts";
+import { numberIn } from "../../../resp/info-fields.ts";
+import { isWorking, type NodeFacts, type Survey } from "../facts.ts";
 import { type Draft, subject } from "./draft.ts";
 
 const indexCountOf = (node: NodeFacts | undefined): number =>
