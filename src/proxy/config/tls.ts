@@ -75,19 +75,11 @@ function refuseUnused(fields: PoolFields, group: TlsGroup): undefined {
 
 function settingsOf(fields: PoolFields, group: TlsGroup): TlsSettings {
   return Object.fromEntries(
-    TLS_KEYS.flatMap((key) => {
+    TLS_KEYS.flatMap((key): [string, string | Uint8Array][] => {
       const name = tlsSettingName(group, key);
       if (!fields.has(name)) return [];
-      return [
-        [
-          key,
-          TLS_PATH_KEYS.some((each) => each === key)
-            ? fields.path(name)
-            : key === "keyFilePass"
-              ? fields.credential(name)
-              : fields.text(name),
-        ],
-      ];
+      if (key === "keyFilePass") return [[key, fields.credential(name)]];
+      return [[key, TLS_PATH_KEYS.some((each) => each === key) ? fields.path(name) : fields.text(name)]];
     }),
   );
 }
