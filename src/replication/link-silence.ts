@@ -1,9 +1,10 @@
-// Detects a replication link that carries nothing although the master is alive. After a partition, TCP's
+// Detects a replication link that carries nothing although the peer is alive. After a partition, TCP's
 // retransmission backoff can keep a connection silent for many seconds while new connections work. Silence alone
-// proves nothing, because the master may be idle or stalled, so the evidence is a heartbeat on the cluster bus.
+// proves nothing, because the peer may be idle or stalled, so the evidence is a heartbeat on the cluster bus.
+// A replica watches the stream, and a master watches the acknowledgements.
 
-/** The master's last packet on the cluster bus. */
-export interface MasterHeartbeat {
+/** The peer's last packet on the cluster bus. */
+export interface PeerHeartbeat {
   /** Only changes of this value matter, because the bus has its own clock. */
   readonly atMs: number;
   readonly offset: number;
@@ -15,7 +16,7 @@ export interface LinkProgress {
   readonly receivedAtMs: number;
 }
 
-/** A heartbeat counts only after this much silence. An earlier one may have preceded a stall of the master. */
+/** A heartbeat counts only after this much silence. An earlier one may have preceded a stall of the peer. */
 const ONLINE_SILENCE_MS = 1000;
 /** The same during a handshake. It doubles with each failed attempt, so that a very slow network still works. */
 const HANDSHAKE_SILENCE_MS = 4000;
@@ -27,8 +28,8 @@ export class LinkSilence {
   #suspicion: { readonly receivedAtMs: number; ticks: number } | undefined;
   #handshakeSilenceMs = HANDSHAKE_SILENCE_MS;
 
-  /** Returns true if the replica should reconnect. An undefined heartbeat ends any suspicion. */
-  tick(link: LinkProgress, heartbeat: MasterHeartbeat | undefined, nowMs: number): boolean {
+  /** Returns true if the link should be closed. An undefined heartbeat ends any suspicion. */
+  tick(link: LinkProgress, heartbeat: PeerHeartbeat | undefined, nowMs: number): boolean {
     const { isOnline, offset, receivedAtMs } = link;
     const isNew = heartbeat !== undefined && heartbeat.atMs !== this.#heartbeatAtMs;
     this.#heartbeatAtMs = heartbeat?.atMs ?? this.#heartbeatAtMs;

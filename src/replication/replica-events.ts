@@ -1,7 +1,7 @@
 // Types for the replica state machine (replica.ts): its input events, its output effects, and the server
 // state that it reads.
 import type { Part } from "../resp/encode.ts";
-import type { MasterHeartbeat } from "./link-silence.ts";
+import type { PeerHeartbeat } from "./link-silence.ts";
 
 /** Server state that the state machine reads. The values are read again for each event. */
 export interface ReplicaContext {
@@ -27,7 +27,7 @@ export interface ReplicaContext {
    */
   readonly masterId: string | undefined;
   /** Undefined outside cluster mode, and while this replica does not read from its link. */
-  readonly masterHeartbeat?: MasterHeartbeat | undefined;
+  readonly masterHeartbeat?: PeerHeartbeat | undefined;
   /**
    * True while this replica must send no acknowledgements. For example, another replica of the same master is
    * about to be promoted, and would lose any further write that this replica acknowledged.

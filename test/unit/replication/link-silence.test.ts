@@ -1,9 +1,5 @@
 import { expect, test } from "bun:test";
-import {
-  type LinkProgress,
-  LinkSilence,
-  type MasterHeartbeat,
-} from "../../../src/replication/link-silence.ts";
+import { type LinkProgress, LinkSilence, type PeerHeartbeat } from "../../../src/replication/link-silence.ts";
 
 const ONLINE = { isOnline: true, offset: 10, receivedAtMs: 0 };
 const HANDSHAKE = { ...ONLINE, isOnline: false };
@@ -11,7 +7,7 @@ const HANDSHAKE = { ...ONLINE, isOnline: false };
 /** Ticks every 100 ms for 30 s, and returns the time of the first reconnect. */
 function reconnectAtMs(
   linkAt: (nowMs: number) => LinkProgress,
-  heartbeatAt: (nowMs: number) => MasterHeartbeat | undefined,
+  heartbeatAt: (nowMs: number) => PeerHeartbeat | undefined,
   silence = new LinkSilence(),
 ) {
   for (let nowMs = 0; nowMs <= 30_000; nowMs += 100)

@@ -5,7 +5,7 @@ import { HostsClient } from "./client.ts";
 import type { SimHosts } from "./hosts.ts";
 
 const INTERVAL_MS = 40;
-/** So many consecutive keys include one of every shard. */
+/** Any run of this many consecutive keys includes a key of every shard. */
 const STREAK = 20;
 
 export class Writes {
