@@ -3,7 +3,7 @@
 /** The folders of each directory, lowest first. A folder may import only the folders listed before it. */
 const LAYERS = {
   src: `resp engine rdb log cluster replication migration acl scripting search commands sentinel io config client
-    proxy server admin http cli embed tooling`,
+    proxy server admin copy monitor launch http cli embed tooling`,
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster search
     sentinel introspection lifecycle`,
   assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch series string

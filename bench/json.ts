@@ -7,7 +7,7 @@ import { type Load, LOADS } from "./json/loads.ts";
 import { processorMs, withScope } from "./load.ts";
 import { deploy } from "./peers/index.ts";
 import { installedProducts, OURS } from "./peers/products.ts";
-import { type Deployment, measureWorkload } from "./peers/rounds.ts";
+import { type BenchedServer, measureWorkload } from "./peers/rounds.ts";
 import { compareWithBest } from "./peers/statistics.ts";
 import { singleNode } from "./peers/topologies.ts";
 import { EXECUTED, workload } from "./peers/workloads.ts";
@@ -35,9 +35,9 @@ interface Result {
   readonly ratio: number;
 }
 
-async function measureLoad(servers: readonly Deployment[], load: Load, options: Options): Promise<Result> {
+async function measureLoad(servers: readonly BenchedServer[], load: Load, options: Options): Promise<Result> {
   const { name, subject, baseline, budget, commandsPerRequest } = load;
-  const [ours, ...peers] = servers as [Deployment, ...Deployment[]];
+  const [ours, ...peers] = servers as [BenchedServer, ...BenchedServer[]];
   const others = typeof budget === "number" ? peers : [{ ...ours, name: baseline.command }];
   await feed(
     servers.map(({ port }) => port),

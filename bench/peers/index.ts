@@ -4,7 +4,7 @@ import { feed, numbered } from "../feed.ts";
 import { withScope } from "../load.ts";
 import { type Findings, type Options, selectRows } from "../report.ts";
 import { installedProducts, type Product } from "./products.ts";
-import { type Deployment, measureWorkload } from "./rounds.ts";
+import { type BenchedServer, measureWorkload } from "./rounds.ts";
 import { present, type Result } from "./tables.ts";
 import type { Topology } from "./topologies.ts";
 import { type Workload, WORKLOADS } from "./workloads.ts";
@@ -14,7 +14,7 @@ const COLD_WARM_UPS = 4;
 /** The limit of redis-benchmark's `-r`. */
 const MAX_RANGE = 2 ** 31 - 1;
 
-export async function deploy(scope: Scope, topology: Topology, product: Product): Promise<Deployment> {
+export async function deploy(scope: Scope, topology: Topology, product: Product): Promise<BenchedServer> {
   const servers = await topology(scope, product);
   return {
     name: product.name,
@@ -26,7 +26,7 @@ export async function deploy(scope: Scope, topology: Topology, product: Product)
 
 /** Runs all loads on the same processes, so that a JIT cannot specialize in a single command. */
 export async function measureAll(
-  deployments: readonly Deployment[],
+  deployments: readonly BenchedServer[],
   workloads: readonly Workload[],
   options: Options,
 ): Promise<Result[]> {

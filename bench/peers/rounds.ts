@@ -12,7 +12,7 @@ import { rotate } from "./statistics.ts";
 import type { Workload } from "./workloads.ts";
 
 /** The running servers of one product. */
-export interface Deployment {
+export interface BenchedServer {
   readonly name: string;
   readonly port: number;
   readonly pids: readonly number[];
@@ -30,7 +30,7 @@ export interface Sample extends Timing {
 /** Each server's samples, one per round. */
 export type Samples = ReadonlyMap<string, readonly Sample[]>;
 
-type Contender = Deployment & { readonly send: Sender };
+type Contender = BenchedServer & { readonly send: Sender };
 type Counters = Readonly<Record<string, number>>;
 
 const QUICK_RUN_MS = 20;
@@ -41,10 +41,10 @@ const FAILURE_COUNTERS = ["total_error_replies", "keyspace_misses"];
 /** The shares of reads and writes in a mixed load are approximate. */
 const MIN_EFFECTIVE_SHARE = 0.9;
 
-const usedMs = ({ pids }: Deployment): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0);
+const usedMs = ({ pids }: BenchedServer): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0);
 
 /** Waits until background work has finished, such as garbage collection, compilation and replication. */
-async function untilIdle(deployment: Deployment): Promise<void> {
+async function untilIdle(deployment: BenchedServer): Promise<void> {
   for (let i = 0; i < MAX_IDLE_CHECKS; i++) {
     const beforeMs = usedMs(deployment);
     await Bun.sleep(IDLE_MS);
@@ -52,7 +52,7 @@ async function untilIdle(deployment: Deployment): Promise<void> {
   }
 }
 
-async function readCounters({ admins }: Deployment, { counters }: Workload): Promise<Counters> {
+async function readCounters({ admins }: BenchedServer, { counters }: Workload): Promise<Counters> {
   const infos = await Promise.all(
     admins.map(async (admin) => parseInfo(await admin.text("INFO", "stats", "persistence"))),
   );
@@ -111,7 +111,7 @@ async function runRound(
 /** Warms up every server and then measures the rounds. The servers must already contain the load's data. */
 export async function measureWorkload(
   scope: Scope,
-  deployments: readonly Deployment[],
+  deployments: readonly BenchedServer[],
   workload: Workload,
   range: number,
   { isQuick, rounds }: Options,

@@ -1,7 +1,7 @@
 // The cost of queries with ten matches, in an index of `--keys` documents and in one of a tenth of that size.
 import { Random } from "../../test/support/random.ts";
 import { withScope } from "../load.ts";
-import type { Deployment } from "../peers/rounds.ts";
+import type { BenchedServer } from "../peers/rounds.ts";
 import { type Findings, median, type Options, pairedRatio, times } from "../report.ts";
 import {
   deployOurs,
@@ -20,7 +20,7 @@ const QUERIES: Readonly<Record<string, (group: number) => string>> = {
   "tag and a word of all documents": (group) => `common @group:{g${group}}`,
 };
 
-async function queryUs(server: Deployment, queries: readonly string[]): Promise<number> {
+async function queryUs(server: BenchedServer, queries: readonly string[]): Promise<number> {
   const totalUs = await serverUs(server, async () => {
     for (const query of queries) {
       const [total] = (await server.admins[0]!.must("FT.SEARCH", INDEX, query, "DIALECT", 2)) as unknown[];

@@ -6,7 +6,7 @@ import { padded } from "../json/documents.ts";
 import { processorMs } from "../load.ts";
 import { deploy } from "../peers/index.ts";
 import { installedProducts } from "../peers/products.ts";
-import type { Deployment } from "../peers/rounds.ts";
+import type { BenchedServer } from "../peers/rounds.ts";
 import { rotate } from "../peers/statistics.ts";
 import { singleNode } from "../peers/topologies.ts";
 
@@ -20,7 +20,7 @@ export async function deployOurs(
   scope: Scope,
   schema?: readonly Argument[],
   prefix = PREFIX,
-): Promise<Deployment> {
+): Promise<BenchedServer> {
   const server = await deploy(scope, singleNode, installedProducts()[0]!);
   if (schema !== undefined)
     await server.admins[0]!.ok("FT.CREATE", INDEX, "PREFIX", 1, prefix, "SCHEMA", ...schema);
@@ -40,7 +40,7 @@ export function feedDocuments(ports: readonly number[], count: number): Promise<
 }
 
 /** Returns the server's CPU time for some work, in microseconds. */
-export async function serverUs({ pids }: Deployment, work: () => Promise<unknown>): Promise<number> {
+export async function serverUs({ pids }: BenchedServer, work: () => Promise<unknown>): Promise<number> {
   const beforeMs = processorMs(pids[0]!);
   await work();
   return (processorMs(pids[0]!) - beforeMs) * 1000;

@@ -7,7 +7,7 @@ import { feed, numbered, type RequestOf } from "../feed.ts";
 import { infoField, withScope } from "../load.ts";
 import { deploy } from "../peers/index.ts";
 import { installedProducts, OURS } from "../peers/products.ts";
-import type { Deployment } from "../peers/rounds.ts";
+import type { BenchedServer } from "../peers/rounds.ts";
 import { singleNode } from "../peers/topologies.ts";
 import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "../report.ts";
 import { deployOurs, INDEX, interleaved, PREFIX, serverUs } from "./shared.ts";
@@ -24,7 +24,7 @@ const CLUSTER = { size: 1000, spread: 1.5 };
 /** A server that contains the vectors, and the cost per vector of loading them. */
 interface Loaded {
   readonly name: string;
-  readonly server: Deployment;
+  readonly server: BenchedServer;
   readonly loadUs: number;
   readonly bytes: number;
 }
@@ -32,7 +32,7 @@ interface Loaded {
 /** A way to search. `find` returns the keys of the nearest vectors. */
 interface Method {
   readonly name: string;
-  readonly server: Deployment;
+  readonly server: BenchedServer;
   readonly find: (query: Buffer, ef: number) => Promise<string[]>;
 }
 
@@ -41,7 +41,12 @@ interface Query {
   readonly nearest: readonly string[];
 }
 
-async function load(name: string, server: Deployment, count: number, requestOf: RequestOf): Promise<Loaded> {
+async function load(
+  name: string,
+  server: BenchedServer,
+  count: number,
+  requestOf: RequestOf,
+): Promise<Loaded> {
   const usedBytes = (): Promise<number> => infoField(server.port, "memory", "used_memory");
   const before = await usedBytes();
   const totalUs = await serverUs(server, () => feed(server.port, numbered(count, requestOf)));

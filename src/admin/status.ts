@@ -5,7 +5,7 @@ import { type Health, type Info, refusesWrites } from "./health/health.ts";
 import { measureHealth, readHealthInfo } from "./health/measure.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
-import { type DifferingUsers, UserComparison } from "./monitor/user-comparison.ts";
+import { type DifferingUsers, UserComparison } from "./users/comparison.ts";
 import { placeNodes } from "./placement/survey.ts";
 import { findViolations } from "./placement/violations.ts";
 

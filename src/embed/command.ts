@@ -3,7 +3,7 @@
 import { processMs, Sequence, untilSoon } from "../io/clock.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import type { CommandReply } from "./api.ts";
-import { dataNodesOf, type Deployment } from "./deployment.ts";
+import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { type Call, trackCall, untilCallsRun } from "./requests/calls.ts";
 import type * as Routing from "./requests/routing.ts";
@@ -12,18 +12,18 @@ import { invalid, readString, typeOf } from "./validation/arguments.ts";
 /** Requests need no I/O, so a long series of them would starve the event loop. It yields after this time. */
 const TIME_SLICE_MS = 2;
 
-const queues = new WeakMap<Deployment | EmbeddedNode, Sequence>();
+const queues = new WeakMap<HandleNodes | EmbeddedNode, Sequence>();
 let routing: Promise<typeof Routing> | undefined;
 let yieldedAtMs = 0;
 
-export const runCommand = (deployment: Deployment, request: readonly unknown[]): Promise<CommandReply> =>
+export const runCommand = (deployment: HandleNodes, request: readonly unknown[]): Promise<CommandReply> =>
   enqueue(deployment, dataNodesOf(deployment)[0]!, request);
 
 export const runCommandOn = (node: EmbeddedNode, request: readonly unknown[]): Promise<CommandReply> =>
   enqueue(node, node, request);
 
 async function enqueue(
-  target: Deployment | EmbeddedNode,
+  target: HandleNodes | EmbeddedNode,
   node: EmbeddedNode,
   [name, ...args]: readonly unknown[],
 ): Promise<CommandReply> {

@@ -1,17 +1,17 @@
 // Implements `handle.dashboard()`, including the faults that the page can inject into embedded nodes.
-import type { NodeAddress } from "../admin/monitor/source.ts";
+import type { NodeAddress } from "../monitor/source.ts";
 import type { Target } from "../client/resp-client.ts";
 import { Dashboard } from "../http/dashboard.ts";
 import type { FaultRequest } from "../http/protocol.ts";
 import { Sequence } from "../io/clock.ts";
-import { dataNodesOf, type Deployment } from "./deployment.ts";
+import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import { allNodesOf, restartPolicyOf } from "./restarts.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { admitLibrary, INTERNAL_USER } from "./nodes/users.ts";
 
 const KINDS = { server: "standalone", cluster: "cluster", sentinels: "sentinel" } as const;
 
-export function startDashboard(deployment: Deployment): Promise<Dashboard> {
+export function startDashboard(deployment: HandleNodes): Promise<Dashboard> {
   const faults = new Sequence();
   const isSentinel = deployment.kind === "sentinels";
   const entryNodes = isSentinel ? deployment.sentinels : dataNodesOf(deployment);
@@ -42,11 +42,11 @@ function singleServerTarget(node: EmbeddedNode, address: NodeAddress): Target {
   return address.port === own.port ? own : { ...address, tls: own.tls };
 }
 
-const nodeAt = (deployment: Deployment, port: number): EmbeddedNode | undefined =>
+const nodeAt = (deployment: HandleNodes, port: number): EmbeddedNode | undefined =>
   allNodesOf(deployment).find((node) => node.port === port);
 
 async function injectFault(
-  deployment: Deployment,
+  deployment: HandleNodes,
   kind: FaultRequest["kind"],
   ports: readonly number[],
 ): Promise<string> {

@@ -23,13 +23,13 @@ interface ClusterParts {
   heal(): void;
 }
 
-export type Deployment =
+export type HandleNodes =
   | { readonly kind: "server"; readonly node: EmbeddedNode }
   | { readonly kind: "cluster"; readonly cluster: ClusterParts }
   | SentinelSet;
 
 /** Returns the masters and replicas, including stopped ones. */
-export function dataNodesOf(deployment: Deployment): readonly EmbeddedNode[] {
+export function dataNodesOf(deployment: HandleNodes): readonly EmbeddedNode[] {
   switch (deployment.kind) {
     case "server":
       return [deployment.node];

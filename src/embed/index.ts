@@ -7,8 +7,8 @@
 //   await cluster.stop();
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink, withLinks } from "../client/command-link.ts";
-import { join } from "../admin/join.ts";
-import { makeNodeDirectories } from "../admin/node-directories.ts";
+import { join } from "../launch/join.ts";
+import { makeNodeDirectories } from "../launch/node-directories.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type {
   ClusterOptions,

@@ -1,6 +1,6 @@
 // Network fault injection for an embedded cluster. Validates the arguments of `partition`, `delay` and
 // `drop`, and converts the node handles of the public API to internal nodes.
-import { Network, type NetworkNode, type Endpoint } from "../io/network.ts";
+import { Network, type NetworkNode, type PartitionMember } from "../io/network.ts";
 import { invalid, readAmount, readNumber } from "./validation/arguments.ts";
 import { findMember, type Member } from "./cluster-handle.ts";
 
@@ -13,7 +13,7 @@ export class ClusterNetwork {
   }
 
   partition(groups: readonly unknown[]): void {
-    const places = groups.map((group, i): Endpoint[] => {
+    const places = groups.map((group, i): PartitionMember[] => {
       const name = `group ${i + 1} of partition`;
       if (!Array.isArray(group)) throw invalid(name, "an array such as [node]", group);
       return group.map((each: unknown) =>

@@ -2,7 +2,7 @@
 // several masters may claim the same slot. This module then picks the master with the highest configEpoch, as
 // the nodes themselves eventually will.
 import type { ClusterNode } from "../cluster/node.ts";
-import { slotOf } from "../proxy/routing/slots.ts";
+import { slotOf } from "../client/slots.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 const encoder = new TextEncoder();

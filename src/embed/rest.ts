@@ -6,13 +6,13 @@ import { RestServer } from "../http/rest/server.ts";
 import { reasonOf } from "../io/reason.ts";
 import { textOrBytes } from "../resp/byte-text.ts";
 import type { RestEndpoint } from "./api.ts";
-import { dataNodesOf, type Deployment } from "./deployment.ts";
+import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import type { Services } from "./services.ts";
 import { ArgumentError, invalid, readOptions, readString } from "./validation/arguments.ts";
 
 export async function openRest(
-  deployment: Deployment,
+  deployment: HandleNodes,
   services: Services,
   options: unknown,
 ): Promise<RestEndpoint> {
@@ -41,17 +41,17 @@ function readLogin(value: unknown): TokenOptions {
   return { username: username === DEFAULT_USER ? undefined : username, password, readOnly };
 }
 
-function withRequirepass(login: TokenOptions, deployment: Deployment): TokenOptions {
+function withRequirepass(login: TokenOptions, deployment: HandleNodes): TokenOptions {
   if (login.username !== undefined || login.password !== undefined) return login;
   return { ...login, password: textOrBytes(someDataNode(deployment).running.config.text("requirepass")) };
 }
 
-function someDataNode(deployment: Deployment): EmbeddedNode {
+function someDataNode(deployment: HandleNodes): EmbeddedNode {
   const nodes = dataNodesOf(deployment);
   return nodes.find(({ isRunning }) => isRunning) ?? nodes[0]!;
 }
 
-function backendOf(deployment: Deployment): RestBackend {
+function backendOf(deployment: HandleNodes): RestBackend {
   const access = accessOf(someDataNode(deployment).clientSettings);
   const addressesOf = (nodes: readonly EmbeddedNode[]): RestBackend["addresses"] =>
     nodes.map(({ host, port }) => ({ host, port }));

@@ -1,18 +1,18 @@
 // Applies the restart policy, which protects the data, to the nodes behind a handle.
-import { RestartPolicy } from "../admin/restart-policy.ts";
+import { RestartPolicy } from "../launch/restart-policy.ts";
 import { replicationGroupOf } from "../admin/sentinel-queries.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../admin/takeover.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../launch/takeover.ts";
 import { tryQuery } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
 import { nowMs, pause } from "../io/clock.ts";
-import { dataNodesOf, type Deployment, type SentinelSet } from "./deployment.ts";
+import { dataNodesOf, type HandleNodes, type SentinelSet } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Time allowed for the automatic failover of a stopped master. */
 const FAILOVER_TIMEOUT_MS = 30_000;
 const POLL_INTERVAL_MS = 100;
 
-export const allNodesOf = (deployment: Deployment): readonly EmbeddedNode[] => [
+export const allNodesOf = (deployment: HandleNodes): readonly EmbeddedNode[] => [
   ...dataNodesOf(deployment),
   ...(deployment.kind === "sentinels" ? deployment.sentinels : []),
 ];
@@ -20,7 +20,7 @@ export const allNodesOf = (deployment: Deployment): readonly EmbeddedNode[] => [
 const runningTargets = (nodes: readonly EmbeddedNode[]): Target[] =>
   nodes.filter(({ isRunning }) => isRunning).map(({ clientSettings }) => clientSettings);
 
-export function restartPolicyOf(deployment: Deployment): RestartPolicy<EmbeddedNode> {
+export function restartPolicyOf(deployment: HandleNodes): RestartPolicy<EmbeddedNode> {
   const rejoin = async (node: EmbeddedNode): Promise<void> => {
     if (deployment.kind === "sentinels") await assumeCurrentRole(deployment, node);
   };
@@ -37,7 +37,7 @@ export function restartPolicyOf(deployment: Deployment): RestartPolicy<EmbeddedN
 }
 
 /** Returns false if the stopped node is still the master of a replica that has its keys. */
-async function untilReplaced(deployment: Deployment, node: EmbeddedNode): Promise<boolean> {
+async function untilReplaced(deployment: HandleNodes, node: EmbeddedNode): Promise<boolean> {
   const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
   if (deployment.kind === "server") return true;
   if (deployment.kind === "cluster")

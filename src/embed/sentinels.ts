@@ -6,7 +6,7 @@ import { nowMs, pause } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { infoFields } from "../resp/info-fields.ts";
 import { healthOf, isInSync } from "../admin/health/health.ts";
-import { masterName, sentinelFile } from "../admin/sentinel-files.ts";
+import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
 import type { EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
 import type { SentinelSet, WatchedShard } from "./deployment.ts";

@@ -2,11 +2,11 @@
 // imported on first use, because most tests need none.
 import type { EmbeddedDeployment } from "./api.ts";
 import { runCommand } from "./command.ts";
-import type { Deployment } from "./deployment.ts";
+import type { HandleNodes } from "./deployment.ts";
 import type { Services } from "./services.ts";
 
 export function sharedMethods(
-  deployment: Deployment,
+  deployment: HandleNodes,
   services: Services,
 ): Pick<EmbeddedDeployment, "command" | "dashboard" | "rest"> {
   return {

@@ -1,8 +1,8 @@
 // The dashboard's HTTP server. It serves the page, a stream of events and the page's calls, on loopback only.
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { Monitor } from "../admin/monitor/monitor.ts";
-import type { Deployment } from "../admin/monitor/source.ts";
+import { Monitor } from "../monitor/monitor.ts";
+import type { MonitorTarget } from "../monitor/source.ts";
 import { OperatorError } from "../admin/operator-error.ts";
 import { randomHex } from "../io/random.ts";
 import { reasonOf } from "../io/reason.ts";
@@ -36,7 +36,7 @@ export class Dashboard {
   readonly #streams: EventStreams;
   readonly #server: Server;
 
-  private constructor(deployment: Deployment, options: CallOptions) {
+  private constructor(deployment: MonitorTarget, options: CallOptions) {
     const { canChange, injectFault, excludedFaults } = options;
     const permissions = { canChange, canInjectFaults: injectFault !== undefined, excludedFaults };
     this.#monitor = new Monitor(deployment);
@@ -54,7 +54,7 @@ export class Dashboard {
   }
 
   /** Starts listening, or rejects with a StartError. No node is contacted until a page opens. */
-  static async start(deployment: Deployment, options: DashboardOptions): Promise<Dashboard> {
+  static async start(deployment: MonitorTarget, options: DashboardOptions): Promise<Dashboard> {
     const { port = 0 } = options;
     try {
       const dashboard = new Dashboard(deployment, options);

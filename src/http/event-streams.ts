@@ -1,6 +1,6 @@
 // Sends live updates to the open pages, as server-sent events.
 import type { ServerResponse } from "node:http";
-import type { Monitor, Update } from "../admin/monitor/monitor.ts";
+import type { Monitor, Update } from "../monitor/monitor.ts";
 import type { ActionRunner } from "./actions/runner.ts";
 import { HttpError } from "./http-error.ts";
 import type { Events, Permissions } from "./protocol.ts";

@@ -1,6 +1,6 @@
 // The messages between the dashboard's server and its page. Paths are relative to the page's URL, which contains
 // the access token. The page ships with its server, so this is not a public interface.
-import type { CommandHelp, ConsoleRequest, ConsoleResult } from "../admin/console/model.ts";
+import type { CommandHelp, ConsoleRequest, ConsoleResult } from "../monitor/console/model.ts";
 import type { Report } from "../admin/doctor/model.ts";
 import type {
   BigKeys,
@@ -10,8 +10,8 @@ import type {
   KeyPage,
   Merged,
   SlowCommand,
-} from "../admin/keys/model.ts";
-import type { Point, SlotValues, Snapshot, TimelineEntry } from "../admin/monitor/model.ts";
+} from "../monitor/keys/model.ts";
+import type { Point, SlotValues, Snapshot, TimelineEntry } from "../monitor/model.ts";
 import type { Measure } from "../admin/reshard/operation.ts";
 
 /** `GET events` is a stream of server-sent events with these names. Each is sent once when the stream opens. */

@@ -22,13 +22,13 @@ export interface NetworkNode {
 }
 
 /** A member of a partition group. `clients` stands for every peer that is not a node of this network. */
-export type Endpoint = NetworkNode | "clients";
+export type PartitionMember = NetworkNode | "clients";
 
 /** Simulated TCP retransmission timeout. It doubles with each consecutive loss. */
 const RETRY_MS = 200;
 
 export class Network {
-  #groups: ReadonlyMap<Endpoint, number> = new Map<Endpoint, number>();
+  #groups: ReadonlyMap<PartitionMember, number> = new Map<PartitionMember, number>();
   /** Delays in milliseconds, by sender and then by receiver. */
   readonly #delays = new Map<NetworkNode, Map<NetworkNode, number>>();
   #lossRate = 0;
@@ -44,7 +44,7 @@ export class Network {
   }
 
   /** Splits the network into groups, replacing any previous partition. */
-  partition(groups: readonly (readonly Endpoint[])[]): void {
+  partition(groups: readonly (readonly PartitionMember[])[]): void {
     this.#groups = new Map(groups.flatMap((group, i) => group.map((place) => [place, i] as const)));
     this.#apply();
   }
@@ -154,7 +154,7 @@ export class Network {
    * Returns true if a partition separates `from` and `to`. Nodes that are in no group form one implicit
    * group. Clients that are in no group can reach every node.
    */
-  isPartitioned(from: Endpoint, to: NetworkNode): boolean {
+  isPartitioned(from: PartitionMember, to: NetworkNode): boolean {
     const groups = this.#groups;
     return (from !== "clients" || groups.has(from)) && groups.get(from) !== groups.get(to);
   }

@@ -1,6 +1,6 @@
 // Decides when the proxy stops taking requests from a client, which bounds the memory that the client uses.
 import type { Connection } from "../io/sockets.ts";
-import type { Link } from "./shards/link.ts";
+import type { ShardLink } from "./shards/link.ts";
 
 /** Input is suspended while more bytes than this are queued for the client or for one of its shards. */
 export const BACKPRESSURE_BYTES = 16_777_216;
@@ -14,7 +14,7 @@ export class Backpressure {
   requestCount = 0;
   replyBytes = 0;
   /** A link of this client that has queued more than `BACKPRESSURE_BYTES` of requests. */
-  slowLink: Link | undefined;
+  slowLink: ShardLink | undefined;
 
   isNeeded(pendingCount: number, client: Pick<Connection, "queuedBytes">): boolean {
     // Only a reply triggers the next check, and other clients may keep the shard busy indefinitely.

@@ -21,11 +21,11 @@ import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { commonPartition } from "./routing/common-partition.ts";
 import { Fifo } from "./shards/fifo.ts";
-import { type ReplyReceiver, type ConnectionProfile, type Link, deliverReply } from "./shards/link.ts";
+import { type ReplyReceiver, type ConnectionProfile, type ShardLink, deliverReply } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
 import { RedirectingRequest } from "./shards/redirecting-request.ts";
 import type { Links, ShardSet } from "./shards/shard-set.ts";
-import type { Shard } from "./shards/shard.ts";
+import type { ProxyShard } from "./shards/shard.ts";
 import { errorBytes } from "./shards/reply-collector.ts";
 import { noSubscriptions } from "./shards/subscriber-link.ts";
 import { unsubscribeAll } from "./subscribing.ts";
@@ -78,7 +78,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** The shard connections that this client shares with other clients. */
   links: Links;
   /** Shard connections of this client alone, for blocking commands, WATCH and searches in a cluster. */
-  readonly #dedicatedLinks = new Map<Shard, Link>();
+  readonly #dedicatedLinks = new Map<ProxyShard, ShardLink>();
 
   constructor(
     readonly id: number,
@@ -100,7 +100,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   onQueued?(reply: Uint8Array): void;
 
   /** Called before a transaction is sent on a link. Resolves to the error reply that takes its place, if any. */
-  refusalOfTransactions?(link: Link): Promise<Uint8Array | undefined>;
+  refusalOfTransactions?(link: ShardLink): Promise<Uint8Array | undefined>;
 
   /** Called if a transaction's connection fails before the reply to MULTI. */
   onMultiFailed?(error: ReplyError): void;
@@ -334,7 +334,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
    * Calls `send` with a link to every shard. No redirect corrects a request without keys, so a cluster's masters are
    * checked first, and input is suspended until the reply is complete.
    */
-  withAllShards(pendingReply: PendingReply, send: (links: readonly Link[]) => void): void {
+  withAllShards(pendingReply: PendingReply, send: (links: readonly ShardLink[]) => void): void {
     const set = this.#set;
     if (set.redirects === undefined) return send(this.links.all);
     this.waitForReply(pendingReply);
@@ -346,7 +346,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** @param flags the command's flags */
-  linksFor(flags: number): readonly Link[] {
+  linksFor(flags: number): readonly ShardLink[] {
     // Scripts are loaded only on masters. Reads under WATCH decide what is written, so they must not be
     // stale.
     const isForMaster =
@@ -356,7 +356,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
 
   /** Sends the request in [from, to) and follows cluster redirects. The caller may reuse the bytes. */
   sendOn(
-    links: readonly Link[],
+    links: readonly ShardLink[],
     index: number,
     receiver: ReplyReceiver,
     bytes: Uint8Array,
@@ -367,7 +367,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const link = links[index]!;
     if (redirects === undefined) link.send(receiver, bytes, from, to);
     else {
-      const linkTo = (shard: Shard): Link => shard.link(this.profile, this.id);
+      const linkTo = (shard: ProxyShard): ShardLink => shard.link(this.profile, this.id);
       const { reads, writes } = this.links;
       const master = links === reads && reads !== writes ? writes[index] : undefined;
       const retryContext = { redirects, linkTo, claimRetry: this.createRetryGuard(), master };
@@ -398,7 +398,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (isBlocking && this.connection.probeEof()) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
-    const prepare = (link: Link): Link => {
+    const prepare = (link: ShardLink): ShardLink => {
       link.isBlocking = isBlocking;
       return link;
     };
@@ -409,7 +409,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (redirects === undefined) return link.send(pendingReply, bytes);
     const retryContext = {
       redirects,
-      linkTo: (shard: Shard): Link => prepare(this.#dedicatedLinkTo(shard)),
+      linkTo: (shard: ProxyShard): ShardLink => prepare(this.#dedicatedLinkTo(shard)),
       claimRetry: () => canRetry,
     };
     new RedirectingRequest(bytes, pendingReply, retryContext, link).send();
@@ -423,13 +423,13 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   }
 
   /** Throws a ReplyError if a new connection would exceed the socket limit. */
-  dedicatedLink(partition: number): Link {
+  dedicatedLink(partition: number): ShardLink {
     const shard = this.#set.shardAt(partition);
     if (openSockets.isAtLimit && !this.#dedicatedLinks.has(shard)) throw TOO_MANY_CLIENTS;
     return this.#dedicatedLinkTo(shard);
   }
 
-  #dedicatedLinkTo(shard: Shard): Link {
+  #dedicatedLinkTo(shard: ProxyShard): ShardLink {
     const link = this.#dedicatedLinks.get(shard) ?? shard.openDedicatedLink(this.profile);
     if (this.connection.isClosed) shard.closeDedicatedLink(link);
     else this.#dedicatedLinks.set(shard, link);

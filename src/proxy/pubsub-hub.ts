@@ -11,7 +11,7 @@ import { isNotificationChannel, NotificationFilter } from "./shards/notification
 import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./shards/subscriber-link.ts";
 import type { MasterWatcher, ShardSet } from "./shards/shard-set.ts";
 import { bulksOf, errorText, isError } from "./shards/reply-collector.ts";
-import type { Shard } from "./shards/shard.ts";
+import type { ProxyShard } from "./shards/shard.ts";
 
 export interface Subscriber {
   readonly profile: ConnectionProfile;
@@ -74,7 +74,7 @@ export interface PublishRequest {
 }
 
 export class PubSubHub implements MasterWatcher {
-  readonly #feeds = new Map<Shard, SubscriberLink>();
+  readonly #feeds = new Map<ProxyShard, SubscriberLink>();
   readonly #topics = new Map<string, Topic>();
   readonly #patterns = new Map<Topic, Glob>();
   readonly #timeouts = new Set<Timer>();
@@ -101,7 +101,7 @@ export class PubSubHub implements MasterWatcher {
     this.#resolveConfirmed();
   }
 
-  async untilSubscribed(shard: Shard): Promise<void> {
+  async untilSubscribed(shard: ProxyShard): Promise<void> {
     const feed = this.#feeds.get(shard);
     if (feed === undefined) return;
     for (let ms = 0; ms < OPTIONAL_FEED_WAIT_MS && !feed.isUnresponsive; ms += POLL_INTERVAL_MS) {
@@ -111,7 +111,10 @@ export class PubSubHub implements MasterWatcher {
   }
 
   /** Returns how many subscriptions of this hub the shard may count for a message, and how many clients receive it. */
-  countsOf({ kind, channel }: PublishRequest, shard: Shard): readonly [counted: number, recipients: number] {
+  countsOf(
+    { kind, channel }: PublishRequest,
+    shard: ProxyShard,
+  ): readonly [counted: number, recipients: number] {
     const topics = [this.#topics.get(`${kind} ${channel}`)].filter((topic) => topic !== undefined);
     if (kind === "channel" && this.#patterns.size > 0) {
       const bytes = bytesOf(channel);
@@ -204,7 +207,7 @@ export class PubSubHub implements MasterWatcher {
     for (const timer of this.#timeouts) timer.stop();
   }
 
-  #feedOf({ server: shard }: Shard): SubscriberLink {
+  #feedOf({ server: shard }: ProxyShard): SubscriberLink {
     const known = this.#feeds.get(shard);
     if (known !== undefined) return known;
     const filter = new NotificationFilter(shard);
@@ -218,7 +221,7 @@ export class PubSubHub implements MasterWatcher {
     return feed;
   }
 
-  #shardsOf(topic: Topic): readonly [required: readonly Shard[], optional: readonly Shard[]] {
+  #shardsOf(topic: Topic): readonly [required: readonly ProxyShard[], optional: readonly ProxyShard[]] {
     const { set } = this;
     const { shards, redirects } = set;
     const bytes = bytesOf(topic.name);

@@ -4,7 +4,7 @@ import { encodeRequest } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
-import type { Link } from "./shards/link.ts";
+import type { ShardLink } from "./shards/link.ts";
 import { sendRequest } from "./shards/reply-collector.ts";
 
 const DBSIZE = encodeRequest(["DBSIZE"]);
@@ -23,7 +23,7 @@ export function randomKey(client: ProxyClient): void {
   });
 }
 
-async function sizeOf(link: Link): Promise<number | ReplyError> {
+async function sizeOf(link: ShardLink): Promise<number | ReplyError> {
   const size = readReply(await sendRequest(link, DBSIZE));
   return typeof size === "number" || size instanceof ReplyError ? size : 0;
 }

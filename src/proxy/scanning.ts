@@ -22,9 +22,9 @@ import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
-import { deliverReply, DEFAULT_PROFILE, type Link } from "./shards/link.ts";
+import { deliverReply, DEFAULT_PROFILE, type ShardLink } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
-import type { Shard } from "./shards/shard.ts";
+import type { ProxyShard } from "./shards/shard.ts";
 import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
 import { addressText } from "../client/address.ts";
 
@@ -70,7 +70,7 @@ export function scan(client: ProxyClient, args: Args): void {
 function step(
   client: ProxyClient,
   args: Args,
-  link: Link,
+  link: ShardLink,
   local: bigint,
   after: (local: bigint) => bigint,
 ): void {
@@ -101,7 +101,12 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 }
 
 /** Lists the keys of slots that have moved since the iteration began. */
-function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotScanPosition): void {
+function listMoved(
+  client: ProxyClient,
+  args: Args,
+  slots: SlotHistory<ProxyShard>,
+  stop: SlotScanPosition,
+): void {
   const { glob, type, count } = readOptions(args, client.pool.settings.compatVersion);
   const pendingReply = client.reserveReply();
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
@@ -129,7 +134,7 @@ interface Moved {
  */
 async function movedKeys(
   { shardSet, profile }: ProxyClient,
-  slots: SlotHistory<Shard>,
+  slots: SlotHistory<ProxyShard>,
   stop: SlotScanPosition,
   count: number,
 ): Promise<Moved> {
@@ -176,16 +181,16 @@ export async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
 }
 
 interface MasterSlots {
-  readonly shard: Shard;
+  readonly shard: ProxyShard;
   readonly local: OwnSlots;
 }
 
-async function fetchMasterSlots(shard: Shard): Promise<MasterSlots> {
+async function fetchMasterSlots(shard: ProxyShard): Promise<MasterSlots> {
   return { shard, local: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
 }
 
 /** @param shards the migration's source, then its target; in this order, a moving key cannot be missed */
-async function keysOf(slot: number, shards: readonly (Shard | undefined)[]): Promise<readonly string[]> {
+async function keysOf(slot: number, shards: readonly (ProxyShard | undefined)[]): Promise<readonly string[]> {
   const keys: string[] = [];
   for (const shard of shards)
     if (shard !== undefined)
@@ -216,11 +221,11 @@ async function filterByType(
   return keys.filter((_, i) => types[i]!.toLowerCase() === type);
 }
 
-const query = (shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> =>
+const query = (shard: ProxyShard, ...request: readonly Part[]): Promise<Uint8Array> =>
   queryOn(shard.link(DEFAULT_PROFILE, 0), request);
 
 /** Rejects with a ReplyError on an error reply. */
-async function queryOn(link: Link, request: readonly Part[]): Promise<Uint8Array> {
+async function queryOn(link: ShardLink, request: readonly Part[]): Promise<Uint8Array> {
   const reply = await sendRequest(link, encodeRequest(request));
   if (isError(reply)) throw new ReplyError(errorText(reply));
   return reply;

@@ -7,7 +7,7 @@ import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../resp/er
 import type { PendingReply } from "./pending-reply.ts";
 import type { ProxyClient } from "./client.ts";
 import { deliverReply } from "./shards/link.ts";
-import type { Shard } from "./shards/shard.ts";
+import type { ProxyShard } from "./shards/shard.ts";
 import { errorText, isError, replyWithin } from "./shards/reply-collector.ts";
 
 const PING = encodeRequest(["PING"]);
@@ -37,7 +37,7 @@ export function select(client: ProxyClient, args: Args): void {
 }
 
 /** Returns the shard's error, or undefined if it has the database. A stalled shard must not block SELECT. */
-async function probeDatabase(shard: Shard, database: number): Promise<string | undefined> {
+async function probeDatabase(shard: ProxyShard, database: number): Promise<string | undefined> {
   const link = shard.openDedicatedLink({ protocol: 2, database });
   const reply = await replyWithin(PROBE_TIMEOUT_MS, link, PING);
   shard.closeDedicatedLink(link);

@@ -17,7 +17,7 @@ import { listenOnAll } from "../io/serving/listen.ts";
 import { VERSION } from "../config/version.ts";
 import { poolExpiryFields } from "./access/certificates.ts";
 import type { Pool } from "./pool.ts";
-import type { Shard } from "./shards/shard.ts";
+import type { ProxyShard } from "./shards/shard.ts";
 import { sendRequest } from "./shards/reply-collector.ts";
 
 /** A client that sends nothing for this long receives the statistics without HTTP headers. */
@@ -81,7 +81,7 @@ export class StatsServer {
     );
   }
 
-  async #ping(shard: Shard): Promise<boolean> {
+  async #ping(shard: ProxyShard): Promise<boolean> {
     const link = shard.link({ protocol: 2, database: this.pool.settings.database }, 0);
     return (await sendRequest(link, PING))[0] === "+".charCodeAt(0);
   }

@@ -20,7 +20,7 @@ import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
 import type { PublishRequest } from "./pubsub-hub.ts";
-import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
+import { type ReplyReceiver, type ShardLink, deliverReply } from "./shards/link.ts";
 import {
   ASKING,
   deliverError,
@@ -39,7 +39,7 @@ const LF = 10;
 
 interface Watch {
   readonly partition: number;
-  readonly link: Link;
+  readonly link: ShardLink;
   /** The number of the link's connection that ran WATCH. A reconnect loses the watch. */
   readonly connection: number;
 }
@@ -256,7 +256,7 @@ class TransactionAttempt implements ReplyReceiver {
     private readonly isWatching = false,
   ) {}
 
-  send(link: Link, isAsking = false): void {
+  send(link: ShardLink, isAsking = false): void {
     if (this.client.refusalOfTransactions === undefined) return this.#write(link, isAsking);
     void this.client
       .refusalOfTransactions(link)
@@ -265,7 +265,7 @@ class TransactionAttempt implements ReplyReceiver {
       );
   }
 
-  #write(link: Link, isAsking: boolean): void {
+  #write(link: ShardLink, isAsking: boolean): void {
     const { redirects } = this.client.shardSet;
     this.#redirect = this.#isQueuing = undefined;
     if (isAsking) link.send(ignoreReply, ASKING);
@@ -300,7 +300,7 @@ class TransactionAttempt implements ReplyReceiver {
     if (/^(MOVED|ASK|TRYAGAIN) /.test(text)) this.#redirect ??= text;
   }
 
-  #onExecReply(reply: Uint8Array, link: Link, redirects: Redirects): void {
+  #onExecReply(reply: Uint8Array, link: ShardLink, redirects: Redirects): void {
     this.#checkRedirect(reply);
     const redirect = this.#redirect;
     if (redirect === undefined) return deliverReply(this.receiver, reply);

@@ -47,3 +47,10 @@ export const numberIn = (fields: ReadonlyMap<string, string> | undefined, name: 
 /** Returns the databases other than 0 that a reply to INFO keyspace lists. */
 export const otherDatabasesIn = (keyspace: string): number[] =>
   Array.from(keyspace.matchAll(/^db([1-9]\d*):/gm), ([, database]) => Number(database));
+
+/** Returns the product and version in an INFO reply. slotmesh and Valkey also report a `redis_version`. */
+export function serverIn(fields: ReadonlyMap<string, string>): string {
+  const versionOf = (product: string): string | undefined => fields.get(`${product.toLowerCase()}_version`);
+  const product = ["slotmesh", "Valkey", "Redis"].find(versionOf);
+  return product === undefined ? "unknown" : `${product} ${versionOf(product)}`;
+}

@@ -8,7 +8,7 @@
 import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
-import { type PendingReply, isConnected, type Link } from "./link.ts";
+import { type PendingReply, isConnected, type InstanceLink } from "./link.ts";
 import type { StepContext } from "./step-context.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";
@@ -116,7 +116,11 @@ function send(
  * Closes the command connection and discards its pending replies. `isClosed` is true if the socket is already
  * closed.
  */
-export function closeCommandConnection({ state, effects }: StepContext, link: Link, isClosed = false): void {
+export function closeCommandConnection(
+  { state, effects }: StepContext,
+  link: InstanceLink,
+  isClosed = false,
+): void {
   if (link.commands === undefined) return;
   state.channels.delete(link.commands);
   if (!isClosed) effects.push({ type: "disconnect", channel: link.commands });
@@ -127,14 +131,18 @@ export function closeCommandConnection({ state, effects }: StepContext, link: Li
   link.pendingReplies = [];
 }
 
-export function closeHelloConnection({ state, effects }: StepContext, link: Link, isClosed = false): void {
+export function closeHelloConnection(
+  { state, effects }: StepContext,
+  link: InstanceLink,
+  isClosed = false,
+): void {
   if (link.hellos === undefined) return;
   state.channels.delete(link.hellos);
   if (!isClosed) effects.push({ type: "disconnect", channel: link.hellos });
   link.hellos = undefined;
 }
 
-export function disconnect(step: StepContext, link: Link): void {
+export function disconnect(step: StepContext, link: InstanceLink): void {
   closeCommandConnection(step, link);
   closeHelloConnection(step, link);
 }

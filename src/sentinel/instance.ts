@@ -2,7 +2,7 @@
 // sentinels (peers) of each master. A server is a master or a replica. In protocol output, a replica is
 // called `slave`.
 import type { Failover } from "./phase.ts";
-import type { Link } from "./link.ts";
+import type { InstanceLink } from "./link.ts";
 
 export interface Address {
   /** An IP address, or a hostname if `resolve-hostnames` is enabled. */
@@ -22,7 +22,7 @@ interface Monitored {
    * which survives restarts.
    */
   runId: string | undefined;
-  link: Link;
+  link: InstanceLink;
   /**
    * True if the instance is SDOWN (subjectively down). The usual cause is that it has sent no valid PING
    * reply for `down-after-milliseconds` (see availability.ts).
@@ -154,7 +154,7 @@ export const masterOf = (instance: Instance): Master =>
 export const formatHostPort = (host: string, port: number): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 
-function createMonitored(name: string, address: Address, link: Link): Monitored {
+function createMonitored(name: string, address: Address, link: InstanceLink): Monitored {
   return {
     name,
     address,
@@ -170,7 +170,7 @@ function createMonitoredServer(
   role: Role,
   name: string,
   address: Address,
-  link: Link,
+  link: InstanceLink,
   nowMs: number,
 ): MonitoredServer {
   return {
@@ -195,7 +195,7 @@ export function createMaster(
   name: string,
   address: Address,
   settings: MasterSettings,
-  link: Link,
+  link: InstanceLink,
   nowMs: number,
 ): Master {
   return {
@@ -222,7 +222,7 @@ export function createReplica(
   master: Master,
   name: string,
   address: Address,
-  link: Link,
+  link: InstanceLink,
   nowMs: number,
 ): Replica {
   return {
@@ -234,7 +234,13 @@ export function createReplica(
   };
 }
 
-export function createPeer(master: Master, id: string, address: Address, link: Link, nowMs: number): Peer {
+export function createPeer(
+  master: Master,
+  id: string,
+  address: Address,
+  link: InstanceLink,
+  nowMs: number,
+): Peer {
   return {
     ...createMonitored(id, address, link),
     kind: "sentinel",

@@ -14,7 +14,7 @@ export type PendingReply =
   /** SENTINEL IS-MASTER-DOWN-BY-ADDR. */
   | { readonly type: "state"; readonly peer: Peer };
 
-export interface Link {
+export interface InstanceLink {
   /**
    * The instances that use this link. A link to a master or replica has one owner. A link to another sentinel
    * has one owner for each master that both sentinels monitor.
@@ -57,7 +57,7 @@ export interface Link {
  * Creates a link. The link starts as if a PING were pending, so that an instance that never replies becomes
  * SDOWN.
  */
-export function createLink(nowMs: number): Link {
+export function createLink(nowMs: number): InstanceLink {
   return {
     owners: new Set(),
     commands: undefined,

@@ -12,7 +12,7 @@ import {
   type Peer,
   type Replica,
 } from "./instance.ts";
-import { createLink, type Link } from "./link.ts";
+import { createLink, type InstanceLink } from "./link.ts";
 import { currentAddress, isPromoted } from "./phase.ts";
 import type { SentinelState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
@@ -87,7 +87,7 @@ export function addPeer(
   return peer;
 }
 
-function linkOf({ masters }: SentinelState, id: string): Link | undefined {
+function linkOf({ masters }: SentinelState, id: string): InstanceLink | undefined {
   for (const { sentinels } of masters.values()) {
     const known = sentinels.get(id);
     if (known !== undefined) return known.link;

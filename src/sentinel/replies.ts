@@ -7,7 +7,7 @@ import { sendCommand, closeHelloConnection, HELLO_CHANNEL } from "./connections.
 import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
-import type { PendingReply, Link } from "./link.ts";
+import type { PendingReply, InstanceLink } from "./link.ts";
 import type { StepContext } from "./step-context.ts";
 
 /**
@@ -16,7 +16,7 @@ import type { StepContext } from "./step-context.ts";
  */
 const AVAILABLE = /^(PONG|LOADING|MASTERDOWN)/;
 
-export function handleReply(step: StepContext, link: Link, value: ReplyValue): void {
+export function handleReply(step: StepContext, link: InstanceLink, value: ReplyValue): void {
   const pending = link.pendingReplies.shift();
   if (pending !== undefined) dispatchReply(step, pending, value);
 }
@@ -79,7 +79,7 @@ function handleMasterStateReply(step: StepContext, peer: Peer, value: ReplyValue
 }
 
 /** Handles a value from the Pub/Sub connection: a handshake reply, or `["message", channel, hello]`. */
-export function handleMessage(step: StepContext, link: Link, value: ReplyValue): void {
+export function handleMessage(step: StepContext, link: InstanceLink, value: ReplyValue): void {
   link.lastHelloAtMs = step.nowMs;
   // SUBSCRIBE was rejected, for example with NOAUTH. The instance is flagged `disconnected` until a later
   // attempt succeeds.

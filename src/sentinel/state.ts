@@ -2,7 +2,7 @@
 // and compare addresses.
 import { isIpAddress } from "../cluster/ip-address.ts";
 import type { Address, Instance, Master } from "./instance.ts";
-import type { ChannelId, Link } from "./link.ts";
+import type { ChannelId, InstanceLink } from "./link.ts";
 import type { ScriptQueue } from "./scripts.ts";
 import { parseInteger } from "./number.ts";
 import { DEFAULT_TIMINGS, type Timings } from "./timings.ts";
@@ -62,7 +62,7 @@ export class SentinelState {
   readonly masters = new Map<string, Master>();
   readonly settings: SentinelSettings = { ...DEFAULT_SETTINGS };
   readonly timings: Timings = { ...DEFAULT_TIMINGS };
-  readonly channels = new Map<ChannelId, Link>();
+  readonly channels = new Map<ChannelId, InstanceLink>();
   readonly crashes = new Set<Crash>();
   currentEpoch = 0;
   /**

@@ -1,5 +1,5 @@
 // A client of the dashboard's HTTP server that does what the page does, without a browser.
-import type { NodeState, Snapshot, TimelineEntry } from "../../src/admin/monitor/model.ts";
+import type { NodeState, Snapshot, TimelineEntry } from "../../src/monitor/model.ts";
 import type { ActionRequest, ActionState, Api, ApiError, Events } from "../../src/http/protocol.ts";
 import type { Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";

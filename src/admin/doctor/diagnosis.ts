@@ -13,7 +13,7 @@ import { checkReplication } from "./checks/replication.ts";
 import { checkSearch } from "./checks/search.ts";
 import { checkSecurity } from "./checks/security.ts";
 import { checkTopology } from "./checks/topology.ts";
-import type { Survey } from "./facts.ts";
+import type { DoctorSurvey } from "./facts.ts";
 import { type Domain, type Finding, FINDING_IDS, type Report, SEVERITIES } from "./model.ts";
 
 const CHECKS = [
@@ -30,7 +30,7 @@ const CHECKS = [
 ];
 
 /** All text in the report is safe to print. */
-export function diagnose(survey: Survey): Report {
+export function diagnose(survey: DoctorSurvey): Report {
   const sorted = {
     ...survey,
     nodes: survey.nodes.toSorted((a, b) => byNumber.compare(a.address, b.address)),
@@ -55,7 +55,7 @@ export function diagnose(survey: Survey): Report {
 const rankOf = ({ id, severity }: Finding): number =>
   SEVERITIES.indexOf(severity) * FINDING_IDS.length + FINDING_IDS.indexOf(id);
 
-function domainsOf({ nodes }: Survey): Domain[] {
+function domainsOf({ nodes }: DoctorSurvey): Domain[] {
   return Array.from(groupBy(nodes, ({ domain }) => domain).values(), (members): Domain => ({
     name: printableLine(members[0]!.domainName),
     nodes: members.map(({ id, address, masterId }) => ({

@@ -55,7 +55,7 @@ export interface TypeGap {
   readonly isCertain: boolean;
 }
 
-export interface Survey {
+export interface DoctorSurvey {
   /** False for a standalone server, which is the only node. */
   readonly isCluster: boolean;
   readonly nodes: readonly NodeFacts[];
@@ -80,7 +80,7 @@ export interface ShardFacts {
 }
 
 /** Returns the shards that own slots and whose master is running. Other checks report the remaining ones. */
-export function servingShards({ nodes }: Survey): ShardFacts[] {
+export function servingShards({ nodes }: DoctorSurvey): ShardFacts[] {
   const working = nodes.filter(isWorking);
   return working
     .filter(({ hasSlots }) => hasSlots)

@@ -19,7 +19,7 @@ const HIDDEN_DIRECTIVES = ["memory-ceiling", "cluster-manual-failover-timeout", 
 /** ACL rules that give no access to data. */
 const HEALTH_CHECK_RULES = new Set(["+ping", "+auth", "+hello"]);
 
-export type Link = Pick<CommandLink, "ask" | "target">;
+export type AskingLink = Pick<CommandLink, "ask" | "target">;
 
 export class NodeReader {
   /** The readings share this list, so they also include the requests that are rejected after `read`. */
@@ -29,7 +29,7 @@ export class NodeReader {
 
   /** @param denied the requests that the node has denied. They are not sent again, because ACL LOG records each. */
   constructor(
-    private readonly link: Link,
+    private readonly link: AskingLink,
     private readonly denied: Set<OptionalRequest>,
   ) {}
 

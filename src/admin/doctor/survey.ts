@@ -6,13 +6,13 @@ import { reasonOf } from "../../io/reason.ts";
 import type { Health, Info } from "../health/health.ts";
 import { measureHealth } from "../health/measure.ts";
 import { errorReplyOf, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
-import { UserComparison } from "../monitor/user-comparison.ts";
+import { UserComparison } from "../users/comparison.ts";
 import { ALL_SLOTS, type NodeLine, type NodeView, signatureOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { domainNamesOf, placeNodes, zonesIn } from "../placement/survey.ts";
 import { redisCliFor } from "../redis-cli.ts";
-import { type NodeFacts, type OptionalRequest, type Survey } from "./facts.ts";
+import { type NodeFacts, type OptionalRequest, type DoctorSurvey } from "./facts.ts";
 import { NodeReader, TIMEOUT_MS } from "./node-reader.ts";
 import { askMember, askUnconfirmed } from "./replica-types.ts";
 
@@ -33,7 +33,7 @@ export class ClusterSurveyor {
   readonly #users = new UserComparison();
 
   /** @param cluster newly connected, because the survey uses the view that each connection starts with */
-  async survey(cluster: LiveCluster): Promise<Survey> {
+  async survey(cluster: LiveCluster): Promise<DoctorSurvey> {
     const { target, initialView } = cluster.entry;
     const members = initialView.nodes.filter(({ flags }) => !flags.has("handshake"));
     const visits = await Promise.all(members.map((line) => this.#visit(cluster, line)));
@@ -97,7 +97,7 @@ export class ClusterSurveyor {
 }
 
 /** Rejects with an OperatorError if the server cannot be read, or is a sentinel or a proxy. */
-export async function surveyServer(target: Target): Promise<Survey> {
+export async function surveyServer(target: Target): Promise<DoctorSurvey> {
   const address = addressText(target);
   const readings = await withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), (link) =>
     new NodeReader(link, new Set()).read(),
@@ -129,7 +129,7 @@ export async function surveyServer(target: Target): Promise<Survey> {
   };
 }
 
-const accessOf = (target: Target): Pick<Survey, "isAnonymous" | "redisCli"> => ({
+const accessOf = (target: Target): Pick<DoctorSurvey, "isAnonymous" | "redisCli"> => ({
   isAnonymous: target.password === undefined && !target.tls?.settings.certFile,
   redisCli: redisCliFor(target),
 });

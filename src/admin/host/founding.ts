@@ -10,7 +10,7 @@ import { readCandidates, sendAll } from "../formation/candidates.ts";
 import { type Candidate, nextStage, planShards } from "../formation/plan.ts";
 import { addressesOf, type HostLog, type HostSettings } from "./host.ts";
 import type { HostState } from "./shared-state.ts";
-import type { PeerReport, Survey } from "./survey.ts";
+import type { PeerReport, HostSurvey } from "./survey.ts";
 
 interface FoundingParts {
   readonly settings: HostSettings;
@@ -25,7 +25,11 @@ export const initialReplicas = ({ replicas, peers }: Pick<HostSettings, "replica
   replicas ?? (peers.length > 1 ? 1 : 0);
 
 /** Performs the next stage of the formation, if that is this host's task. Returns what the host waits for. */
-export async function advanceFounding(parts: FoundingParts, survey: Survey, own: HostState): Promise<string> {
+export async function advanceFounding(
+  parts: FoundingParts,
+  survey: HostSurvey,
+  own: HostState,
+): Promise<string> {
   const { settings, ask } = parts;
   const obstacle = findObstacle(settings, survey, own);
   if (obstacle !== undefined) return obstacle;
@@ -43,7 +47,7 @@ export async function advanceFounding(parts: FoundingParts, survey: Survey, own:
 
 function findObstacle(
   settings: HostSettings,
-  { peers, silentPeers, self }: Survey,
+  { peers, silentPeers, self }: HostSurvey,
   own: HostState,
 ): string | undefined {
   if (silentPeers.length > 0)

@@ -20,7 +20,7 @@ import {
   type PeerReport,
   seesSlots,
   survey,
-  type Survey,
+  type HostSurvey,
 } from "./survey.ts";
 
 /** A member queries this many peers in a step, in rotation. */
@@ -89,7 +89,7 @@ export class Membership {
   }
 
   /** A host that is listed by name announces that name, so that the nodes can follow it to a new address. */
-  async #announceOwnName({ self, own }: Survey): Promise<void> {
+  async #announceOwnName({ self, own }: HostSurvey): Promise<void> {
     const hostname = self?.listed.host;
     if (hostname === undefined || !canAnnounce(hostname)) return;
     const unnamed = own.filter(({ view }) => view.myself.hostname === undefined);
@@ -103,7 +103,7 @@ export class Membership {
   }
 
   /** A removed node keeps its old view, so only other nodes can show that it was removed. */
-  #findRemoved({ own, peers }: Survey): void {
+  #findRemoved({ own, peers }: HostSurvey): void {
     const members = peers.filter(isMember);
     const owners = own.filter(({ view }) => view.myself.slots.length > 0);
     const witnesses = this.parts.settings.peers.length > 1 ? members : [...members, ...owners];
@@ -117,7 +117,7 @@ export class Membership {
   }
 
   /** Introduces the new nodes and removes the nodes that they replace. Returns what the host waits for. */
-  async #join(found: Survey, nodes: readonly NodeReport[]): Promise<string | undefined> {
+  async #join(found: HostSurvey, nodes: readonly NodeReport[]): Promise<string | undefined> {
     const { network, record } = this.parts;
     const seed = chooseSeed(found, nodes);
     if (typeof seed === "string") return seed;
@@ -144,7 +144,7 @@ export class Membership {
   }
 
   /** A host that has a place in the cluster, its own or a predecessor's, does not take that of an unlisted host too. */
-  #findReplaced(view: NodeView, found: Survey): NodeLine[] {
+  #findReplaced(view: NodeView, found: HostSurvey): NodeLine[] {
     const { settings, record } = this.parts;
     const predecessors = findPredecessors(view, settings, found);
     if (predecessors.length > 0 && !record.current.hasPredecessor) record.update({ hasPredecessor: true });
@@ -181,7 +181,7 @@ export class Membership {
 const isMember = (peer: PeerReport): boolean =>
   seesSlots(peer) && (peer.state?.phase ?? "member") === "member";
 
-function hasCluster({ own, peers }: Survey): boolean {
+function hasCluster({ own, peers }: HostSurvey): boolean {
   const hasSeen = peers.some((peer) =>
     peer.state === undefined ? seesSlots(peer) : peer.state.phase !== "new",
   );
@@ -189,14 +189,14 @@ function hasCluster({ own, peers }: Survey): boolean {
 }
 
 /** Returns undefined if no host has chosen a number, as on a single host or in a cluster that other tools have formed. */
-function replicasOfCluster(settings: HostSettings, { peers }: Survey): number | undefined {
+function replicasOfCluster(settings: HostSettings, { peers }: HostSurvey): number | undefined {
   const known = peers.find(({ state }) => state?.phase !== "new" && state?.replicas !== undefined);
   const hasDefault = settings.peers.length > 1 && peers.every(({ state }) => state !== undefined);
   return settings.replicas ?? known?.state?.replicas ?? (hasDefault ? initialReplicas(settings) : undefined);
 }
 
 /** Returns the node through which the new nodes join, or the reason why there is none. */
-function chooseSeed({ peers }: Survey, own: readonly NodeReport[]): NodeReport | string {
+function chooseSeed({ peers }: HostSurvey, own: readonly NodeReport[]): NodeReport | string {
   const usable = peers.filter(({ state }) => state?.phase !== "removed");
   const members = usable.filter(({ state }) => state?.phase === "member");
   const candidates = [...members, ...usable, ...own].filter(seesSlots);

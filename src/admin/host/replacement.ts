@@ -2,20 +2,20 @@
 import type { Request } from "../formation/plan.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
 import type { HostSettings } from "./host.ts";
-import { idOf, knows, type NodeReport, type Survey } from "./survey.ts";
+import { idOf, knows, type NodeReport, type HostSurvey } from "./survey.ts";
 
 /**
  * Returns the unreachable nodes that had this host's hostname or address.
  * @param view the view of a cluster member
  */
-export function findPredecessors(view: NodeView, settings: HostSettings, survey: Survey): NodeLine[] {
+export function findPredecessors(view: NodeView, settings: HostSettings, survey: HostSurvey): NodeLine[] {
   const others = otherNodes(view, survey);
   const isOnThisHost = locatorOf(settings, survey, others);
   return others.filter((line) => isUnreachable(line) && isOnThisHost(line));
 }
 
 /** If this host is listed, returns the nodes of the only failed host that is not. */
-export function findUnlistedLostHost(view: NodeView, survey: Survey): NodeLine[] {
+export function findUnlistedLostHost(view: NodeView, survey: HostSurvey): NodeLine[] {
   if (survey.self === undefined) return [];
   const others = otherNodes(view, survey);
   const listed = new Set(
@@ -47,14 +47,14 @@ export function planForgetting(own: readonly NodeReport[], members: readonly Nod
   });
 }
 
-function otherNodes({ nodes }: NodeView, { own }: Survey): NodeLine[] {
+function otherNodes({ nodes }: NodeView, { own }: HostSurvey): NodeLine[] {
   const ownIds = new Set(own.map(idOf));
   return nodes.filter(({ id, flags }) => !ownIds.has(id) && !flags.has("handshake"));
 }
 
 function locatorOf(
   { ip, ports }: HostSettings,
-  { own, peers, silentPeers }: Survey,
+  { own, peers, silentPeers }: HostSurvey,
   others: readonly NodeLine[],
 ): (line: NodeLine) => boolean {
   const firstPort = ports[0]!;

@@ -33,7 +33,7 @@ export interface SilentPeer {
   readonly reason: string;
 }
 
-export interface Survey {
+export interface HostSurvey {
   /** The own nodes that answer. A node that is loading its data does not. */
   readonly own: readonly NodeReport[];
   /** The listed peers that answer, except this host. */
@@ -62,7 +62,7 @@ export async function survey(
   network: Network,
   settings: HostSettings,
   listed: readonly Address[],
-): Promise<Survey> {
+): Promise<HostSurvey> {
   const [ownReports, answers] = await Promise.all([
     Promise.all(addressesOf(settings).map((address) => tryReport(network.ask, address))),
     Promise.all(listed.map((peer) => queryPeer(network, peer))),

@@ -27,7 +27,7 @@ import type { PlacedNode } from "../placement/model.ts";
 import { readPlacement } from "../placement/survey.ts";
 import { placementWarnings } from "../placement/texts.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
-import { type Survey, surveyCluster } from "../reshard/survey.ts";
+import { type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 import { infoFields, otherDatabasesIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
@@ -121,7 +121,7 @@ async function requireOnlyDatabaseZero(node: LiveNode): Promise<void> {
 }
 
 /** Returns the survey as it will be once the new node has joined. */
-async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
+async function surveyWithNode(survey: SlotSurvey, node: LiveNode): Promise<SlotSurvey> {
   const { host } = node.target;
   const ip = (await resolveHost(host)) ?? host;
   const line: NodeLine = { ...node.initialView.myself, ip };
@@ -131,7 +131,7 @@ async function surveyWithNode(survey: Survey, node: LiveNode): Promise<Survey> {
 }
 
 async function masterFor(
-  { nodes, nameOf }: Survey,
+  { nodes, nameOf }: SlotSurvey,
   placed: readonly PlacedNode[],
   line: NodeLine,
   masterName: string,
@@ -154,7 +154,7 @@ async function masterFor(
 /** Introduces the node with CLUSTER MEET, and waits until all nodes know each other. */
 async function meet(
   cluster: LiveCluster,
-  { nodes }: Survey,
+  { nodes }: SlotSurvey,
   node: LiveNode,
   dialogue: Dialogue,
 ): Promise<void> {
@@ -180,7 +180,7 @@ async function meet(
 async function replicate(
   node: LiveNode,
   master: string,
-  { nameOf }: Survey,
+  { nameOf }: SlotSurvey,
   dialogue: Dialogue,
 ): Promise<void> {
   await node.ask("CLUSTER", "REPLICATE", master);

@@ -16,7 +16,7 @@ import { untilInSync } from "../placement/sync.ts";
 import { remainingProblems } from "../placement/texts.ts";
 import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
-import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
+import { requireNoOpenSlots, type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { missingReplicas } from "../reshard/transfer/obstacles.ts";
 import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
 import { rejoinWarnings } from "./rejoining.ts";
@@ -40,7 +40,7 @@ export function findHost(nodes: readonly NodeLine[], text: string): readonly Nod
 
 export async function drainHost(
   cluster: LiveCluster,
-  survey: Survey,
+  survey: SlotSurvey,
   lines: readonly NodeLine[],
   options: Options,
   dialogue: Dialogue,
@@ -107,7 +107,7 @@ export async function drainHost(
  */
 async function findRefusingMasters(
   cluster: LiveCluster,
-  { masters }: Survey,
+  { masters }: SlotSurvey,
   dissolved: readonly string[],
 ): Promise<string[]> {
   const ids = masters.map(({ id }) => id).filter((id) => !dissolved.includes(id));

@@ -8,7 +8,7 @@ import { makePlan } from "../reshard/planning.ts";
 import { mastersOf } from "../reshard/rebalance.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
-import type { Survey } from "../reshard/survey.ts";
+import type { SlotSurvey } from "../reshard/survey.ts";
 
 /**
  * Plans to move all slots of these nodes to the other masters of the survey.
@@ -16,7 +16,7 @@ import type { Survey } from "../reshard/survey.ts";
  */
 export async function planEmptying(
   cluster: LiveCluster,
-  survey: Survey,
+  survey: SlotSurvey,
   ids: readonly string[],
   options: Options,
   dialogue: Dialogue,
@@ -38,7 +38,7 @@ export const areEmptied = ({ nodes }: Pick<NodeView, "nodes">, ids: readonly str
   nodes.every(({ id, slots }) => !ids.includes(id) || slots.length === 0);
 
 /** Throws if another node is down: it would miss CLUSTER FORGET, and later gossip the drained nodes back. */
-export function requireAllAlive(others: readonly NodeLine[], { nameOf }: Survey, name: string): void {
+export function requireAllAlive(others: readonly NodeLine[], { nameOf }: SlotSurvey, name: string): void {
   const absent = others.find((each) => !isAlive(each));
   if (absent === undefined) return;
   throw new OperatorError(

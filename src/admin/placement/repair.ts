@@ -4,7 +4,7 @@ import { count } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
-import { requireNoOpenSlots, type Survey, surveyCluster } from "../reshard/survey.ts";
+import { requireNoOpenSlots, type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { findNewMasters, planPlacement } from "./planner.ts";
 import { checkReplicaMemory } from "./replica-memory.ts";
@@ -32,7 +32,7 @@ export class Repair {
 
   constructor(
     private readonly cluster: LiveCluster,
-    private readonly survey: Survey,
+    private readonly survey: SlotSurvey,
     private readonly nodes: readonly PlacedNode[],
     private readonly options: RepairOptions,
   ) {

@@ -2,7 +2,7 @@
 import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
 import { Capacity } from "../reshard/memory/capacity.ts";
 import { receivedBy, type SlotMove } from "../reshard/slot-plan.ts";
-import { measureBytes, type Survey } from "../reshard/survey.ts";
+import { measureBytes, type SlotSurvey } from "../reshard/survey.ts";
 
 /**
  * Rejects with a CapacityError if the data does not fit. Returns warnings for the plan.
@@ -11,7 +11,7 @@ import { measureBytes, type Survey } from "../reshard/survey.ts";
  */
 export async function checkReplicaMemory(
   cluster: LiveCluster,
-  survey: Survey,
+  survey: SlotSurvey,
   newMasters: ReadonlyMap<string, string>,
   moves: readonly SlotMove[],
   allowEviction: boolean | undefined,

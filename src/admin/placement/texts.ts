@@ -1,11 +1,11 @@
 // Describes placement steps and violations to the operator.
 import { count, countOf } from "../counts.ts";
-import type { Survey } from "../reshard/survey.ts";
+import type { SlotSurvey } from "../reshard/survey.ts";
 import { type PlacedNode, shardsOf, type Step } from "./model.ts";
 import { domainNamesOf } from "./survey.ts";
 import { findViolations, type Violation } from "./violations.ts";
 
-type Names = Pick<Survey, "nodes" | "nameOf">;
+type Names = Pick<SlotSurvey, "nodes" | "nameOf">;
 
 /** Fewer domains, or fewer masters, cannot have a majority after the loss of one. */
 const MIN_FOR_MAJORITY = 3;

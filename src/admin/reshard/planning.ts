@@ -12,7 +12,7 @@ import { applyMoves, type Master } from "./slot-plan.ts";
 import { Capacity } from "./memory/capacity.ts";
 import { fitMoves } from "./memory/fitting.ts";
 import { ONE_PER_SLOT, planMoves } from "./size/planner.ts";
-import { measureBytes, measureKeys, type Survey } from "./survey.ts";
+import { measureBytes, measureKeys, type SlotSurvey } from "./survey.ts";
 
 /** The cluster received too few requests for a plan by load. */
 export class IdleClusterError extends OperatorError {}
@@ -20,7 +20,7 @@ export class IdleClusterError extends OperatorError {}
 /** Rejects with an OperatorError if the data does not fit the targets. */
 export async function makePlan(
   cluster: LiveCluster,
-  survey: Survey,
+  survey: SlotSurvey,
   current: readonly Master[],
   { by, windowMs = DEFAULT_WINDOW_MS, allowEviction }: Options,
   dialogue: Dialogue,
@@ -40,7 +40,7 @@ export async function makePlan(
 
 async function planBySize(
   cluster: LiveCluster,
-  survey: Survey,
+  survey: SlotSurvey,
   masters: readonly Master[],
   by: Exclude<Measure, "load">,
   allowEviction: boolean | undefined,

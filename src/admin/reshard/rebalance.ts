@@ -8,7 +8,7 @@ import type { Options } from "./operation.ts";
 import { IdleClusterError, makePlan } from "./planning.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
-import { type Survey, surveyCluster } from "./survey.ts";
+import { type SlotSurvey, surveyCluster } from "./survey.ts";
 
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, dialogue);
@@ -30,7 +30,7 @@ export async function rebalance(cluster: LiveCluster, options: Options, dialogue
  * @param roleOf returns whether a master may give slots, take slots, or both
  */
 export async function mastersOf(
-  { masters, nodes }: Survey,
+  { masters, nodes }: SlotSurvey,
   options: Options,
   roleOf: (id: string) => Master["role"] = () => "both",
 ): Promise<Master[]> {

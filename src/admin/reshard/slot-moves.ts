@@ -12,7 +12,7 @@ import { requireMoveAccess } from "./permissions.ts";
 import { isAlive, type LiveCluster, NodeReplyError } from "../live-cluster.ts";
 import { ONE_PER_SLOT } from "./size/planner.ts";
 import { applyMoves, splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
-import type { Survey } from "./survey.ts";
+import type { SlotSurvey } from "./survey.ts";
 import { count, countOf } from "../counts.ts";
 import { duration, moveText, planTable, progressOf, rangesText } from "./texts.ts";
 import { exportSlots, importSlots, IncompleteMigration, type OnProgress } from "./transfer/atomic.ts";
@@ -69,7 +69,7 @@ export class SlotMoves {
 
   constructor(
     private readonly cluster: LiveCluster,
-    private readonly survey: Survey,
+    private readonly survey: SlotSurvey,
     private readonly masters: readonly Master[],
     private readonly dialogue: Dialogue,
     private readonly plan: Plan,

@@ -11,7 +11,7 @@ import { countKeys } from "../slot-stats.ts";
 import type { SlotMove } from "./slot-plan.ts";
 import { untilNoMigrations } from "./transfer/running.ts";
 
-export interface Survey {
+export interface SlotSurvey {
   readonly nodes: readonly NodeLine[];
   /** The masters that are not marked as failed, including those without slots. */
   readonly masters: readonly NodeLine[];
@@ -28,7 +28,7 @@ export interface Survey {
  * Waits for running migrations, then queries all masters. Rejects if the cluster needs repair first. The slots
  * count as empty until they are measured.
  */
-export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): Promise<Survey> {
+export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): Promise<SlotSurvey> {
   const { view, unfinished } = await untilNoMigrations(cluster, dialogue);
   const nodes = view.nodes.length === 1 ? [onlyNode(cluster, view)] : view.nodes;
   const nameOf = namesOf(nodes);
@@ -46,7 +46,7 @@ export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): P
  * Throws an OperatorError if a key-by-key migration was interrupted. For operations that do not finish it with
  * `SlotMoves`: a failover would hide the keys that have already moved.
  */
-export function requireNoOpenSlots({ unfinished: [move], nameOf }: Survey): void {
+export function requireNoOpenSlots({ unfinished: [move], nameOf }: SlotSurvey): void {
   if (move === undefined) return;
   throw new OperatorError(
     `slot ${move.slots[0]} of ${nameOf(move.source)} has an unfinished key-by-key migration: finish it with slotmesh rebalance`,
@@ -54,7 +54,7 @@ export function requireNoOpenSlots({ unfinished: [move], nameOf }: Survey): void
 }
 
 /** Fills in a survey's `keys`. */
-export async function measureKeys(cluster: LiveCluster, { masters, keys }: Survey): Promise<void> {
+export async function measureKeys(cluster: LiveCluster, { masters, keys }: SlotSurvey): Promise<void> {
   await Promise.all(
     masters.map(async ({ id, slots }) => {
       for (const [slot, count] of await countKeys(cluster.node(id), slots)) keys[slot] = count;
@@ -63,7 +63,10 @@ export async function measureKeys(cluster: LiveCluster, { masters, keys }: Surve
 }
 
 /** Fills in a survey's `bytes`, after `measureKeys`. This can take seconds. */
-export async function measureBytes(cluster: LiveCluster, { masters, keys, bytes }: Survey): Promise<void> {
+export async function measureBytes(
+  cluster: LiveCluster,
+  { masters, keys, bytes }: SlotSurvey,
+): Promise<void> {
   await Promise.all(
     masters.map(async ({ id, slots }) => {
       const used = slotsIn(slots).filter((slot) => keys[slot]! > 0);

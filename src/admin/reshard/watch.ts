@@ -13,7 +13,7 @@ import { DEFAULT_WINDOW_MS, type Options } from "./operation.ts";
 import { resolveWeights } from "./rebalance.ts";
 import { type Plan, SlotMoves } from "./slot-moves.ts";
 import type { Master, SlotMove } from "./slot-plan.ts";
-import { measureKeys, requireNoOpenSlots, type Survey, surveyCluster } from "./survey.ts";
+import { measureKeys, requireNoOpenSlots, type SlotSurvey, surveyCluster } from "./survey.ts";
 
 const RETRY_MS = 1000;
 
@@ -111,7 +111,7 @@ class Watcher {
     return slots.every((slot) => own.some((move) => move.slots.includes(slot)));
   }
 
-  async #execute(survey: Survey, masters: readonly Master[], plan: Plan): Promise<void> {
+  async #execute(survey: SlotSurvey, masters: readonly Master[], plan: Plan): Promise<void> {
     const moves = new SlotMoves(this.cluster, survey, masters, this.dialogue, plan);
     await moves.check();
     this.dialogue.printLine(moves.text);
@@ -124,7 +124,7 @@ class Watcher {
   }
 
   /** Waits for running migrations, including those of other operators. Rejects if any node is unreachable. */
-  async #surveyIfHealthy(): Promise<Survey> {
+  async #surveyIfHealthy(): Promise<SlotSurvey> {
     const survey = await surveyCluster(this.cluster, this.dialogue);
     if (survey.nodes.length === 1) throw new OperatorError("the cluster has only one node");
     this.#members = survey.nodes;
@@ -135,7 +135,7 @@ class Watcher {
     );
   }
 
-  #mastersOf({ masters, nodes }: Survey): Master[] {
+  #mastersOf({ masters, nodes }: SlotSurvey): Master[] {
     return masters.map(({ id, slots }) => {
       const [weight = 1] = shardOf(nodes, id).flatMap((member) => this.settings.weights.get(member) ?? []);
       return { id, slots, weight, role: "both" };

@@ -2,7 +2,7 @@
 // because Redis and Valkey have directives that slotmesh lacks.
 import { Config, isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
-import { escapeBytes } from "../keys/key-text.ts";
+import { escapeBytes } from "../key-text.ts";
 import { OperatorError } from "../operator-error.ts";
 
 /** The directives that identify a node, or that name its addresses, ports or files. */

@@ -7,7 +7,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
-import { RestartPolicy } from "../../admin/restart-policy.ts";
+import { RestartPolicy } from "../../launch/restart-policy.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";

@@ -6,7 +6,7 @@ import type { Login } from "../../admin/users/login.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { columns } from "../../admin/table.ts";
 import { inColour } from "../../io/terminal.ts";
-import { type Endpoint, environmentLines } from "../rest/endpoint.ts";
+import { type RestAccess, environmentLines } from "../rest/endpoint.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ready } from "./formation.ts";
 
@@ -23,7 +23,7 @@ export interface Announcement {
   /** The dashboard's URL. Undefined without `--dashboard`. */
   readonly dashboard?: string | undefined;
   /** Undefined without `--rest`. */
-  readonly rest?: Endpoint | undefined;
+  readonly rest?: RestAccess | undefined;
   /** Returns the PID of the node on a port, or undefined if this command did not start that node. */
   readonly pidOf: (port: number) => number | undefined;
 }

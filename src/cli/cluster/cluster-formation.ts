@@ -7,10 +7,10 @@ import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { withBusPorts } from "./ports.ts";
-import { join, untilHealthy } from "../../admin/join.ts";
-import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
+import { join, untilHealthy } from "../../launch/join.ts";
+import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../../admin/takeover.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../../launch/takeover.ts";
 
 /** Time allowed for a failover, in addition to the time that failure detection takes. */
 const FAILOVER_TIMEOUT_MS = 5000;

@@ -1,5 +1,5 @@
 // Starts the dashboard of `slotmesh cluster --dashboard`, with the supervisor's credentials and faults.
-import type { NodeAddress } from "../../admin/monitor/source.ts";
+import type { NodeAddress } from "../../monitor/source.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { Dashboard } from "../../http/dashboard.ts";
 import { type Faults, RESTART_SAFELY } from "../chaos/faults.ts";

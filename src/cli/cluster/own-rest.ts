@@ -1,5 +1,5 @@
 // Starts the HTTP API of `slotmesh cluster --rest`. A token without a user has the supervisor's credentials.
-import { masterName } from "../../admin/sentinel-files.ts";
+import { masterName } from "../../launch/sentinel-files.ts";
 import type { RestBackend, ServerAccess } from "../../http/rest/options.ts";
 import { accessOf } from "../../http/rest/target-access.ts";
 import { RestService } from "../rest/service.ts";

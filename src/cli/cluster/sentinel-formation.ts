@@ -4,13 +4,19 @@ import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from ".
 import { nowMs, pause } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { NOT_PROMOTED } from "../../admin/takeover.ts";
+import { NOT_PROMOTED } from "../../launch/takeover.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import { type CommandLink, tryQuery } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
-import { makeNodeConfiguration, makeNodeDirectories } from "../../admin/node-directories.ts";
-import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "../../admin/sentinel-files.ts";
+import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
+import {
+  majorityOf,
+  masterName,
+  savedMasters,
+  sentinelFile,
+  setMaster,
+} from "../../launch/sentinel-files.ts";
 import {
   type ReplicationGroup,
   replicationGroupOf,

@@ -1,5 +1,5 @@
 // Validates the directives that all nodes of `slotmesh cluster` or `slotmesh host` share.
-import { listenerDirectives } from "../../admin/local-tls.ts";
+import { listenerDirectives } from "../../launch/local-tls.ts";
 import { commandTable } from "../../commands/families.ts";
 import { argumentOf, readArguments } from "../../config/arguments.ts";
 import type { Config } from "../../config/config.ts";

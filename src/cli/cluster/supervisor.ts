@@ -48,7 +48,7 @@ import { RestartLimiter } from "./restarts.ts";
 import type { RunningNode } from "../running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { provideCertificates } from "../../admin/local-tls.ts";
+import { provideCertificates } from "../../launch/local-tls.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";

@@ -1,6 +1,6 @@
 // Implements `slotmesh backup`.
-import { backUp } from "../../admin/copy/backup/backup.ts";
-import { ValueDecoder } from "../../admin/copy/source/values.ts";
+import { backUp } from "../../copy/backup/backup.ts";
+import { ValueDecoder } from "../../copy/source/values.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
 import { runCopyCommand } from "./command.ts";

@@ -1,5 +1,5 @@
 // What `slotmesh backup`, `restore`, `import` and `verify` share: flags, output, errors and the exit status.
-import { Selection } from "../../admin/copy/selection.ts";
+import { Selection } from "../../copy/selection.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { every } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";

@@ -1,5 +1,5 @@
 // The terminal side of `slotmesh import --follow` after the first copy: status lines, and Ctrl-C.
-import type { FollowStatus, LoopOptions } from "../../admin/copy/follow/loop.ts";
+import type { FollowStatus, LoopOptions } from "../../copy/follow/loop.ts";
 import { count } from "../../admin/counts.ts";
 import { sizeText } from "../../admin/reshard/texts.ts";
 import { monotonicMs } from "../../io/clock.ts";

@@ -1,6 +1,6 @@
 // Implements `slotmesh import`.
-import type { Method } from "../../admin/copy/import/model.ts";
-import { importData } from "../../admin/copy/import/operation.ts";
+import type { Method } from "../../copy/import/model.ts";
+import { importData } from "../../copy/import/operation.ts";
 import { readServer } from "../command-line/connection.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
 import { startFollowing } from "./following.ts";

@@ -1,5 +1,5 @@
 // Implements `slotmesh restore`.
-import { restore } from "../../admin/copy/restore/restore.ts";
+import { restore } from "../../copy/restore/restore.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
 import { usageError } from "../command-line/flags.ts";

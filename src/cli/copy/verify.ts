@@ -1,6 +1,6 @@
 // Implements `slotmesh verify`.
-import type { Place } from "../../admin/copy/verify/sides.ts";
-import { DEFAULT_LIMIT, MAX_LIMIT, verify } from "../../admin/copy/verify/verify.ts";
+import type { Place } from "../../copy/verify/sides.ts";
+import { DEFAULT_LIMIT, MAX_LIMIT, verify } from "../../copy/verify/verify.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { exists } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";

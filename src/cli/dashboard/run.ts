@@ -1,5 +1,5 @@
 // Implements `slotmesh dashboard`: serves the dashboard for a running server, cluster or Sentinel set until Ctrl-C.
-import { type Credentials, discover } from "../../admin/monitor/discovery.ts";
+import { type Credentials, discover } from "../../monitor/discovery.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { Dashboard } from "../../http/dashboard.ts";
 import { environmentBytes, exit, onSignal, print, printError } from "../../io/process.ts";

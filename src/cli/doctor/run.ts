@@ -1,6 +1,6 @@
 // Implements `slotmesh doctor`: reports what would take a running cluster down.
 import { diagnose } from "../../admin/doctor/diagnosis.ts";
-import type { Survey } from "../../admin/doctor/facts.ts";
+import type { DoctorSurvey } from "../../admin/doctor/facts.ts";
 import { TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
 import { ClusterSurveyor, surveyServer } from "../../admin/doctor/survey.ts";
 import { errorReplyOf, type LiveCluster } from "../../admin/live-cluster.ts";
@@ -30,7 +30,7 @@ export async function runDoctor(args: readonly string[]): Promise<void> {
   }
 }
 
-async function survey(entry: Target): Promise<Survey> {
+async function survey(entry: Target): Promise<DoctorSurvey> {
   let cluster: LiveCluster;
   try {
     cluster = await connectCluster(entry, TIMEOUT_MS);

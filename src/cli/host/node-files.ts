@@ -7,7 +7,7 @@
 // So a start removes the copies of the settings that have changed in common.conf: the latest change wins.
 import { memoryDirectives } from "../../admin/host/sizing.ts";
 import type { StoppedNode } from "../../admin/host/safe-start.ts";
-import { makeNodeConfiguration } from "../../admin/node-directories.ts";
+import { makeNodeConfiguration } from "../../launch/node-directories.ts";
 import { parseView } from "../../admin/node-view.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Config } from "../../config/config.ts";

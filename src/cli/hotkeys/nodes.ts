@@ -1,6 +1,6 @@
 // Finds the nodes that `slotmesh hotkeys` queries.
-import type { NodeFailure } from "../../admin/keys/model.ts";
-import type { NamedNode } from "../../admin/keys/node-queries.ts";
+import type { NodeFailure } from "../../monitor/keys/model.ts";
+import type { NamedNode } from "../../monitor/keys/node-queries.ts";
 import { LiveCluster, namesOf, NodeReplyError } from "../../admin/live-cluster.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -8,14 +8,14 @@ import { CLUSTER_DISABLED } from "../../resp/errors.ts";
 
 const REPLY_TIMEOUT_MS = 3000;
 
-export interface Deployment {
+export interface QueriedNodes {
   readonly isCluster: boolean;
   readonly nodes: readonly NamedNode[];
   readonly unreachable: readonly NodeFailure[];
 }
 
 /** Returns the masters and replicas of the cluster of `entry`, or only `entry` if it is a standalone server. */
-export async function findNodes(entry: Target): Promise<Deployment> {
+export async function findNodes(entry: Target): Promise<QueriedNodes> {
   try {
     const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);
     return await membersOf(cluster).finally(() => cluster.close());
@@ -25,7 +25,7 @@ export async function findNodes(entry: Target): Promise<Deployment> {
   }
 }
 
-async function membersOf(cluster: LiveCluster): Promise<Deployment> {
+async function membersOf(cluster: LiveCluster): Promise<QueriedNodes> {
   const lines = cluster.entry.initialView.nodes.filter(({ flags }) => !flags.has("handshake"));
   const nameOf = namesOf(lines);
   const members = await Promise.all(

@@ -1,9 +1,9 @@
 // Formats the result of `slotmesh hotkeys`.
 import { grouped } from "../../admin/counts.ts";
-import { unescapeBytes } from "../../admin/keys/key-text.ts";
-import type { HotKey, Merged } from "../../admin/keys/model.ts";
+import { unescapeBytes } from "../../admin/key-text.ts";
+import type { HotKey, Merged } from "../../monitor/keys/model.ts";
 import { columns } from "../../admin/table.ts";
-import { slotOf } from "../../proxy/routing/slots.ts";
+import { slotOf } from "../../client/slots.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 
 const MAX_COLUMN_WIDTH = 60;

@@ -3,7 +3,7 @@ import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts"
 import { RestServer } from "../../http/rest/server.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { Endpoint } from "./endpoint.ts";
+import type { RestAccess } from "./endpoint.ts";
 import type { TokenEntry } from "./tokens.ts";
 
 /** Equal for two entries that differ only in their line. */
@@ -37,7 +37,7 @@ export class RestService {
     }
   }
 
-  get endpoint(): Endpoint {
+  get endpoint(): RestAccess {
     return { url: this.server.url, token: this.#randomToken };
   }
 

@@ -82,7 +82,7 @@ function messageLines(counts: MessageCounts, direction: "sent" | "received"): Fi
 
 // --- SLOTS and SHARDS ---
 
-export interface Endpoint {
+export interface SlotsNode {
   /** Undefined is sent as null, which means that clients keep the host they connected to. */
   readonly host: string | undefined;
   readonly port: number;
@@ -93,7 +93,7 @@ export interface Endpoint {
 
 /** One entry of CLUSTER SLOTS: a slot range and the nodes that serve it, master first. */
 export interface SlotEntry extends SlotRange {
-  readonly nodes: readonly Endpoint[];
+  readonly nodes: readonly SlotsNode[];
 }
 
 export function listSlots(state: State, client?: ClientOrigin): SlotEntry[] {
@@ -127,7 +127,7 @@ function offsetOf(state: State, node: ClusterNode): number {
   return node === state.myself ? state.replication.offset : node.replicationOffset;
 }
 
-function endpointOf(state: State, node: ClusterNode, client?: ClientOrigin): Endpoint {
+function endpointOf(state: State, node: ClusterNode, client?: ClientOrigin): SlotsNode {
   const { preferredEndpoint: preferred } = state.options;
   const metadata: [string, string][] = [];
   if (preferred !== "ip") metadata.push(["ip", ipFor(node, client)]);
@@ -159,13 +159,17 @@ export interface ShardNode {
 }
 
 /** One entry of CLUSTER SHARDS: a master with its replicas, and the slots they serve. */
-export interface Shard {
+export interface ShardsEntry {
   readonly slots: readonly SlotRange[];
   readonly nodes: readonly ShardNode[];
 }
 
 /** Redis 7.0 lists a replaced master as a shard without slots. Redis 8 lists that master in its former shard. */
-export function listShards(state: State, client?: ClientOrigin, version: CompatVersion = "7.0"): Shard[] {
+export function listShards(
+  state: State,
+  client?: ClientOrigin,
+  version: CompatVersion = "7.0",
+): ShardsEntry[] {
   const masters = state.nodes.all.filter((node) => isMaster(node) && !isInHandshake(node));
   const owners = version === "8" ? masters.filter(({ slotCount }) => slotCount > 0) : [];
   const ownerByShardId = new Map(owners.map((owner) => [state.shardIdOf(owner), owner]));

@@ -9,7 +9,7 @@ import {
   listReplicas,
   listShards,
   listSlots,
-  type Endpoint,
+  type SlotsNode,
   type ShardNode,
 } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
@@ -128,7 +128,7 @@ function localHostOf({ client }: Context): string {
   return localAddress.slice(0, localAddress.lastIndexOf(":")).replace(/^\[|\]$/g, "");
 }
 
-function writeEndpoint({ host, port, id, metadata }: Endpoint, reply: Reply): void {
+function writeEndpoint({ host, port, id, metadata }: SlotsNode, reply: Reply): void {
   reply.array(4);
   if (host === undefined) reply.null();
   else reply.bulk(host);

@@ -6,7 +6,7 @@ import { randomFraction } from "../../io/random.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { dropSpareMemories, prepareMemories } from "../../engine/instances.ts";
 import { reachableHost } from "../../admin/node-address.ts";
-import { newNodesConfs } from "../../admin/new-cluster.ts";
+import { newNodesConfs } from "../../launch/new-cluster.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
 import type { Config } from "../../config/config.ts";
 import { PortInUseError } from "../../io/serving/start-error.ts";

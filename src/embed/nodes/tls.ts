@@ -4,7 +4,7 @@ import {
   listenerDirectives,
   type LocalCertificates,
   provideCertificates,
-} from "../../admin/local-tls.ts";
+} from "../../launch/local-tls.ts";
 import { directoryOf, exists, readText } from "../../io/disk.ts";
 import { type DevCertificates, writeDevCertificates } from "../../io/tls/dev-certificates.ts";
 import type { Directives, TlsAccess } from "../api.ts";

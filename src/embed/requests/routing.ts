@@ -1,6 +1,6 @@
 // Chooses the nodes that run a request of `command()`.
 import type { CommandReply } from "../api.ts";
-import { currentMasterOf, dataNodesOf, type Deployment } from "../deployment.ts";
+import { currentMasterOf, dataNodesOf, type HandleNodes } from "../deployment.ts";
 import { EmbeddedNode } from "../nodes/node.ts";
 import { runOnCluster } from "./cluster-routing.ts";
 import { decodeReply } from "./reply.ts";
@@ -8,7 +8,7 @@ import { Request, type RequestListener } from "./request.ts";
 
 /** Runs an encoded request. Rejects with a ReplyError for an error reply. */
 export async function send(
-  target: Deployment | EmbeddedNode,
+  target: HandleNodes | EmbeddedNode,
   encoded: Uint8Array,
   listener: RequestListener,
 ): Promise<CommandReply> {

@@ -6,7 +6,7 @@ import type { SlotRange } from "../api.ts";
 import type { Conditions } from "../conditions.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
-import type { Shard, Topology } from "./topology.ts";
+import type { EmbeddedShard, Topology } from "./topology.ts";
 
 export class ClusterTopology implements Topology {
   readonly name = "cluster";
@@ -64,7 +64,7 @@ export class ClusterTopology implements Topology {
     this.#epochs = this.#describeEpochs();
   }
 
-  shards(): readonly Shard[] | string {
+  shards(): readonly EmbeddedShard[] | string {
     const running = this.nodes.filter(({ isRunning }) => isRunning);
     const recovering = running.find(({ cluster }) => cluster.state.recovery !== undefined);
     if (recovering !== undefined) return `port ${recovering.port} is recovering from a restart`;

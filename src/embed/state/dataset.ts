@@ -12,7 +12,7 @@ import { stagingName } from "../../rdb/staging-databases.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { GrowingBytes } from "../../resp/growing-bytes.ts";
 import type { SlotRange } from "../api.ts";
-import type { Shard } from "./topology.ts";
+import type { EmbeddedShard } from "./topology.ts";
 
 /** The engine loads chunks of this size on its fast path. */
 const CHUNK_BYTES = 131_072;
@@ -29,7 +29,7 @@ export class Dataset {
   readonly #databases = new Map<number, Entries>();
 
   /** Copies the keys of the shards' slots, in one step. */
-  constructor(shards: readonly Shard[]) {
+  constructor(shards: readonly EmbeddedShard[]) {
     const owners = Array.from<SnapshotSource | undefined>({ length: SLOT_COUNT });
     const databases = new Set<number>();
     let version: number = RDB_VERSION;

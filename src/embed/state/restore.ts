@@ -10,7 +10,7 @@ import { createCatchUpCheck, pollUntilMet, READY_TIMEOUT_MS } from "../nodes/rea
 import { persistData, replaceData } from "./replace-data.ts";
 import { applySettings, type Setup, transferSetup } from "./setup.ts";
 import { byKeyspace, type SavedKeyspace, type SavedState } from "./snapshot.ts";
-import type { Shard, Topology } from "./topology.ts";
+import type { EmbeddedShard, Topology } from "./topology.ts";
 import { IndexReplacement } from "./indexes.ts";
 
 /** How long a restore waits for replicas that do not belong to the handle. Such a replica may be paused. */
@@ -24,7 +24,7 @@ export class Restore {
    */
   constructor(
     private readonly topology: Topology,
-    private readonly shards: readonly Shard[],
+    private readonly shards: readonly EmbeddedShard[],
     private readonly saved: SavedState,
     private readonly initialSetup: Setup,
     private readonly requireStarted: () => void,
@@ -68,7 +68,7 @@ export class Restore {
   }
 
   /** Returns the reason why the shard cannot take its part of the snapshot, if any. */
-  #findObstacle(shard: Shard): string | undefined {
+  #findObstacle(shard: EmbeddedShard): string | undefined {
     const { master, replicas } = shard;
     const { base, execution, persistence } = master.running.layers;
     const paused = nodesOf(shard).find(({ domain }) => domain.isPaused);
@@ -111,15 +111,15 @@ export class Restore {
     ]);
   }
 
-  #keyspaceOf({ keyspace }: Shard): SavedKeyspace {
+  #keyspaceOf({ keyspace }: EmbeddedShard): SavedKeyspace {
     return this.saved.keyspaces[keyspace]!;
   }
 
-  #librariesOf(shard: Shard): readonly Uint8Array[] {
+  #librariesOf(shard: EmbeddedShard): readonly Uint8Array[] {
     return (this.saved.nodes.get(shard.master) ?? this.#keyspaceOf(shard).model).libraries;
   }
 
-  #setupOf(node: EmbeddedNode, shard: Shard): Setup {
+  #setupOf(node: EmbeddedNode, shard: EmbeddedShard): Setup {
     const { initialSetup, nodes } = this.saved;
     return (
       nodes.get(node)?.setup ??
@@ -128,10 +128,13 @@ export class Restore {
   }
 }
 
-const nodesOf = ({ master, replicas }: Shard): readonly EmbeddedNode[] => [master, ...replicas];
+const nodesOf = ({ master, replicas }: EmbeddedShard): readonly EmbeddedNode[] => [master, ...replicas];
 
 /** Waits for the replicas that other handles or processes have attached to the master. Never rejects. */
-async function untilForeignReplicasAcknowledge(shard: Shard, requireStarted: () => void): Promise<void> {
+async function untilForeignReplicasAcknowledge(
+  shard: EmbeddedShard,
+  requireStarted: () => void,
+): Promise<void> {
   const node = shard.master.running;
   const { master, offset } = node.replication;
   if (master.replicas.length <= shard.replicas.length) return;

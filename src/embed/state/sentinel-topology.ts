@@ -16,7 +16,7 @@ import {
   READY_TIMEOUT_MS,
   type UnmetCondition,
 } from "../nodes/readiness.ts";
-import type { Shard, Topology } from "./topology.ts";
+import type { EmbeddedShard, Topology } from "./topology.ts";
 
 /** The lines of a sentinel's file that describe the topology. The other lines are setup. */
 const TOPOLOGY_LINE = /^(known-|config-epoch|leader-epoch|current-epoch)/;
@@ -105,7 +105,7 @@ export class SentinelTopology implements Topology {
     this.#setup = this.#describeSetup();
   }
 
-  shards(): readonly Shard[] | string {
+  shards(): readonly EmbeddedShard[] | string {
     const failover = this.#checkNoFailover();
     if (failover !== undefined) return failover;
     return this.watched.map((shard, keyspace) => {

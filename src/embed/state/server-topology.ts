@@ -5,7 +5,7 @@ import { Conditions } from "../conditions.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
 import { describeEpoch, describeView } from "./cluster-topology.ts";
-import type { Shard, Topology } from "./topology.ts";
+import type { EmbeddedShard, Topology } from "./topology.ts";
 
 export class ServerTopology implements Topology {
   readonly name = "server";
@@ -54,7 +54,7 @@ export class ServerTopology implements Topology {
     this.#epoch = this.#describeEpoch();
   }
 
-  shards(): readonly Shard[] | string {
+  shards(): readonly EmbeddedShard[] | string {
     const { cluster } = this.node.running;
     const hasOwnSlots = cluster !== undefined && cluster.isMaster && !cluster.state.solo;
     const slots = hasOwnSlots ? slotRanges(cluster.state.myself.slots) : [ALL_SLOTS];

@@ -5,7 +5,7 @@ import type { EmbeddedNode } from "../nodes/node.ts";
 import { invalid } from "../validation/arguments.ts";
 import { Dataset } from "./dataset.ts";
 import { type Setup, setupOf } from "./setup.ts";
-import type { Shard, Topology } from "./topology.ts";
+import type { EmbeddedShard, Topology } from "./topology.ts";
 import { definitionsOf } from "./indexes.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 
@@ -36,7 +36,7 @@ const contents = new WeakMap<object, SavedState>();
 /** Copies the state of all shards. Nothing runs meanwhile, because all nodes share this thread. */
 export function takeSnapshot(
   kind: Topology["name"],
-  shards: readonly Shard[],
+  shards: readonly EmbeddedShard[],
   initialSetup: Setup,
 ): Snapshot {
   const nodes = new WeakMap<EmbeddedNode, SavedNode>();
@@ -62,8 +62,8 @@ export function readSnapshot(value: unknown): SavedState {
 }
 
 /** Groups the shards. The index of a group is the number of its keyspace. */
-export function byKeyspace(shards: readonly Shard[]): readonly (readonly Shard[])[] {
-  const groups: Shard[][] = [];
+export function byKeyspace(shards: readonly EmbeddedShard[]): readonly (readonly EmbeddedShard[])[] {
+  const groups: EmbeddedShard[][] = [];
   for (const shard of shards) (groups[shard.keyspace] ??= []).push(shard);
   return groups;
 }

@@ -13,7 +13,7 @@ import { Reset } from "./reset.ts";
 import { Restore } from "./restore.ts";
 import { type Setup, setupOf } from "./setup.ts";
 import { readSnapshot, takeSnapshot } from "./snapshot.ts";
-import type { Shard, Topology } from "./topology.ts";
+import type { EmbeddedShard, Topology } from "./topology.ts";
 
 /** How long `snapshot` and `restore` wait for a script, a restart, a failover or a slot migration to end. */
 const SETTLE_TIMEOUT_MS = 10_000;
@@ -82,7 +82,7 @@ export class State {
    */
   #withShards<T>(
     action: string,
-    work: (shards: readonly Shard[], requireStarted: () => void) => T | Promise<T>,
+    work: (shards: readonly EmbeddedShard[], requireStarted: () => void) => T | Promise<T>,
   ): Promise<T> {
     return this.inTurn(async (requireStarted) => {
       const deadlineMs = processMs() + SETTLE_TIMEOUT_MS;

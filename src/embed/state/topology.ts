@@ -4,7 +4,7 @@ import type { EmbeddedNode } from "../nodes/node.ts";
 import type { UnmetCondition } from "../nodes/readiness.ts";
 
 /** A master and its replicas, in their current roles. */
-export interface Shard {
+export interface EmbeddedShard {
   /** A running node. It is a replica only if it is a single server that replicates some other server. */
   readonly master: EmbeddedNode;
   /** The running replicas. */
@@ -41,7 +41,7 @@ export interface Topology {
    * Returns the current shards, or a description of the failover or migration that has to end first. Throws an
    * Error if a master is not running.
    */
-  shards(): readonly Shard[] | string;
+  shards(): readonly EmbeddedShard[] | string;
   /** Returns true if an injected partition separates the nodes. Default: false. */
   isPartitioned?(from: EmbeddedNode, to: EmbeddedNode): boolean;
 }

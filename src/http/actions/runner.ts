@@ -1,6 +1,6 @@
 // Runs the page's actions one at a time. All open pages see the same action.
-import type { Snapshot } from "../../admin/monitor/model.ts";
-import type { Monitor } from "../../admin/monitor/monitor.ts";
+import type { Snapshot } from "../../monitor/model.ts";
+import type { Monitor } from "../../monitor/monitor.ts";
 import { HttpError } from "../http-error.ts";
 import type { ActionRequest, ActionState } from "../protocol.ts";
 import { Action } from "./action.ts";

@@ -7,7 +7,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "../../proxy/commands.ts";
 import { Pool, waitUntilLocated } from "../../proxy/pool.ts";
-import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "../../proxy/shards/link.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "../../proxy/shards/link.ts";
 import { errorText, isError, replyWithin, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
@@ -131,7 +131,7 @@ export class Backend {
   }
 
   /** Resolves to a master's reply as a byte string. In a cluster, it is empty if the master takes long. */
-  async probe(link: Link, request: readonly Part[]): Promise<string> {
+  async probe(link: ShardLink, request: readonly Part[]): Promise<string> {
     const bytes = encodeRequest(request);
     const reply = await (isCluster(this.pool)
       ? replyWithin(PROBE_TIMEOUT_MS, link, bytes)
@@ -140,7 +140,7 @@ export class Backend {
   }
 
   /** Returns a link to a master, if possible to one that answers. */
-  anyLink(profile: ConnectionProfile): Link {
+  anyLink(profile: ConnectionProfile): ShardLink {
     if (this.#hasStopped) throw new Error("the server has stopped");
     const { shards } = this.pool.set;
     const responsive = shards.filter((shard) => !shard.isUnresponsive(PROBE_TIMEOUT_MS / 2));

@@ -1,10 +1,10 @@
 // One request to a cluster. It follows redirects, and waits for a failover if the master is unreachable.
 import { after } from "../../io/clock.ts";
 import type { ProxyClient } from "../../proxy/client.ts";
-import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
+import { type ShardLink, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
 import { RedirectingRequest, type RetryContext } from "../../proxy/shards/redirecting-request.ts";
 import type { Redirects } from "../../proxy/shards/shard-set.ts";
-import type { Shard } from "../../proxy/shards/shard.ts";
+import type { ProxyShard } from "../../proxy/shards/shard.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 
 /** After a failover, the slot map names the old master until its next refresh. */
@@ -25,7 +25,7 @@ export class ClusterRequest implements ReplyReceiver, RetryContext {
     return this.client.shardSet.redirects!;
   }
 
-  send(link: Link): void {
+  send(link: ShardLink): void {
     new RedirectingRequest(this.request, this, this, link).send();
   }
 
@@ -34,7 +34,7 @@ export class ClusterRequest implements ReplyReceiver, RetryContext {
     if (!isDisconnected) this.send(this.linkTo(shardSet.shardAt(this.slot)));
   }
 
-  linkTo(shard: Shard): Link {
+  linkTo(shard: ProxyShard): ShardLink {
     return shard.link(this.client.profile, this.client.id);
   }
 

@@ -6,7 +6,7 @@ import { HttpError } from "../http-error.ts";
 import { repliesToJson } from "./json-reply.ts";
 
 export type Format = "json" | "base64" | "resp2";
-export type Endpoint = "command" | "pipeline" | "multi-exec";
+export type RestPath = "command" | "pipeline" | "multi-exec";
 
 export interface Response {
   readonly status: number;
@@ -35,7 +35,7 @@ export function formatOf({ headers }: IncomingMessage): Format {
 }
 
 /** @param syncToken clients expect a new value in each response. Masters serve all reads, so it has no effect. */
-export function responseOf(replies: string, endpoint: Endpoint, format: Format, syncToken: number): Response {
+export function responseOf(replies: string, endpoint: RestPath, format: Format, syncToken: number): Response {
   const hasFailed = endpoint !== "pipeline" && replies[0] === "-";
   const status = hasFailed ? 400 : 200;
   const headers = {

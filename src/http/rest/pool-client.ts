@@ -5,7 +5,7 @@ import type { ClientSocket } from "../../proxy/client-socket.ts";
 import { ProxyClient } from "../../proxy/client.ts";
 import type { PendingReply } from "../../proxy/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
-import { type Link, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
+import { type ShardLink, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
 import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import type { StreamedRequest } from "../../proxy/shards/streamed-request.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
@@ -155,7 +155,7 @@ export class PoolClient extends ProxyClient {
    * Tries an empty transaction, on each node, because each has its own users. Without MULTI, the commands would
    * run one by one. Without EXEC, the shared connection would stay inside the transaction.
    */
-  override async refusalOfTransactions(link: Link): Promise<Uint8Array | undefined> {
+  override async refusalOfTransactions(link: ShardLink): Promise<Uint8Array | undefined> {
     const replies = await Promise.all(EMPTY_TRANSACTION.map((request) => sendRequest(link, request)));
     if (errorText(replies[1]!).startsWith("ERR unknown command"))
       link.close("the server has no EXEC command");
@@ -177,7 +177,7 @@ export class PoolClient extends ProxyClient {
   }
 
   override sendOn(
-    links: readonly Link[],
+    links: readonly ShardLink[],
     index: number,
     receiver: ReplyReceiver,
     bytes: Uint8Array,

@@ -8,7 +8,7 @@ import { readOnlyError } from "./commands.ts";
 import { HttpConnection, type RequestHandler } from "./connection.ts";
 import { corsHeaders, preflightResponse } from "./cors.ts";
 import { runPipeline, runTransaction, tailLength } from "./execution.ts";
-import { type Endpoint, formatOf, type Response, responseOf } from "./formats.ts";
+import { type RestPath, formatOf, type Response, responseOf } from "./formats.ts";
 import { type Command, parseCommand, parseCommands, type Words } from "./json-request.ts";
 import type { Limits } from "./options.ts";
 import type { Planner, Step } from "./planner.ts";
@@ -118,7 +118,7 @@ export class Session implements RequestHandler {
     return responseOf(replies, endpoint, format, ++this.context.syncToken);
   }
 
-  async #run(login: Login, endpoint: Endpoint, steps: readonly Step[], bodyBytes: number): Promise<string> {
+  async #run(login: Login, endpoint: RestPath, steps: readonly Step[], bodyBytes: number): Promise<string> {
     const { backend, blocked, limits } = this.context;
     const isTransaction = endpoint === "multi-exec";
     const canBlock = !isTransaction && steps.some((step) => step.kind === "request" && step.isBlocking);

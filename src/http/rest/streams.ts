@@ -6,7 +6,7 @@ import { reasonOf } from "../../io/reason.ts";
 import type { Pool } from "../../proxy/pool.ts";
 import { PubSubHub } from "../../proxy/pubsub-hub.ts";
 import { bulksOf, errorText, isError } from "../../proxy/shards/reply-collector.ts";
-import type { Shard } from "../../proxy/shards/shard.ts";
+import type { ProxyShard } from "../../proxy/shards/shard.ts";
 import { VERBS } from "../../proxy/shards/subscriber-link.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { HttpError } from "../http-error.ts";
@@ -31,7 +31,7 @@ export class EventStream {
   #unconfirmedCount = 0;
   #heartbeatAtMs = processMs() + HEARTBEAT_MS;
   #isClosed = false;
-  readonly #monitors = new Map<Shard, RespClient<Uint8Array>>();
+  readonly #monitors = new Map<ProxyShard, RespClient<Uint8Array>>();
   readonly #cleanups: (() => void)[] = [];
 
   constructor(

@@ -205,9 +205,9 @@ function rejectLongPath(path: string): void {
     throw Object.assign(new Error("the Unix socket path is too long"), { code: "EINVAL" });
 }
 
-type Endpoint = { readonly host: string; readonly port: number } | { readonly path: string };
+type SocketAddress = { readonly host: string; readonly port: number } | { readonly path: string };
 
-function connectTo<T>(endpoint: Endpoint, data: T, events: SocketEvents<T>): Attempt {
+function connectTo<T>(endpoint: SocketAddress, data: T, events: SocketEvents<T>): Attempt {
   const socket = builtin("node:net").connect({ ...PLAINTEXT_SETTINGS, ...endpoint });
   const ended = new Promise<void>((resolve, reject) => {
     socket.once("error", reject);

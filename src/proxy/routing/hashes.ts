@@ -1,6 +1,7 @@
 // Twemproxy's key hash functions, reproduced bit for bit so that every key maps to the same shard. Several of
 // them deviate from the algorithm that they are named after, or treat bytes from 0x80 up as negative, like
 // C's `char` on x86. These quirks are preserved on purpose.
+import { crc16 } from "../../client/slots.ts";
 import { crc32a } from "../../io/hash.ts";
 
 /** Hashes `bytes[from, to)` to an unsigned 32-bit integer. */
@@ -22,12 +23,6 @@ const FNV_64_PRIME_LOW = 0x000001b3;
 
 const signed = (byte: number): number => (byte << 24) >> 24;
 
-const CRC16 = Uint32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte << 8;
-  for (let bit = 0; bit < 8; bit++) crc = (crc << 1) ^ ((crc & 0x8000) === 0 ? 0 : 0x1021);
-  return crc & 0xffff;
-});
-
 const oneAtATime: Hash = (bytes, from, to) => {
   let hash = 0;
   for (let i = from; i < to; i++) {
@@ -38,16 +33,6 @@ const oneAtATime: Hash = (bytes, from, to) => {
   hash = (hash + (hash << 3)) | 0;
   hash ^= hash >>> 11;
   return (hash + (hash << 15)) >>> 0;
-};
-
-/**
- * CRC-16 without the 16-bit mask: the bits that are shifted out remain in the result's upper half. The low 16
- * bits are the usual CRC.
- */
-export const crc16: Hash = (bytes, from, to) => {
-  let crc = 0;
-  for (let i = from; i < to; i++) crc = (crc << 8) ^ CRC16[((crc >>> 8) ^ bytes[i]!) & 0xff]!;
-  return crc >>> 0;
 };
 
 /** Bits 16 to 30 of the standard CRC-32. */

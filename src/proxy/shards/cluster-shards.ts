@@ -1,7 +1,7 @@
 // The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
-import { readSlots, type SlotOwners, slotOf } from "../routing/slots.ts";
+import { readSlots, type SlotOwners, slotOf } from "../../client/slots.ts";
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
@@ -10,11 +10,11 @@ import { addressText, type Address } from "../../client/address.ts";
 import { parseRedirect } from "../../client/redirect.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
-import { type ConnectionProfile, DEFAULT_PROFILE, type Link } from "./link.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "./link.ts";
 import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
 import type { Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
-import { keyOf, Shard } from "./shard.ts";
+import { keyOf, ProxyShard } from "./shard.ts";
 import { ReplyCollector, replyWithin } from "./reply-collector.ts";
 
 /** The slot map is refreshed periodically and after a redirect or failure, but at a limited rate. */
@@ -34,10 +34,10 @@ interface NewMaster {
 }
 
 export class ClusterShards implements ShardSet, Redirects {
-  shards: readonly Shard[] = [];
+  shards: readonly ProxyShard[] = [];
   revision = 0;
   readonly redirects = this;
-  readonly slots: SlotHistory<Shard> = {
+  readonly slots: SlotHistory<ProxyShard> = {
     masterOf: (slot) => {
       const master = this.shardAt(slot);
       return master === this.#unassigned ? undefined : master;
@@ -45,23 +45,23 @@ export class ClusterShards implements ShardSet, Redirects {
     movedAtMs: new Float64Array(SLOT_COUNT),
   };
   readonly watchers = new Set<MasterWatcher>();
-  readonly #newMasters = new Map<Shard, NewMaster>();
+  readonly #newMasters = new Map<ProxyShard, NewMaster>();
   /** By slot: the master before the last move. */
-  readonly #formerMasters: (Shard | undefined)[] = Array.from({ length: SLOT_COUNT });
+  readonly #formerMasters: (ProxyShard | undefined)[] = Array.from({ length: SLOT_COUNT });
   /** All nodes, by address. */
-  readonly #nodes = new Map<string, Shard>();
+  readonly #nodes = new Map<string, ProxyShard>();
   /** The targets of scripts' redirects that are not in `#nodes`, by address. */
   readonly #unconfirmed = new Map<string, UnconfirmedNode>();
   /** By slot: the master, then its replicas. */
-  #owners: readonly (readonly Shard[])[];
+  #owners: readonly (readonly ProxyShard[])[];
   /**
    * A placeholder for the master of unassigned slots. It connects to a node that has supplied a slot map, which
    * redirects the requests if the slots have an owner by now.
    */
-  readonly #unassigned: Shard;
+  readonly #unassigned: ProxyShard;
   readonly #links = new Map<string, Links>();
   /** The removed nodes whose pending requests may still complete, and the timers that close them. */
-  readonly #retired = new Map<Shard, Timer>();
+  readonly #retired = new Map<ProxyShard, Timer>();
   readonly #clock = new ShardClock(() => this.#tick());
   #refreshedAtMs = -Infinity;
   #isRefreshing = false;
@@ -82,15 +82,15 @@ export class ClusterShards implements ShardSet, Redirects {
     this.refreshTopology();
   }
 
-  get nodes(): readonly Shard[] {
+  get nodes(): readonly ProxyShard[] {
     return [...this.#nodes.values()];
   }
 
-  get servingNodes(): readonly Shard[] {
+  get servingNodes(): readonly ProxyShard[] {
     return [...new Set(this.#owners.flat())].filter((node) => node !== this.#unassigned);
   }
 
-  get newMasters(): readonly Shard[] {
+  get newMasters(): readonly ProxyShard[] {
     return [...this.#newMasters.keys()].filter((node) => !this.shards.includes(node));
   }
 
@@ -98,7 +98,7 @@ export class ClusterShards implements ShardSet, Redirects {
     return [...this.#newMasters.values()].find(({ subscribed }) => subscribed !== undefined)?.subscribed;
   }
 
-  get #destinations(): readonly Shard[] {
+  get #destinations(): readonly ProxyShard[] {
     return [...this.nodes, this.#unassigned];
   }
 
@@ -114,11 +114,11 @@ export class ClusterShards implements ShardSet, Redirects {
     return slotOf(bytes, from, to);
   }
 
-  shardAt(partition: number): Shard {
+  shardAt(partition: number): ProxyShard {
     return this.#owners[partition]![0]!;
   }
 
-  isServedBy(slot: number, shard: Shard): boolean {
+  isServedBy(slot: number, shard: ProxyShard): boolean {
     const nodes = this.#owners[slot]!;
     // A redirect to a replica means a failover. The former master then repeats the new master's notifications.
     if (nodes[0] === shard) return !nodes.some((node) => node !== shard && this.#newMasters.has(node));
@@ -131,7 +131,7 @@ export class ClusterShards implements ShardSet, Redirects {
     const key = `${keyOf(profile)} ${connectionIndex} ${this.settings.readFrom === "any" ? n % 3 : 0}`;
     const known = this.#links.get(key);
     if (known !== undefined) return known;
-    const linkTo = (node: Shard): Link => node.link(profile, connectionIndex);
+    const linkTo = (node: ProxyShard): ShardLink => node.link(profile, connectionIndex);
     const readProfile = { ...profile, readsReplicas: true } as const;
     const writes = this.#owners.map(([master]) => linkTo(master!));
     const reads =
@@ -160,7 +160,7 @@ export class ClusterShards implements ShardSet, Redirects {
     return { shard, isAsking: kind === "ASK", subscribed: this.#newMasters.get(shard)?.subscribed };
   }
 
-  #addNewMaster(shard: Shard): void {
+  #addNewMaster(shard: ProxyShard): void {
     if (this.watchers.size === 0) return;
     const known = this.#newMasters.get(shard);
     if (known !== undefined) return void (known.redirectedAtMs = monotonicMs());
@@ -211,14 +211,14 @@ export class ClusterShards implements ShardSet, Redirects {
       this.refreshTopology();
   }
 
-  #chooseReadNode(nodes: readonly Shard[], n: number): Shard {
+  #chooseReadNode(nodes: readonly ProxyShard[], n: number): ProxyShard {
     const [master, ...replicas] = nodes;
     const readers = this.settings.readFrom === "any" || replicas.length === 0 ? nodes : replicas;
     return readers[n % readers.length] ?? master!;
   }
 
   /** Returns the node at an address that the cluster or the configuration has supplied. */
-  #node(address: Address): Shard {
+  #node(address: Address): ProxyShard {
     const name = addressText(address);
     let node = this.#nodes.get(name);
     if (node === undefined) {
@@ -230,7 +230,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   /** Returns the node at an address that a script may have supplied, and checks whether the cluster redirects there. */
-  #unconfirmedNode(address: Address, origin: RedirectOrigin): Shard {
+  #unconfirmedNode(address: Address, origin: RedirectOrigin): ProxyShard {
     const name = addressText(address);
     const node = this.#unconfirmed.get(name) ?? new UnconfirmedNode(this.#create(name, address));
     this.#unconfirmed.set(name, node);
@@ -244,9 +244,9 @@ export class ClusterShards implements ShardSet, Redirects {
     return node.shard;
   }
 
-  #create(name: string, address: Address | undefined): Shard {
+  #create(name: string, address: Address | undefined): ProxyShard {
     const now = (): number => this.#clock.nowMs;
-    return new Shard({ name, weight: 1, address }, this.settings, this.log, now, () =>
+    return new ProxyShard({ name, weight: 1, address }, this.settings, this.log, now, () =>
       this.refreshTopology(),
     );
   }
@@ -288,7 +288,7 @@ export class ClusterShards implements ShardSet, Redirects {
    * A node that was removed from the cluster or has lost its files claims all slots. Such a reply is accepted
    * only if no other node contradicts it.
    */
-  #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
+  #handleSlots(ranges: readonly SlotOwners[], sender: ProxyShard): void {
     const listsOtherNodes = ranges.some(({ nodes }) =>
       nodes.some((address) => addressText(address) !== sender.name),
     );
@@ -322,15 +322,15 @@ export class ClusterShards implements ShardSet, Redirects {
     }
   }
 
-  #closeRetired(node: Shard): void {
+  #closeRetired(node: ProxyShard): void {
     this.#retired.get(node)?.stop();
     this.#retired.delete(node);
     node.close();
   }
 
   #applySlots(ranges: readonly SlotOwners[]): void {
-    const owners: (readonly Shard[])[] = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
-    const masters = new Set<Shard>();
+    const owners: (readonly ProxyShard[])[] = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
+    const masters = new Set<ProxyShard>();
     for (const { first, last, nodes } of ranges) {
       const known = nodes.map((address) => this.#node(address));
       if (known.length === 0) continue;
@@ -363,7 +363,7 @@ export class ClusterShards implements ShardSet, Redirects {
 }
 
 /** Rejects unless the node replies with a slot map in time. */
-async function slotsOn(node: Shard): Promise<readonly SlotOwners[]> {
+async function slotsOn(node: ProxyShard): Promise<readonly SlotOwners[]> {
   const reply = await replyWithin(REPLY_TIMEOUT_MS, node.link(DEFAULT_PROFILE, 0), CLUSTER_SLOTS);
   return readSlots(reply === undefined ? null : readReply(reply), node.address?.host ?? "");
 }

@@ -10,13 +10,13 @@ import type { ConnectionProfile } from "./link.ts";
 import { SentinelDiscovery } from "./sentinel-discovery.ts";
 import type { Links, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
-import { Shard } from "./shard.ts";
+import { ProxyShard } from "./shard.ts";
 
 /** How long clients may keep using a shard set that has been replaced. */
 export const RETIRED_MS = 60_000;
 
 export class FixedShards implements ShardSet {
-  readonly shards: readonly Shard[];
+  readonly shards: readonly ProxyShard[];
   readonly revision = 0;
   readonly redirects = undefined;
   readonly slots = undefined;
@@ -38,7 +38,7 @@ export class FixedShards implements ShardSet {
     this.#distribution = new Distribution(shards, spread, md5, randomFraction);
     this.#retries = shards.map(() => undefined);
     const now = (): number => this.#clock.nowMs;
-    this.shards = shards.map((shard, i) => new Shard(shard, settings, log, now, () => this.#eject(i)));
+    this.shards = shards.map((shard, i) => new ProxyShard(shard, settings, log, now, () => this.#eject(i)));
     for (const [i, shard] of this.shards.entries()) shard.masterChangeListeners.add(() => this.#readmit(i)); // the new master may be healthy
     this.#discovery = sentinels.length === 0 ? undefined : new SentinelDiscovery(settings, this.shards, log);
     // Sentinel can change the addresses.
@@ -47,7 +47,7 @@ export class FixedShards implements ShardSet {
     if (preconnects) for (const shard of this.shards) shard.link({ protocol: 2, database }, 0).open();
   }
 
-  get nodes(): readonly Shard[] {
+  get nodes(): readonly ProxyShard[] {
     return this.shards;
   }
 
@@ -63,7 +63,7 @@ export class FixedShards implements ShardSet {
     return this.#distribution.shardOf(bytes, from, to);
   }
 
-  shardAt(partition: number): Shard {
+  shardAt(partition: number): ProxyShard {
     return this.shards[partition]!;
   }
 
@@ -98,7 +98,7 @@ export class FixedShards implements ShardSet {
     shard.ejectionCount++;
     shard.ejectedAtMs = nowMs();
     this.log.warn(
-      `Shard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
+      `ProxyShard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
     );
     this.#retries[index] = after(retryAfterMs, () => this.#readmit(index));
     this.#redistribute();
@@ -109,7 +109,7 @@ export class FixedShards implements ShardSet {
     if (retry === undefined) return;
     retry.stop();
     this.#retries[index] = undefined;
-    this.log.notice(`Shard ${this.shards[index]!.name} added back to the pool`);
+    this.log.notice(`ProxyShard ${this.shards[index]!.name} added back to the pool`);
     this.#redistribute();
   }
 

@@ -94,7 +94,7 @@ interface QueuedRequest {
   readonly receiver: ReplyReceiver;
 }
 
-export class Link {
+export class ShardLink {
   /** Number of connections established so far. A change means that state such as WATCH was lost. */
   connectionCount = 0;
   /** True while a blocking command runs, which disables the timeout. */

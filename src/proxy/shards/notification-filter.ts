@@ -5,11 +5,11 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import { type OwnSlots, readOwnSlots } from "../routing/slot-scan.ts";
-import { slotOf } from "../routing/slots.ts";
+import { slotOf } from "../../client/slots.ts";
 import { DEFAULT_PROFILE } from "./link.ts";
 import { bulksOf, isError, replyWithin } from "./reply-collector.ts";
 import type { Redirects } from "./shard-set.ts";
-import type { Shard } from "./shard.ts";
+import type { ProxyShard } from "./shard.ts";
 
 /** Includes the subkey notifications of Redis 8.8. */
 const NOTIFICATION_CHANNEL = /^__(?:sub)?key(?:space|event|spaceitem|spaceevent)@\d+__:/;
@@ -37,7 +37,7 @@ export class NotificationFilter {
   /** The notifications that wait for the node's reply. Undefined unless a query is running. */
   #backlog: Candidate[] | undefined;
 
-  constructor(private readonly shard: Shard) {}
+  constructor(private readonly shard: ProxyShard) {}
 
   add(message: Uint8Array, cluster: Redirects, deliver: () => void): void {
     const slot = slotOfNotification(message);

@@ -5,9 +5,9 @@ import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import { type ReplyReceiver, type Link, deliverReply } from "./link.ts";
+import { type ReplyReceiver, type ShardLink, deliverReply } from "./link.ts";
 import type { Redirects, RedirectTarget } from "./shard-set.ts";
-import type { Shard } from "./shard.ts";
+import type { ProxyShard } from "./shard.ts";
 import { errorText, ignoreReply } from "./reply-collector.ts";
 
 export const MAX_REDIRECTS = 16;
@@ -32,11 +32,11 @@ export function whenReady({ subscribed }: RedirectTarget, send: () => void): voi
 export interface RetryContext {
   readonly redirects: Redirects;
   /** Returns the connection to the target of a redirect. */
-  linkTo(shard: Shard): Link;
+  linkTo(shard: ProxyShard): ShardLink;
   /** Returns true if a delayed retry keeps the order of the client's requests. */
   claimRetry(): boolean;
   /** For a read from a replica: the fallback if the replica fails. */
-  readonly master?: Link | undefined;
+  readonly master?: ShardLink | undefined;
 }
 
 export class RedirectingRequest implements ReplyReceiver {
@@ -48,7 +48,7 @@ export class RedirectingRequest implements ReplyReceiver {
     private readonly request: Uint8Array,
     private readonly receiver: ReplyReceiver,
     private readonly retryContext: RetryContext,
-    private link: Link,
+    private link: ShardLink,
   ) {}
 
   send(): void {

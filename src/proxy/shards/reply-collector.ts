@@ -4,7 +4,7 @@ import { joinBytes } from "../../resp/copies.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
-import type { ReplyReceiver, Link } from "./link.ts";
+import type { ReplyReceiver, ShardLink } from "./link.ts";
 
 const LF = 10;
 const WAIT_STEP_MS = 50;
@@ -46,13 +46,13 @@ export class ReplyCollector implements ReplyReceiver {
 }
 
 /** Resolves with the complete reply, which may be an error reply. */
-export const sendRequest = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
+export const sendRequest = (link: ShardLink, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
 /** Like `sendRequest`, but resolves with undefined after `timeoutMs`. */
 export async function replyWithin(
   timeoutMs: number,
-  link: Link,
+  link: ShardLink,
   request: Uint8Array,
 ): Promise<Uint8Array | undefined> {
   let reply: Uint8Array | undefined;

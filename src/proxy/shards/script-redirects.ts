@@ -2,9 +2,9 @@
 // to that address would reveal the password, so the cluster must first confirm an unknown address.
 import { encodeRequest } from "../../resp/encode.ts";
 import { decodeRequest } from "../request-table.ts";
-import type { Link } from "./link.ts";
+import type { ShardLink } from "./link.ts";
 import { errorText, isError, sendRequest } from "./reply-collector.ts";
-import type { Shard } from "./shard.ts";
+import type { ProxyShard } from "./shard.ts";
 
 const SCRIPT_COMMAND = /^(eval|evalsha|fcall)(_ro)?$/i;
 const NOT_CONFIRMED = "a script has redirected to this address, but the cluster has not";
@@ -12,7 +12,7 @@ const NOT_CONFIRMED = "a script has redirected to this address, but the cluster 
 /** A request that has received a redirect, and the link on which it was sent. */
 export interface RedirectOrigin {
   readonly request: Uint8Array;
-  readonly link: Link;
+  readonly link: ShardLink;
 }
 
 /** Uses the request decoder, because a client's request need not be well-formed RESP. */
@@ -36,11 +36,11 @@ export class UnconfirmedNode {
   checkCount = 0;
   #allowConnections!: () => void;
 
-  constructor(readonly shard: Shard) {
+  constructor(readonly shard: ProxyShard) {
     shard.confirmation = new Promise((resolve) => (this.#allowConnections = resolve));
   }
 
-  confirm(): Shard {
+  confirm(): ProxyShard {
     this.shard.confirmation = undefined;
     this.#allowConnections();
     return this.shard;

@@ -8,7 +8,7 @@ import type { Log } from "../../io/serving/log.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { connectOptionsOf } from "./connect-options.ts";
 import { withoutArguments } from "../../resp/errors.ts";
-import type { Shard } from "./shard.ts";
+import type { ProxyShard } from "./shard.ts";
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** Each poll reconnects to unreachable sentinels, and catches failovers whose message was missed. */
@@ -25,7 +25,7 @@ export class SentinelDiscovery {
   /** Starts polling. */
   constructor(
     { sentinels, sentinelUser, sentinelPassword, sentinelTls }: PoolSettings,
-    private readonly shards: readonly Shard[],
+    private readonly shards: readonly ProxyShard[],
     private readonly log: Log,
   ) {
     const names = shards.map(({ name }) => name);

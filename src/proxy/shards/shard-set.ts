@@ -2,25 +2,25 @@
 // otherwise a shard's index. A reload creates a new set, which each client adopts between transactions.
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import type { PoolSettings } from "../config/settings.ts";
-import type { ConnectionProfile, Link } from "./link.ts";
+import type { ConnectionProfile, ShardLink } from "./link.ts";
 import type { RedirectOrigin } from "./script-redirects.ts";
-import type { Shard } from "./shard.ts";
+import type { ProxyShard } from "./shard.ts";
 
 /** The connections that clients with the same profile share. */
 export interface Links {
   /** By partition. */
-  readonly writes: readonly Link[];
+  readonly writes: readonly ShardLink[];
   /** By partition, for read-only requests. */
-  readonly reads: readonly Link[];
+  readonly reads: readonly ShardLink[];
   /** By shard. */
-  readonly all: readonly Link[];
+  readonly all: readonly ShardLink[];
 }
 
 export interface ShardSet {
   readonly settings: PoolSettings;
-  readonly shards: readonly Shard[];
+  readonly shards: readonly ProxyShard[];
   /** The shards, plus the replicas of a cluster. */
-  readonly nodes: readonly Shard[];
+  readonly nodes: readonly ProxyShard[];
   /** Number of requests that were rejected unsent, because of an unreachable shard or an unassigned slot. */
   readonly refusedCount: number;
   /** True once the shards' addresses are known. Sentinel and cluster discovery take some time. */
@@ -28,7 +28,7 @@ export interface ShardSet {
   /** Incremented when the shards or their partitions change. */
   readonly revision: number;
   partitionOf(bytes: Uint8Array, from: number, to: number): number;
-  shardAt(partition: number): Shard;
+  shardAt(partition: number): ProxyShard;
   /** @param n selects one of the shared connections; any non-negative integer */
   linksOf(profile: ConnectionProfile, n: number): Links;
   /** Closes the shared connections of a profile that no client will use again. */
@@ -36,14 +36,14 @@ export interface ShardSet {
   /** Undefined unless the shards form a cluster. */
   readonly redirects: Redirects | undefined;
   /** Undefined unless the shards form a cluster. */
-  readonly slots: SlotHistory<Shard> | undefined;
+  readonly slots: SlotHistory<ProxyShard> | undefined;
   /** Called when another set replaces this one. Pending requests still complete. */
   retire(): void;
   stop(): void;
 }
 
 export interface RedirectTarget {
-  readonly shard: Shard;
+  readonly shard: ProxyShard;
   readonly isAsking: boolean;
   /** If defined, the request must wait for this promise, so that subscribers receive its keyspace notifications. */
   readonly subscribed?: Promise<void> | undefined;
@@ -52,21 +52,21 @@ export interface RedirectTarget {
 /** Subscribes on every master, and therefore needs to learn of a new master early. */
 export interface MasterWatcher {
   /** Resolves once the subscriptions are active on the node, or after a timeout. */
-  untilSubscribed(shard: Shard): Promise<void>;
+  untilSubscribed(shard: ProxyShard): Promise<void>;
 }
 
 export interface Redirects {
   readonly watchers: Set<MasterWatcher>;
   /** The targets of redirects that the slot map does not list as masters yet. Empty without watchers. */
-  readonly newMasters: readonly Shard[];
+  readonly newMasters: readonly ProxyShard[];
   /** Defined while watchers subscribe on a new master. Requests wait, so that no notification is missed. */
   readonly subscribed: Promise<void> | undefined;
   /** Returns true if the node is the slot's master in the slot map, or was until a moment ago. */
-  isServedBy(slot: number, shard: Shard): boolean;
+  isServedBy(slot: number, shard: ProxyShard): boolean;
   /** Updates the slot map if a master has lost a slot. */
   syncMasters(): Promise<void>;
   /** The masters and replicas in the slot map. `nodes` also has the seeds, which may be other names for them. */
-  readonly servingNodes: readonly Shard[];
+  readonly servingNodes: readonly ProxyShard[];
   /**
    * Returns the target of a MOVED or ASK error, or undefined for any other error.
    * @param origin required if the error may be the reply of a script

@@ -6,7 +6,7 @@ import type { PoolSettings, ShardSettings } from "../config/settings.ts";
 import type { Address } from "../../client/address.ts";
 import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
 import type { Counts, Destination, ConnectionProfile } from "./link.ts";
-import { Link } from "./link.ts";
+import { ShardLink } from "./link.ts";
 
 /** Used if the pool has no `timeout`. */
 const CONNECT_TIMEOUT_MS = 2000;
@@ -20,11 +20,11 @@ const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
 export const keyOf = ({ protocol, database, readsReplicas, login, isReadOnly }: ConnectionProfile): string =>
   `${protocol} ${database} ${readsReplicas} ${login?.id} ${isReadOnly}`;
 
-export class Shard implements Destination {
+export class ProxyShard implements Destination {
   readonly name: string;
   address: Address | undefined;
   /** The first shard at the same address. A configuration may list one server under several names. */
-  server: Shard = this;
+  server: ProxyShard = this;
   confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,
@@ -45,8 +45,8 @@ export class Shard implements Destination {
   #handshakeLoggedAtMs = -Infinity;
   readonly masterChangeListeners = new Set<() => void>();
   /** By connection profile. */
-  readonly #sharedLinks = new Map<string, readonly Link[]>();
-  readonly #dedicatedLinks = new Set<Link>();
+  readonly #sharedLinks = new Map<string, readonly ShardLink[]>();
+  readonly #dedicatedLinks = new Set<ShardLink>();
 
   /** @param onFailureLimit called when the consecutive failures reach the pool's limit */
   constructor(
@@ -72,11 +72,14 @@ export class Shard implements Destination {
    * Returns a shared link.
    * @param n selects one of the links; any non-negative integer
    */
-  link(profile: ConnectionProfile, n: number): Link {
+  link(profile: ConnectionProfile, n: number): ShardLink {
     const key = keyOf(profile);
     let links = this.#sharedLinks.get(key);
     if (links === undefined) {
-      links = Array.from({ length: this.pool.connectionCount }, () => new Link(this, profile, this.nowMs));
+      links = Array.from(
+        { length: this.pool.connectionCount },
+        () => new ShardLink(this, profile, this.nowMs),
+      );
       if (profile.login?.isReleased !== true) this.#sharedLinks.set(key, links);
     }
     return links[n % links.length]!;
@@ -89,13 +92,13 @@ export class Shard implements Destination {
   }
 
   /** Returns a link for a single client, which must release it with `closeDedicatedLink`. */
-  openDedicatedLink(profile: ConnectionProfile): Link {
-    const link = new Link(this, profile, this.nowMs);
+  openDedicatedLink(profile: ConnectionProfile): ShardLink {
+    const link = new ShardLink(this, profile, this.nowMs);
     this.#dedicatedLinks.add(link);
     return link;
   }
 
-  closeDedicatedLink(link: Link): void {
+  closeDedicatedLink(link: ShardLink): void {
     this.#dedicatedLinks.delete(link);
     link.end();
   }
@@ -155,7 +158,8 @@ export class Shard implements Destination {
   counters(): StatsTree {
     const { counts } = this;
     const links = [...this.#all()];
-    const sum = (count: (link: Link) => number): number => links.reduce((all, link) => all + count(link), 0);
+    const sum = (count: (link: ShardLink) => number): number =>
+      links.reduce((all, link) => all + count(link), 0);
     return {
       server_eof: counts.lost,
       server_err: counts.failed,
@@ -173,11 +177,11 @@ export class Shard implements Destination {
     };
   }
 
-  *#shared(): Generator<Link> {
+  *#shared(): Generator<ShardLink> {
     for (const links of this.#sharedLinks.values()) yield* links;
   }
 
-  *#all(): Generator<Link> {
+  *#all(): Generator<ShardLink> {
     yield* this.#shared();
     yield* this.#dedicatedLinks;
   }

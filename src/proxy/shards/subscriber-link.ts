@@ -7,7 +7,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { Fifo } from "./fifo.ts";
 import type { ShardLogin } from "./link.ts";
 import { withoutArguments } from "../../resp/errors.ts";
-import type { Shard } from "./shard.ts";
+import type { ProxyShard } from "./shard.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
 export type TopicKind = (typeof TOPIC_KINDS)[number];
@@ -46,7 +46,7 @@ export class SubscriberLink {
    * @param onFailure receives an error text if the shard is unreachable or rejects AUTH; the link retries
    */
   constructor(
-    readonly shard: Shard,
+    readonly shard: ProxyShard,
     private readonly onMessage: (message: Uint8Array) => void,
     private readonly onFailure: (error: string) => void,
     private readonly login?: ShardLogin,

@@ -2,7 +2,7 @@
 // slots each, and optionally have the replicas `ra` and `rb`. The slots that tests migrate initially belong
 // to `a`.
 import { CommandLink } from "../../../src/client/command-link.ts";
-import { join } from "../../../src/admin/join.ts";
+import { join } from "../../../src/launch/join.ts";
 import { ownsSlot } from "../../support/migration/atomic-migration.ts";
 import type { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";

@@ -1,7 +1,7 @@
 // Checks that the proxy never answers for one shard in place of all: a request gets the whole answer or an error.
 import { beforeAll, describe, expect, onTestFinished, spyOn, test } from "bun:test";
 import { startCluster } from "../../../src/embed/index.ts";
-import { Link } from "../../../src/proxy/shards/link.ts";
+import { ShardLink } from "../../../src/proxy/shards/link.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { slotOf } from "../../support/load/slots.ts";
@@ -37,11 +37,11 @@ const ONE_NODE = /^ft\./;
 const QUEUED = /^(ping|echo|unwatch)$/;
 
 /** Records the requests that any proxy in this process sends to a shard, until the test ends. */
-function recordRequests(): { readonly link: Link; readonly text: string }[] {
+function recordRequests(): { readonly link: ShardLink; readonly text: string }[] {
   const sent: ReturnType<typeof recordRequests> = [];
-  const { send } = Link.prototype;
-  const spy = spyOn(Link.prototype, "send").mockImplementation(function (
-    this: Link,
+  const { send } = ShardLink.prototype;
+  const spy = spyOn(ShardLink.prototype, "send").mockImplementation(function (
+    this: ShardLink,
     receiver,
     bytes,
     from,

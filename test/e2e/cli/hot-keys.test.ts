@@ -7,7 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { type ExitResult, run, spawn } from "../../support/process.ts";
 import { MAIN, ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
-import { trackHotKeys } from "../../../src/admin/keys/hot-keys.ts";
+import { trackHotKeys } from "../../../src/monitor/keys/hot-keys.ts";
 
 const scope = fileScope();
 const START = ["HOTKEYS", "START", "METRICS", "2", "CPU", "NET"];

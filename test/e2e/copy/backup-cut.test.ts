@@ -2,10 +2,10 @@
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { readViews, requireNoFailover } from "../../../src/admin/copy/backup/topology.ts";
-import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
-import { ReplicaLink } from "../../../src/admin/copy/source/replica-link.ts";
-import { StoredBackup } from "../../../src/admin/copy/source/stored/backup.ts";
+import { readViews, requireNoFailover } from "../../../src/copy/backup/topology.ts";
+import { surveyDeployment } from "../../../src/copy/deployment.ts";
+import { ReplicaLink } from "../../../src/copy/source/replica-link.ts";
+import { StoredBackup } from "../../../src/copy/source/stored/backup.ts";
 import { LiveCluster, NodeReplyError } from "../../../src/admin/live-cluster.ts";
 import { parseView, signatureOf } from "../../../src/admin/node-view.ts";
 import { fileScope } from "../../support/cleanup.ts";

@@ -16,8 +16,8 @@ import {
 import * as nodeFs from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
-import { PsyncPostponed, ReplicaLink } from "../../../src/admin/copy/source/replica-link.ts";
-import { openStored } from "../../../src/admin/copy/source/stored/open.ts";
+import { PsyncPostponed, ReplicaLink } from "../../../src/copy/source/replica-link.ts";
+import { openStored } from "../../../src/copy/source/stored/open.ts";
 import { replaceFileSystem } from "../../../src/io/files/file-system.ts";
 import type { Part } from "../../../src/resp/encode.ts";
 import { fileScope } from "../../support/cleanup.ts";

@@ -1,8 +1,8 @@
 // Copies and compares keys between servers whose clocks differ.
 import { beforeEach, expect, test } from "bun:test";
 import { join } from "node:path";
-import { Selection } from "../../../src/admin/copy/selection.ts";
-import { verify } from "../../../src/admin/copy/verify/verify.ts";
+import { Selection } from "../../../src/copy/selection.ts";
+import { verify } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { takeBackup } from "../../support/copy/backups.ts";
 import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";

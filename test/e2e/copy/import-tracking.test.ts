@@ -1,12 +1,12 @@
 // `slotmesh import --follow` for a user denied PSYNC, and the command's status lines and signals.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
-import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
-import type { Follower } from "../../../src/admin/copy/follow/model.ts";
-import { followWithTracking } from "../../../src/admin/copy/follow/tracking/follower.ts";
-import type { ImportOptions } from "../../../src/admin/copy/import/model.ts";
-import { SelectingSink, Selection } from "../../../src/admin/copy/selection.ts";
-import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
-import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { surveyDeployment } from "../../../src/copy/deployment.ts";
+import type { Follower } from "../../../src/copy/follow/model.ts";
+import { followWithTracking } from "../../../src/copy/follow/tracking/follower.ts";
+import type { ImportOptions } from "../../../src/copy/import/model.ts";
+import { SelectingSink, Selection } from "../../../src/copy/selection.ts";
+import { ValueDecoder } from "../../../src/copy/source/values.ts";
+import { TargetWriter } from "../../../src/copy/target/writer.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { reportOf, spawnCli } from "../../support/copy/cli.ts";
 import { differences } from "../../support/copy/compare.ts";

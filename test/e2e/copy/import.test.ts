@@ -1,7 +1,7 @@
 // `slotmesh import` without --follow: both methods, narrow users, refusals, reruns and the count check.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
-import { Selection } from "../../../src/admin/copy/selection.ts";
-import { MARKER_NAME, UNFINISHED_SOURCE } from "../../../src/admin/copy/target/marker.ts";
+import { Selection } from "../../../src/copy/selection.ts";
+import { MARKER_NAME, UNFINISHED_SOURCE } from "../../../src/copy/target/marker.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { reportOf, runCli } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";

@@ -2,9 +2,9 @@
 import { beforeEach, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Selection } from "../../../src/admin/copy/selection.ts";
-import type { VerifyReport } from "../../../src/admin/copy/verify/report.ts";
-import { verify } from "../../../src/admin/copy/verify/verify.ts";
+import { Selection } from "../../../src/copy/selection.ts";
+import type { VerifyReport } from "../../../src/copy/verify/report.ts";
+import { verify } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { takeBackup } from "../../support/copy/backups.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";

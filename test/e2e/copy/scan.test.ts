@@ -1,15 +1,15 @@
 // Reading live keys with SCAN and DUMP while the source changes. The sink's `ready` creates each race.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
-import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
-import type { KeySink } from "../../../src/admin/copy/model.ts";
-import { SelectingSink, Selection } from "../../../src/admin/copy/selection.ts";
-import { NO_VALUES } from "../../../src/admin/copy/sinks.ts";
-import { KeyReader } from "../../../src/admin/copy/source/key-reader.ts";
-import { KeyListing } from "../../../src/admin/copy/source/live/key-listing.ts";
-import { withLiveMasters } from "../../../src/admin/copy/source/live/masters.ts";
-import { scanSource } from "../../../src/admin/copy/source/scan.ts";
-import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
-import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { surveyDeployment } from "../../../src/copy/deployment.ts";
+import type { KeySink } from "../../../src/copy/model.ts";
+import { SelectingSink, Selection } from "../../../src/copy/selection.ts";
+import { NO_VALUES } from "../../../src/copy/sinks.ts";
+import { KeyReader } from "../../../src/copy/source/key-reader.ts";
+import { KeyListing } from "../../../src/copy/source/live/key-listing.ts";
+import { withLiveMasters } from "../../../src/copy/source/live/masters.ts";
+import { scanSource } from "../../../src/copy/source/scan.ts";
+import { ValueDecoder } from "../../../src/copy/source/values.ts";
+import { TargetWriter } from "../../../src/copy/target/writer.ts";
 import { byteText } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { differences } from "../../support/copy/compare.ts";

@@ -1,8 +1,8 @@
 // Tests the writer against real clusters whose slots migrate or fail over during a load.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
-import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
-import { type Destination, prepareDestination } from "../../../src/admin/copy/target/destination.ts";
-import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { surveyDeployment } from "../../../src/copy/deployment.ts";
+import { type Destination, prepareDestination } from "../../../src/copy/target/destination.ts";
+import { TargetWriter } from "../../../src/copy/target/writer.ts";
 import { ALL_SLOTS } from "../../../src/admin/node-view.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { fileScope } from "../../support/cleanup.ts";

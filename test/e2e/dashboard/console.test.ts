@@ -1,11 +1,11 @@
 // Tests the console through the dashboard's API: routing, confirmation, read-only mode and limits.
 import { beforeAll, expect, test } from "bun:test";
 import { type AddressInfo, createServer } from "node:net";
-import { runLine } from "../../../src/admin/console/console.ts";
-import type { ConsoleRequest, NodeReply } from "../../../src/admin/console/model.ts";
-import { discover } from "../../../src/admin/monitor/discovery.ts";
-import { Monitor } from "../../../src/admin/monitor/monitor.ts";
-import { NO_ANSWER } from "../../../src/admin/monitor/probe.ts";
+import { runLine } from "../../../src/monitor/console/console.ts";
+import type { ConsoleRequest, NodeReply } from "../../../src/monitor/console/model.ts";
+import { discover } from "../../../src/monitor/discovery.ts";
+import { Monitor } from "../../../src/monitor/monitor.ts";
+import { NO_ANSWER } from "../../../src/monitor/probe.ts";
 import type { EmbeddedCluster } from "../../../src/embed/api.ts";
 import { startCluster } from "../../../src/embed/index.ts";
 import { Dashboard } from "../../../src/http/dashboard.ts";

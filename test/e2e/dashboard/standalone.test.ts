@@ -1,6 +1,6 @@
 // Tests the dashboard on standalone servers and solo nodes, and on the handles of a server and a Sentinel set.
 import { afterEach, expect, test } from "bun:test";
-import type { NodeState } from "../../../src/admin/monitor/model.ts";
+import type { NodeState } from "../../../src/monitor/model.ts";
 import { startSentinels, startServer } from "../../../src/embed/index.ts";
 import { Scope } from "../../support/cleanup.ts";
 import { DashboardClient, spawnDashboard } from "../../support/dashboard-client.ts";

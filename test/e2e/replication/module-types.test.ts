@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "bun:test";
 import { appendFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { diagnose } from "../../../src/admin/doctor/diagnosis.ts";
-import type { Survey } from "../../../src/admin/doctor/facts.ts";
+import type { DoctorSurvey } from "../../../src/admin/doctor/facts.ts";
 import { ClusterSurveyor, surveyServer } from "../../../src/admin/doctor/survey.ts";
 import { failover } from "../../../src/admin/failover.ts";
 import { LiveCluster } from "../../../src/admin/live-cluster.ts";
@@ -37,7 +37,7 @@ async function expectReplicated(master: Client, replica: Client): Promise<void> 
 }
 
 /** Compares the severity and the nodes of each finding about types. Polls, because a survey waits only 5 s for a node. */
-const untilTypeFindings = (survey: () => Promise<Survey>, expected: string[]): Promise<true> =>
+const untilTypeFindings = (survey: () => Promise<DoctorSurvey>, expected: string[]): Promise<true> =>
   eventually(async () => {
     const findings = diagnose(await survey()).findings.filter(({ id }) => id === "replica-lacks-type");
     expect(findings.map(({ severity, nodes }) => `${severity} ${nodes.join(" ")}`)).toEqual(expected);

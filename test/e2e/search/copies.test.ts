@@ -2,8 +2,8 @@
 import { beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Selection } from "../../../src/admin/copy/selection.ts";
-import { verify, type VerifyOptions } from "../../../src/admin/copy/verify/verify.ts";
+import { Selection } from "../../../src/copy/selection.ts";
+import { verify, type VerifyOptions } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { failureOf, takeBackup } from "../../support/copy/backups.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";

@@ -1,9 +1,9 @@
 // Takes backups in the test's process, and reads them.
-import { backUp, type BackupReport } from "../../../src/admin/copy/backup/backup.ts";
-import type { KeySource } from "../../../src/admin/copy/model.ts";
-import { NO_VALUES } from "../../../src/admin/copy/sinks.ts";
-import { openStored } from "../../../src/admin/copy/source/stored/open.ts";
-import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
+import { backUp, type BackupReport } from "../../../src/copy/backup/backup.ts";
+import type { KeySource } from "../../../src/copy/model.ts";
+import { NO_VALUES } from "../../../src/copy/sinks.ts";
+import { openStored } from "../../../src/copy/source/stored/open.ts";
+import { ValueDecoder } from "../../../src/copy/source/values.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
 import { RecordingDialogue } from "./dialogue.ts";
 

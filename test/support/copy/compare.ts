@@ -1,4 +1,4 @@
-// Compares deployments through ordinary read commands. It shares no code with src/admin/copy and does not use DUMP,
+// Compares deployments through ordinary read commands. It shares no code with src/copy and does not use DUMP,
 // so that one bug cannot hide in both a copy and its check. Large values are read in batches.
 import { createHash } from "node:crypto";
 import type { Client } from "../client.ts";

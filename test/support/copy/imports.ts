@@ -1,7 +1,7 @@
 // Runs imports in the test's process.
-import type { FollowStatus } from "../../../src/admin/copy/follow/loop.ts";
-import type { ImportOptions, ImportReport } from "../../../src/admin/copy/import/model.ts";
-import { importData } from "../../../src/admin/copy/import/operation.ts";
+import type { FollowStatus } from "../../../src/copy/follow/loop.ts";
+import type { ImportOptions, ImportReport } from "../../../src/copy/import/model.ts";
+import { importData } from "../../../src/copy/import/operation.ts";
 import { eventually } from "../eventually.ts";
 import type { TestDeployment } from "./deployments.ts";
 import { RecordingDialogue } from "./dialogue.ts";

@@ -1,11 +1,11 @@
 // Runs a PSYNC follower in the test's process, without the plan and the checks of an import.
-import { surveyDeployment } from "../../../src/admin/copy/deployment.ts";
-import type { Follower } from "../../../src/admin/copy/follow/model.ts";
-import { followWithPsync } from "../../../src/admin/copy/follow/psync/follower.ts";
-import { SelectingSink, Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
-import { overrideSink } from "../../../src/admin/copy/sinks.ts";
-import { ValueDecoder } from "../../../src/admin/copy/source/values.ts";
-import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import { surveyDeployment } from "../../../src/copy/deployment.ts";
+import type { Follower } from "../../../src/copy/follow/model.ts";
+import { followWithPsync } from "../../../src/copy/follow/psync/follower.ts";
+import { SelectingSink, Selection, type SelectionOptions } from "../../../src/copy/selection.ts";
+import { overrideSink } from "../../../src/copy/sinks.ts";
+import { ValueDecoder } from "../../../src/copy/source/values.ts";
+import { TargetWriter } from "../../../src/copy/target/writer.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
 import type { TestDeployment } from "./deployments.ts";
 import type { Request } from "./keyed-client.ts";

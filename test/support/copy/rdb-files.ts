@@ -1,8 +1,8 @@
 // Saves the data of a server as an RDB file, and restores such a file in the test's process.
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import { restore, type RestoreOptions, type RestoreReport } from "../../../src/admin/copy/restore/restore.ts";
-import { Selection, type SelectionOptions } from "../../../src/admin/copy/selection.ts";
+import { restore, type RestoreOptions, type RestoreReport } from "../../../src/copy/restore/restore.ts";
+import { Selection, type SelectionOptions } from "../../../src/copy/selection.ts";
 import type { Scope } from "../cleanup.ts";
 import { tempDir } from "../temp.ts";
 import type { TestDeployment } from "./deployments.ts";

@@ -1,5 +1,5 @@
 // A KeySink that applies what it receives to an in-process node, and records the form of each value.
-import type { KeySink, PieceSink, SourceKey, SplittableType } from "../../../src/admin/copy/model.ts";
+import type { KeySink, PieceSink, SourceKey, SplittableType } from "../../../src/copy/model.ts";
 import { payloadVersion } from "../../../src/rdb/payload.ts";
 import { byteText } from "../../../src/resp/byte-text.ts";
 import type { Peer } from "../node.ts";

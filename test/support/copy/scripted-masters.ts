@@ -1,7 +1,7 @@
 // A cluster of fake nodes for the tests of the writer. The first node owns all slots. The nodes answer the writer's
 // own queries, and a test scripts the replies to everything else.
-import type { Deployment } from "../../../src/admin/copy/deployment.ts";
-import { TargetWriter } from "../../../src/admin/copy/target/writer.ts";
+import type { Deployment } from "../../../src/copy/deployment.ts";
+import { TargetWriter } from "../../../src/copy/target/writer.ts";
 import { ALL_SLOTS } from "../../../src/admin/node-view.ts";
 import type { Scope } from "../cleanup.ts";
 import { FakeTarget, type Responder } from "../migration/fake-target.ts";

@@ -1,5 +1,5 @@
 // Builds what a source passes to a sink.
-import type { SourceKey } from "../../../src/admin/copy/model.ts";
+import type { SourceKey } from "../../../src/copy/model.ts";
 import { OperatorError } from "../../../src/admin/operator-error.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { joinBytes } from "../../../src/resp/copies.ts";

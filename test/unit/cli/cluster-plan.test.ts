@@ -3,7 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { planCluster } from "../../../src/cli/cluster/cluster-plan.ts";
-import { makeNodeConfiguration } from "../../../src/admin/node-directories.ts";
+import { makeNodeConfiguration } from "../../../src/launch/node-directories.ts";
 import { Scope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { relative } from "node:path";
-import { provideCertificates } from "../../../src/admin/local-tls.ts";
-import { makeNodeConfiguration } from "../../../src/admin/node-directories.ts";
+import { provideCertificates } from "../../../src/launch/local-tls.ts";
+import { makeNodeConfiguration } from "../../../src/launch/node-directories.ts";
 import { planCluster } from "../../../src/cli/cluster/cluster-plan.ts";
 import { Launcher } from "../../../src/cli/cluster/launcher.ts";
 import { configure } from "../../../src/config/start.ts";

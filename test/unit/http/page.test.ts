@@ -1,13 +1,7 @@
 // The size of the dashboard's page, and the parts of its logic that need no browser.
 import { describe, expect, test } from "bun:test";
-import type { BigKeys, KeyPage } from "../../../src/admin/keys/model.ts";
-import type {
-  NodeState,
-  Point,
-  Snapshot,
-  TimelineEntry,
-  TimelineStep,
-} from "../../../src/admin/monitor/model.ts";
+import type { BigKeys, KeyPage } from "../../../src/monitor/keys/model.ts";
+import type { NodeState, Point, Snapshot, TimelineEntry, TimelineStep } from "../../../src/monitor/model.ts";
 import { readPageFiles } from "../../../src/http/page-files.ts";
 import { nodeCondition } from "../../../src/http/page/model/conditions.ts";
 import {

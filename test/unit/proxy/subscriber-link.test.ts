@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Log } from "../../../src/io/serving/log.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { SubscriberLink } from "../../../src/proxy/shards/subscriber-link.ts";
-import { Shard } from "../../../src/proxy/shards/shard.ts";
+import { ProxyShard } from "../../../src/proxy/shards/shard.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/ports.ts";
@@ -20,7 +20,7 @@ test("the link does not subscribe to a master that was replaced while the link w
   }
   const [first, second] = ports.map((port) => ({ host: "127.0.0.1", port }));
   const [settings] = readSettings("a:\n  listen: 127.0.0.1:1\n  servers: [127.0.0.1:1:1]\n", "proxy.yml");
-  const shard = new Shard(
+  const shard = new ProxyShard(
     { name: "one", weight: 1, address: first },
     settings!,
     new Log(undefined, Date.now),

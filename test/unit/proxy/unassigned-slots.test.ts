@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Log } from "../../../src/io/serving/log.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Proxy } from "../../../src/proxy/proxy.ts";
-import { readSlots } from "../../../src/proxy/routing/slots.ts";
+import { readSlots } from "../../../src/client/slots.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { freePorts } from "../../support/ports.ts";

@@ -2,7 +2,7 @@
 import { numberIn } from "../../../resp/info-fields.ts";
 import { groupBy } from "../../placement/model.ts";
 import { percent } from "../../reshard/texts.ts";
-import { type NodeFacts, servingShards, type Survey } from "../facts.ts";
+import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
@@ -50,7 +50,7 @@ function bySeverity(uses: readonly Use[]): { severity: Severity; nodes: NodeFact
   });
 }
 
-export function* checkCapacity(survey: Survey): Iterable<Draft> {
+export function* checkCapacity(survey: DoctorSurvey): Iterable<Draft> {
   const nodes = survey.nodes.filter(({ info }) => info !== undefined);
   yield* checkMasters(nodes, survey.isCluster);
   yield* checkReplicas(survey);
@@ -91,7 +91,7 @@ function* checkMasters(nodes: readonly NodeFacts[], isCluster: boolean): Iterabl
 }
 
 /** A replica ignores `maxmemory` until it is promoted, but it can never exceed its ceiling. */
-function* checkReplicas(survey: Survey): Iterable<Draft> {
+function* checkReplicas(survey: DoctorSurvey): Iterable<Draft> {
   const uses = servingShards(survey).flatMap(({ master, replicas }) =>
     replicas
       .filter((node) => configuredBytes(node) < configuredBytes(master))

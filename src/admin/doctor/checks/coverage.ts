@@ -2,7 +2,7 @@
 import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
-import { type OptionalRequest, type Survey } from "../facts.ts";
+import { type OptionalRequest, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf } from "./draft.ts";
 
 /** The checks that depend on each request. */
@@ -15,7 +15,7 @@ const SUBJECTS: Readonly<Record<OptionalRequest, string>> = {
 };
 const REQUESTS = Object.keys(SUBJECTS) as OptionalRequest[];
 
-export function* checkCoverage({ isCluster, nodes }: Survey): Iterable<Draft> {
+export function* checkCoverage({ isCluster, nodes }: DoctorSurvey): Iterable<Draft> {
   const restricted = nodes.filter(({ rejected }) => rejected.length > 0);
   for (const group of groupBy(restricted, ({ rejected }) =>
     [...new Set(rejected)].toSorted().join(),

@@ -1,10 +1,10 @@
 // Checks whether the nodes have the same settings, users and version.
 import { isSecretDirective } from "../../../config/config.ts";
 import type { Name } from "../../../config/directives.ts";
+import { serverIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
-import { serverIn } from "../../monitor/node-metrics.ts";
 import { groupBy } from "../../placement/model.ts";
-import type { NodeFacts, Survey } from "../facts.ts";
+import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
@@ -59,7 +59,7 @@ function splitBy(
 
 const serverOf = ({ info }: NodeFacts): string | undefined => info && serverIn(info);
 
-export function* checkDrift({ nodes }: Survey): Iterable<Draft> {
+export function* checkDrift({ nodes }: DoctorSurvey): Iterable<Draft> {
   yield* checkSettings(nodes);
   const differing = nodes.filter(({ differingUsers }) => differingUsers !== undefined);
   yield {

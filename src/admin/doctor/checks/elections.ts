@@ -2,12 +2,12 @@
 import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
-import { isRunning, type NodeFacts, type Survey } from "../facts.ts";
+import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
 const START = "Start the missing nodes with their data.";
 
-export function* checkElections({ nodes }: Survey): Iterable<Draft> {
+export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
   const masters = nodes.filter(({ hasSlots }) => hasSlots);
   // Without a majority, the flag never changes from PFAIL to FAIL.
   const down = masters.filter(

@@ -1,6 +1,6 @@
 // Names a host that is down as the cause of the findings that follow from it.
 import { groupBy } from "../../placement/model.ts";
-import type { NodeFacts, Survey } from "../facts.ts";
+import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { FindingId } from "../model.ts";
 import { type Draft, listOf } from "./draft.ts";
 
@@ -22,7 +22,7 @@ const isDown = ({ failure }: NodeFacts): boolean =>
   failure?.kind === "unreachable" && !/^LOADING |certificate/.test(failure.reason);
 
 /** Returns the drafts, and one for the hosts of which no node answers. It is serious if another draft is. */
-export function withLostHosts({ nodes }: Survey, drafts: readonly Draft[]): readonly Draft[] {
+export function withLostHosts({ nodes }: DoctorSurvey, drafts: readonly Draft[]): readonly Draft[] {
   const hosts = [...groupBy(nodes, ({ hostname, host }) => host || hostname).entries()];
   const lost = hosts.flatMap(([name, group]) => (name && group.every(isDown) ? [group] : []));
   if (lost.length === 0) return drafts;

@@ -1,5 +1,5 @@
 // Checks whether the nodes save their data.
-import type { NodeFacts, Survey } from "../facts.ts";
+import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, subject } from "./draft.ts";
 
 /** The INFO fields that report a failure, with the failed operation and the step after the disk is repaired. */
@@ -16,7 +16,7 @@ const ENABLE_AOF = {
   standalone: "Run CONFIG SET appendonly yes, then CONFIG REWRITE.",
 };
 
-export function* checkPersistence({ isCluster, nodes }: Survey): Iterable<Draft> {
+export function* checkPersistence({ isCluster, nodes }: DoctorSurvey): Iterable<Draft> {
   for (const [field, operation, nextStep] of STATUS_FIELDS) {
     const failing = nodes.filter(({ info }) => info?.get(field) === "err");
     yield {

@@ -1,14 +1,14 @@
 // Checks whether the cluster survives the loss of any one failure domain.
 import { count } from "../../counts.ts";
 import { findViolations } from "../../placement/violations.ts";
-import { isRunning, isWorking, type NodeFacts, type Survey } from "../facts.ts";
+import { isRunning, isWorking, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
 /** A majority must remain after the loss of one master, or of one domain. */
 const MIN_VOTERS = 3;
 const REPAIR = "slotmesh rebalance --placement";
 
-export function* checkPlacement({ isCluster, nodes }: Survey): Iterable<Draft> {
+export function* checkPlacement({ isCluster, nodes }: DoctorSurvey): Iterable<Draft> {
   const masters = nodes.filter(({ hasSlots }) => hasSlots);
   if (!isCluster || masters.length === 0) return;
   if (masters.length < MIN_VOTERS)

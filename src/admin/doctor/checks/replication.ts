@@ -11,7 +11,7 @@ import {
   type NodeFacts,
   servingShards,
   type ShardFacts,
-  type Survey,
+  type DoctorSurvey,
   type TypeGap,
 } from "../facts.ts";
 import { ADD_REPLICA, type Draft, subject } from "./draft.ts";
@@ -22,7 +22,7 @@ const RESTORE = `Start or reconnect the missing replicas, or add one in another 
 
 const mastersOf = (shards: readonly ShardFacts[]): NodeFacts[] => shards.map(({ master }) => master);
 
-export function* checkReplication(survey: Survey): Iterable<Draft> {
+export function* checkReplication(survey: DoctorSurvey): Iterable<Draft> {
   const shards = servingShards(survey);
   yield* survey.isCluster ? checkReplicaCounts(shards) : checkStandalone(survey.nodes);
   const hasDomains = new Set(survey.nodes.map(({ domain }) => domain)).size > 1;

@@ -1,12 +1,12 @@
 // Checks whether every node has the search indexes, and memory for them.
 import { numberIn } from "../../../resp/info-fields.ts";
-import { isWorking, type NodeFacts, type Survey } from "../facts.ts";
+import { isWorking, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, subject } from "./draft.ts";
 
 const indexCountOf = (node: NodeFacts | undefined): number =>
   numberIn(node?.info, "search_number_of_indexes");
 
-export function* checkSearch({ nodes }: Survey): Iterable<Draft> {
+export function* checkSearch({ nodes }: DoctorSurvey): Iterable<Draft> {
   const readable = nodes.filter((node) => isWorking(node) && node.info !== undefined);
   const most = Math.max(0, ...readable.filter(({ masterId }) => masterId === undefined).map(indexCountOf));
   const expectedOf = ({ masterId }: NodeFacts): number =>

@@ -2,7 +2,7 @@
 import { isLoopbackBind } from "../../../io/serving/addresses.ts";
 import { count } from "../../counts.ts";
 import { groupBy } from "../../placement/model.ts";
-import type { NodeFacts, Survey } from "../facts.ts";
+import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
 /** A certificate is reported when fewer whole days than these are left. */
@@ -23,7 +23,7 @@ const listensBeyondLoopback = ({ settings, host }: NodeFacts): boolean =>
 const requiresCertificate = ({ settings }: NodeFacts): boolean =>
   settings?.get("port") === "0" && settings.get("tls-auth-clients") === "yes";
 
-export function* checkSecurity(survey: Survey): Iterable<Draft> {
+export function* checkSecurity(survey: DoctorSurvey): Iterable<Draft> {
   yield* checkCertificates(survey.nodes);
   yield* checkNames(survey.nodes);
   yield* checkClients(survey);
@@ -77,7 +77,7 @@ function* checkNames(nodes: readonly NodeFacts[]): Iterable<Draft> {
     };
 }
 
-function* checkClients({ nodes, isAnonymous, isCluster }: Survey): Iterable<Draft> {
+function* checkClients({ nodes, isAnonymous, isCluster }: DoctorSurvey): Iterable<Draft> {
   // Without ACL LIST, the survey's own connection shows whether the default user is open.
   const openUsersOf = ({ openUsers, failure }: NodeFacts): readonly string[] =>
     openUsers ?? (isAnonymous && failure === undefined ? ["default"] : []);

@@ -1,14 +1,14 @@
 // Checks whether the cluster serves all slots now, and whether its nodes agree.
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { count } from "../../counts.ts";
-import { ownersOf } from "../../monitor/slot-owners.ts";
+import { ownersOf } from "../../slot-owners.ts";
 import { countSlots } from "../../node-view.ts";
 import { groupBy } from "../../placement/model.ts";
 import { rangesText } from "../../reshard/texts.ts";
-import type { NodeFacts, Survey } from "../facts.ts";
+import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 
-export function* checkTopology(survey: Survey): Iterable<Draft> {
+export function* checkTopology(survey: DoctorSurvey): Iterable<Draft> {
   if (!survey.isCluster) return;
   const { nodes } = survey;
   const down = nodes.filter(({ clusterInfo }) => clusterInfo?.get("cluster_state") === "fail");
@@ -57,7 +57,7 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
   };
 }
 
-function* checkSlots({ nodes, redisCli }: Survey): Iterable<Draft> {
+function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {
   const answering = nodes.filter(({ view }) => view !== undefined);
   const address = answering[0]?.address ?? "HOST:PORT";
   const uncovered = ownersOf(nodes).flatMap((owner, slot) => (owner === undefined ? slot : []));

@@ -6,7 +6,7 @@ import { Capacity, SAFE_FILL } from "../memory/capacity.ts";
 import { fitMoves } from "../memory/fitting.ts";
 import type { Plan } from "../slot-moves.ts";
 import { isComplete, type Master } from "../slot-plan.ts";
-import { measureBytes, measureKeys, type Survey } from "../survey.ts";
+import { measureBytes, measureKeys, type SlotSurvey } from "../survey.ts";
 import { percent } from "../texts.ts";
 import { planLoadMoves } from "./planner.ts";
 import { imbalancesOf, type LoadSample, totalOf } from "./sample.ts";
@@ -19,7 +19,7 @@ interface Restrictions {
 
 export async function planByLoad(
   cluster: LiveCluster,
-  survey: Survey,
+  survey: SlotSurvey,
   masters: readonly Master[],
   sample: LoadSample,
   { allowEviction, pinned = new Set() }: Restrictions,

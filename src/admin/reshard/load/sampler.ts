@@ -9,13 +9,13 @@ import { type LiveCluster, NodeReplyError } from "../../live-cluster.ts";
 import { type NodeLine, viewOf } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { enableLoadStats, SLOT_STATS_DIRECTIVE } from "../../slot-stats.ts";
-import type { Survey } from "../survey.ts";
+import type { SlotSurvey } from "../survey.ts";
 import { type Counters, readCounters, requestsBetween } from "./counters.ts";
 import type { LoadSample } from "./sample.ts";
 
 const MAX_ATTEMPTS = 3;
 
-const ownersOf = ({ masters }: Survey): NodeLine[] => masters.filter(({ slots }) => slots.length > 0);
+const ownersOf = ({ masters }: SlotSurvey): NodeLine[] => masters.filter(({ slots }) => slots.length > 0);
 
 export class LoadSampler {
   /** The settings to restore, by node ID. */
@@ -42,7 +42,7 @@ export class LoadSampler {
   }
 
   /** Enables the statistics on the masters that lack them, such as a restarted or promoted node. */
-  #enable(survey: Survey): Promise<void> {
+  #enable(survey: SlotSurvey): Promise<void> {
     return this.#changes.run(async () => {
       if (this.#isRestored) return;
       let enabled = 0;
@@ -77,7 +77,7 @@ export class LoadSampler {
   }
 
   /** Measures for `windowMs`, and starts again if counters are reset. Rejects if a slot changes its owner. */
-  async sample(survey: Survey, windowMs: number): Promise<LoadSample> {
+  async sample(survey: SlotSurvey, windowMs: number): Promise<LoadSample> {
     await this.#enable(survey);
     const owners = ownersOf(survey);
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {

@@ -2,7 +2,7 @@
 import { isAlive, type LiveCluster, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { receivedBy, type SlotMove } from "../slot-plan.ts";
-import type { Survey } from "../survey.ts";
+import type { SlotSurvey } from "../survey.ts";
 import { sizeText } from "../texts.ts";
 import { appliesMaxmemoryAsReplica, type NodeMemory, readMemory } from "./node-memory.ts";
 
@@ -21,7 +21,7 @@ interface Limit {
   readonly effect: "error" | "eviction" | "none";
 }
 
-interface Shard {
+interface ShardMemory {
   readonly master: NodeMemory;
   readonly limits: readonly Limit[];
 }
@@ -35,7 +35,7 @@ interface Demand {
 const freeBytesOf = ({ bytes, usedBytes }: Limit, fill = 1): number => Math.max(0, bytes * fill - usedBytes);
 
 /** The members of a cluster whose memory matters. */
-type Members = Pick<Survey, "masters" | "nodes" | "nameOf">;
+type Members = Pick<SlotSurvey, "masters" | "nodes" | "nameOf">;
 
 export class CapacityError extends OperatorError {
   /** One line for each exceeded limit. */
@@ -58,7 +58,7 @@ export class CapacityError extends OperatorError {
 export class Capacity {
   private constructor(
     /** By master ID. */
-    private readonly shards: ReadonlyMap<string, Shard>,
+    private readonly shards: ReadonlyMap<string, ShardMemory>,
     private readonly allowEviction: boolean,
   ) {}
 
@@ -141,7 +141,7 @@ const warningText = (demand: Demand): string =>
     ? "Keys will be evicted."
     : "The limit applies once the replica is promoted.");
 
-async function readShard(cluster: LiveCluster, { nodes, nameOf }: Members, id: string): Promise<Shard> {
+async function readShard(cluster: LiveCluster, { nodes, nameOf }: Members, id: string): Promise<ShardMemory> {
   const master = await readMemory(cluster.node(id));
   const { usedBytes, maxmemoryBytes, ceilingBytes, canEvict } = master;
   const own: Limit = {

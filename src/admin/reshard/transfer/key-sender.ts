@@ -2,7 +2,7 @@
 import { DEFAULT_USER } from "../../../acl/users.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
-import { escapeStart } from "../../keys/key-text.ts";
+import { escapeStart } from "../../key-text.ts";
 import { ignoreErrorReply, LiveNode, NodeReplyError } from "../../live-cluster.ts";
 import { viewOf } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";

@@ -1,7 +1,7 @@
 // Injects faults into the nodes that the user selects.
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 import type { FaultRequest } from "../../protocol.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
 import { count } from "../../../admin/counts.ts";
-import type { Snapshot } from "../../../admin/monitor/model.ts";
+import type { Snapshot } from "../../../monitor/model.ts";
 import { MEASURES } from "../../../admin/reshard/operation.ts";
 import type { ActionRequest } from "../../protocol.ts";
 import { Card } from "../components/card.tsx";

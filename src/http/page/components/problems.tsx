@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { NodeFailure } from "../../../admin/keys/model.ts";
+import type { NodeFailure } from "../../../monitor/keys/model.ts";
 import { failureLines } from "../model/key-results.ts";
 
 interface Props {

@@ -1,7 +1,7 @@
 // The console view: the choice of node and database, the transcript and the command line.
 import type { VNode } from "preact";
 import { useEffect, useRef } from "preact/hooks";
-import type { CommandHelp } from "../../../admin/console/model.ts";
+import type { CommandHelp } from "../../../monitor/console/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { DatabaseChoice } from "../components/database-choice.tsx";

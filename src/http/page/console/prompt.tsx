@@ -1,7 +1,7 @@
 // The command line: a combobox that completes command names, recalls earlier lines and shows a command's syntax.
 import type { RefObject, VNode } from "preact";
 import { useId, useLayoutEffect, useState } from "preact/hooks";
-import type { CommandHelp } from "../../../admin/console/model.ts";
+import type { CommandHelp } from "../../../monitor/console/model.ts";
 import { Button } from "../components/button.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { completionsOf, helpFor } from "../model/completion.ts";

@@ -1,7 +1,7 @@
 // The console's commands with their replies, and the question before a destructive command.
 import type { VNode } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
-import type { NodeReply } from "../../../admin/console/model.ts";
+import type { NodeReply } from "../../../monitor/console/model.ts";
 import { Button } from "../components/button.tsx";
 import type { Outcome } from "../hooks/console-session.ts";
 import { useDashboard } from "../hooks/dashboard.ts";

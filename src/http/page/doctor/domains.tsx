@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { count } from "../../../admin/counts.ts";
 import type { Domain } from "../../../admin/doctor/model.ts";
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { Swatch } from "../components/swatch.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";

@@ -1,6 +1,6 @@
 // The console's transcript and history. They outlast a change of view, and are never stored.
 import { useRef, useState } from "preact/hooks";
-import type { ConsoleRequest, NodeReply } from "../../../admin/console/model.ts";
+import type { ConsoleRequest, NodeReply } from "../../../monitor/console/model.ts";
 import { withLine, withoutCredentials } from "../model/console-history.ts";
 import { caller } from "./request.ts";
 

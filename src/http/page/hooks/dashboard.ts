@@ -1,7 +1,7 @@
 // The state that all views share.
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { Snapshot } from "../../../admin/monitor/model.ts";
+import type { Snapshot } from "../../../monitor/model.ts";
 import type { LiveState } from "../model/live-state.ts";
 import type { ConsoleSession } from "./console-session.ts";
 import type { Theme } from "./theme.ts";

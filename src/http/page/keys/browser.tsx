@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { count } from "../../../admin/counts.ts";
-import type { KeyPage } from "../../../admin/keys/model.ts";
+import type { KeyPage } from "../../../monitor/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";

@@ -1,7 +1,7 @@
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { grouped } from "../../../admin/counts.ts";
-import type { HotKey, HotKeyResults, RankedField } from "../../../admin/keys/model.ts";
+import type { HotKey, HotKeyResults, RankedField } from "../../../monitor/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";

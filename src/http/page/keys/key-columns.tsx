@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { KeyRef } from "../../../admin/keys/model.ts";
+import type { KeyRef } from "../../../monitor/keys/model.ts";
 import type { Column } from "../components/table.tsx";
 
 export interface KeyListProps {

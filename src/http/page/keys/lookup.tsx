@@ -1,7 +1,7 @@
 // Shows a key's slot, owner and value while its name is typed.
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import type { KeyDetails, ValuePreview } from "../../../admin/keys/model.ts";
+import type { KeyDetails, ValuePreview } from "../../../monitor/keys/model.ts";
 import type { Api } from "../../protocol.ts";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import type { Merged, SlowCommand } from "../../../admin/keys/model.ts";
+import type { Merged, SlowCommand } from "../../../monitor/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";
 import { Problems } from "../components/problems.tsx";

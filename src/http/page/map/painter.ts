@@ -1,5 +1,5 @@
 // Draws the static parts of the slot map on a canvas.
-import type { Range } from "../../../admin/monitor/model.ts";
+import type { Range } from "../../../monitor/model.ts";
 import type { Dashboard } from "../hooks/dashboard.ts";
 import { themeValue } from "../hooks/theme.ts";
 import { isServing } from "../model/conditions.ts";

@@ -1,7 +1,7 @@
 // The text alternative of the slot map.
 import type { VNode } from "preact";
 import { grouped } from "../../../admin/counts.ts";
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";

@@ -1,5 +1,5 @@
 import { useEffect } from "preact/hooks";
-import type { SlotValues } from "../../../admin/monitor/model.ts";
+import type { SlotValues } from "../../../monitor/model.ts";
 import type { MapMode } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
 

@@ -1,5 +1,5 @@
 // Finds the commands that complete or describe a line of the console.
-import type { CommandHelp } from "../../../admin/console/model.ts";
+import type { CommandHelp } from "../../../monitor/console/model.ts";
 
 const normalized = (line: string): string => line.trimStart().replaceAll(/\s+/g, " ").toUpperCase();
 

@@ -1,5 +1,5 @@
 // Describes the state of a node, or of the whole deployment, in a word or two.
-import type { NodeState, Snapshot } from "../../../admin/monitor/model.ts";
+import type { NodeState, Snapshot } from "../../../monitor/model.ts";
 import type { LiveState } from "./live-state.ts";
 
 export interface Condition {

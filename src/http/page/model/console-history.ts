@@ -1,5 +1,5 @@
 // The lines that the arrow keys recall in the console.
-import { hasCredentials, redact } from "../../../admin/keys/redaction.ts";
+import { hasCredentials, redact } from "../../../monitor/keys/redaction.ts";
 import { splitWords } from "../../../resp/words.ts";
 
 const MAX_LINES = 200;

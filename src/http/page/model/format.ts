@@ -1,6 +1,6 @@
 // Formats measurements for display.
 import { grouped } from "../../../admin/counts.ts";
-import type { Range } from "../../../admin/monitor/model.ts";
+import type { Range } from "../../../monitor/model.ts";
 
 export type Format = (value: number) => string;
 

@@ -1,5 +1,5 @@
 // Prepares per-slot values for shading the map.
-import type { NodeState, SlotValues } from "../../../admin/monitor/model.ts";
+import type { NodeState, SlotValues } from "../../../monitor/model.ts";
 import { percent } from "./format.ts";
 import type { Owners } from "./slots.ts";
 

@@ -1,5 +1,5 @@
 // Combines the replies to key queries.
-import type { BigKeys, KeyPage, KeyRef, Merged, NodeFailure } from "../../../admin/keys/model.ts";
+import type { BigKeys, KeyPage, KeyRef, Merged, NodeFailure } from "../../../monitor/keys/model.ts";
 import { shortList } from "./format.ts";
 import { groupsOf } from "./groups.ts";
 

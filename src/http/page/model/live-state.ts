@@ -1,5 +1,5 @@
 // The state that the page derives from the server's events.
-import type { Range, Snapshot } from "../../../admin/monitor/model.ts";
+import type { Range, Snapshot } from "../../../monitor/model.ts";
 import type { Events } from "../../protocol.ts";
 import { withPoint } from "./series.ts";
 import { numberShards, type ShardNumbers } from "./shards.ts";

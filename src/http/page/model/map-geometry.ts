@@ -1,6 +1,6 @@
 // The layout of the slot map, in cells. Slots fill each column from top to bottom, so a range forms one block.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import type { Range } from "../../../admin/monitor/model.ts";
+import type { Range } from "../../../monitor/model.ts";
 
 export const ROWS = 64;
 export const COLUMNS = SLOT_COUNT / ROWS;

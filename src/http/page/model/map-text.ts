@@ -1,6 +1,6 @@
 // The readout of the slot map.
 import { count, grouped } from "../../../admin/counts.ts";
-import type { Snapshot } from "../../../admin/monitor/model.ts";
+import type { Snapshot } from "../../../monitor/model.ts";
 import { isServing } from "./conditions.ts";
 import { shortList } from "./format.ts";
 import type { Heat } from "./heat.ts";

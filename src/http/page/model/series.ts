@@ -1,5 +1,5 @@
 // Prepares the data of the charts.
-import type { Point } from "../../../admin/monitor/model.ts";
+import type { Point } from "../../../monitor/model.ts";
 
 export type Metric = Exclude<keyof Point, "atMs">;
 

@@ -1,11 +1,11 @@
 // Groups nodes into shards. Each shard has a number, which decides its colour and position and survives a failover.
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 import { groupsOf } from "./groups.ts";
 
 /** Shard numbers by node ID. */
 export type ShardNumbers = ReadonlyMap<string, number>;
 
-export interface Shard {
+export interface ShardView {
   readonly id: string;
   /** The master is first, if it is known. Never empty. */
   readonly nodes: readonly NodeState[];
@@ -45,9 +45,9 @@ export function numberShards(nodes: readonly NodeState[], previous: ShardNumbers
 }
 
 /** Shards without slots come last. */
-export function shardsOf(nodes: readonly NodeState[], numbers: ShardNumbers): Shard[] {
+export function shardsOf(nodes: readonly NodeState[], numbers: ShardNumbers): ShardView[] {
   const servers = ["master", "replica"].flatMap((role) => nodes.filter((node) => node.role === role));
-  const position = (shard: Shard): number =>
+  const position = (shard: ShardView): number =>
     shard.nodes[0]!.slots.length > 0 ? numbers.get(shard.id)! : Number.MAX_SAFE_INTEGER;
   return groupsOf(servers, (node) => node.masterName ?? node.masterId ?? node.id)
     .map(([id, members]) => ({ id, nodes: members }))

@@ -1,6 +1,6 @@
 // Converts between slot ranges and per-slot tables.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import type { NodeState, Range } from "../../../admin/monitor/model.ts";
+import type { NodeState, Range } from "../../../monitor/model.ts";
 
 /** The owner of each slot. */
 export type Owners = readonly (NodeState | undefined)[];

@@ -1,6 +1,6 @@
 // Summarizes a timeline entry.
 import { count } from "../../../admin/counts.ts";
-import type { TimelineEntry } from "../../../admin/monitor/model.ts";
+import type { TimelineEntry } from "../../../monitor/model.ts";
 import { milliseconds } from "./format.ts";
 
 /** The time of the step that the title describes. A failover has later steps, such as the old master's return. */

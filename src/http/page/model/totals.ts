@@ -1,4 +1,4 @@
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 
 export interface Total {
   /** Undefined if no node reported the metric. */

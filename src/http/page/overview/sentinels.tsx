@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { count } from "../../../admin/counts.ts";
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 import { Card } from "../components/card.tsx";
 import { Status } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";

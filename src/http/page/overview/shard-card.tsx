@@ -1,13 +1,13 @@
 // One master and its replicas.
 import type { VNode } from "preact";
 import { count } from "../../../admin/counts.ts";
-import type { NodeMetrics, NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeMetrics, NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { Swatch } from "../components/swatch.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { hasProblem, nodeCondition } from "../model/conditions.ts";
 import { bytes, compact, orDash, rangeList } from "../model/format.ts";
-import type { Shard } from "../model/shards.ts";
+import type { ShardView } from "../model/shards.ts";
 import { slotCount } from "../model/slots.ts";
 
 const METRICS: readonly (readonly [title: string, text: (metrics: NodeMetrics) => string])[] = [
@@ -22,7 +22,7 @@ function standaloneTitle(nodes: readonly NodeState[]): string {
   return nodes.length === 1 ? "Master without replicas" : `Master and ${count(nodes.length - 1, "replica")}`;
 }
 
-export function ShardCard({ nodes }: Shard): VNode {
+export function ShardCard({ nodes }: ShardView): VNode {
   const isStandalone = useDashboard().snapshot.kind === "standalone";
   const { id, name, masterName, slots } = nodes[0]!;
   return (
@@ -34,7 +34,7 @@ export function ShardCard({ nodes }: Shard): VNode {
         </h3>
         <p class="muted">{isStandalone || rangeList(slots, 2)}</p>
       </header>
-      <table aria-label={`Shard of ${name}`}>
+      <table aria-label={`ShardView of ${name}`}>
         <thead>
           <tr>
             <th scope="col">Node</th>

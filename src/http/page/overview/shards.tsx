@@ -4,12 +4,12 @@ import { useState } from "preact/hooks";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { hasProblem } from "../model/conditions.ts";
 import { shortList } from "../model/format.ts";
-import { matchesFilter, type Shard, shardsOf } from "../model/shards.ts";
+import { matchesFilter, type ShardView, shardsOf } from "../model/shards.ts";
 import { ShardCard } from "./shard-card.tsx";
 
 const MAX_SHORT_LIST = 6;
 
-const needsAttention = ({ nodes }: Shard): boolean => nodes.some(hasProblem);
+const needsAttention = ({ nodes }: ShardView): boolean => nodes.some(hasProblem);
 
 export function Shards(): VNode {
   const {

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { count, grouped } from "../../../admin/counts.ts";
-import type { NodeState } from "../../../admin/monitor/model.ts";
+import type { NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { hasProblem, isServing } from "../model/conditions.ts";

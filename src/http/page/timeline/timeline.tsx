@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import type { TimelineEntry } from "../../../admin/monitor/model.ts";
+import type { TimelineEntry } from "../../../monitor/model.ts";
 import { Card } from "../components/card.tsx";
 import { Scroller } from "../components/scroller.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";

@@ -20,7 +20,7 @@ import { deferReply } from "../deferred-reply.ts";
 import type { Indexes } from "../indexes.ts";
 import type { NodeSearch } from "../search.ts";
 import type { Coordinator } from "./coordinator.ts";
-import type { Endpoint } from "./endpoint.ts";
+import type { PeerRequests } from "./peer-requests.ts";
 import { type OnEnd, Operation } from "./operation.ts";
 import { RETRY_WINDOW_MS } from "./retries.ts";
 import { IN_USE } from "./shard.ts";
@@ -34,7 +34,7 @@ interface CommandsParts {
   readonly blockedClients: BlockedClients;
   readonly cluster: Cluster;
   readonly coordinator: Coordinator;
-  readonly endpoint: Endpoint;
+  readonly endpoint: PeerRequests;
   readonly indexes: Indexes;
   readonly log: Log;
   readonly search: NodeSearch;

@@ -14,9 +14,9 @@ import type { NodeSearch } from "../search.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { ClusterCommands } from "./commands.ts";
 import { Coordinator } from "./coordinator.ts";
-import { Endpoint } from "./endpoint.ts";
+import { PeerRequests } from "./peer-requests.ts";
 import { Peers } from "./peers.ts";
-import { Shard } from "./shard.ts";
+import { LocalShard } from "./shard.ts";
 import { SharedCatalog } from "./shared-catalog.ts";
 
 interface LowerLayers {
@@ -56,8 +56,8 @@ export function createClusterSearch(
   const { state } = cluster;
 
   const shared = new SharedCatalog({ catalog, cluster, conditions, frame, gates, pauses, scripting });
-  const shard = new Shard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
-  const endpoint = new Endpoint({ blockedClients, clients, cluster, shard, table });
+  const shard = new LocalShard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
+  const endpoint = new PeerRequests({ blockedClients, clients, cluster, shard, table });
   const peers = new Peers({ config, shard, state, tls });
   const antiEntropy = new AntiEntropy({ cluster, log, peers, shared });
   const coordinator = new Coordinator({ access, catalog, indexes, peers, state, users });

@@ -8,13 +8,13 @@ import { type Request, type Response, unavailable } from "../../../search/cluste
 import { isActiveMaster } from "../../../search/cluster/shard-slots.ts";
 import type { PeerLinkParts } from "../../migration/peer-link.ts";
 import { addressOf, PeerConnection, UNSUPPORTED } from "./peer-connection.ts";
-import type { OnResponse, Shard } from "./shard.ts";
+import type { OnResponse, LocalShard } from "./shard.ts";
 
 const FAILED = unavailable("has failed");
 const REPLACED = unavailable("is no longer a master at this address");
 
 interface PeersParts extends PeerLinkParts {
-  readonly shard: Shard;
+  readonly shard: LocalShard;
   readonly state: Readonly<ClusterState>;
 }
 

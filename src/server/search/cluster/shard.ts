@@ -65,7 +65,7 @@ interface ShardParts {
   readonly users: Users;
 }
 
-export class Shard {
+export class LocalShard {
   #routesChangedAtMs = monotonicMs();
   /** Found on first use. Keys enter a slot of another node only together with a change of the routes. */
   #foreignSlots: readonly number[] | undefined;

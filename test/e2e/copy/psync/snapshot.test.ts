@@ -1,12 +1,12 @@
 // Reads snapshots with PSYNC: both kinds of transfer, backpressure, TLS and permissions.
 import { beforeAll, expect, test } from "bun:test";
-import { surveyDeployment } from "../../../../src/admin/copy/deployment.ts";
-import { requireFollowable } from "../../../../src/admin/copy/follow/psync/requirements.ts";
-import { SelectingSink, Selection } from "../../../../src/admin/copy/selection.ts";
-import { canPsync, psyncSource } from "../../../../src/admin/copy/source/psync.ts";
-import { PsyncRefused, ReplicaLink } from "../../../../src/admin/copy/source/replica-link.ts";
-import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
-import { TargetWriter } from "../../../../src/admin/copy/target/writer.ts";
+import { surveyDeployment } from "../../../../src/copy/deployment.ts";
+import { requireFollowable } from "../../../../src/copy/follow/psync/requirements.ts";
+import { SelectingSink, Selection } from "../../../../src/copy/selection.ts";
+import { canPsync, psyncSource } from "../../../../src/copy/source/psync.ts";
+import { PsyncRefused, ReplicaLink } from "../../../../src/copy/source/replica-link.ts";
+import { ValueDecoder } from "../../../../src/copy/source/values.ts";
+import { TargetWriter } from "../../../../src/copy/target/writer.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { differences } from "../../../support/copy/compare.ts";
 import { fillDeployment } from "../../../support/copy/data.ts";

@@ -1,6 +1,6 @@
 // Follows a single server with PSYNC: the commands and faults for which a plain replay would be wrong.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
-import type { Follower } from "../../../../src/admin/copy/follow/model.ts";
+import type { Follower } from "../../../../src/copy/follow/model.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import type { Client } from "../../../support/client.ts";
 import { differences } from "../../../support/copy/compare.ts";

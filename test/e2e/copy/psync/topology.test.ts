@@ -1,10 +1,10 @@
 // Reads and follows a cluster with PSYNC while its slots or its masters change.
 import { beforeAll, expect, test } from "bun:test";
-import { surveyDeployment } from "../../../../src/admin/copy/deployment.ts";
-import { SelectingSink, Selection } from "../../../../src/admin/copy/selection.ts";
-import { psyncSource } from "../../../../src/admin/copy/source/psync.ts";
-import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
-import { TargetWriter } from "../../../../src/admin/copy/target/writer.ts";
+import { surveyDeployment } from "../../../../src/copy/deployment.ts";
+import { SelectingSink, Selection } from "../../../../src/copy/selection.ts";
+import { psyncSource } from "../../../../src/copy/source/psync.ts";
+import { ValueDecoder } from "../../../../src/copy/source/values.ts";
+import { TargetWriter } from "../../../../src/copy/target/writer.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { differences } from "../../../support/copy/compare.ts";
 import {

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
-import type { NodeFacts, Survey } from "../../../../src/admin/doctor/facts.ts";
+import type { NodeFacts, DoctorSurvey } from "../../../../src/admin/doctor/facts.ts";
 import { FINDING_IDS, type FindingId, type Severity } from "../../../../src/admin/doctor/model.ts";
 import { openUsersIn, settingsIn } from "../../../../src/admin/doctor/node-reader.ts";
 import { healthOf } from "../../../../src/admin/health/health.ts";
@@ -40,7 +40,7 @@ const view = ({ signature = "agreed", suspects = [] as string[], openSlots = [] 
 });
 
 /** The node `a:2` is the node of the second shard on host `a`. A second one on that host is `a:2x`. */
-function cluster(layout: string, changes: Changes = {}): Survey {
+function cluster(layout: string, changes: Changes = {}): DoctorSurvey {
   const shards = layout.split(" ");
   const ranges = splitSlots(shards.length);
   const nodes = shards.flatMap((shard, i) =>
@@ -74,34 +74,34 @@ function cluster(layout: string, changes: Changes = {}): Survey {
   return { isCluster: true, nodes, isAnonymous: false, redisCli: "redis-cli" };
 }
 
-const safe = (changes: Changes): Survey => cluster(SAFE, changes);
-const info = (name: string, values: Values): Survey => safe({ [name]: { info: values } });
-const setting = (name: string, values: Values): Survey => safe({ [name]: { settings: values } });
-const standalone = (values: Values): Survey => ({
+const safe = (changes: Changes): DoctorSurvey => cluster(SAFE, changes);
+const info = (name: string, values: Values): DoctorSurvey => safe({ [name]: { info: values } });
+const setting = (name: string, values: Values): DoctorSurvey => safe({ [name]: { settings: values } });
+const standalone = (values: Values): DoctorSurvey => ({
   ...cluster("a", { all: { hasSlots: false, slots: [], info: { role: "master", ...values } } }),
   isCluster: false,
 });
-const acks = (layout: string, needed: number, changes: Changes = {}): Survey =>
+const acks = (layout: string, needed: number, changes: Changes = {}): DoctorSurvey =>
   cluster(layout, { all: { settings: { "cluster-write-acks": needed } }, ...changes });
-const certificate = (role: string, days: number): Survey =>
+const certificate = (role: string, days: number): DoctorSurvey =>
   safe({ "a:1": { certificateDays: new Map([[role, days]]) } });
 /** @param names the names in the certificate of each host */
-function certified(names: Record<string, string[]>, endpoint = "ip"): Survey {
+function certified(names: Record<string, string[]>, endpoint = "ip"): DoctorSurvey {
   const survey = safe({ all: { settings: { "cluster-preferred-endpoint-type": endpoint } } });
   for (const node of survey.nodes)
     Object.assign(node, { hostname: `${node.host}.test`, certifiedNames: names[node.host] });
   return survey;
 }
-const open = (user: string, settings: Values = {}): Survey =>
+const open = (user: string, settings: Values = {}): DoctorSurvey =>
   safe({ "a:1": { openUsers: [user], settings } });
-const sized = (usedBytes: number, replica: Values): Survey =>
+const sized = (usedBytes: number, replica: Values): DoctorSurvey =>
   safe({ "a:1": { info: { used_memory: usedBytes, maxmemory: 10_000 } }, "b:1": { info: replica } });
-const resident = (bytes: number, secondProcess = 2): Survey =>
+const resident = (bytes: number, secondProcess = 2): DoctorSurvey =>
   safe({
     all: { info: { total_system_memory: 1000, used_memory_rss: 400, process_id: 1 } },
     "a:3": { info: { used_memory_rss: bytes - 400, process_id: secondProcess } },
   });
-const lacking = (isCertain: boolean): Survey => ({
+const lacking = (isCertain: boolean): DoctorSurvey => ({
   ...safe({}),
   typeGaps: [{ address: "b:1", types: MODULE_TYPES, isCertain }],
 });
@@ -116,7 +116,7 @@ const ALL = "a:1 a:3 b:1 b:2 c:2 c:3";
 const FULL = { maxmemory: 100 };
 
 /** A survey, and the finding's severity and nodes. Without them, the survey must not have the finding. */
-type Case = readonly [name: string, survey: Survey, severity?: Severity, nodes?: string];
+type Case = readonly [name: string, survey: DoctorSurvey, severity?: Severity, nodes?: string];
 
 const CASES: Record<FindingId, readonly Case[]> = {
   "host-down": [

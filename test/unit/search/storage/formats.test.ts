@@ -1,7 +1,7 @@
 // Tests the stored form of an index definition, and the conversion of RediSearch's data and commands to it.
 import { describe, expect, test } from "bun:test";
-import { SourceIndexes } from "../../../../src/admin/copy/source/indexes.ts";
-import { ValueDecoder } from "../../../../src/admin/copy/source/values.ts";
+import { SourceIndexes } from "../../../../src/copy/source/indexes.ts";
+import { ValueDecoder } from "../../../../src/copy/source/values.ts";
 import { RdbError } from "../../../../src/rdb/errors.ts";
 import { formatIndexChange, parseIndexChange } from "../../../../src/rdb/indexes/stored-index.ts";
 import { RdbReader } from "../../../../src/rdb/reader.ts";

@@ -1,7 +1,7 @@
 // A client that takes a snapshot as `slotmesh backup` does, one protocol step at a time.
-import { nameSink } from "../../../../../src/admin/copy/sinks.ts";
-import { RdbKeys } from "../../../../../src/admin/copy/source/rdb-keys.ts";
-import { ValueDecoder } from "../../../../../src/admin/copy/source/values.ts";
+import { nameSink } from "../../../../../src/copy/sinks.ts";
+import { RdbKeys } from "../../../../../src/copy/source/rdb-keys.ts";
+import { ValueDecoder } from "../../../../../src/copy/source/values.ts";
 import { encodeRequest } from "../../../../support/resp.ts";
 import type { Socket } from "../../../io/network.ts";
 import type { Simulation } from "../../../io/simulation.ts";

@@ -1,0 +1,84 @@
+// Writes the snapshots of all masters to files, and measures each file for the manifest.
+import { Sha256 } from "../../io/hash.ts";
+import type { CopiedShard } from "../deployment.ts";
+import { nameSink } from "../sinks.ts";
+import { RdbKeys } from "../source/rdb-keys.ts";
+import type { ReplicaLink } from "../source/replica-link.ts";
+import { KeyCounter } from "../source/stored/file-keys.ts";
+import type { BackupFile } from "../source/stored/manifest.ts";
+import type { ValueDecoder } from "../source/values.ts";
+import { isMarkerKey } from "../target/marker.ts";
+import type { BackupDirectory } from "./directory.ts";
+import type { MasterLinks, Snapshots } from "./snapshots.ts";
+import type { FileSlots } from "./topology.ts";
+
+export const fileNameOf = (shardIndex: number): string => `shard-${shardIndex + 1}.rdb`;
+
+export class Downloader {
+  /** The keys and bytes that the current attempt has received. */
+  keys = 0;
+  bytes = 0;
+  /** True if the current attempt has received the marker key of an unfinished restore or import. */
+  isUnfinished = false;
+
+  constructor(
+    private readonly directory: BackupDirectory,
+    private readonly decoder: ValueDecoder,
+  ) {}
+
+  /** Resolves when all files are on disk and the snapshots are confirmed. After a failure, no file remains. */
+  async run(masters: MasterLinks, snapshots: Snapshots): Promise<BackupFile[]> {
+    this.keys = this.bytes = 0;
+    this.isUnfinished = false;
+    const { shards } = masters.deployment;
+    const downloads = masters.links.map(async (link, i) => {
+      await snapshots.untilStarted(link);
+      return this.#download(link, shards[i]!, fileNameOf(i), snapshots.slots[i]!);
+    });
+    const downloaded = Promise.all(downloads);
+    try {
+      const [files] = await Promise.all([downloaded, snapshots.confirm(downloaded)]);
+      return files;
+    } catch (error) {
+      masters.close();
+      await Promise.allSettled(downloads);
+      this.directory.clear();
+      throw error;
+    }
+  }
+
+  /** Parses the RDB as it arrives, which counts the keys and proves that the file can be read. */
+  async #download(
+    link: ReplicaLink,
+    shard: CopiedShard,
+    name: string,
+    slots: FileSlots,
+  ): Promise<BackupFile> {
+    const file = this.directory.createFile(name);
+    const hash = new Sha256();
+    const counter = new KeyCounter(slots);
+    const sink = nameSink((key) => {
+      if (counter.add(key) === "leftover") return;
+      this.keys++;
+      this.isUnfinished ||= isMarkerKey(key.key);
+    });
+    const keys = new RdbKeys(this.decoder, sink, `the snapshot of ${link.address}`);
+    try {
+      await link.readRdb((bytes) => {
+        this.bytes += bytes.length;
+        file.write(bytes);
+        hash.add(bytes);
+        keys.feed(bytes);
+      });
+      keys.finish();
+    } catch (error) {
+      keys.abandon();
+      throw error;
+    }
+    link.close();
+    await file.finish();
+    const { address, nodeId } = shard;
+    const { sizeBytes } = file;
+    return { name, address, nodeId, ...slots, keys: counter.counts, sizeBytes, sha256: hash.finish() };
+  }
+}

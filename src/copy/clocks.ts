@@ -1,0 +1,132 @@
+// Compares the clocks of servers. An expiry time is absolute, so it means another remaining time on another clock.
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { nowMs } from "../io/clock.ts";
+import { slotOf } from "../client/slots.ts";
+import { duration } from "../admin/reshard/texts.ts";
+import type { ClockOffset, Deployment, CopiedShard } from "./deployment.ts";
+import { readInfo } from "./source/live/databases.ts";
+import { SourceLink } from "./source/live/link.ts";
+import { bulkOf, itemsOf, textOf } from "./source/live/replies.ts";
+
+/** Clocks that differ by less count as equal. Shifts are multiples of it, so that `verify` can measure them again. */
+export const CLOCK_STEP_MS = 1000;
+const SAMPLES = 3;
+const PROBED_KEYS = 1000;
+
+/** Returns the deployment with the `clock` of each master that reveals it. */
+export async function withClocks(deployment: Deployment): Promise<Deployment> {
+  const read = async (shard: CopiedShard): Promise<CopiedShard> => {
+    const link = new SourceLink(shard.target);
+    try {
+      const clock = (await measure(link, timeInInfo)) ?? (await measure(link, timeReply));
+      // Up to release 0.2.0, slotmesh reports a time that misses the steps of the system's clock.
+      const isDoubtful =
+        clock === undefined || (shard.product === "slotmesh" && Math.abs(clock.ms) >= CLOCK_STEP_MS);
+      return { ...shard, clock: (isDoubtful ? await measure(link, timeOfExpiringKey) : undefined) ?? clock };
+    } finally {
+      link.close();
+    }
+  };
+  return { ...deployment, shards: await Promise.all(deployment.shards.map(read)) };
+}
+
+/** Returns Unix milliseconds, or NaN if the user may not read the clock that way. */
+type ClockReader = (link: SourceLink) => Promise<number>;
+
+const timeInInfo: ClockReader = async (link) =>
+  Number((await readInfo(link, "server")).get("server_time_usec")) / 1000;
+
+const timeReply: ClockReader = async (link) => {
+  const reply = await link.reply("TIME");
+  return Array.isArray(reply) ? Number(textOf(reply[0])) * 1000 + Number(textOf(reply[1])) / 1000 : NaN;
+};
+
+const timeOfExpiringKey: ClockReader = async (link) => {
+  const page = await link.reply("SCAN", 0, "COUNT", PROBED_KEYS);
+  const keys = Array.isArray(page) ? itemsOf(page[1]).map(bulkOf) : [];
+  const requests = keys.flatMap((key) => ["PEXPIRETIME", "PTTL", "PEXPIRETIME"].map((name) => [name, key]));
+  const times = (await link.pipeline(requests)).map((reply) =>
+    Number.isSafeInteger(reply) ? Number(reply) : -1,
+  );
+  const at = times.findIndex(
+    (atMs, i) => i % 3 === 0 && atMs > 0 && times[i + 1]! > 0 && times[i + 2] === atMs,
+  );
+  return at < 0 ? NaN : times[at]! - times[at + 1]!;
+};
+
+async function measure(link: SourceLink, read: ClockReader): Promise<ClockOffset | undefined> {
+  let best: ClockOffset | undefined;
+  for (let sample = 0; sample < SAMPLES; sample++) {
+    const sentAtMs = nowMs();
+    const timeMs = await read(link);
+    if (Number.isNaN(timeMs)) break;
+    const errorMs = Math.abs(nowMs() - sentAtMs) / 2;
+    if (errorMs < (best?.errorMs ?? Infinity))
+      best = { ms: Math.round(timeMs - sentAtMs - errorMs), errorMs };
+  }
+  return best;
+}
+
+/** Returns the offset of the clock that is furthest behind, or undefined if no master reveals its clock. */
+export const earliestClock = (shards: readonly CopiedShard[]): ClockOffset | undefined =>
+  shards.flatMap(({ clock }) => clock ?? []).toSorted((a, b) => a.ms - b.ms)[0];
+
+/** Assumes that a master that hides its clock agrees with the other side. */
+export const assumeClocks = (deployment: Deployment, other: Deployment): Deployment => ({
+  ...deployment,
+  shards: deployment.shards.map((shard) => ({ ...shard, clock: shard.clock ?? earliestClock(other.shards) })),
+});
+
+function difference(from: ClockOffset | undefined, to: ClockOffset | undefined, biasMs = 0): number {
+  if (from === undefined || to === undefined) return 0;
+  const ms = to.ms - from.ms + biasMs;
+  const isEqual = Math.abs(ms) < CLOCK_STEP_MS + from.errorMs + to.errorMs;
+  return isEqual ? 0 : Math.round(ms / CLOCK_STEP_MS) * CLOCK_STEP_MS;
+}
+
+const leadText = (ms: number): string => `${duration(Math.abs(ms) / 1000)} ${ms > 0 ? "ahead of" : "behind"}`;
+
+/** Returns one sentence, with the consequence, if the clock of a master differs from this machine's. */
+export function localClockWarnings({ shards }: Deployment, consequence: string): string[] {
+  const leadMs = ({ clock }: CopiedShard): number => difference({ ms: 0, errorMs: 0 }, clock);
+  const [shard] = shards.toSorted((a, b) => Math.abs(leadMs(b)) - Math.abs(leadMs(a)));
+  if (shard === undefined || leadMs(shard) === 0) return [];
+  return [`The clock of ${shard.address} is ${leadText(leadMs(shard))} this machine's. ${consequence}`];
+}
+
+/** Converts expiry times from the clock of a key's master in one deployment to that of its master in another. */
+export class ExpiryShift {
+  static readonly NONE = new ExpiryShift([], []);
+  /** Names the two clocks that differ most. Undefined if no time is shifted. */
+  readonly text: string | undefined;
+  /** The least shift of any key. */
+  readonly leastMs: number;
+  readonly #bySlot = new Float64Array(SLOT_COUNT);
+
+  /** @param biasMs added to each measured difference before it is rounded */
+  constructor(from: readonly CopiedShard[], to: readonly CopiedShard[], biasMs = 0) {
+    let greatestMs = 0;
+    const targets: CopiedShard[] = [];
+    for (const shard of to)
+      for (const { start, end } of shard.slots)
+        for (let slot = start; slot <= end; slot++) targets[slot] = shard;
+    for (const { address, clock, slots } of from)
+      for (const { start, end } of slots)
+        for (let slot = start; slot <= end; slot++) {
+          const ms = (this.#bySlot[slot] = difference(clock, targets[slot]?.clock, biasMs));
+          if (Math.abs(ms) <= greatestMs) continue;
+          greatestMs = Math.abs(ms);
+          this.text = `The clock of ${address} is ${leadText(-ms)} that of ${targets[slot]!.address}.`;
+        }
+    this.leastMs = this.#bySlot.reduce((least, ms) => Math.min(least, ms));
+  }
+
+  of(key: Uint8Array): number {
+    return this.text === undefined ? 0 : this.#bySlot[slotOf(key, 0, key.length)]!;
+  }
+
+  /** Returns the greatest difference between the two shifts of any key. */
+  distanceMs(other: ExpiryShift): number {
+    return this.#bySlot.reduce((most, ms, slot) => Math.max(most, Math.abs(ms - other.#bySlot[slot]!)), 0);
+  }
+}

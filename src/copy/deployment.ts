@@ -1,0 +1,233 @@
+// Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
+import { SLOT_COUNT } from "../../assembly/abi.ts";
+import type { Target } from "../client/resp-client.ts";
+import {
+  addRanges,
+  countSlots,
+  emptyBitmap,
+  firstShared,
+  type SlotRange,
+} from "../cluster/bus/slot-bitmap.ts";
+import { monotonicMs } from "../io/clock.ts";
+import { infoFields } from "../resp/info-fields.ts";
+import { printableLine } from "../resp/printable.ts";
+import { fieldsOf } from "../resp/reply-reader.ts";
+import { connectionHint } from "../admin/connection-hints.ts";
+import { count } from "../admin/counts.ts";
+import { ignoreErrorReply, isAlive, LiveCluster, NodeReplyError } from "../admin/live-cluster.ts";
+import { ALL_SLOTS, countSlots as countRanges, type NodeLine, viewOf } from "../admin/node-view.ts";
+import { OperatorError } from "../admin/operator-error.ts";
+import type { Server } from "../admin/settings/node-settings.ts";
+import { type OpenServer, openServer } from "../admin/settings/servers.ts";
+
+/** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
+const AGREEMENT_TIMEOUT_MS = 10_000;
+const RETRY_MS = 100;
+/** A server that serializes or loads a large value can be busy for a long time. */
+export const REPLY_TIMEOUT_MS = 120_000;
+
+export type Product = "slotmesh" | "Redis" | "Valkey";
+
+/** A server's clock minus this machine's. */
+export interface ClockOffset {
+  readonly ms: number;
+  /** The greatest error of the measurement. */
+  readonly errorMs: number;
+}
+
+/** A master of a cluster as the master describes itself, or a single server with all slots. */
+export interface CopiedShard extends Pick<NodeLine, "slots" | "openSlots" | "migratingSlots"> {
+  /** Undefined for a single server. */
+  readonly nodeId: string | undefined;
+  readonly address: string;
+  /** The address with the credentials. */
+  readonly target: Target;
+  /** Undefined if the user may not run INFO. */
+  readonly product: Product | undefined;
+  readonly version: string | undefined;
+  /** Set by `withClocks`. */
+  readonly clock?: ClockOffset | undefined;
+}
+
+export interface Deployment {
+  readonly entry: Target;
+  /** False for a standalone server, and for a slotmesh node that has never joined a cluster. */
+  readonly isCluster: boolean;
+  /** The masters, ordered by their first slot. Masters without slots come last. Every assigned slot has one owner. */
+  readonly shards: readonly CopiedShard[];
+}
+
+export interface SurveyOptions {
+  /** True to accept a cluster that works with unassigned slots (`cluster-require-full-coverage no`). Default: false. */
+  readonly allowsUnassigned?: boolean;
+}
+
+/** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */
+export function deploymentText({ entry, isCluster, shards }: Deployment): string {
+  const products = shards.flatMap(({ product, version }) => (product ? `${product} ${version}` : []));
+  const size = isCluster ? count(shards.length, "master") : "single server";
+  const unassigned = SLOT_COUNT - countRanges(shards.flatMap(({ slots }) => slots));
+  const gaps = unassigned > 0 ? [count(unassigned, "unassigned slot")] : [];
+  return `${entry.host}:${entry.port} (${[...new Set(products), size, ...gaps].join(", ")})`;
+}
+
+/** Connects to a server. Rejects with an OperatorError that suggests the flag to correct. */
+export function connectServer(target: Target): Promise<OpenServer> {
+  return openServer(target, REPLY_TIMEOUT_MS).catch((error: unknown) =>
+    Promise.reject(withHint(error, target)),
+  );
+}
+
+function withHint(error: unknown, target: Target): unknown {
+  if (!(error instanceof OperatorError)) return error;
+  // Some reasons start with the address, which the message already has.
+  error.message = error.message.replace(/^(\S+): (?=\1 )/, "") + connectionHint(error.message, target);
+  return error;
+}
+
+/** Rejects with an OperatorError if a slot has no reachable owner. Leaves no connection open. */
+export async function surveyDeployment(entry: Target, options: SurveyOptions = {}): Promise<Deployment> {
+  const server = await connectServer(entry);
+  try {
+    const info = await readInfo(server);
+    refuseSentinel(server, info);
+    const single: CopiedShard = {
+      nodeId: undefined,
+      address: server.address,
+      target: entry,
+      slots: [ALL_SLOTS],
+      openSlots: [],
+      migratingSlots: [],
+      ...productOf(info),
+    };
+    const shards = (await isClusterNode(server, info)) ? await surveyMasters(single, options) : undefined;
+    return { entry, isCluster: shards !== undefined, shards: shards ?? [single] };
+  } finally {
+    server.close();
+  }
+}
+
+type Info = ReadonlyMap<string, string>;
+
+/** Returns no fields if the server denies INFO. */
+async function readInfo(server: Server): Promise<Info> {
+  const reply = await server.ask("INFO").catch((error: unknown) => {
+    const isDenied = error instanceof NodeReplyError && /^(NOPERM|ERR) /.test(error.reply);
+    if (!isDenied) throw withHint(error, server.target);
+    return "";
+  });
+  return infoFields(String(reply));
+}
+
+function productOf(info: Info): Pick<CopiedShard, "product" | "version"> {
+  // slotmesh and Valkey also report a redis_version.
+  const product = (["slotmesh", "Valkey", "Redis"] as const).find((name) => info.has(versionField(name)));
+  return { product, version: product && info.get(versionField(product)) };
+}
+
+const versionField = (product: Product): string => `${product.toLowerCase()}_version`;
+
+function refuseSentinel({ address }: Server, info: Info): void {
+  if ((info.get("redis_mode") ?? info.get("server_mode")) !== "sentinel") return;
+  const masters = [...info.values()].flatMap((line) => /^name=.*,address=([^,]+)/.exec(line)?.[1] ?? []);
+  const named = masters.length === 0 ? "" : ` (${printableLine(masters.join(", "))})`;
+  throw new OperatorError(
+    `${address} is a sentinel, which has no data. Name the address of its master${named}.`,
+  );
+}
+
+/** A node of a cluster must never pass for a single server, because the other shards would be left out. */
+async function isClusterNode(server: Server, info: Info): Promise<boolean> {
+  if (info.has("cluster_enabled")) return info.get("cluster_enabled") === "1";
+  const hello = await server.ask("HELLO", 2).catch(ignoreErrorReply);
+  const mode = fieldsOf(hello).get("mode");
+  refuseSentinel(server, new Map([["redis_mode", String(mode)]]));
+  if (mode !== undefined) return mode === "cluster";
+  try {
+    await server.ask("CLUSTER", "NODES");
+    return true;
+  } catch (error) {
+    if (error instanceof NodeReplyError && error.reply.includes("cluster support disabled")) return false;
+    throw error;
+  }
+}
+
+/** Returns undefined for a slotmesh node that serves all slots without a cluster. */
+async function surveyMasters(
+  { target, product }: CopiedShard,
+  { allowsUnassigned = false }: SurveyOptions,
+): Promise<readonly CopiedShard[] | undefined> {
+  const cluster = await LiveCluster.connect(target);
+  try {
+    if (cluster.isAlone && product !== "Redis" && product !== "Valkey") return undefined;
+    const deadlineMs = monotonicMs() + AGREEMENT_TIMEOUT_MS;
+    for (;;) {
+      const shards = await readMasters(cluster);
+      let problem = coverageProblem(shards);
+      if (problem !== undefined && allowsUnassigned)
+        problem = coverageProblem(shards, await requiredSlots(cluster, shards));
+      if (problem === undefined) return shards.toSorted((a, b) => firstSlotOf(a) - firstSlotOf(b));
+      if (monotonicMs() > deadlineMs)
+        throw new OperatorError(`${problem}: run slotmesh doctor ${cluster.entry.address}`);
+      await cluster.pause(RETRY_MS);
+    }
+  } finally {
+    cluster.close();
+  }
+}
+
+/** A cluster that is up needs only the slots that some master knows an owner of, even a failed one. */
+async function requiredSlots(
+  cluster: LiveCluster,
+  shards: readonly CopiedShard[],
+): Promise<readonly SlotRange[]> {
+  const info = await cluster.entry.text("CLUSTER", "INFO").catch(ignoreErrorReply);
+  if (info?.includes("cluster_state:ok") !== true) return [ALL_SLOTS];
+  const nodes = [cluster.entry, ...shards.map(({ nodeId }) => cluster.node(nodeId!))];
+  const lines = (await Promise.all(nodes.map(viewOf))).flatMap((view) => view.nodes);
+  const assigned = lines.flatMap(({ slots }) => slots);
+  return assigned.length === 0 ? [ALL_SLOTS] : assigned;
+}
+
+const firstSlotOf = ({ slots }: CopiedShard): number => slots[0]?.start ?? SLOT_COUNT;
+
+async function readMasters(cluster: LiveCluster): Promise<readonly CopiedShard[]> {
+  const { nodes } = await viewOf(cluster.entry);
+  const masters = nodes.filter((line) => line.masterId === undefined && isAlive(line));
+  const shards = await Promise.all(
+    masters.map((line) =>
+      readMaster(cluster, line).catch((error: unknown) => {
+        if (line.slots.length > 0 || !(error instanceof OperatorError)) throw error;
+        return undefined;
+      }),
+    ),
+  );
+  return shards.filter((shard) => shard !== undefined);
+}
+
+/** Returns undefined if the node has become a replica. */
+async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<CopiedShard | undefined> {
+  const node = await cluster.connectTo(line);
+  const [{ myself }, info] = await Promise.all([viewOf(node), readInfo(node)]);
+  if (myself.masterId !== undefined) return undefined;
+  const { id: nodeId, slots, openSlots, migratingSlots } = myself;
+  const { address, target } = node;
+  return { nodeId, address, target, slots, openSlots, migratingSlots, ...productOf(info) };
+}
+
+/** Describes a slot that two shards have, or the required slots that none has. Otherwise returns undefined. */
+export function coverageProblem(
+  shards: readonly Pick<CopiedShard, "slots">[],
+  required: readonly SlotRange[] = [ALL_SLOTS],
+): string | undefined {
+  const covered = emptyBitmap();
+  for (const { slots } of shards) {
+    const shared = firstShared(covered, slots);
+    if (shared !== undefined) return `two masters claim slot ${shared}`;
+    addRanges(covered, slots);
+  }
+  const coveredCount = countSlots(covered);
+  addRanges(covered, required);
+  const missing = countSlots(covered) - coveredCount;
+  return missing === 0 ? undefined : `no working master serves ${count(missing, "slot")}`;
+}

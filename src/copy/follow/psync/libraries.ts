@@ -1,0 +1,50 @@
+// Applies the changes of the source's function libraries to every master of the target.
+//
+// Each shard propagates its own copy of a FUNCTION command, and FLUSH or RESTORE would affect the target's other
+// libraries. The follower therefore reads the master's libraries instead of repeating the command.
+import { Sequence } from "../../../io/clock.ts";
+import { bytesOf, byteText } from "../../../resp/byte-text.ts";
+import { fieldsOf, type ReplyValue } from "../../../resp/reply-reader.ts";
+import type { MasterLink } from "../../source/master-link.ts";
+import type { TargetWriter } from "../../target/writer.ts";
+
+export class LibraryFollower {
+  /** By the first slot of a shard: the names of the libraries that it had when it was last read. */
+  readonly #byShard = new Map<number, ReadonlySet<string>>();
+  /** The source's libraries that are on the target. */
+  readonly #copied = new Set<string>();
+  readonly #updates = new Sequence();
+
+  constructor(private readonly writer: Pick<TargetWriter, "sendToAll">) {}
+
+  /** Records a library of the master's snapshot. */
+  add(master: MasterLink, code: Uint8Array): void {
+    const name = /^#!.*\sname=["']?(\w+)/i.exec(byteText(code))?.[1];
+    if (name === undefined) return;
+    this.#byShard.set(idOf(master), new Set(this.#byShard.get(idOf(master))).add(name));
+    this.#copied.add(name);
+  }
+
+  update(master: MasterLink): Promise<void> {
+    return this.#updates.run(async () => {
+      const listed = (await master.ask("FUNCTION", "LIST", "WITHCODE")) as readonly ReplyValue[];
+      const libraries = new Map(
+        listed
+          .map(fieldsOf)
+          .map((fields) => [String(fields.get("library_name")), String(fields.get("library_code"))]),
+      );
+      // Delete first, because a function may have moved to another library.
+      for (const name of this.#byShard.get(idOf(master)) ?? [])
+        if (!libraries.has(name) && this.#copied.delete(name))
+          await this.writer.sendToAll(0, ["FUNCTION", "DELETE", name]);
+      for (const [name, code] of libraries) {
+        await this.writer.sendToAll(0, ["FUNCTION", "LOAD", "REPLACE", bytesOf(code)]);
+        this.#copied.add(name);
+      }
+      this.#byShard.set(idOf(master), new Set(libraries.keys()));
+    });
+  }
+}
+
+/** Unlike the address, the first slot survives a failover. */
+const idOf = ({ shard }: MasterLink): number => shard.slots[0]!.start;

@@ -1,0 +1,61 @@
+// Checks that a source can be followed with PSYNC, so that a refusal comes before the first write.
+import type { Part } from "../../../resp/encode.ts";
+import { infoFields } from "../../../resp/info-fields.ts";
+import { printableLine } from "../../../resp/printable.ts";
+import { NodeReplyError } from "../../../admin/live-cluster.ts";
+import { OperatorError } from "../../../admin/operator-error.ts";
+import type { Deployment } from "../../deployment.ts";
+import { MasterLink } from "../../source/master-link.ts";
+import { shardsWithSlots } from "../../source/psync.ts";
+import { MARKER_KEY } from "../../target/marker.ts";
+
+/** The commands of a recopy. A server checks the permissions before it redirects a request. */
+const PROBES: readonly (readonly [name: string, ...args: Part[]])[] = [
+  ["info", "replication"],
+  ["pexpiretime", MARKER_KEY],
+  ["dump", MARKER_KEY],
+  ["multi"],
+  ["exec"],
+];
+
+/** Rejects with an OperatorError that names what is missing. */
+export async function requireFollowable(source: Deployment): Promise<void> {
+  await Promise.all(
+    shardsWithSlots(source).map(async (shard) => {
+      const master = new MasterLink(shard);
+      try {
+        await requirePermissions(master);
+        await requireMasterRole(master);
+      } finally {
+        master.close();
+      }
+    }),
+  );
+}
+
+async function requirePermissions(master: MasterLink): Promise<void> {
+  const replies = await Promise.allSettled(PROBES.map((probe) => master.ask(...probe)));
+  const denied = PROBES.filter((_, i) => {
+    const reply = replies[i]!;
+    return (
+      reply.status === "rejected" &&
+      reply.reason instanceof NodeReplyError &&
+      reply.reason.reply.includes("NOPERM ")
+    );
+  });
+  if (denied.length === 0) return;
+  const rules = PROBES.map(([name]) => `+${name}`).join(" ");
+  throw new OperatorError(
+    `${master.shard.address} denies ${denied.map(([name]) => name.toUpperCase()).join(", ")}, which --follow needs. Grant the source's user %R~* ${rules} +select +time +memory|usage +xinfo|groups +function|list, or pass --method scan.`,
+  );
+}
+
+/** The lag of a replica is invisible to the follower, which could neither date expiries nor say when to switch. */
+export async function requireMasterRole(master: MasterLink): Promise<void> {
+  const info = infoFields(String(await master.ask("INFO", "replication")));
+  if (info.get("role") !== "slave") return;
+  const address = printableLine(`${info.get("master_host")}:${info.get("master_port")}`);
+  throw new OperatorError(
+    `${master.shard.address} is a replica, so it may lack the last writes. Use its master ${address} as the source of --follow.`,
+  );
+}

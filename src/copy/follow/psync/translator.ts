@@ -1,0 +1,241 @@
+// Translates the commands of one shard's replication stream into changes. It performs no I/O.
+import { commandTable } from "../../../commands/families.ts";
+import { findKeysBySpecs, KeyPositions } from "../../../commands/getkeys.ts";
+import { type Row, UNKNOWN } from "../../../commands/table.ts";
+import type { Args } from "../../../engine/args.ts";
+import { parseControlRecord } from "../../../migration/control-records.ts";
+import { parsePeerRecord } from "../../../migration/peer-records.ts";
+import { slotOf } from "../../../client/slots.ts";
+import { keyText } from "../../../rdb/errors.ts";
+import { encodeRequest, type Part } from "../../../resp/encode.ts";
+import { OperatorError } from "../../../admin/operator-error.ts";
+import { ExpiryShift } from "../../clocks.ts";
+import type { CopiedShard } from "../../deployment.ts";
+import type { Selection } from "../../selection.ts";
+import { migrationError } from "../../source/master-link.ts";
+import { ownershipOf } from "../../source/shard-snapshot.ts";
+import type { Change, KeyName, Replay, Unit } from "./changes.ts";
+import { expiriesOf } from "./expiry-times.ts";
+import { omitsGroupCounters } from "./group-counters.ts";
+import type { StreamCommand } from "./stream-parser.ts";
+import { isRediSearchCommand } from "../../../rdb/indexes/redisearch-commands.ts";
+import { parseIndexChange } from "../../../rdb/indexes/stored-index.ts";
+
+const SHOWN_WORDS = 4;
+
+/** The first words of a command, for an error message. */
+export const commandText = (args: Args, words = SHOWN_WORDS): string =>
+  viewsOf(args, 0, Math.min(args.count, words)).map(keyText).join(" ");
+
+export const viewsOf = (args: Args, from = 0, to = args.count): Uint8Array[] =>
+  Array.from({ length: to - from }, (_, i) => args.view(from + i));
+
+/** Every method throws an OperatorError if the import cannot continue. */
+export class Translator {
+  readonly #found = new KeyPositions();
+  readonly #owns: (key: Uint8Array) => boolean;
+  /** Undefined for a staging database, whose keys belong to another shard. */
+  #database: number | undefined = 0;
+  /** True if the counters of a stream may be stale, so that RENAME or COPY would spread them. */
+  #hasClaims = false;
+  #transaction: { readonly changes: Change[]; readonly database: number | undefined } | undefined;
+
+  /** @param isTargetCluster false if the target accepts commands that span slots */
+  constructor(
+    private readonly shard: CopiedShard,
+    private readonly selection: Selection,
+    private readonly isTargetCluster: boolean,
+    private readonly shift = ExpiryShift.NONE,
+  ) {
+    this.#owns = ownershipOf(shard);
+  }
+
+  /** Returns undefined inside a transaction. */
+  translate(command: StreamCommand): Unit | undefined {
+    const { args, endOffset } = command;
+    if (args.is(0, "MULTI")) {
+      this.#transaction = { changes: [], database: this.#database };
+      return undefined;
+    }
+    if (args.is(0, "EXEC")) {
+      const changes = this.#transaction?.changes ?? [];
+      this.#transaction = undefined;
+      return { changes, endOffset };
+    }
+    const changes = this.#changesOf(command);
+    if (this.#transaction === undefined) return { changes, endOffset };
+    for (const change of changes) this.#transaction.changes.push(change);
+    return undefined;
+  }
+
+  /** Forgets an incomplete transaction, which the master sends again after a partial resync. */
+  rewind(): void {
+    if (this.#transaction !== undefined) this.#database = this.#transaction.database;
+    this.#transaction = undefined;
+  }
+
+  /** Returns the selected ones of the keys that a command has written. */
+  selectWritten(database: number, keys: readonly Uint8Array[]): KeyName[] {
+    const foreign = keys.find((key) => !this.#owns(key));
+    if (foreign !== undefined)
+      throw migrationError(`${this.shard.address} wrote key ${keyText(foreign)} of another master's slot`);
+    return keys.filter((key) => this.selection.includes(database, key)).map((key) => ({ database, key }));
+  }
+
+  #changesOf({ args, encoded }: StreamCommand): readonly Change[] {
+    const id = commandTable.resolveArgs(args);
+    const row =
+      id === UNKNOWN || !commandTable.acceptsCount(id, args.count) ? undefined : commandTable.rows[id]!;
+    if ((row === undefined || row.group === "search") && isRediSearchCommand(args.latin1(0))) {
+      // valkey-search sends the commands of its clients, and has indexes in other databases too.
+      if (!this.selection.includesIndexes || (row !== undefined && this.#database !== 0)) return [];
+      return [{ type: "rediSearch", command: indexesFrom(args, 0).map((at) => args.latin1(at)) }];
+    }
+    if (row !== undefined && (commandTable.hasKeys[id] === 0 || row.group === "pubsub"))
+      return this.#keyless(row, args);
+    const database = this.#database;
+    if (database === undefined) return [];
+    if (row?.command.runs !== undefined)
+      throw new OperatorError(
+        "the source replicates scripts instead of their effects: set lua-replicate-commands to yes there",
+      );
+    if (row === undefined || !findKeysBySpecs(commandTable, id, args, this.#found))
+      return this.#isSkipped(database) ? [] : [{ type: "unknown", database, args }];
+    const isSplittable = row.command.tips?.includes("request_policy:multi_shard") === true;
+    return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
+  }
+
+  #keyed(row: Row, args: Args, request: Uint8Array, database: number): Change[] {
+    const { keys, inputs, outputs } = this.#keysOf(row, args);
+    const written = this.selectWritten(database, outputs);
+    const otherDatabase = otherDatabaseOf(row, args);
+    if (otherDatabase !== undefined)
+      return recopy([...written, ...this.selectWritten(otherDatabase, outputs)]);
+    const expiries = expiriesOf(row, args);
+    const slot = this.#slotOf(keys[0]!);
+    const effect = this.#effectOf(row, keys.length);
+    const canReplay =
+      expiries !== undefined &&
+      !this.#needsShift(keys[0]!, expiries) &&
+      isRepeatable(row) &&
+      !(effect === "transfer" && this.#hasClaims) &&
+      // RENAME and COPY keep an expiry time, which is wrong for a key whose masters have other clocks.
+      keys.every((key) => this.shift.of(key) === this.shift.of(keys[0]!)) &&
+      keys.every((key) => this.#slotOf(key) === slot && this.selection.includes(database, key));
+    if (!canReplay) return recopy(written);
+    return [{ type: "replay", database, slot, request, inputs, outputs, expiries, effect }];
+  }
+
+  #effectOf({ fullName, group }: Row, keyCount: number): Replay["effect"] {
+    if (fullName === "hdel") return "removal";
+    if (group === "generic" && keyCount > 1) return "transfer";
+    if (fullName !== "xclaim" || !omitsGroupCounters(this.shard)) return "other";
+    this.#hasClaims = true;
+    return "claim";
+  }
+
+  #keysOf(row: Row, args: Args): Record<"keys" | "inputs" | "outputs", Uint8Array[]> {
+    const found = this.#found;
+    const keys = Array.from({ length: found.count }, (_, n) => args.view(found.position(n)));
+    const outputs = keys.filter((_, n) => !found.flags(n).includes("RO"));
+    // The key flags ignore the condition of SETNX, and the options of SET that read the key, such as XX and KEEPTTL.
+    const reads = (n: number): boolean =>
+      row.fullName === "set"
+        ? args.count !== (args.is(3, "PXAT") ? 5 : 3)
+        : row.fullName === "setnx" || !found.flags(n).includes("OW");
+    return { keys, inputs: keys.filter((_, n) => reads(n)), outputs: outputs.length > 0 ? outputs : keys };
+  }
+
+  /** Turns DEL, UNLINK and the forms of MSET into one command per key. A propagated condition was met. */
+  #split(args: Args, database: number): Change[] {
+    const found = this.#found;
+    const isDeletion = found.flags(0).includes("RM");
+    const positions = Array.from({ length: found.count }, (_, n) => found.position(n));
+    const options = isDeletion
+      ? []
+      : indexesFrom(args, positions.at(-1)! + 2).filter((at) => !isCondition(args, at));
+    const hasExpiry = options.length === 2 && args.is(options[0]!, "PXAT");
+    const expiries = hasExpiry ? [Number(args.latin1(options[1]!))] : [];
+    return positions.flatMap((at): Change[] => {
+      const key = args.view(at);
+      // A master deletes the leftover keys of slots that it has lost.
+      if (isDeletion && !this.#owns(key)) return [];
+      const written = this.selectWritten(database, [key]);
+      if (written.length === 0 || (options.length > 0 && !hasExpiry) || this.#needsShift(key, expiries))
+        return recopy(written);
+      const parts: Part[] = isDeletion
+        ? [args.view(0), key]
+        : ["SET", key, args.view(at + 1), ...options.map((each) => args.view(each))];
+      const [request, slot] = [encodeRequest(parts), this.#slotOf(key)];
+      const effect = isDeletion ? "removal" : "other";
+      return [{ type: "replay", database, slot, request, inputs: [], outputs: [key], expiries, effect }];
+    });
+  }
+
+  #keyless(row: Row, args: Args): Change[] {
+    if (row.fullName === "select") this.#database = Number(args.latin1(1));
+    else if (row.fullName === "echo") return this.#controlRecord(args.latin1(1));
+    else if (row.group === "cluster") this.#onClusterCommand(row, args);
+    else if (!row.command.flags.includes("write")) return [];
+    else if (row.group === "scripting")
+      return this.selection.includesLibraries ? [{ type: "libraries" }] : [];
+    else if (row.fullName !== "flushdb" || !this.#isSkipped(this.#database))
+      throw new OperatorError(
+        `${this.shard.address} ran ${commandText(args)}, which import does not repeat because it could delete other keys of the target. The target still has the earlier data. Import again into an empty target.`,
+      );
+    return [];
+  }
+
+  #controlRecord(text: string): Change[] {
+    const change = parseIndexChange(text);
+    if (change === undefined) this.#onMigrationRecord(text);
+    return change !== undefined && this.selection.includesIndexes ? [{ type: "index", change }] : [];
+  }
+
+  #onMigrationRecord(text: string): void {
+    const record = parseControlRecord(text);
+    if (record === undefined || record.type === "staying") return;
+    if (record.type === "database") return void (this.#database = undefined);
+    const isOwned = (slot: number): boolean =>
+      this.shard.slots.some(({ start, end }) => slot >= start && slot <= end);
+    const slot = record.slots.find((each) => isOwned(each) !== (record.type === "arrived"));
+    if (slot !== undefined) throw migrationError(`slot ${slot} moves to or from ${this.shard.address}`);
+  }
+
+  #onClusterCommand({ fullName }: Row, args: Args): void {
+    if (fullName === "cluster|failover") return;
+    const words = indexesFrom(args, 2).map((at) => args.latin1(at));
+    if (fullName === "cluster|syncslots" && parsePeerRecord(words)?.type === "progress") return;
+    throw migrationError(`${this.shard.address} ran ${commandText(args)}`);
+  }
+
+  /** A value can look like an expiry option, so the time in a command is never rewritten. */
+  #needsShift(key: Uint8Array, expiries: readonly number[]): boolean {
+    return expiries.length > 0 && this.shift.of(key) !== 0;
+  }
+
+  #isSkipped(database: number | undefined): boolean {
+    return database === undefined || this.selection.targetDatabase(database) === undefined;
+  }
+
+  #slotOf(key: Uint8Array): number {
+    return this.isTargetCluster ? slotOf(key, 0, key.length) : 0;
+  }
+}
+
+const recopy = (keys: readonly KeyName[]): Change[] => (keys.length === 0 ? [] : [{ type: "recopy", keys }]);
+
+const indexesFrom = (args: Args, from: number): number[] =>
+  Array.from({ length: Math.max(0, args.count - from) }, (_, i) => from + i);
+
+const isCondition = (args: Args, at: number): boolean => args.is(at, "NX") || args.is(at, "XX");
+
+/** SORT reads keys that it does not name. The target may not know the RDB version of a RESTORE payload. */
+const isRepeatable = ({ fullName }: Row): boolean => fullName !== "sort" && !fullName.startsWith("restore");
+
+/** Returns the database to which MOVE or COPY writes, if the command names one. */
+function otherDatabaseOf({ fullName }: Row, args: Args): number | undefined {
+  if (fullName === "move") return args.number(2);
+  const at = fullName === "copy" ? indexesFrom(args, 3).findLast((each) => args.is(each, "DB")) : undefined;
+  return at === undefined ? undefined : args.number(at + 1);
+}

@@ -1,0 +1,68 @@
+// Counts the keys of a live deployment with INFO or DBSIZE.
+import { addCount, sum } from "../../admin/counts.ts";
+import type { Deployment } from "../deployment.ts";
+import { Selection } from "../selection.ts";
+import { readDatabases, readInfo } from "../source/live/databases.ts";
+import { SourceLink } from "../source/live/link.ts";
+
+export interface Census {
+  /** The keys by database, including expired keys that the server has not deleted yet. */
+  readonly keys: ReadonlyMap<number, number>;
+  /** False if the user may not count the keys. */
+  readonly isCounted: boolean;
+  /** False if the user may not see every database. */
+  readonly hasAllDatabases: boolean;
+  /** The memory that the keys use. 0 if unknown. */
+  readonly datasetBytes: number;
+  /** Undefined if the user may not run INFO. */
+  readonly revision: Revision | undefined;
+}
+
+interface Revision {
+  /** The writes and evictions that each master has counted. A snapshot resets the writes. */
+  readonly changes: readonly number[];
+  /** Changes with every snapshot. */
+  readonly saves: string;
+}
+
+const CHANGES = "rdb_changes_since_last_save";
+
+export async function takeCensus({ shards }: Deployment): Promise<Census> {
+  const parts = await Promise.all(
+    shards.map(({ target }) => {
+      const link = new SourceLink(target);
+      return Promise.all([readDatabases(link), readInfo(link, "default")]).finally(() => link.close());
+    }),
+  );
+  const keys = new Map<number, number>();
+  const sizes = parts.flatMap(([databases]) => [...databases.keys]);
+  for (const [database, size = 0] of sizes) addCount(keys, database, size);
+  const infos = parts.map(([, info]) => info);
+  const revision: Revision = {
+    changes: infos.map((info) => Number(info.get(CHANGES)) + Number(info.get("evicted_keys") ?? 0)),
+    saves: infos.flatMap((info) => [info.get("rdb_saves"), info.get("rdb_last_save_time")]).join(),
+  };
+  return {
+    keys,
+    isCounted: sizes.every(([, size]) => size !== undefined),
+    hasAllDatabases: parts.every(([{ isComplete }]) => isComplete),
+    datasetBytes: sum(infos.map((info) => Number(info.get("used_memory_dataset") ?? 0))),
+    revision: infos.every((info) => info.has(CHANGES)) ? revision : undefined,
+  };
+}
+
+/** Returns undefined if unknown. A snapshot, such as that of the import's own PSYNC, can hide writes. */
+export function hasChangedBetween(
+  { revision: first }: Census,
+  { revision: last }: Census,
+): boolean | undefined {
+  if (first === undefined || last === undefined) return undefined;
+  if (last.changes.some((changes, i) => changes > first.changes[i]!)) return true;
+  return first.saves === last.saves && first.changes.join() === last.changes.join() ? false : undefined;
+}
+
+/** Returns the keys of the databases that the selection does not skip. */
+export function totalKeys({ keys }: Census, selection = new Selection()): number {
+  const selected = [...keys].filter(([database]) => selection.targetDatabase(database) !== undefined);
+  return sum(selected.map(([, size]) => size));
+}

@@ -1,0 +1,261 @@
+// Imports a live deployment into another: plan, first copy, optional following, and count check.
+import { monotonicMs } from "../../io/clock.ts";
+import { indexCountText, sum } from "../../admin/counts.ts";
+import type { Dialogue } from "../../admin/dialogue.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
+import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
+import { followWithPsync } from "../follow/psync/follower.ts";
+import { followWithTracking } from "../follow/tracking/follower.ts";
+import { type KeySource, warningLine } from "../model.ts";
+import { nonZero, type Skipped, skippedLines } from "../omissions.ts";
+import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
+import { SelectingSink } from "../selection.ts";
+import { Meter, shiftedSink } from "../sinks.ts";
+import { withLiveMasters } from "../source/live/masters.ts";
+import { psyncSource } from "../source/psync.ts";
+import { PsyncRefused } from "../source/replica-link.ts";
+import { scanSource } from "../source/scan.ts";
+import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
+import { UNFINISHED_SOURCE } from "../target/marker.ts";
+import type { TargetWriter } from "../target/writer.ts";
+import { hasChangedBetween, takeCensus } from "./census.ts";
+import { compareCounts, type CountComparison, keysText } from "./count-check.ts";
+import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
+import { refuseVisibleMarker } from "./overlap.ts";
+import { type ImportPlan, planImport } from "./plan.ts";
+import { emptyTarget } from "./rerun.ts";
+import { TargetIndexes } from "../target/indexes.ts";
+
+const HIDDEN_CLOCK =
+  "The clocks of the source and the target could not be compared, so the expired keys may be alive on the source. Allow TIME for both users.";
+const CHANGED_CLOCK =
+  "The clock of the source or the target was set during the import, so expiry times may be wrong. Check them with slotmesh verify.";
+const STOPPED_EARLY =
+  "the import was stopped while the source was receiving writes, so the target is incomplete. Do not switch.";
+const STAYED_IDLE = "The source has stayed idle. It is safe to switch if the writers are stopped.";
+const START_OVER = "Run the same command again to start over.";
+const AFTER_RELEASE =
+  "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
+
+/** Returns only the plan for a dry run. Rejects with an OperatorError, also if the count check fails. */
+export async function importData(
+  options: ImportOptions,
+  dialogue: Dialogue,
+): Promise<PlanReport | ImportReport> {
+  const plan = await planImport(options);
+  const isConfirmed = await dialogue.confirm(plan.text, "Import?");
+  const report: PlanReport = {
+    ok: true,
+    dryRun: !isConfirmed,
+    source: `${options.source.host}:${options.source.port}`,
+    target: `${options.target.host}:${options.target.port}`,
+    method: plan.method,
+    follow: options.follow !== undefined,
+    warnings: plan.warnings,
+  };
+  if (!isConfirmed) return report;
+  dialogue.interruptMessage = () => "The import is incomplete. Run the same command again to start it over.";
+  const writer = await plan.destination.begin();
+  await refuseVisibleMarker(plan, plan.destination).catch((error: unknown) => {
+    writer.close();
+    throw error;
+  });
+  try {
+    return { ...report, ...(await new ImportRun(plan, options, writer, dialogue).run()) };
+  } catch (error) {
+    if (error instanceof OperatorError && plan.destination.isReleased)
+      throw new OperatorError(`${error.message}\n${AFTER_RELEASE}`);
+    if (!(error instanceof PsyncRefused) || options.method !== undefined) throw error;
+    dialogue.printLine(`Starting over without PSYNC: ${error.message}`);
+    await writer.flushed();
+  } finally {
+    writer.close();
+  }
+  return await importData({ ...options, method: "scan" }, dialogue);
+}
+
+class ImportRun {
+  readonly #sink: SelectingSink;
+  readonly #meter: Meter;
+  readonly #indexes: TargetIndexes;
+  readonly #printedWarnings = new Set<string>();
+  #firstCopy = { keys: 0, libraries: 0, indexes: 0, elapsedMs: 0 };
+
+  constructor(
+    private readonly plan: ImportPlan,
+    private readonly options: ImportOptions,
+    private readonly writer: TargetWriter,
+    private readonly dialogue: Dialogue,
+  ) {
+    this.#sink = new SelectingSink(plan.selection, writer);
+    this.#meter = new Meter(shiftedSink(this.#sink, plan.shift));
+    this.#indexes = new TargetIndexes(plan.target, this.#sink.indexes, options.replaces === true);
+  }
+
+  async run(): Promise<Omit<ImportReport, Exclude<keyof PlanReport, "warnings">>> {
+    const { plan, options, dialogue } = this;
+    if (plan.emptiesTarget) await emptyTarget(plan, this.writer);
+    const { text, ...countCheck } = options.follow
+      ? await this.#copyAndFollow(options.follow)
+      : await this.#copyOnce();
+    const warnings = [...this.#warnings(), ...(await this.#clockWarnings())];
+    const { expiredKeys } = this.writer;
+    const { unselectedKeys = 0, ...skipped } = this.#skipped();
+    const omitted = skippedLines({ expiredKeys, unselectedKeys, ...skipped });
+    for (const line of [text, ...omitted, ...this.#sink.skippedLines(), ...warnings.map(warningLine)])
+      dialogue.printLine(line);
+    return {
+      ...this.#firstCopy,
+      unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes),
+      expiredKeys,
+      unselectedKeys,
+      skipped,
+      warnings,
+      countCheck,
+    };
+  }
+
+  #skipped(): Skipped {
+    const { omissions, unselectedKeys } = this.#sink;
+    return {
+      ...(this.plan.method === "psync" ? { unselectedKeys } : nonZero(this.plan.unselected)),
+      ...omissions.counts,
+      ...this.writer.omissions.counts,
+      ...this.#indexes.omissions.counts,
+    };
+  }
+
+  /** The plan cannot warn of a pattern without matches if the source denies SCAN. */
+  #warnings(): string[] {
+    const { plan, writer } = this;
+    const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
+    const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
+    if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
+    return [...warnings, ...this.#sourceWarnings];
+  }
+
+  async #clockWarnings(): Promise<string[]> {
+    const { source, target, shift, hasHiddenClock } = this.plan;
+    if (hasHiddenClock) return this.writer.expiredKeys > 0 ? [HIDDEN_CLOCK] : [];
+    // The import is complete, so the source may be gone.
+    const sides = await Promise.all([source, target].map(withClocks)).catch(() => undefined);
+    const current = sides && new ExpiryShift(sides[0]!.shards, sides[1]!.shards);
+    return current !== undefined && current.distanceMs(shift) > 2 * CLOCK_STEP_MS ? [CHANGED_CLOCK] : [];
+  }
+
+  get #sourceWarnings(): string[] {
+    return [...this.#sink.warnings, ...this.#sink.indexes.skipped, ...this.#indexes.warnings];
+  }
+
+  async #updateIndexes(): Promise<void> {
+    await this.#indexes.update();
+    if (!this.options.follow) return;
+    // The final report may be days away.
+    for (const warning of this.#sourceWarnings) {
+      if (!this.#printedWarnings.has(warning)) this.dialogue.printLine(warningLine(warning));
+      this.#printedWarnings.add(warning);
+    }
+  }
+
+  async #copyOnce(): Promise<CountComparison> {
+    const { plan, writer } = this;
+    const { source } = plan;
+    const before = await takeCensus(source);
+    const supersededValues = await (plan.method === "psync" ? this.#readSnapshots() : this.#scan());
+    const comparison = await compareCounts(plan, {
+      hasChanged: async () => hasChangedBetween(before, await takeCensus(source)),
+    });
+    const check = await this.#finish({ least: writer.keys - supersededValues, most: writer.keys });
+    return { ...comparison, text: `${check.text}\n${comparison.text}` };
+  }
+
+  /** Returns the number of values that were written more than once. */
+  async #scan(): Promise<number> {
+    const { source, decoder, selection } = this.plan;
+    const keys = scanSource(source, decoder, selection, { largeValueBytes: this.options.largeValueBytes });
+    await this.#showCopy(keys, keys.read(this.#meter.sink));
+    return keys.supersededValues;
+  }
+
+  /** The snapshots are from different moments, so a slot that moves between them would be in none, or in two. */
+  #readSnapshots(): Promise<0> {
+    const { source, decoder } = this.plan;
+    return withLiveMasters(source, async (masters) => {
+      const keys = psyncSource(source, decoder);
+      await this.#showCopy(keys, keys.read(this.#meter.sink));
+      await masters.check();
+      return 0 as const;
+    });
+  }
+
+  async #copyAndFollow(startLoop: () => LoopOptions): Promise<CountComparison> {
+    const { plan, writer, dialogue } = this;
+    const { destination } = plan;
+    writer.hasAppended = true;
+    const options = {
+      ...plan,
+      sink: this.#meter.sink,
+      writer,
+      indexes: { source: this.#sink.indexes, update: () => this.#updateIndexes() },
+      largeValueBytes: this.options.largeValueBytes,
+      hasOtherKeys: !destination.wasEmpty,
+      mayPrune: () => plan.prunes && !destination.isReleased,
+    };
+    const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
+    let wasEarly = false;
+    const follow = async (): Promise<CountComparison> => {
+      await this.#showCopy(follower, follower.copied);
+      dialogue.interruptMessage = () =>
+        `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : START_OVER}`;
+      const loop = startLoop();
+      const release = (): Promise<void> => writer.confirm().then(() => destination.release());
+      wasEarly = (await followUntilStopped(follower, loop, release)) !== "safe";
+      if (wasEarly && !(await staysIdle(follower, loop)))
+        throw new OperatorError(destination.isReleased ? STOPPED_EARLY : `${STOPPED_EARLY} ${START_OVER}`);
+      const { writes } = await follower.lag();
+      return await compareCounts(plan, {
+        hasChanged: async () => (await follower.lag()).writes !== writes,
+        catchUp: () => follower.catchUp(),
+      });
+    };
+    const comparison = await Promise.race([follow(), follower.failure, writer.failure]).finally(() =>
+      follower.close(),
+    );
+    // The number of written keys means nothing after following, so the destination checks only for evictions.
+    await this.#finish({ least: 0, most: Infinity });
+    const isConclusive = comparison.result === "equal" || comparison.result === "complete";
+    if (wasEarly && comparison.result !== "source-changed") dialogue.printLine(STAYED_IDLE);
+    const verdict = isConclusive ? "passed" : "inconclusive: it does not prove that the target is complete";
+    return {
+      ...comparison,
+      text: `Count check ${verdict}. The target has ${keysText(comparison.targetKeys)}. ${comparison.text}`,
+    };
+  }
+
+  /** Shows the progress of the first copy until the target has acknowledged it. */
+  async #showCopy(source: Pick<KeySource, "fraction">, copied: Promise<void>): Promise<void> {
+    const { plan, writer, dialogue } = this;
+    const meter = this.#meter;
+    const startedAtMs = monotonicMs();
+    const position = (): Position => ({
+      keys: writer.keys,
+      bytes: meter.bytes,
+      fraction: blendedFraction(source.fraction, meter, plan.datasetBytes),
+      obstacle: plan.method === "psync" && meter.keys === 0 ? AWAITING_SNAPSHOT : undefined,
+    });
+    await withProgress(dialogue, "importing", position, () => copied.then(() => writer.flushed()));
+    await this.#updateIndexes();
+    const indexes = this.#indexes.count;
+    const elapsedMs = Math.round(monotonicMs() - startedAtMs);
+    this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, indexes, elapsedMs };
+    dialogue.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
+    if (indexes > 0) dialogue.printLine(`Created ${indexCountText(indexes)}.`);
+  }
+
+  async #finish(expected: ExpectedKeys): Promise<CountCheck> {
+    const check = await this.plan.destination.finish(expected);
+    if (!check.ok) throw new OperatorError(check.text);
+    return check;
+  }
+}

@@ -1,0 +1,222 @@
+// Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
+import { byteText } from "../../resp/byte-text.ts";
+import { addCount, count, sum } from "../../admin/counts.ts";
+import { NodeReplyError } from "../../admin/live-cluster.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
+import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
+import { requireFollowable } from "../follow/psync/requirements.ts";
+import { requireTracking } from "../follow/tracking/changed-keys.ts";
+import { TRACKING_LIMITS } from "../follow/tracking/follower.ts";
+import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
+import { warningLine } from "../model.ts";
+import { type Skipped, skippedLines } from "../omissions.ts";
+import { Selection } from "../selection.ts";
+import { KeyListing } from "../source/live/key-listing.ts";
+import { LIBRARIES_DENIED, readLibraries } from "../source/live/libraries.ts";
+import { type LiveMasters, withLiveMasters } from "../source/live/masters.ts";
+import { canPsync } from "../source/psync.ts";
+import { DATABASES_DENIED } from "../source/scan.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { type Destination, prepareDestination } from "../target/destination.ts";
+import { Libraries } from "../target/libraries.ts";
+import type { Needs } from "../target/needs.ts";
+import { type Census, takeCensus, totalKeys } from "./census.ts";
+import { refuseSharedKeys } from "./merged-keys.ts";
+import type { ImportOptions, Method, Sides } from "./model.ts";
+import { refuseOverlap } from "./overlap.ts";
+import { checkRerun } from "./rerun.ts";
+import { INDEXES_DENIED, indexesLeftOut, mayHaveIndexes, readIndexNames } from "../source/live/indexes.ts";
+import { indexPlanLines, requireSearch } from "../target/indexes.ts";
+
+export interface ImportPlan extends Sides {
+  readonly method: Method;
+  readonly destination: Destination;
+  /** True if the keys of an interrupted run are deleted first. */
+  readonly emptiesTarget: boolean;
+  /** What the selection leaves out, as far as the source reveals it. A scan does not even list these. */
+  readonly unselected: Skipped;
+  readonly shift: ExpiryShift;
+  /** True if a master of either side hides its clock, so that `shift` is a guess. */
+  readonly hasHiddenClock: boolean;
+  /** The memory that the selected keys use on the source. 0 if unknown. */
+  readonly datasetBytes: number;
+  readonly warnings: readonly string[];
+  readonly text: string;
+}
+
+/** Writes nothing. Rejects with an OperatorError if the import cannot succeed. */
+export async function planImport(options: ImportOptions): Promise<ImportPlan> {
+  const { selection = new Selection(), replaces = false, prunes = false } = options;
+  const surveyed = await withClocks(await surveyDeployment(options.source));
+  const target = await withClocks(await surveyDeployment(options.target));
+  const source = assumeClocks(surveyed, target);
+  const shift = new ExpiryShift(source.shards, target.shards);
+  await refuseOverlap(source, target);
+  const { method, reason } = await chooseMethod(source, options.method);
+  const tracks = options.follow !== undefined && method === "scan";
+  if (tracks) await requireTracking(source);
+  else if (options.follow !== undefined) await requireFollowable(source);
+  const census = await takeCensus(source);
+  const { needs, isDenied, isListed, indexNames, isSearchDenied, unselected } = await withLiveMasters(
+    source,
+    (masters) => estimateNeeds(masters, census, selection, method),
+  );
+  const fingerprint = fingerprintOf(options.source, selection);
+  const destination = await prepareDestination(
+    target,
+    { ...needs, reporter: source.shards[0] },
+    {
+      replaces,
+      resumes: prunes || !replaces,
+      skipsMemoryCheck: options.skipsMemoryCheck,
+      fingerprint,
+      operation: "import",
+    },
+  );
+  const copiesIndexes = method === "psync" && indexNames.length > 0;
+  if (copiesIndexes && selection.options.skipsUnsupported !== true) await requireSearch(target, indexNames);
+  const { wasEmpty } = destination;
+  if (prunes && !wasEmpty)
+    throw new OperatorError("--prune needs a target that was empty before the import.");
+  // All skipped databases count as one.
+  const targetDatabases = new Set(Array.from(census.keys.keys(), (each) => selection.targetDatabase(each)));
+  if (tracks && !wasEmpty && targetDatabases.size > 1) throw new OperatorError(SEVERAL_DATABASES);
+  if (tracks && !wasEmpty && !census.hasAllDatabases && !source.isCluster)
+    throw new OperatorError(
+      `the source denies INFO and SELECT, so it may have several databases, and ${SEVERAL_DATABASES}`,
+    );
+  const decoder = new ValueDecoder();
+  await decoder.adaptTo(target);
+  const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
+  await refuseSharedKeys(sides, census);
+  const emptiesTarget = wasEmpty && destination.isRerun;
+  if (emptiesTarget) await checkRerun(sides);
+
+  const denials = [
+    ...(isDenied ? [LIBRARIES_DENIED] : []),
+    ...(isSearchDenied ? [INDEXES_DENIED] : []),
+    ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
+  ];
+  const keys = sum(needs.keysByDatabase.values());
+  const warnings = [
+    ...(shift.text === undefined
+      ? []
+      : [`${shift.text} Expiry times are shifted, so that they keep their remaining time.`]),
+    ...(method === "scan" ? denials : []),
+    ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(indexNames)] : []),
+    ...(isListed ? selection.matchWarnings(keys) : []),
+  ];
+  const lines = [
+    `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
+    `Method: ${reason}. The source's data is not changed.`,
+    ...(copiesIndexes ? await indexPlanLines(target, indexNames, replaces) : []),
+    ...selection.databaseLines(),
+    ...skippedLines(unselected, "Leave out"),
+    ...destination.planLines,
+    ...(prunes ? ["With --prune, the target's keys that the source lacks may be deleted."] : []),
+    options.follow
+      ? "After the copy, the source's writes are copied until Ctrl-C."
+      : "Writes to the source during the import may be left out. To include them, pass --follow.",
+    ...(tracks ? TRACKING_LIMITS : []),
+    ...warnings.map(warningLine),
+  ];
+  return {
+    ...sides,
+    method,
+    destination,
+    emptiesTarget,
+    unselected,
+    shift,
+    hasHiddenClock: [...surveyed.shards, ...target.shards].some(({ clock }) => clock === undefined),
+    datasetBytes: needs.bytes,
+    warnings,
+    text: lines.join("\n"),
+  };
+}
+
+async function chooseMethod(
+  source: Deployment,
+  forced?: Method,
+): Promise<{ method: Method; reason: string }> {
+  if (forced === "scan") return { method: "scan", reason: "SCAN with DUMP" };
+  if (await canPsync(source)) return { method: "psync", reason: "PSYNC, which the source allows" };
+  if (forced === undefined)
+    return { method: "scan", reason: "SCAN with DUMP, because the source refuses PSYNC" };
+  throw new OperatorError(
+    "the source refuses PSYNC. Allow +psync +replconf for the user, or omit --method psync.",
+  );
+}
+
+interface Estimate extends Pick<ImportPlan, "unselected"> {
+  readonly needs: Needs;
+  /** True if the source denies FUNCTION LIST. */
+  readonly isDenied: boolean;
+  readonly isSearchDenied: boolean;
+  /** False if the source denies the listing of its keys. */
+  readonly isListed: boolean;
+  readonly indexNames: readonly string[];
+}
+
+async function estimateNeeds(
+  masters: LiveMasters,
+  census: Census,
+  selection: Selection,
+  method: Method,
+): Promise<Estimate> {
+  const keysByDatabase = new Map<number, number>();
+  const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
+    // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
+    if (method === "psync" && error instanceof NodeReplyError && error.reply.startsWith("NOPERM "))
+      return undefined;
+    throw error;
+  });
+  for (const [database, keys] of counts ?? []) {
+    const targetDatabase = selection.targetDatabase(database);
+    if (targetDatabase !== undefined) addCount(keysByDatabase, targetDatabase, keys);
+  }
+  const selectedKeys = sum(keysByDatabase.values());
+  // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
+  const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
+  const [allLibraries, allIndexes] = [await readLibraries(masters.all), await readIndexNames(masters.all)];
+  const found = selection.includesLibraries ? allLibraries : [];
+  const indexNames = selection.includesIndexes ? allIndexes : [];
+  const libraries = new Libraries();
+  for (const { code } of found?.values() ?? []) libraries.add(code);
+  return {
+    needs: { keysByDatabase, bytes, libraries },
+    isDenied: found === undefined,
+    isListed: counts !== undefined,
+    isSearchDenied: indexNames === undefined && (await mayHaveIndexes(masters.all[0]!)),
+    indexNames: indexNames ?? [],
+    unselected: {
+      unselectedKeys:
+        counts === undefined || selection.includesAllKeys ? 0 : Math.max(0, totalKeys(census) - selectedKeys),
+      unselectedLibraries: selection.includesLibraries ? 0 : (allLibraries?.size ?? 0),
+      unselectedIndexes: selection.includesIndexes ? 0 : (allIndexes?.length ?? 0),
+    },
+  };
+}
+
+/** Lists the keys if the census does not show which databases have selected keys. */
+async function countSelected(
+  masters: LiveMasters,
+  census: Census,
+  selection: Selection,
+): Promise<ReadonlyMap<number, number>> {
+  if (census.isCounted && selection.options.match === undefined) return census.keys;
+  const counts = new Map<number, number>();
+  for await (const pages of new KeyListing(masters, selection).rounds())
+    for (const { database, keys } of pages) if (keys.length > 0) addCount(counts, database, keys.length);
+  return counts;
+}
+
+/** Leaves out `--skip-unsupported`, which an operator adds after a first run has stopped. */
+function fingerprintOf({ host, port }: ImportOptions["source"], { options }: Selection): string {
+  const { match, mappedDatabases = [], skippedDatabases = [] } = options;
+  const databases = [
+    [...mappedDatabases].map(String).toSorted(),
+    [...skippedDatabases].map(String).toSorted(),
+  ];
+  return JSON.stringify([host, port, match && byteText(match), databases]);
+}

@@ -1,0 +1,36 @@
+// Formats the plan of a restore.
+import { count, librariesText } from "../../admin/counts.ts";
+import { sizeText } from "../../admin/reshard/texts.ts";
+import { type Deployment, deploymentText } from "../deployment.ts";
+import { skippedLines } from "../omissions.ts";
+import type { Selection } from "../selection.ts";
+import type { SourceCheck } from "./source-check.ts";
+
+export function planLines(
+  source: string,
+  target: Deployment,
+  selection: Selection,
+  check: SourceCheck,
+): string[] {
+  const { keys, expiredKeys, libraries, bytes } = check.needs;
+  const functions = libraries.size > 0 ? ` and ${librariesText(libraries.size)}` : "";
+  const lines = [
+    `Source: ${source}`,
+    `Target: ${deploymentText(target)}`,
+    `Restore ${count(keys - expiredKeys, "key")} (${sizeText(bytes)})${functions}.`,
+    ...selection.databaseLines(),
+  ];
+  for (const [database, selected] of check.keysByDatabase) {
+    const mapped = selection.targetDatabase(database);
+    if (mapped !== 0 || database !== 0 || check.keysByDatabase.size > 1)
+      lines.push(`  database ${database} to database ${mapped}: ${count(selected, "key")} selected`);
+  }
+  const leftOut = (number: number, reason: string): void => {
+    if (number > 0) lines.push(`Leave out ${count(number, "key")}: ${reason}.`);
+  };
+  leftOut(check.unselectedKeys, "not selected");
+  leftOut(expiredKeys, "expired");
+  for (const [description, number] of check.skippedTypes) leftOut(number, description);
+  if (!selection.includesLibraries) lines.push("Leave out all function libraries, because of --match.");
+  return [...lines, ...skippedLines(check.omissions.counts, "Leave out")];
+}

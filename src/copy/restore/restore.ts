@@ -1,0 +1,176 @@
+// Loads a backup or an RDB file into a deployment. The source is read twice: the first pass checks and measures it,
+// so that damaged files and an unsuitable target are refused before the first write.
+import type { Target } from "../../client/resp-client.ts";
+import { monotonicMs } from "../../io/clock.ts";
+import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
+import { indexCountText, librariesText } from "../../admin/counts.ts";
+import type { Dialogue } from "../../admin/dialogue.ts";
+import { OperatorError } from "../../admin/operator-error.ts";
+import { localClockWarnings, withClocks } from "../clocks.ts";
+import { surveyDeployment } from "../deployment.ts";
+import { type KeySink, type KeySource, warningLine } from "../model.ts";
+import { type Skipped, skippedLines } from "../omissions.ts";
+import { rateText, withProgress } from "../progress.ts";
+import { SelectingSink, type Selection } from "../selection.ts";
+import { openStored } from "../source/stored/open.ts";
+import { StreamSplitter } from "../source/stream-pieces.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { type CountCheck, prepareDestination } from "../target/destination.ts";
+import { KeepingSink } from "../target/keeping-sink.ts";
+import { RERUN } from "../target/routing/errors.ts";
+import type { TargetWriter } from "../target/writer.ts";
+import { planLines } from "./plan.ts";
+import { checkSource, sourceWarnings } from "./source-check.ts";
+import { indexPlanLines, requireSearch, TargetIndexes } from "../target/indexes.ts";
+
+export interface RestoreOptions {
+  /** A backup directory or an RDB file. */
+  readonly path: string;
+  readonly entry: Target;
+  readonly selection: Selection;
+  /** True to accept a target that has data. */
+  readonly replaces: boolean;
+  /** True to add only the keys, libraries and indexes that the target lacks. Default: false. */
+  readonly keepsExisting?: boolean | undefined;
+  /** A larger stream is sent in pieces. Default: 16 MiB. */
+  readonly largeStreamBytes?: number | undefined;
+  /** True to only warn if the data does not seem to fit. Default: false. */
+  readonly skipsMemoryCheck?: boolean | undefined;
+}
+
+/** After a dry run, the counts are those of the plan. */
+export interface RestoreReport {
+  /** False if the count check has failed. */
+  readonly ok: boolean;
+  readonly dryRun: boolean;
+  readonly keys: number;
+  readonly libraries: number;
+  /** The search indexes that were created. */
+  readonly indexes: number;
+  /** The keys that had expired before they could be written. */
+  readonly expiredKeys: number;
+  /** The keys that `--match` or `--skip-db` has left out. */
+  readonly unselectedKeys: number;
+  /** The keys that `--skip-unsupported` has left out, by the description of their type. */
+  readonly unsupportedKeys: Readonly<Record<string, number>>;
+  /** Everything else that was skipped. */
+  readonly skipped: Skipped;
+  readonly warnings: readonly string[];
+  /** Absent after a dry run. */
+  readonly countCheck?: CountCheck;
+  /** Excludes the wait for the confirmation. */
+  readonly elapsedMs: number;
+}
+
+const PARTIAL = `The target may have a part of the keys. To complete the restore, ${RERUN}.`;
+
+/** Rejects with an OperatorError or a DiskError. */
+export async function restore(options: RestoreOptions, dialogue: Dialogue): Promise<RestoreReport> {
+  const { path, entry, selection, replaces, keepsExisting = false } = options;
+  const startedAtMs = monotonicMs();
+  const splitter = new StreamSplitter(options.largeStreamBytes);
+  const decoder = new ValueDecoder(splitter);
+  const source = openStored(path, decoder);
+  const deployment = await withClocks(await surveyDeployment(entry));
+  await decoder.adaptTo(deployment);
+  const check = await checkSource(source, selection, deployment, dialogue);
+  splitter.isFirstRead = false;
+  const { needs } = check;
+  const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
+  const destination = await prepareDestination(deployment, needs, {
+    replaces,
+    keepsExisting,
+    skipsMemoryCheck: options.skipsMemoryCheck,
+    fingerprint,
+    operation: "restore",
+  });
+  const indexNames = check.indexes.definitions.map(({ name }) => name);
+  if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
+  const warnings = [
+    ...sourceWarnings(check, selection),
+    ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
+  ];
+  const planned: RestoreReport = {
+    ok: true,
+    dryRun: true,
+    keys: needs.keys - needs.expiredKeys,
+    libraries: needs.libraries.size,
+    indexes: indexNames.length,
+    expiredKeys: needs.expiredKeys,
+    unselectedKeys: check.unselectedKeys,
+    unsupportedKeys: Object.fromEntries(check.skippedTypes),
+    skipped: check.omissions.counts,
+    warnings,
+    elapsedMs: Math.round(monotonicMs() - startedAtMs),
+  };
+  const plan = [
+    ...planLines(source.description, deployment, selection, check),
+    ...(await indexPlanLines(deployment, indexNames, replaces)),
+    ...destination.planLines,
+    ...warnings.map(warningLine),
+  ];
+  if (!(await dialogue.confirm(plan.join("\n"), "Restore these keys?"))) return planned;
+
+  const confirmedAtMs = monotonicMs();
+  dialogue.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
+  const writer = await destination.begin();
+  const indexes = new TargetIndexes(deployment, check.indexes, replaces);
+  const sink = new SelectingSink(selection, keepsExisting ? new KeepingSink(writer) : writer);
+  await load(source, needs.bytes, sink, { writer, indexes }, dialogue);
+  const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
+  warnings.push(...indexes.warnings);
+  // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
+  const countCheck = await destination.finish(needs.keys - writer.expiredKeys - (skipped.existingKeys ?? 0));
+  dialogue.interruptMessage = undefined;
+
+  const { keys, libraries, expiredKeys } = writer;
+  const elapsedMs = planned.elapsedMs + Math.round(monotonicMs() - confirmedAtMs);
+  dialogue.printLine(
+    `Restored ${rateText({ keys, bytes: needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
+  );
+  if (indexes.count > 0) dialogue.printLine(`Created ${indexCountText(indexes.count)}.`);
+  const omitted = skippedLines({ expiredKeys, unselectedKeys: check.unselectedKeys, ...skipped });
+  for (const line of [...omitted, ...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
+    dialogue.printLine(line);
+  return {
+    ...planned,
+    ok: countCheck.ok,
+    dryRun: false,
+    keys,
+    libraries,
+    indexes: indexes.count,
+    expiredKeys,
+    skipped,
+    countCheck,
+    elapsedMs,
+  };
+}
+
+/** The second pass. Closes the writer if it fails. */
+async function load(
+  source: KeySource,
+  plannedBytes: number,
+  sink: KeySink,
+  { writer, indexes }: { readonly writer: TargetWriter; readonly indexes: TargetIndexes },
+  dialogue: Dialogue,
+): Promise<void> {
+  const position = () => ({
+    keys: writer.keys,
+    bytes: source.fraction * plannedBytes,
+    fraction: source.fraction,
+  });
+  try {
+    await withProgress(dialogue, "restoring", position, async () => {
+      await source.read(sink);
+      await writer.flushed();
+      await indexes.update();
+    });
+  } catch (error) {
+    writer.close();
+    const isExpected = error instanceof OperatorError || error instanceof DiskError;
+    if (!isExpected || error.message.includes(RERUN)) throw error;
+    throw new OperatorError(
+      `${pathAndReasonOf(error)}\nThe restore is incomplete, and may have written keys to the target.`,
+    );
+  }
+}

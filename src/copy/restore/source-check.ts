@@ -1,0 +1,66 @@
+// The first pass of a restore, which reads the whole source and writes nothing.
+import { nowMs } from "../../io/clock.ts";
+import { addCount, sum } from "../../admin/counts.ts";
+import type { Dialogue } from "../../admin/dialogue.ts";
+import { earliestClock } from "../clocks.ts";
+import type { Deployment } from "../deployment.ts";
+import type { SourceKey } from "../model.ts";
+import { withProgress } from "../progress.ts";
+import { SelectingSink, type Selection } from "../selection.ts";
+import type { StoredSource } from "../source/stored/open.ts";
+import { UNFINISHED_SOURCE } from "../target/marker.ts";
+import { NeedsSink } from "../target/needs.ts";
+import { CollisionSearch } from "./collisions.ts";
+
+/** Counts the keys of a source while it passes the selected keys to `needs`. */
+export class SourceCheck extends SelectingSink {
+  /** All keys of the source, selected or not. */
+  sourceKeys = 0;
+  /** The number of selected keys, by database of the source. */
+  readonly keysByDatabase = new Map<number, number>();
+
+  constructor(
+    selection: Selection,
+    readonly needs: NeedsSink,
+  ) {
+    super(selection, needs);
+  }
+
+  override wants(key: SourceKey): boolean {
+    this.sourceKeys++;
+    const isWanted = super.wants(key);
+    if (isWanted) addCount(this.keysByDatabase, key.database);
+    return isWanted;
+  }
+}
+
+export const sourceWarnings = (check: SourceCheck, selection: Selection): string[] => [
+  ...(check.isUnfinished ? [UNFINISHED_SOURCE] : []),
+  ...selection.matchWarnings(sum(check.keysByDatabase.values())),
+  ...check.warnings,
+  ...check.indexes.skipped,
+];
+
+/** Rejects if the source is damaged, has unsupported data, or has keys that would overwrite each other. */
+export async function checkSource(
+  source: StoredSource,
+  selection: Selection,
+  target: Deployment,
+  dialogue: Dialogue,
+): Promise<SourceCheck> {
+  const check = new SourceCheck(selection, new NeedsSink(nowMs() + (earliestClock(target.shards)?.ms ?? 0)));
+  const position = () => ({
+    keys: check.sourceKeys,
+    bytes: source.fraction * source.sizeBytes,
+    fraction: source.fraction,
+  });
+  await withProgress(dialogue, "checking", position, () => source.read(check));
+  const search = new CollisionSearch(source, selection, check.keysByDatabase);
+  await withProgress(
+    dialogue,
+    "comparing merged databases",
+    () => search,
+    () => search.run(),
+  );
+  return check;
+}

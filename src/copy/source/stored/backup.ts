@@ -1,0 +1,206 @@
+// Reads a backup directory. It yields each key once, and leaves out the leftovers of slots that had moved away.
+//
+// A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
+// copy, because the owner redirects only requests for keys that it lacks.
+import { join, relative, sep } from "node:path";
+import {
+  exists,
+  listDirectory,
+  problemOf,
+  readByteText,
+  realPath,
+  refuseSpecialFile,
+  sizeOf,
+} from "../../../io/disk.ts";
+import { crc32a } from "../../../io/hash.ts";
+import { RdbError } from "../../../rdb/errors.ts";
+import { bytesOf, fromUnicode } from "../../../resp/byte-text.ts";
+import { quoteIfNeeded } from "../../../resp/words.ts";
+import { count, grouped, sum } from "../../../admin/counts.ts";
+import { OperatorError } from "../../../admin/operator-error.ts";
+import { sizeText } from "../../../admin/reshard/texts.ts";
+import { type KeySink, qualifiedName, type SourceKey } from "../../model.ts";
+import { nameSink } from "../../sinks.ts";
+import { AOF_ADVICE } from "../rdb-keys.ts";
+import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
+import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
+import type { StoredSource } from "./open.ts";
+import type { ValueDecoder } from "../values.ts";
+import { readRdbFile } from "./rdb-file.ts";
+
+/** Memory for the key names of migrating slots. If the names need more, the files are read several times. */
+const NAME_BUDGET_BYTES = 32 << 20;
+/** The estimated cost of a string in a Set, beyond its characters. */
+const NAME_OVERHEAD_BYTES = 96;
+const MAX_MANIFEST_BYTES = 64 << 20;
+const AOF_NAME = /\.(aof|manifest|\d+\.base\.rdb)$|^appendonlydir$/;
+const DAMAGED = "The backup is damaged: copy it again, or use another one.";
+const GUARANTEE_TEXTS = {
+  "consistent-cut": "one consistent cut",
+  "per-shard": "one point in time per shard",
+};
+
+export class StoredBackup implements StoredSource {
+  readonly manifest: Manifest;
+  readonly description: string;
+  readonly sizeBytes: number;
+  readonly fingerprint: string;
+  #readBytes = 0;
+
+  /** Throws an OperatorError or a DiskError. */
+  constructor(
+    private readonly directory: string,
+    private readonly decoder: ValueDecoder,
+    private readonly nameBudgetBytes = NAME_BUDGET_BYTES,
+  ) {
+    const { checksum, ...manifest } = readManifest(directory);
+    const { createdAt, files, guarantee, source } = manifest;
+    this.manifest = manifest;
+    this.fingerprint = checksum;
+    this.sizeBytes = sum(files.map((file) => file.sizeBytes));
+    const size = `${count(files.length, "file")}, ${sizeText(this.sizeBytes)}`;
+    const kind = files.length === 1 ? "one point in time" : GUARANTEE_TEXTS[guarantee];
+    this.description = `${directory} (backup of ${source.address} at ${createdAt}, ${size}, ${kind})`;
+    this.#checkSizes();
+  }
+
+  get fraction(): number {
+    return Math.min(1, this.#readBytes / this.sizeBytes);
+  }
+
+  async read(sink: KeySink): Promise<void> {
+    this.#checkSizes();
+    this.#readBytes = 0;
+    const { files } = this.manifest;
+    for (const name of listDirectory(this.directory))
+      if (/\.(rdb|aof)\b/.test(name) && !files.some((file) => file.name === name))
+        sink.warning?.(
+          `${quoteIfNeeded(fromUnicode(name))} is not read, because the manifest does not list it.`,
+        );
+    const isOpen = inSlots(files.flatMap((file) => file.importingSlots));
+    const owners = new Set<BackupFile>();
+    const importers = new Set<BackupFile>();
+    let nameBytes = 0;
+    for (const file of files) {
+      const counter = new KeyCounter(file);
+      const accepts: KeyFilter = (key) => {
+        const kind = counter.add(key);
+        if (kind === "leftover") sink.skipped?.("hiddenKeys");
+        if (kind === "imported") importers.add(file);
+        if (kind === "owned" && isOpen(key)) {
+          owners.add(file);
+          nameBytes += key.key.length + NAME_OVERHEAD_BYTES;
+        }
+        return kind === "owned";
+      };
+      await this.#readFile(file, filteredSink(sink, accepts));
+      if (!counter.matches(file.keys)) {
+        const [found, expected] = [counter.counts, file.keys].map((counts) => sum(Object.values(counts)));
+        throw this.#damaged(file, `has other keys than the manifest lists (${found} and ${expected})`);
+      }
+    }
+    const passes = importers.size === 0 ? 0 : Math.max(1, Math.ceil(nameBytes / this.nameBudgetBytes));
+    for (let pass = 0; pass < passes; pass++) {
+      const isDue: KeyFilter = (key) => isOpen(key) && crc32a(key.key, 0, key.key.length) % passes === pass;
+      await this.#readImported(owners, importers, isDue, sink);
+    }
+  }
+
+  /** Yields the imported keys that `isDue` selects, unless their slot's owner has the same key. */
+  async #readImported(
+    owners: Iterable<BackupFile>,
+    importers: Iterable<BackupFile>,
+    isDue: KeyFilter,
+    sink: KeySink,
+  ): Promise<void> {
+    const ownedNames = new Set<string>();
+    for (const file of owners) {
+      const isOwned = inSlots(file.slots);
+      const collect = (key: SourceKey): unknown =>
+        isDue(key) && isOwned(key) && ownedNames.add(qualifiedName(key));
+      await this.#readFile(file, nameSink(collect));
+    }
+    for (const file of importers) {
+      const isImported = inSlots(file.importingSlots);
+      const accepts: KeyFilter = (key) => {
+        if (!isDue(key) || !isImported(key)) return false;
+        if (!ownedNames.has(qualifiedName(key))) return true;
+        sink.skipped?.("hiddenKeys");
+        return false;
+      };
+      // The first read of the file has reported everything but these keys.
+      await this.#readFile(file, { ...filteredSink(sink, accepts), library: () => {}, skipped: () => {} });
+    }
+  }
+
+  async #readFile(file: BackupFile, sink: KeySink): Promise<void> {
+    const path = join(this.directory, file.name);
+    const sha256 = await readRdbFile(path, this.decoder, sink, (bytes) => (this.#readBytes += bytes)).catch(
+      explainDamage,
+    );
+    if (sha256 !== file.sha256) throw this.#damaged(file, "does not match its checksum in the manifest");
+  }
+
+  #checkSizes(): void {
+    for (const file of this.manifest.files) {
+      const path = join(this.directory, file.name);
+      if (!exists(path) && exists(`${path}.gz`))
+        throw new OperatorError(`${path}.gz is compressed. Decompress the files of the backup with gunzip.`);
+      if (!exists(path)) throw this.#damaged(file, "is missing");
+      requireInside(this.directory, path);
+      const sizeBytes = sizeOf(path);
+      if (sizeBytes === file.sizeBytes) continue;
+      const sizes = `has ${count(sizeBytes, "byte")}, and the manifest lists ${grouped(file.sizeBytes)}`;
+      throw this.#damaged(file, sizeBytes < file.sizeBytes ? `is truncated: it ${sizes}` : sizes);
+    }
+  }
+
+  #damaged({ name }: BackupFile, problem: string): OperatorError {
+    return new OperatorError(`${join(this.directory, name)} ${problem}. ${DAMAGED}`);
+  }
+}
+
+/** The backup has parsed each file while it wrote it, so a file that cannot be parsed was altered. */
+function explainDamage(error: unknown): never {
+  if (!(error instanceof OperatorError && error.cause instanceof RdbError)) throw error;
+  throw new OperatorError(`${error.message.replace(/\.$/, "")}. ${DAMAGED}`);
+}
+
+function explainNoManifest(directory: string): string {
+  const names = listDirectory(directory);
+  if (names.includes(DRAFT_NAME))
+    return "is an incomplete backup, which is still running or was killed. Wait for it, or use another one.";
+  if (names.some((name) => AOF_NAME.test(name)))
+    return `contains an AOF, whose RDB file lacks the later writes. ${AOF_ADVICE}`;
+  const child = names.toSorted().findLast((name) => hasManifest(join(directory, name)));
+  if (child !== undefined)
+    return `is not a backup, but contains backups. Name one of them, such as ${join(directory, child)}.`;
+  return `is not a complete backup: it has no ${MANIFEST_NAME}. To read an RDB file, name the file itself.`;
+}
+
+/** Returns false for a directory that cannot be read, such as lost+found. */
+function hasManifest(directory: string): boolean {
+  return problemOf(() => sizeOf(join(directory, MANIFEST_NAME))) === undefined;
+}
+
+/** A backup from an untrusted place could otherwise link to the files of another backup on this machine. */
+function requireInside(directory: string, path: string): void {
+  if (relative(realPath(directory), realPath(path)).split(sep)[0] === "..")
+    throw new OperatorError(
+      `${path} is a symbolic link that leads out of the backup. Copy the file into the directory.`,
+    );
+}
+
+function readManifest(directory: string): ReturnType<typeof parseManifest> {
+  const path = join(directory, MANIFEST_NAME);
+  if (!exists(path)) throw new OperatorError(`${directory} ${explainNoManifest(directory)}`);
+  requireInside(directory, path);
+  refuseSpecialFile(path);
+  if (sizeOf(path) > MAX_MANIFEST_BYTES) throw new OperatorError(`${path} is too large for a manifest`);
+  // The decoder removes a byte order mark, which editors and PowerShell add.
+  const text = readByteText(path);
+  return parseManifest(
+    new TextDecoder(text.startsWith("\xff\xfe") ? "utf-16le" : "utf-8").decode(bytesOf(text)),
+    path,
+  );
+}

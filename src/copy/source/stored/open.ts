@@ -1,0 +1,114 @@
+// Opens stored data as a source of keys: a backup directory or a single RDB file.
+import { basename, dirname } from "node:path";
+import {
+  DiskError,
+  exists,
+  InputFile,
+  isFile,
+  pathAndReasonOf,
+  refuseSpecialFile,
+} from "../../../io/disk.ts";
+import { RdbError } from "../../../rdb/errors.ts";
+import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
+import { byteText } from "../../../resp/byte-text.ts";
+import { OperatorError } from "../../../admin/operator-error.ts";
+import { sizeText } from "../../../admin/reshard/texts.ts";
+import type { KeySink, KeySource } from "../../model.ts";
+import { AOF_ADVICE } from "../rdb-keys.ts";
+import type { ValueDecoder } from "../values.ts";
+import { StoredBackup } from "./backup.ts";
+import { MANIFEST_NAME } from "./manifest.ts";
+import { isGzip, readHead, readRdbFile } from "./rdb-file.ts";
+
+/** The first RDB version that ends with a checksum. */
+const CHECKSUM_VERSION = 5;
+const CHECKSUM_BYTES = 8;
+/** A command, a timestamp annotation, or a line of a manifest. */
+const AOF_START = /^(\*\d+\r\n|#TS:|(\xef\xbb\xbf)?file \S.* seq \d)/;
+
+/**
+ * Every `read` checks sizes, checksums and counts, but it may yield keys before it finds a mismatch. To check the
+ * files before the first write, read them twice. A failure of the disk is a DiskError.
+ */
+export interface StoredSource extends KeySource {
+  /** The path and a summary, such as `dump.rdb (RDB version 10, 1.2 GiB)`. */
+  readonly description: string;
+  readonly sizeBytes: number;
+  /** Identifies the content, wherever it is stored. Valid after a read. */
+  readonly fingerprint: string;
+}
+
+/** Throws an OperatorError if the path is neither an RDB file nor a complete backup. */
+export function openStored(path: string, decoder: ValueDecoder): StoredSource {
+  try {
+    if (!exists(path)) throw new OperatorError(`${path} does not exist`);
+    if (basename(path) === MANIFEST_NAME)
+      throw new OperatorError(`${path} is only a part of a backup. Name its directory: ${dirname(path)}`);
+    refuseSpecialFile(path); // a pipe cannot be read twice
+    return isFile(path) ? new StoredRdb(path, decoder) : new StoredBackup(path, decoder);
+  } catch (error) {
+    if (error instanceof RdbError) throw new OperatorError(`${path}: ${error.message}`);
+    throw error instanceof DiskError ? new OperatorError(pathAndReasonOf(error)) : error;
+  }
+}
+
+class StoredRdb implements StoredSource {
+  readonly description: string;
+  readonly sizeBytes: number;
+  fingerprint = "";
+  #readBytes = 0;
+  readonly #stamp: string;
+
+  constructor(
+    private readonly path: string,
+    private readonly decoder: ValueDecoder,
+  ) {
+    const file = new InputFile(path);
+    try {
+      this.sizeBytes = file.sizeBytes;
+      const head = readHead(file, path);
+      if (AOF_START.test(byteText(head)) || (head.length === 0 && path.endsWith(".aof")))
+        throw new OperatorError(`${path} is a part of an AOF, not an RDB file. ${AOF_ADVICE}`);
+      if (head.length <= RDB_HEADER_BYTES) throw new RdbError("truncated, or not an RDB file");
+      const version = parseHeader(head, true);
+      const checksum = file.readAt(file.sizeBytes - CHECKSUM_BYTES, CHECKSUM_BYTES);
+      this.#stamp = stampOf(file);
+      const hasChecksum =
+        isGzip(file) || (version >= CHECKSUM_VERSION && checksum.some((byte) => byte !== 0));
+      const warning = hasChecksum ? "" : ", no checksum: altered values cannot be detected";
+      this.description = `${path} (RDB version ${version}, ${sizeText(file.sizeBytes)}${warning})`;
+    } finally {
+      file.close();
+    }
+  }
+
+  get fraction(): number {
+    return this.#readBytes / this.sizeBytes;
+  }
+
+  async read(sink: KeySink): Promise<void> {
+    this.#readBytes = 0;
+    // A server replaces its file with every save. The stamp shows that before the sink receives any key.
+    if (this.#readStamp() !== this.#stamp) throw this.#changed();
+    const sha256 = await readRdbFile(this.path, this.decoder, sink, (bytes) => (this.#readBytes += bytes));
+    if (this.fingerprint !== "" && sha256 !== this.fingerprint) throw this.#changed();
+    this.fingerprint = sha256;
+  }
+
+  #readStamp(): string {
+    const file = new InputFile(this.path);
+    try {
+      return stampOf(file);
+    } finally {
+      file.close();
+    }
+  }
+
+  #changed(): OperatorError {
+    return new OperatorError(`${this.path} has changed since it was checked. Use a copy of the file.`);
+  }
+}
+
+/** Returns the size and the last bytes, which are the checksum if the file has one. */
+const stampOf = (file: InputFile): string =>
+  `${file.sizeBytes} ${file.readAt(Math.max(0, file.sizeBytes - CHECKSUM_BYTES), CHECKSUM_BYTES).join()}`;

@@ -1,0 +1,81 @@
+// An instance of the engine outside a node. It validates RDB values and converts them between encodings.
+import * as abi from "../../../assembly/abi.ts";
+import type { IncomingValue } from "../../engine/incoming.ts";
+import { Keys } from "../../engine/keys.ts";
+import { Memory } from "../../engine/memory.ts";
+import { Rdb } from "../../engine/rdb.ts";
+import { randomFraction, randomWords } from "../../io/random.ts";
+import { refusedValue } from "../../rdb/errors.ts";
+import { codecOf } from "../../rdb/keyspace-sink.ts";
+import type { RdbCodec } from "../../rdb/sink.ts";
+
+/** Conversions use a staging database, which leaves the regular databases to other users of the engine. */
+const SCRATCH_DATABASE = abi.IMPORTING_DATABASE;
+const SCRATCH_KEY = new Uint8Array(0);
+const RELEASE_BUDGET = 100_000;
+
+/** Without limits, the engine would expand every compact value into a table. These are a server's defaults. */
+const ENCODING_LIMITS = [
+  [abi.STATE_LIST_MAX_LISTPACK_SIZE, -2],
+  [abi.STATE_HASH_MAX_ENTRIES, 512],
+  [abi.STATE_HASH_MAX_VALUE, 64],
+  [abi.STATE_SET_MAX_INTSET, 512],
+  [abi.STATE_SET_MAX_ENTRIES, 128],
+  [abi.STATE_SET_MAX_VALUE, 64],
+  [abi.STATE_ZSET_MAX_ENTRIES, 128],
+  [abi.STATE_ZSET_MAX_VALUE, 64],
+] as const;
+
+export class ValueEngine {
+  readonly memory = new Memory({ seed: randomWords() });
+  readonly keys = new Keys(this.memory, randomFraction);
+  readonly rdb = new Rdb(this.memory);
+  readonly codec: RdbCodec = codecOf(this.rdb);
+
+  constructor() {
+    for (const [offset, limit] of ENCODING_LIMITS) this.memory.setU32(offset, limit);
+  }
+
+  /**
+   * Starts parsing a value, which the caller must `abandon` in the end. Any number of values can be open.
+   * @param key names the value in errors
+   * @param isKept false to use constant memory, at the price of not detecting duplicate elements
+   */
+  open(key: Uint8Array, type: number, isKept: boolean): IncomingValue {
+    // Outside a node, no background task frees discarded values, so free them here.
+    while (this.keys.reclaim.release(RELEASE_BUDGET));
+    return this.rdb.incoming(SCRATCH_KEY, type, 0, isKept, (unsupported) => {
+      throw refusedValue(key, unsupported);
+    });
+  }
+
+  /**
+   * Returns a DUMP payload for a server that reads RDB versions up to `version`, or undefined if the value is an
+   * empty collection.
+   * @param blocks a complete value, split at element boundaries
+   */
+  convert(
+    key: Uint8Array,
+    type: number,
+    blocks: readonly Uint8Array[],
+    version: number,
+  ): Uint8Array | undefined {
+    const { memory } = this;
+    const value = this.open(key, type, true);
+    for (const block of blocks) value.feed(block);
+    if (value.isEmpty) return void value.abandon();
+    value.store(SCRATCH_DATABASE);
+    const { database } = memory;
+    const compatibility = memory.getU32(abi.STATE_COMPAT_8);
+    // The engine writes the active times of consumers only in this mode.
+    memory.setU32(abi.STATE_COMPAT_8, 1);
+    memory.database = SCRATCH_DATABASE;
+    try {
+      return this.rdb.dumpFor(version, SCRATCH_DATABASE, SCRATCH_KEY);
+    } finally {
+      this.keys.delete(SCRATCH_KEY);
+      memory.database = database;
+      memory.setU32(abi.STATE_COMPAT_8, compatibility);
+    }
+  }
+}

@@ -1,0 +1,99 @@
+// Compares the memory that a source needs with the limits of the target's masters. Only an estimate is possible, so a
+// copy is refused if even the low estimate does not fit, and gets a warning if the high estimate does not.
+import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { sum } from "../../../admin/counts.ts";
+import { countSlots } from "../../../admin/node-view.ts";
+import { OperatorError } from "../../../admin/operator-error.ts";
+import { type NodeMemory, readMemory } from "../../../admin/reshard/memory/node-memory.ts";
+import { sizeText } from "../../../admin/reshard/texts.ts";
+import type { ConnectedMaster } from "../../connected-masters.ts";
+import type { Product } from "../../deployment.ts";
+import type { Needs } from "../needs.ts";
+import { readSetting } from "./contents.ts";
+
+/** The bytes that a server needs per key and per element of a large collection, in addition to the data. */
+const OVERHEADS: Readonly<Record<Product, { readonly key: number; readonly element: number }>> = {
+  slotmesh: { key: 24, element: 12 },
+  Redis: { key: 32, element: 20 },
+  Valkey: { key: 24, element: 16 },
+};
+/** Measured usage lies between these multiples of the estimate. Many medium-sized hashtables can need more. */
+const MEASURED_RANGE = [0.8, 2] as const;
+/** The same for the memory that the source reports, if it runs the target's release, and if it does not. */
+const SAME_RELEASE_RANGE = [0.7, 1.2] as const;
+const OTHER_RELEASE_RANGE = [0.25, 1.5] as const;
+
+/**
+ * Returns the low and the high estimate of the memory that the master's part of the source needs.
+ * @param compressesLists true if the master may compress the inner nodes of a list
+ */
+export function estimateBytes(
+  { bytes, reporter, bySlot }: Needs,
+  { slots, product, version }: Pick<ConnectedMaster, "slots" | "product" | "version">,
+  compressesLists: boolean,
+): readonly [number, number] {
+  if (bySlot === undefined) {
+    const share = (bytes * countSlots(slots)) / SLOT_COUNT;
+    const isSameRelease =
+      product !== undefined && reporter?.product === product && reporter.version === version;
+    const [low, high] = isSameRelease ? SAME_RELEASE_RANGE : OTHER_RELEASE_RANGE;
+    return [share * low, share * high];
+  }
+  const own = (values: Float64Array): number =>
+    sum(slots.map(({ start, end }) => sum(values.subarray(start, end + 1))));
+  const { key, element } = OVERHEADS[product ?? "slotmesh"];
+  const estimate = own(bySlot.dataBytes) + key * own(bySlot.keys) + element * own(bySlot.elements);
+  const saving = compressesLists ? own(bySlot.compressibleBytes) : 0;
+  return [(estimate - saving) * MEASURED_RANGE[0], estimate * MEASURED_RANGE[1]];
+}
+
+async function mayCompressLists(master: ConnectedMaster): Promise<boolean> {
+  return master.product === "slotmesh" || (await readSetting(master, "list-compress-depth")) !== 0;
+}
+
+interface CapacityOptions {
+  /** False if the copy may overwrite keys, and so reuse their memory. */
+  readonly isEmpty: boolean;
+  readonly skipsMemoryCheck?: boolean | undefined;
+}
+
+/** Returns lines for the plan. Rejects with an OperatorError if the source cannot fit. */
+export async function checkCapacity(
+  masters: readonly ConnectedMaster[],
+  needs: Needs,
+  { isEmpty, skipsMemoryCheck = false }: CapacityOptions,
+): Promise<string[]> {
+  const rooms = await Promise.all(
+    masters.map(async (master) => {
+      const memory = await readMemory({ text: async (...request) => String(await master.ask(...request)) });
+      const limitBytes = Math.min(memory.maxmemoryBytes, memory.ceilingBytes);
+      const freeBytes = Math.max(0, limitBytes - memory.usedBytes);
+      // After FLUSHALL, the old keys may still be waiting to be freed, so the data set never counts as occupied.
+      const roomBytes = isEmpty ? Math.min(limitBytes, freeBytes + memory.datasetBytes) : limitBytes;
+      const [low, high] = estimateBytes(needs, master, await mayCompressLists(master));
+      return { master, memory, freeBytes, roomBytes, low, high };
+    }),
+  );
+  // Without sizes by slot, only the total is certain.
+  const isTotalTooLarge = sum(rooms.map(({ low }) => low)) > sum(rooms.map(({ roomBytes }) => roomBytes));
+  const full = rooms.find(({ low, roomBytes }) => low > roomBytes);
+  if (!skipsMemoryCheck && full !== undefined && (needs.bySlot !== undefined || isTotalTooLarge))
+    throw new OperatorError(
+      `the data does not fit: ${full.master.address} needs an estimated ${sizeText(full.low)} of memory or more, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
+        `${evicts(full.memory) ? ", and would evict keys" : ""}. Raise that limit, add masters, or select fewer keys with --match. If the estimate is too high, pass --skip-memory-check.`,
+    );
+  const lines = rooms
+    .filter(({ high, freeBytes }) => high > freeBytes)
+    .map(
+      ({ master, memory, low, high, freeBytes }) =>
+        `Warning: ${master.address} needs ${sizeText(low)} to ${sizeText(high)} of memory, and has ${sizeText(freeBytes)} free below its ${limitName(memory)}.${evicts(memory) ? " It may evict keys." : ""}`,
+    );
+  const unknown = masters.find(({ product }) => product === undefined);
+  if (unknown !== undefined) lines.push(`${unknown.address} denies INFO, so its free memory is unknown.`);
+  return lines;
+}
+
+const isCeilingLower = (memory: NodeMemory): boolean => memory.ceilingBytes < memory.maxmemoryBytes;
+const evicts = (memory: NodeMemory): boolean => memory.canEvict && !isCeilingLower(memory);
+const limitName = (memory: NodeMemory): string =>
+  isCeilingLower(memory) ? "memory-ceiling (at most 4 GiB per node)" : "maxmemory";

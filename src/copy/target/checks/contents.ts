@@ -1,0 +1,48 @@
+// Reads how many keys the masters of a target have.
+import { infoFields } from "../../../resp/info-fields.ts";
+import { fieldsOf } from "../../../resp/reply-reader.ts";
+import { sum } from "../../../admin/counts.ts";
+import { ignoreErrorReply } from "../../../admin/live-cluster.ts";
+import { type ConnectedMaster, readKeyCount } from "../../connected-masters.ts";
+
+/** Without INFO, only this many databases are counted. */
+const MAX_PROBED_DATABASES = 1024;
+
+/** Returns no fields if the master denies INFO. */
+export const readSection = async (
+  master: ConnectedMaster,
+  section: string,
+): Promise<ReadonlyMap<string, string>> =>
+  infoFields(String((await master.ask("INFO", section).catch(ignoreErrorReply)) ?? ""));
+
+/** Returns a numeric setting, or NaN if the master denies CONFIG. */
+export const readSetting = async (master: ConnectedMaster, name: string): Promise<number> =>
+  Number(fieldsOf(await master.ask("CONFIG", "GET", name).catch(ignoreErrorReply)).get(name));
+
+/** Returns the number of keys in all databases of all masters. */
+export const countKeys = async (masters: readonly ConnectedMaster[]): Promise<number> =>
+  sum(await Promise.all(masters.map(countOwnKeys)));
+
+async function countOwnKeys(master: ConnectedMaster): Promise<number> {
+  const reported = await readKeyCount(master);
+  if (reported !== undefined) return reported;
+  let keys = Number(await master.ask("DBSIZE"));
+  let database = 1;
+  for (; database < MAX_PROBED_DATABASES; database++) {
+    if ((await master.ask("SELECT", database).catch(ignoreErrorReply)) === undefined) break;
+    keys += Number(await master.ask("DBSIZE"));
+  }
+  if (database > 1) await master.ask("SELECT", 0);
+  return keys;
+}
+
+/** Returns the number of keys that each master has evicted since its start, by address. 0 if INFO is denied. */
+export async function readEvictions(
+  masters: readonly ConnectedMaster[],
+): Promise<ReadonlyMap<string, number>> {
+  const read = async (master: ConnectedMaster): Promise<[string, number]> => [
+    master.address,
+    Number((await readSection(master, "stats")).get("evicted_keys") ?? 0),
+  ];
+  return new Map(await Promise.all(masters.map(read)));
+}

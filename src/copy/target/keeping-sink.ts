@@ -1,0 +1,96 @@
+// Writes only the keys and libraries that the target lacks. Clients may write meanwhile, so each key appears in one
+// atomic step: a value that arrives in pieces is built under a temporary name in the key's slot, and then renamed.
+import { slotOf } from "../../client/slots.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { joinBytes } from "../../resp/copies.ts";
+import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { ReplyValue } from "../../resp/reply-reader.ts";
+import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
+import { rewriteCommands } from "../resp-cursor.ts";
+import { expiryText } from "./encoding.ts";
+import { MARKER_NAME } from "./marker.ts";
+import { refusalError } from "./routing/errors.ts";
+import type { TargetWriter } from "./writer.ts";
+
+/** The writer's counts are complete after `flushed`. At most one value may be open in pieces. */
+export class KeepingSink implements Omit<KeySink, "unsupported"> {
+  /** By slot. The names are the same in every run, so a rerun removes the leftover of an interrupted one. */
+  readonly #temporaryKeys: Uint8Array[] = [];
+  #triedNames = 0;
+
+  constructor(private readonly writer: TargetWriter) {
+    writer.keepsLibraries = true;
+  }
+
+  wants(key: SourceKey): boolean {
+    return this.writer.wants(key);
+  }
+
+  library(code: Uint8Array): void {
+    this.writer.library(code);
+  }
+
+  string(key: SourceKey, value: Uint8Array): void {
+    const expiry = key.expireAtMs === undefined ? [] : ["PXAT", expiryText(key.expireAtMs)];
+    if (!this.writer.countIfExpired(key)) this.#add(key, [["SET", key.key, value, "NX", ...expiry]]);
+  }
+
+  payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
+    const expiry = key.expireAtMs === undefined ? 0 : expiryText(key.expireAtMs);
+    if (!this.writer.countIfExpired(key))
+      this.#add(key, [["RESTORE", key.key, expiry, joinBytes(blocks), "ABSTTL"]]);
+  }
+
+  pieces(source: SourceKey, type: PiecesType): PieceSink {
+    const { writer } = this;
+    const key = { ...source, key: new Uint8Array(source.key) };
+    const temporary = this.#temporaryKeyFor(key.key);
+    writer.delete(key.database, temporary);
+    if (writer.countIfExpired(key)) return { add: () => {}, end: () => {} };
+    const pieces = writer.append({ ...key, key: temporary }, type, (vanishesAtMs) =>
+      this.#add({ ...key, expireAtMs: vanishesAtMs }, [
+        ["MULTI"],
+        ["RENAMENX", temporary, key.key],
+        ["UNLINK", temporary],
+        ["EXEC"],
+      ]),
+    );
+    return {
+      add: (requests) =>
+        pieces.add(rewriteCommands(requests, ([name, , ...rest]) => [name!, temporary, ...rest])),
+      end: () => pieces.end(),
+    };
+  }
+
+  ready(): Promise<void> {
+    return this.writer.ready();
+  }
+
+  #add({ database, key, expireAtMs }: SourceKey, commands: readonly (readonly Part[])[]): void {
+    const { writer } = this;
+    const request = joinBytes(commands.map((command) => encodeRequest(command)));
+    writer.send(database, slotOf(key, 0, key.length), request, commands.length, (replies) => {
+      const last = replies.at(-1)!;
+      const result: ReplyValue = Array.isArray(last)
+        ? last[0]
+        : (replies.find((each) => each instanceof ReplyError) ?? last);
+      const error = result instanceof ReplyError ? result.message : undefined;
+      if (result === null || result === 0 || error?.startsWith("BUSYKEY "))
+        writer.omissions.add("existingKeys");
+      else if (error === undefined) writer.tally.add(expireAtMs);
+      // The value has expired under its temporary name.
+      else if (error === "ERR no such key" && expireAtMs !== Infinity) writer.tally.expired++;
+      else throw refusalError("the target", request, error);
+    });
+  }
+
+  #temporaryKeyFor(key: Uint8Array): Uint8Array {
+    const slot = slotOf(key, 0, key.length);
+    while (this.#temporaryKeys[slot] === undefined) {
+      const name = bytesOf(`${MARKER_NAME}${this.#triedNames++}`);
+      this.#temporaryKeys[slotOf(name, 0, name.length)] ??= name;
+    }
+    return this.#temporaryKeys[slot];
+  }
+}

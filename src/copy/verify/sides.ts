@@ -1,0 +1,72 @@
+// Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
+import type { Target } from "../../client/resp-client.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { withClocks } from "../clocks.ts";
+import { readDatasetBytes } from "../connected-masters.ts";
+import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
+import { takeCensus, totalKeys } from "../import/census.ts";
+import { Selection } from "../selection.ts";
+import { KeyReader } from "../source/key-reader.ts";
+import { readLibraries } from "../source/live/libraries.ts";
+import { withLiveMasters } from "../source/live/masters.ts";
+import { scanSource } from "../source/scan.ts";
+import { openStored } from "../source/stored/open.ts";
+import type { ValueDecoder } from "../source/values.ts";
+import type { Side } from "./model.ts";
+import { readIndexNames } from "../source/live/indexes.ts";
+
+const KEYS_PER_READ = 1000;
+
+/** A backup directory or an RDB file, or any node of a deployment. */
+export type Place = { readonly path: string } | { readonly server: Target };
+
+/** Rejects with an OperatorError. Leaves no connection open. */
+export async function openSide(place: Place, selection: Selection, decoder: ValueDecoder): Promise<Side> {
+  if ("path" in place) {
+    const source = openStored(place.path, decoder);
+    return { description: source.description, source, selection };
+  }
+  const deployment = await withClocks(await surveyDeployment(place.server, { allowsUnassigned: true }));
+  return {
+    description: deploymentText(deployment),
+    masters: deployment.shards.map(({ nodeId, address }) => nodeId ?? address),
+    shards: deployment.shards,
+    isForeign: deployment.shards.some(({ product }) => product !== "slotmesh"),
+    indexNames: selection.includesIndexes
+      ? await withLiveMasters(deployment, ({ all }) => readIndexNames(all))
+      : [],
+    source: scanSource(deployment, decoder, selection),
+    selection,
+    datasetBytes: selection.includesAllKeys ? await readDatasetBytes(deployment) : 0,
+    totalKeys: selection.includesAllKeys ? undefined : totalKeys(await takeCensus(deployment)),
+    unevenLibraries: () => unevenLibraries(deployment),
+    async readKeys(database, keys, sink) {
+      const reader = new KeyReader(deployment, decoder);
+      try {
+        for (let at = 0; at < keys.length; at += KEYS_PER_READ)
+          await reader.read(database, keys.slice(at, at + KEYS_PER_READ), sink);
+      } finally {
+        reader.close();
+      }
+    },
+  };
+}
+
+/** Masters do not propagate functions to each other, and a scan does not report which masters have a library. */
+async function unevenLibraries(deployment: Deployment): Promise<string[]> {
+  if (!deployment.isCluster) return [];
+  const lists = await withLiveMasters(deployment, ({ all }) =>
+    Promise.all(all.filter(({ shard }) => shard.slots.length > 0).map((master) => readLibraries([master]))),
+  );
+  return lists
+    .flatMap((list) => Array.from(list ?? []))
+    .filter(([code]) => lists.some((list) => !list?.has(code)))
+    .map(([, { name }]) => byteText(name));
+}
+
+/** Side B keeps its database numbers. A skipped database counts there if side A maps another database to it. */
+export function selectionOfB({ options }: Selection): Selection {
+  const skippedDatabases = new Set(options.skippedDatabases);
+  for (const database of options.mappedDatabases?.values() ?? []) skippedDatabases.delete(database);
+  return new Selection({ ...options, mappedDatabases: new Map(), skippedDatabases });
+}

@@ -1,0 +1,101 @@
+// The operation behind `slotmesh verify`: compares two deployments, backups or RDB files, and prints the result.
+import { monotonicMs, nowMs } from "../../io/clock.ts";
+import type { Dialogue } from "../../admin/dialogue.ts";
+import { CLOCK_STEP_MS, earliestClock, ExpiryShift } from "../clocks.ts";
+import { surveyDeployment } from "../deployment.ts";
+import type { Selection } from "../selection.ts";
+import { StreamSplitter } from "../source/stream-pieces.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { Comparison } from "./comparison.ts";
+import type { Outcome, Side, SideName } from "./model.ts";
+import * as report from "./report.ts";
+import { openSide, type Place, selectionOfB } from "./sides.ts";
+
+export const DEFAULT_LIMIT = 100;
+export const MAX_LIMIT = 100_000;
+
+export interface VerifyOptions {
+  /** Selects the keys of both sides, and maps the databases of side A. */
+  readonly selection: Selection;
+  /** The number of differing keys to list. Default: 100. */
+  readonly limit?: number;
+}
+
+/** Rejects with an OperatorError or a DiskError if a side cannot be read. */
+export async function verify(
+  a: Place,
+  b: Place,
+  { selection, limit = DEFAULT_LIMIT }: VerifyOptions,
+  dialogue: Dialogue,
+): Promise<report.VerifyReport> {
+  const startedAtMs = monotonicMs();
+  dialogue.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
+  const decoder = new ValueDecoder(new StreamSplitter());
+  if (selection.options.skipsUnsupported === true && "server" in b)
+    await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));
+  const sides = {
+    A: await openSide(a, selection, decoder),
+    B: await openSide(b, selectionOfB(selection), decoder),
+  };
+  for (const [name, { description }] of Object.entries(sides)) dialogue.printLine(`${name}: ${description}`);
+
+  if (!selection.includesIndexes)
+    dialogue.printLine(
+      `The selection skips the search indexes${selection.includesLibraries ? "" : " and function libraries"}.`,
+    );
+  const { outcome, clockNotes } = await compareAcrossClocks(sides, dialogue, limit);
+  const notes = [...clockNotes, ...report.noteLines(sides, outcome)];
+  for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
+    dialogue.printLine(line);
+  dialogue.printLine(report.verdictLine(sides, outcome));
+  return {
+    ok: report.isEqual(outcome),
+    a: report.sideReport(sides.A.description, outcome.counts.A),
+    b: report.sideReport(sides.B.description, outcome.counts.B),
+    differingKeys: outcome.differingKeys,
+    isCountExact: outcome.isCountExact,
+    differences: report.differencesReport(outcome),
+    libraryDifferences: outcome.libraries,
+    indexDifferences: outcome.indexes.differences,
+    expiryToleranceMs: outcome.expiryToleranceMs,
+    notes,
+    elapsedMs: Math.round(monotonicMs() - startedAtMs),
+  };
+}
+
+/**
+ * If the clocks differ, an import has shifted the expiry times, and may have rounded the difference the other way.
+ * A replica or a restore has kept them. The sides are equal if any of these explains all times.
+ */
+async function compareAcrossClocks(
+  sides: Record<SideName, Side>,
+  dialogue: Dialogue,
+  limit: number,
+): Promise<{ readonly outcome: Outcome; readonly clockNotes: readonly string[] }> {
+  const [a, b] = [sides.A.shards ?? [], sides.B.shards ?? []];
+  const shifts = [0, -CLOCK_STEP_MS / 4, CLOCK_STEP_MS / 4].map((biasMs) => new ExpiryShift(a, b, biasMs));
+  const distinct = [...shifts, ExpiryShift.NONE].filter(
+    (shift, i, all) => all.findIndex((other) => other.distanceMs(shift) === 0) === i,
+  );
+  const compare = async (shift: ExpiryShift) => {
+    const isShifted = shift.text !== undefined;
+    // A key counts as expired only when it has expired on every clock that its time may refer to.
+    const offsetMs = earliestClock(isShifted ? b : [...a, ...b])?.ms ?? 0;
+    const outcome = await new Comparison(sides, dialogue, {
+      limit,
+      shift,
+      now: () => nowMs() + offsetMs,
+    }).run();
+    const clocks = shift.text ?? shifts[0]!.text;
+    const meaning = isShifted
+      ? "The remaining times were compared instead of the expiry times."
+      : "The expiry times are equal, so the remaining times differ.";
+    return { outcome, clockNotes: clocks === undefined ? [] : [`${clocks} ${meaning}`] };
+  };
+  const first = await compare(distinct[0]!);
+  for (const shift of first.outcome.differingKeys > 0 ? distinct.slice(1) : []) {
+    const other = await compare(shift);
+    if (other.outcome.differingKeys === 0) return other;
+  }
+  return first;
+}

@@ -1,0 +1,81 @@
+// Serves REPLCONF SEARCH: checks the access of a peer's connection, and passes its request to the shard.
+import type { CommandTable } from "../../../commands/table.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import type { Reply } from "../../../resp/reply.ts";
+import {
+  type Envelope,
+  parseEnvelope,
+  type Response,
+  responseWords,
+  unavailable,
+} from "../../../search/cluster/messages.ts";
+import type { Cluster } from "../../cluster/cluster.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { Clients } from "../../connections/clients.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import { deferReply } from "../deferred-reply.ts";
+import { mayRead, mayWrite, needsWriteAccess } from "./access.ts";
+import { denied } from "./peer-connection.ts";
+import type { LocalShard } from "./shard.ts";
+
+/** Below the largest reply that a coordinator reads. */
+const MAX_RESPONSE_BYTES = 60 * 2 ** 20;
+/** The most that RESP adds to a word. */
+const FRAMING_BYTES = 13;
+
+const NEEDS_PSYNC = new ReplyError("NOPERM REPLCONF SEARCH needs the permission to run PSYNC");
+const NOT_ALLOWED = new ReplyError(
+  "ERR REPLCONF SEARCH is not allowed in a transaction or a replication stream",
+);
+const TOO_LARGE: Response = {
+  type: "failed",
+  text: `ERR the results of one shard exceed ${MAX_RESPONSE_BYTES} bytes: use a smaller LIMIT, or fewer fields in RETURN`,
+};
+
+interface PeerRequestsParts {
+  readonly blockedClients: BlockedClients;
+  readonly clients: Clients;
+  readonly cluster: Cluster;
+  readonly shard: LocalShard;
+  readonly table: CommandTable;
+}
+
+export class PeerRequests {
+  constructor(private readonly parts: PeerRequestsParts) {}
+
+  serve(client: ClientConnection, words: readonly string[], reply: Reply): void {
+    const { blockedClients, clients, shard, table } = this.parts;
+    if (!mayRead(table, client.user)) throw NEEDS_PSYNC;
+    if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
+    const envelope = parseEnvelope(words);
+    const refusal = this.#refusalOf(client, envelope);
+    if (refusal !== undefined) return writeResponse(reply, refusal);
+    clients.requireAcksFor(client); // the response may reveal writes that the replicas lack
+
+    let immediate: Response | undefined;
+    let respond = (response: Response): void => void (immediate = response);
+    shard.handle(envelope.request, (response) => respond(response));
+    if (immediate !== undefined) return writeResponse(reply, immediate);
+    const answer = deferReply(blockedClients, client, 0, undefined);
+    respond = (response) => answer((later) => writeResponse(later, response));
+  }
+
+  #refusalOf({ user }: ClientConnection, { from, to, request }: Envelope): Response | undefined {
+    const { cluster, table } = this.parts;
+    if (to !== cluster.id) return unavailable("has been replaced by another node at its address");
+    if (needsWriteAccess(request) && !mayWrite(table, user))
+      return denied("the user may not run CLUSTER FLUSHSLOT");
+    // After CLUSTER RESET, the former peers know this node until they forget it.
+    if (request.type !== "query" && !cluster.state.nodes.has(from))
+      return unavailable("does not know this node");
+    return undefined;
+  }
+}
+
+function writeResponse(reply: Reply, response: Response): void {
+  const words = responseWords(response);
+  if (words.reduce((sum, word) => sum + word.length + FRAMING_BYTES, 0) > MAX_RESPONSE_BYTES)
+    return writeResponse(reply, TOO_LARGE);
+  reply.array(words.length);
+  for (const word of words) reply.bulkLatin1(word);
+}
