@@ -4,6 +4,10 @@ import { test } from "bun:test";
 
 export const IS_LONG_RUN = process.env["SLOTMESH_LONG"] === "1";
 
+const deadline = process.env["SLOTMESH_SOAK_DEADLINE"];
+/** When the current file of a soak must finish, in epoch milliseconds. Undefined outside a soak. */
+export const soakDeadlineAtMs: number | undefined = deadline ? Number(deadline) : undefined;
+
 /** Returns `short` in the default run and `long` in the long run. Use it for counts and sizes. */
 export const repetitions = <T>(short: T, long: T): T => (IS_LONG_RUN ? long : short);
 
