@@ -1,0 +1,136 @@
+// Runs `bun test` commands for test/run.ts and test/soak.ts, and prints their progress and failures.
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { Readable } from "node:stream";
+import { precompileMain } from "../precompile.ts";
+import { ROOT } from "../servers.ts";
+import { Progress } from "./progress.ts";
+import { type Counts, readCounts, readFailures, readSkippedFiles } from "./report.ts";
+
+/** One `bun test` command. */
+export interface TestRun {
+  /** Names the run in progress lines and in the summary. */
+  readonly name: string;
+  /** Test files, or folders with a final slash, relative to the project root. */
+  readonly paths: readonly string[];
+  /** Number of worker processes, at most four: support/ports.ts reserves four port ranges per lane. */
+  readonly workers: number;
+  /** The debug build of the engine has assertions enabled. */
+  readonly engine: "debug" | "release";
+  readonly timeoutMs: number;
+  /** Selects the port ranges. Two concurrent runs need different lanes. Default: 0. */
+  readonly lane?: number;
+  /** Defaults for environment variables. The runner's own environment overrides them. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Further options of `bun test`. */
+  readonly options?: readonly string[];
+}
+
+export interface Outcome extends Counts {
+  readonly name: string;
+  readonly seconds: number;
+  /** Name and message of each failed test. */
+  readonly failures: readonly string[];
+  /** The file of each skipped test. */
+  readonly skippedFiles: readonly string[];
+}
+
+/**
+ * For tests that create thousands of nodes in the test process. By default, JavaScriptCore has only a few
+ * guarded WebAssembly memories, and runs a full garbage collection whenever they are all in use.
+ */
+export const MANY_ENGINES = { BUN_JSC_maxNumWasmFastMemories: "512" } as const;
+
+export class TestRunner {
+  readonly #running = new Set<Progress>();
+  #runCount = 0;
+
+  /**
+   * @param scratch a temporary directory, removed when this process exits
+   * @param main the precompiled `slotmesh` command
+   */
+  private constructor(
+    readonly scratch: string,
+    private readonly main: string,
+  ) {}
+
+  /** @param progressMs the interval between two progress lines */
+  static async start(progressMs = 30_000): Promise<TestRunner> {
+    const scratch = mkdtempSync(join(tmpdir(), "slotmesh-run-"));
+    process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+    chmodSync(scratch, 0o755); // some tests start the precompiled program as another user
+    const runner = new TestRunner(scratch, await precompileMain(scratch));
+    setInterval(() => runner.#printProgress(), progressMs).unref();
+    return runner;
+  }
+
+  async run(run: TestRun): Promise<Outcome> {
+    const reportFile = join(this.scratch, `report-${++this.#runCount}.xml`);
+    const startedAtMs = performance.now();
+    const code = await this.#spawn(run, reportFile);
+    const report = existsSync(reportFile) ? readFileSync(reportFile, "utf8") : "";
+    const counts = readCounts(report);
+    return {
+      name: run.name,
+      ...counts,
+      // A crash or a file that fails to load may be missing from the report.
+      failed: code !== 0 && counts.failed === 0 ? 1 : counts.failed,
+      seconds: (performance.now() - startedAtMs) / 1000,
+      failures: readFailures(report),
+      skippedFiles: readSkippedFiles(report),
+    };
+  }
+
+  /** Returns the exit code of `bun test`. */
+  async #spawn(run: TestRun, reportFile: string): Promise<number> {
+    const env = {
+      ...run.env,
+      SLOTMESH_TEST_MAIN: this.main,
+      SLOTMESH_TEST_LANE: String(run.lane ?? 0),
+      ...process.env,
+    };
+    const child = Bun.spawn(commandOf(run, reportFile), {
+      cwd: ROOT,
+      env,
+      stdio: ["ignore", "inherit", "pipe"],
+    });
+    const progress = new Progress(run.name);
+    this.#running.add(progress);
+    const printed = printFailures(progress, child.stderr);
+    const code = await child.exited;
+    await Promise.race([printed, Bun.sleep(1000)]); // a leaked process may keep the pipe open
+    this.#running.delete(progress);
+    if (code !== 0) console.log(progress.takeDetails().join("\n"));
+    return code;
+  }
+
+  #printProgress(): void {
+    console.log(`${(performance.now() / 1000).toFixed(0).padStart(5)} s  ${[...this.#running].join("; ")}`);
+  }
+}
+
+function commandOf(
+  { paths, workers, engine, timeoutMs, options = [] }: TestRun,
+  reportFile: string,
+): string[] {
+  return [
+    process.execPath,
+    "test",
+    ...paths.map((path) => `./${path}`),
+    ...(engine === "debug" ? ["--preload=./test/support/debug-engine.ts"] : []),
+    "--preload=./test/support/embedded-ports.ts",
+    `--timeout=${timeoutMs}`,
+    // `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
+    ...(workers > 1 ? [`--parallel=${workers}`, "--no-isolate"] : []),
+    "--reporter=junit",
+    `--reporter-outfile=${reportFile}`,
+    ...options,
+  ];
+}
+
+async function printFailures(progress: Progress, output: ReadableStream<Uint8Array>): Promise<void> {
+  for await (const line of createInterface({ input: Readable.from(output) }))
+    for (const shown of progress.take(line)) console.log(shown);
+}
