@@ -60,10 +60,13 @@ const LOGIN_FLAGS = {
   sni: { value: "name", about: "TLS server name to send; every node's certificate must match it" },
 } as const satisfies Record<string, Flag>;
 
-/** Flags that specify how to connect to a running cluster. */
+/** Flags that specify how to connect to a running cluster. An address among the arguments overrides them. */
 const CONNECTION_FLAGS = {
-  port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
-  host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
+  port: { value: "port", about: "without an address: port of any node (default: 8001)" },
+  host: {
+    value: "host",
+    about: "host of that node, or of an address that is only a port (default: 127.0.0.1)",
+  },
   ...LOGIN_FLAGS,
 } as const satisfies Record<string, Flag>;
 
@@ -344,7 +347,7 @@ export const COMMANDS = {
   },
   rebalance: {
     summary: "balance the slots of a running cluster across its masters",
-    synopsis: "[--by slots|keys|memory|load] [--weight node=2] [--watch] [--placement]",
+    synopsis: "[host:port] [--by slots|keys|memory|load] [--weight node=2] [--watch] [--placement]",
     flags: {
       ...RESHARD_FLAGS,
       watch: { about: "keep balancing by load until Ctrl-C; acts only on an imbalance that lasts" },
@@ -354,7 +357,7 @@ export const COMMANDS = {
   },
   "add-node": {
     summary: "add a running, empty node to a cluster, as a master with a share of the slots or as a replica",
-    synopsis: "host:port [--replica-of <node>|fewest]",
+    synopsis: "new-host:port [host:port] [--replica-of <node>|fewest]",
     flags: {
       ...RESHARD_FLAGS,
       "replica-of": {
@@ -367,13 +370,13 @@ export const COMMANDS = {
   drain: {
     summary:
       "move the slots and replicas of a node or of a whole host elsewhere, then remove it from the cluster",
-    synopsis: "port|host:port|node-id|host",
+    synopsis: "port|host:port|node-id|host [host:port]",
     flags: RESHARD_FLAGS,
     exits: RESHARD_EXITS,
   },
   failover: {
     summary: "promote a replica of a running cluster to master, without losing writes",
-    synopsis: "port|host:port|node-id",
+    synopsis: "port|host:port|node-id [host:port]",
     flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
     exits: { ...RESHARD_EXITS, 0: "success" },
   },
@@ -508,6 +511,15 @@ export const COMMANDS = {
 export type CommandName = keyof typeof COMMANDS;
 export type Shell = keyof typeof COMMANDS.completion.words;
 
+/** The headings of `slotmesh --help`. */
+export const COMMAND_GROUPS = {
+  "run servers": ["server", "cluster", "host", "sentinel", "proxy", "rest"],
+  "inspect a running cluster": ["dashboard", "status", "doctor", "hotkeys"],
+  "change a running cluster": ["create", "rebalance", "add-node", "drain", "failover", "acl", "config"],
+  "copy data": ["backup", "restore", "import", "verify"],
+  "other tools": ["chaos", "check-config", "completion"],
+} as const satisfies Record<string, readonly CommandName[]>;
+
 /** Subcommands that change the topology of a running cluster. */
 const OPERATIONS = ["rebalance", "add-node", "drain", "failover"] as const satisfies readonly CommandName[];
 export type Operation = (typeof OPERATIONS)[number];
@@ -524,6 +536,9 @@ export const RUNNING_CLUSTER_COMMANDS = [
   "rest",
   ...OPERATIONS,
 ] as const satisfies readonly CommandName[];
+
+const connectionFlags = new Set<Flag>(Object.values({ ...CONNECTION_FLAGS, ...SOURCE_FLAGS }));
+export const isConnectionFlag = (flag: Flag): boolean => connectionFlags.has(flag);
 
 export const commandEntries = Object.entries<Command>(COMMANDS);
 

@@ -27,20 +27,14 @@ export interface CommandOptions extends Options, Confirmation {
  */
 export function readOptions(operation: Operation, args: readonly string[]): CommandOptions {
   const flags = new Flags(operation, args);
-  const [node = "", ...more] = flags.words;
-  const wantsNode = operation !== "rebalance";
-  if (wantsNode !== (node !== "") || more.length > 0)
-    throw usageError(
-      operation,
-      wantsNode ? "expected exactly one node" : `unexpected argument ${toUnicode(flags.words[0]!)}`,
-    );
+  const { node, address } = readWords(operation, flags.words);
   const isWatching = flags.has("watch");
   const isPlacement = flags.has("placement");
   const slotFlag = SLOT_FLAGS.find((name) => flags.has(name));
   if (isPlacement && slotFlag !== undefined)
     throw usageError(operation, `--placement moves no slots, so it cannot be combined with --${slotFlag}`);
   const options: CommandOptions = {
-    entry: readEntry(flags),
+    entry: readEntry(flags, address),
     node: toUnicode(node),
     by: MEASURES.find((known) => known === flags.value("by")) ?? (isWatching ? "load" : "slots"),
     windowMs: readWindowMs(flags.text("window")),
@@ -54,6 +48,25 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
   const conflict = conflictIn(options);
   if (conflict !== undefined) throw usageError(operation, conflict);
   return options;
+}
+
+/** Returns the node that the operation acts on, which is "" for `rebalance`, and the cluster's address. */
+function readWords(
+  operation: Operation,
+  words: readonly string[],
+): { node: string; address: string | undefined } {
+  if (operation === "rebalance") {
+    if (words.length > 1) throw usageError(operation, "expected at most one address");
+    return { node: "", address: words[0] || undefined };
+  }
+  const [node = "", address, ...more] = words;
+  // In `drain 8001 8002`, the second port is more likely another node than the cluster's address.
+  if (node === "" || more.length > 0 || address?.includes(":") === false)
+    throw usageError(
+      operation,
+      "expected exactly one node, then optionally the cluster's address as host:port",
+    );
+  return { node, address };
 }
 
 function conflictIn({ by, isWatching, weights, windowMs }: CommandOptions): string | undefined {

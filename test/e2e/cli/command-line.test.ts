@@ -28,6 +28,13 @@ test("--help lists every command, and each command's help lists only its own opt
     expect((await slotmesh("cluster", name, "--help")).stdout).toContain(`usage: slotmesh ${name} `);
 });
 
+test("the overview groups the commands, and a command's own flags precede the connection flags", () => {
+  expect(overview()).toMatch(/^copy data:\n {2}backup .*\n {2}restore /m);
+  expect(helpOf("status")).toMatch(/^options:\n {2}--watch .*\n {2}--json .*\n\nconnection:\n {2}--port /m);
+  expect(helpOf("import")).toMatch(/--follow .*^connection:.*--source-user /ms);
+  expect(helpOf("cluster")).not.toContain("connection:");
+});
+
 test("docs/operators/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
   const page = readFileSync(`${ROOT}docs/operators/command-line.md`, "utf8");
   for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);

@@ -32,6 +32,16 @@ test("the defaults are 127.0.0.1:8001 and balancing by slot count, and flags ove
   expect(read("add-node", "8007 --replica-of fewest").replicaOf).toBe("fewest");
 });
 
+test.each([
+  ["rebalance", "db1:7000", ""],
+  ["rebalance", "7000 --host db1", ""],
+  ["add-node", "db7:8007 db1:7000", "db7:8007"],
+  ["drain", "8003 db1:7000 --port 9000", "8003"],
+  ["failover", "db2:7001 db1:7000", "db2:7001"],
+] as const)("%s %s connects to the address among its arguments", (operation, line, node) => {
+  expect(read(operation, line)).toMatchObject({ entry: { host: "db1", port: 7000 }, node });
+});
+
 test("a password is read as raw bytes", () => {
   const { entry } = readOptions("rebalance", ["--user", "ops", "--pass", "\xff b"]);
   expect(entry).toMatchObject({ username: "ops", password: Uint8Array.of(0xff, 0x20, 0x62) });
@@ -40,7 +50,9 @@ test("a password is read as raw bytes", () => {
 test.each([
   ["add-node", "", /expected exactly one node/],
   ["drain", "8001 8002", /expected exactly one node/],
-  ["rebalance", "8001", /unexpected argument 8001/],
+  ["drain", "8001 db1:7000 db2:7000", /expected exactly one node/],
+  ["rebalance", "8001 8002", /at most one address/],
+  ["rebalance", "keys", /keys is not a valid address/],
   ["rebalance", "--port", /--port needs a value/],
   ["rebalance", "--port 70000", /70000 is not a valid address/],
   ["rebalance", "--by size", /slots, keys, memory, load, not size/],
