@@ -30,8 +30,11 @@ export const renderFields = (fields: readonly Field[]): string =>
 export const renderSections = (sections: readonly Section[]): string =>
   sections.map(([name, fields]) => `# ${name}\r\n${renderFields(fields)}`).join("\r\n");
 
-/** Parses another server's INFO or CLUSTER INFO reply. Lines that are not `field:value` are skipped. */
-export function infoFields(text: string): ReadonlyMap<string, string> {
+/** The fields of another server's reply to INFO or CLUSTER INFO. See client/info.ts for the requests. */
+export type Info = ReadonlyMap<string, string>;
+
+/** Parses a reply to INFO or CLUSTER INFO. Lines that are not `field:value` are skipped. */
+export function infoFields(text: string): Info {
   const fields = new Map<string, string>();
   for (const line of text.split("\r\n")) {
     const colon = line.indexOf(":");
@@ -41,16 +44,52 @@ export function infoFields(text: string): ReadonlyMap<string, string> {
 }
 
 /** Returns 0 if the field is missing. */
-export const numberIn = (fields: ReadonlyMap<string, string> | undefined, name: string): number =>
-  Number(fields?.get(name)) || 0;
+export const numberIn = (info: Info | undefined, name: string): number => Number(info?.get(name)) || 0;
 
-/** Returns the databases other than 0 that a reply to INFO keyspace lists. */
-export const otherDatabasesIn = (keyspace: string): number[] =>
-  Array.from(keyspace.matchAll(/^db([1-9]\d*):/gm), ([, database]) => Number(database));
+/** Parses a field such as `slave0:ip=10.0.0.1,port=6379`. Returns no attributes if the field is missing. */
+export function attributesIn(info: Info | undefined, name: string): Info {
+  const pairs = (info?.get(name) ?? "").matchAll(/([^,=]+)=([^,]*)/g);
+  return new Map(Array.from(pairs, ([, attribute, value]) => [attribute!, value!]));
+}
 
-/** Returns the product and version in an INFO reply. slotmesh and Valkey also report a `redis_version`. */
-export function serverIn(fields: ReadonlyMap<string, string>): string {
-  const versionOf = (product: string): string | undefined => fields.get(`${product.toLowerCase()}_version`);
-  const product = ["slotmesh", "Valkey", "Redis"].find(versionOf);
-  return product === undefined ? "unknown" : `${product} ${versionOf(product)}`;
+/** Returns the attributes of the numbered fields with a prefix, such as `slave0` and `slave1`, by number. */
+export function numberedIn(info: Info | undefined, prefix: "db" | "slave" | "master"): Map<number, Info> {
+  const pattern = new RegExp(`^${prefix}\\d+$`);
+  const names = [...(info?.keys() ?? [])].filter((name) => pattern.test(name));
+  return new Map(names.map((name) => [Number(name.slice(prefix.length)), attributesIn(info, name)]));
+}
+
+/** Returns the number of keys of each database that has any, from INFO keyspace. */
+export function keyCountsIn(info: Info | undefined): ReadonlyMap<number, number> {
+  const counts = Array.from(numberedIn(info, "db"), ([index, db]) => [index, numberIn(db, "keys")] as const);
+  return new Map(counts.filter(([, keys]) => keys > 0));
+}
+
+/** Returns the databases other than 0 that have keys, from INFO keyspace. */
+export const otherDatabasesIn = (info: Info | undefined): number[] =>
+  [...keyCountsIn(info).keys()].filter((database) => database > 0);
+
+/** True if a reply to CLUSTER INFO reports that the node serves requests. */
+export const isClusterOk = (info: Info | undefined): boolean => info?.get("cluster_state") === "ok";
+
+/** slotmesh and Valkey also report a `redis_version`, so Redis comes last. */
+const PRODUCTS = ["slotmesh", "Valkey", "Redis"] as const;
+export type Product = (typeof PRODUCTS)[number];
+
+export interface Release {
+  readonly product: Product | undefined;
+  readonly version: string | undefined;
+}
+
+/** Returns the product and its version, from INFO server. */
+export function releaseIn(info: Info | undefined): Release {
+  const versionOf = (product: Product): string | undefined => info?.get(`${product.toLowerCase()}_version`);
+  const product = PRODUCTS.find(versionOf);
+  return { product, version: product && versionOf(product) };
+}
+
+/** Such as `Valkey 9.1.0`. */
+export function serverIn(info: Info): string {
+  const { product, version } = releaseIn(info);
+  return product === undefined ? "unknown" : `${product} ${version}`;
 }

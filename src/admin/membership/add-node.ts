@@ -115,7 +115,7 @@ async function requireEmpty(node: LiveNode): Promise<void> {
 
 /** A solo node would refuse to join, but only after the new node has received users and functions. */
 async function requireOnlyDatabaseZero(node: LiveNode): Promise<void> {
-  const databases = otherDatabasesIn(await node.text("INFO", "keyspace"));
+  const databases = otherDatabasesIn(infoFields(await node.text("INFO", "keyspace")));
   if (databases.length > 0)
     throw new OperatorError(`${node.address} cannot join a cluster: ${otherDatabasesText(databases)}`);
 }

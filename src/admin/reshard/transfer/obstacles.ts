@@ -38,7 +38,7 @@ export async function findObstacle(
 ): Promise<string | undefined> {
   const [source, target] = [pair.source.node, pair.target.node];
   const keyspace = (await source.text("INFO", "keyspace").catch(ignoreErrorReply)) ?? "";
-  const [database] = otherDatabasesIn(keyspace);
+  const [database] = otherDatabasesIn(infoFields(keyspace));
   if (database !== undefined)
     return `${source.address} has keys in database ${database}, and only database 0 moves key by key.`;
   const used = slots.filter((slot) => keys[slot]! > 0);

@@ -1,0 +1,19 @@
+// Requests INFO and CLUSTER INFO. resp/info-fields.ts has the functions that read the fields.
+import type { Part } from "../resp/encode.ts";
+import { type Info, infoFields } from "../resp/info-fields.ts";
+import type { ReplyValue } from "../resp/reply-reader.ts";
+
+/** Anything that sends requests to one server, such as a CommandLink. */
+export interface Requester {
+  ask(...request: readonly Part[]): Promise<ReplyValue>;
+}
+
+/** Reads the default sections, or the named ones. Each takes a request, because Redis 6 accepts only one name. */
+export async function readInfo(server: Requester, ...sections: readonly string[]): Promise<Info> {
+  const requests = sections.length === 0 ? [["INFO"]] : sections.map((section) => ["INFO", section]);
+  const replies = await Promise.all(requests.map((request) => server.ask(...request)));
+  return infoFields(replies.join("\r\n"));
+}
+
+export const readClusterInfo = async (server: Requester): Promise<Info> =>
+  infoFields(String(await server.ask("CLUSTER", "INFO")));
