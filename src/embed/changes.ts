@@ -5,7 +5,7 @@ import type { SlotBitmap } from "../cluster/bus/message.ts";
 import { every, pause } from "../io/clock.ts";
 import { shareSlots } from "../cluster/slot-table.ts";
 import type { ClusterEvent, ClusterMember } from "./api.ts";
-import type { Member } from "./cluster-handle.ts";
+import type { Member } from "./member.ts";
 
 /** Polling interval. A change that is reverted between two polls is not reported. */
 const POLL_INTERVAL_MS = 5;

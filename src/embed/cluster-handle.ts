@@ -1,15 +1,7 @@
-// Creates the handles of an embedded cluster and its nodes, and validates the arguments of their methods. A
+// Creates the handle of an embedded cluster, and validates the arguments of its methods. A
 // handle is the public object that the library returns to its caller.
-import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
-import { isReplica } from "../cluster/node.ts";
-import type {
-  ClusterCondition,
-  ClusterMember,
-  ClusterPredicate,
-  EmbeddedCluster,
-  SlotRange,
-  TlsAccess,
-} from "./api.ts";
+import type { ClusterCondition, ClusterPredicate, EmbeddedCluster, SlotRange, TlsAccess } from "./api.ts";
+import { findMember } from "./member.ts";
 import {
   ArgumentError,
   invalid,
@@ -22,7 +14,7 @@ import {
   typeOf,
 } from "./validation/arguments.ts";
 import type { Cluster } from "./cluster.ts";
-import { addressOf, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
+import { createRootHandle, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
 import { sharedMethods } from "./shared-methods.ts";
@@ -34,48 +26,6 @@ const LAST_SLOT = 16_383;
  * array.
  */
 const MAX_KEYS = 2 ** 32 - 1;
-
-/** A cluster node and its public handle. */
-export interface Member {
-  readonly node: EmbeddedNode;
-  readonly handle: ClusterMember;
-}
-
-/**
- * Creates the handle of a node. The handle reports the node's own view of the cluster; for a stopped node,
- * its last view.
- */
-export function createMember(node: EmbeddedNode): Member {
-  const state = {
-    get id() {
-      return node.cluster.id;
-    },
-    ...addressOf(node),
-    get role() {
-      return isReplica(node.cluster.state.myself) ? "replica" : "master";
-    },
-    get masterPort() {
-      const view = node.cluster.state;
-      return isReplica(view.myself) ? view.masterOf(view.myself)?.port : undefined;
-    },
-    get slots() {
-      return slotRanges(node.cluster.state.myself.slots);
-    },
-  } as const;
-  return { node, handle: createHandle(state, nodeMethods(node)) };
-}
-
-/**
- * Returns the member whose handle the caller passed. Throws an ArgumentError, which names the argument
- * `name`, if no member has that handle.
- */
-export function findMember(members: readonly Member[], name: string, handle: unknown): Member {
-  const member = members.find((each) => each.handle === handle);
-  if (member !== undefined) return member;
-  if (typeof handle === "object" && handle !== null && "port" in handle && "kill" in handle)
-    throw new ArgumentError(`port ${String(handle.port)} is not a node of this cluster`);
-  throw invalid(name, "one of cluster.nodes", handle);
-}
 
 export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefined): EmbeddedCluster {
   const nodeOf = (name: string, value: unknown): EmbeddedNode =>

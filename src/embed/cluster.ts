@@ -17,9 +17,9 @@ import type {
   SlotRange,
 } from "./api.ts";
 import { changesSince, snapshotOf } from "./changes.ts";
-import type { Member } from "./cluster-handle.ts";
 import { Conditions } from "./conditions.ts";
 import { fill } from "./fill.ts";
+import type { Member } from "./member.ts";
 import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";

@@ -18,10 +18,11 @@ import type {
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
+import { createMember, type Member } from "./member.ts";
 import { ArgumentError } from "./validation/arguments.ts";
 import { warn } from "./validation/warnings.ts";
 import { resumeClock, withClock } from "./nodes/clock.ts";
-import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
+import { createClusterHandle } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
 import { rethrowWithPath } from "./handle.ts";
 import { certificatesFor, makeWorkDirectory, startNode } from "./nodes/node-start.ts";

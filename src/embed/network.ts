@@ -1,8 +1,8 @@
 // Network fault injection for an embedded cluster. Validates the arguments of `partition`, `delay` and
 // `drop`, and converts the node handles of the public API to internal nodes.
 import { Network, type NetworkNode, type PartitionMember } from "../io/network.ts";
+import { findMember, type Member } from "./member.ts";
 import { invalid, readAmount, readNumber } from "./validation/arguments.ts";
-import { findMember, type Member } from "./cluster-handle.ts";
 
 export class ClusterNetwork {
   readonly #network: Network;

@@ -8,14 +8,13 @@ import { type Address, addressText } from "../../client/address.ts";
 import type { Config } from "../../config/config.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
-import { absolute } from "../../io/disk.ts";
+import { absolute, listDirectory } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { countNodes, MIN_SHARE_BYTES, type Resources, shareOf } from "../../admin/host/sizing.ts";
 import { metricsPortsOf, requireDistinct, type RequiredPort, withBusPorts } from "../cluster/ports.ts";
 import { checkSharing, readDirectives, type TlsPlan } from "../cluster/shared-directives.ts";
 import { findStrayData } from "../cluster/stray-data.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";
-import { countNodeDirectories } from "./node-files.ts";
 
 const DEFAULT_PORT = 7000;
 /** A list as a template engine prints it, such as `[a:7000,b:7000]`. The brackets of an IPv6 address do not match. */
@@ -83,6 +82,10 @@ export function planHost(args: readonly string[], machine: Resources): HostPlan 
   };
   requireDistinct(portsOf(plan));
   return plan;
+}
+
+function countNodeDirectories(dir: string): number {
+  return Math.max(0, ...listDirectory(dir).map((name) => Number(/^node-(\d{1,4})$/.exec(name)?.[1] ?? 0)));
 }
 
 function readPeers(own: OwnFlags<"host">, defaultPort: number): Address[] {
