@@ -1,4 +1,6 @@
 // Benchmark: CPU time per request of `slotmesh rest`, against an empty HTTP handler on the same runtime.
+// The API also makes a round trip to the server. Concurrent requests share its system calls, and a single
+// connection cannot.
 import { writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
 // Benchmark: startup time, open files and idle CPU usage of many nodes in one process, on real sockets. Each
-// cluster runs in a new process, like the first cluster of a test run.
+// cluster runs in a new process, like the first cluster of a test run. Under Bun, setting
+// BUN_JSC_maxNumWasmFastMemories=400 avoids a garbage collection per node, a fifth of the startup time.
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Scope } from "../../test/support/cleanup.ts";

@@ -5,7 +5,8 @@ import { type LargeCluster, sizesOr, createUnjoined } from "./large-cluster.ts";
 import { compact, type Findings, type Options } from "../report.ts";
 
 /**
- * Default cluster sizes. 300 nodes take a minute or two. Set SLOTMESH_NODES for another size, such as 1000.
+ * Default cluster sizes. 300 nodes take a minute or two. Set SLOTMESH_NODES for another size. 1000 nodes
+ * need up to 20 GB and half an hour.
  */
 const SIZES = [6, 30, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;

@@ -1,4 +1,5 @@
 // Benchmark: the longest write pause and the full syncs of a rolling restart of three hosts, under a checked load.
+// Each node runs its failover code for the first time, before the JIT compiler has optimized it.
 import { Scope } from "../../test/support/cleanup.ts";
 import { CheckedWrites } from "../../test/support/hosts/checked-writes.ts";
 import { HostGroup } from "../../test/support/hosts/host-group.ts";

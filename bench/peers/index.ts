@@ -1,4 +1,6 @@
-// Benchmark: CPU time, throughput and latency, compared with the best installed peer.
+// Benchmark: CPU time, throughput and latency, compared with the best installed peer. The best peer is the one
+// with the best median for a measure, and a ratio is the median of the rounds' ratios. At a fixed rate, the
+// tail latencies of all servers are mostly waits for a core.
 import type { Scope } from "../../test/support/cleanup.ts";
 import { feed, numbered } from "../feed.ts";
 import { withScope } from "../load.ts";
