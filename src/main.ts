@@ -6,6 +6,7 @@ import { EngineMissing } from "./engine/binary.ts";
 import { reportStart, takeDaemonConfig } from "./io/children.ts";
 import { DiskError, pathAndReasonOf, readStandardInput } from "./io/disk.ts";
 import { commandLine, exit, ignoreSignals, print, printError } from "./io/process.ts";
+import { checkTricksSetting } from "./io/runtime-tricks.ts";
 import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
 import { lacksPackages, setUpAndRerun } from "./cli/engine-build.ts";
@@ -26,6 +27,12 @@ const isDaemon = daemonConfig !== undefined;
 
 /** @param args byte strings (one character per byte), because a password may not be valid UTF-8 */
 async function main(args: readonly string[]): Promise<void> {
+  try {
+    checkTricksSetting();
+  } catch (error) {
+    printError(`${describeStartFailure(error)}\n`);
+    exit(1);
+  }
   if (lacksPackages()) exit(await setUpAndRerun(args.map(toUnicode)));
   const [command = "", ...rest] = args;
   const [, program] = REDIS_PROGRAM_NAME.exec(command) ?? [];

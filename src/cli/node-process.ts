@@ -15,6 +15,7 @@ import {
   setProcessTitle,
   SAME_SIGNAL_MS,
 } from "../io/process.ts";
+import { areTricksEnabled } from "../io/runtime-tricks.ts";
 import { runtime, runtimeName } from "../io/runtime.ts";
 import {
   canNotifySystemd,
@@ -177,8 +178,9 @@ function logConfigWarnings({ config, log }: Node): void {
  */
 function notifySystemdLoading(): void {
   if (canNotifySystemd) return void notifySystemd("STATUS=Loading the data");
+  const subject = areTricksEnabled ? runtimeName : "a node with SLOTMESH_RUNTIME_TRICKS=off";
   throw new StartError(
-    `${runtimeName} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,
+    `${subject} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,
   );
 }
 

@@ -9,6 +9,7 @@ import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink, withLinks } from "../client/command-link.ts";
 import { join } from "../launch/join.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
+import { checkTricksSetting } from "../io/runtime-tricks.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type {
   ClusterOptions,
@@ -51,6 +52,7 @@ export function startSentinels(options: SentinelsOptions = {}): Promise<Embedded
 
 /** Runs `launch`, and reports an invalid option or an unusable path as a StartError. */
 async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
+  checkTricksSetting();
   try {
     return await withClock(launch);
   } catch (error) {

@@ -2,7 +2,7 @@
 // any reason.
 import { refusePipe } from "./disk.ts";
 import { FaultDomain } from "./fault-domain.ts";
-import { lastSystemError, libc } from "./native.ts";
+import { essentialLibc, lastSystemError, libc } from "./native.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, isPermitted } from "./runtime.ts";
 import { fs } from "./files/file-system.ts";
@@ -32,10 +32,18 @@ export interface FileLock {
  */
 export function lockFile(path: string): FileLock | undefined {
   refusePipe(path);
-  const { file, close } = open(path);
+  const first = lockWith(libc, path);
+  // If runtime tricks are off and flock(1) is missing, as on macOS, only libc can protect the file.
+  if (libc !== undefined || first?.isExclusive !== false || essentialLibc() === undefined) return first;
+  first.release();
+  return lockWith(essentialLibc(), path);
+}
+
+function lockWith(library: typeof libc, path: string): FileLock | undefined {
+  const { file, close } = open(library, path);
   let outcome: Outcome;
   try {
-    outcome = lock(file);
+    outcome = lock(library, file);
   } catch (error) {
     close();
     throw error;
@@ -60,20 +68,20 @@ export function lockFile(path: string): FileLock | undefined {
  * Opens the file through libc if possible, because before version 2.7 Deno's file numbers were not the
  * system's descriptors.
  */
-function open(path: string): { readonly file: number; close(): void } {
+function open(library: typeof libc, path: string): { readonly file: number; close(): void } {
   const file = fs.openSync(path, "a", 0o644); // creates the file, and throws a descriptive error on failure
-  if (libc === undefined || fs.kernel) return { file, close: () => fs.closeSync(file) };
+  if (library === undefined || fs.kernel) return { file, close: () => fs.closeSync(file) };
   fs.closeSync(file);
-  const { close } = libc;
-  const same = libc.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | CLOSE_ON_EXEC);
+  const { close } = library;
+  const same = library.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | CLOSE_ON_EXEC);
   if (same < 0) throw lastSystemError();
   return { file: same, close: () => void close(same) };
 }
 
-function lock(file: number): Outcome {
+function lock(library: typeof libc, file: number): Outcome {
   if (fs.kernel) return fs.kernel.tryLock(file) ? "locked" : "taken";
-  if (libc === undefined) return lockInChild(file);
-  if (libc.flock(file, LOCK_EXCLUSIVE | LOCK_NON_BLOCKING) === 0) return "locked";
+  if (library === undefined) return lockInChild(file);
+  if (library.flock(file, LOCK_EXCLUSIVE | LOCK_NON_BLOCKING) === 0) return "locked";
   const error = lastSystemError();
   if (HELD.has(codeOf(error))) return "taken";
   if (UNSUPPORTED.has(codeOf(error))) return "impossible";

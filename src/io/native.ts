@@ -1,6 +1,7 @@
 // Calls libc through FFI, for features that the runtimes do not expose. Available on Bun and Deno, but not on
 // Node.
 import { constants } from "node:os";
+import { areTricksEnabled } from "./runtime-tricks.ts";
 import { builtin, isPermitted, runtimeName } from "./runtime.ts";
 
 /** Parameter types of each function. A `buffer` is passed by address. Every function returns an int. */
@@ -44,7 +45,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   darwin: ["libSystem.dylib"],
 };
 
-const bun = runtimeName === "Bun" ? builtin("bun:ffi") : undefined;
+let bun: typeof import("bun:ffi") | undefined;
 const deno = (globalThis as { readonly Deno?: DenoNative }).Deno;
 
 /** Name of the libc function that returns the address of this thread's `errno`. */
@@ -58,17 +59,28 @@ interface Library<S extends Signatures> {
   readonly errno: Int32Array;
 }
 
-const loaded = find(PARAMETERS);
+let loaded = areTricksEnabled ? load() : undefined;
 
 /**
- * The libc functions, or undefined if FFI is unavailable. The library is loaded at import time, because a
- * test runner's leak detection would report a library that is opened during a test.
+ * The libc functions, or undefined if FFI is unavailable or switched off. The library is loaded at import time,
+ * because a test runner's leak detection would report a library that is opened during a test.
  */
 export const libc = loaded?.functions;
 
+/** Like `libc`, even if runtime tricks are off. Only for a call that protects data and has no alternative. */
+export const essentialLibc = (): typeof libc => (loaded ??= load())?.functions;
+
+/** Opens libc, and probes it: closing an invalid descriptor must return -1 and set `errno` to EBADF. */
+function load(): Library<typeof PARAMETERS> | undefined {
+  const library = find(PARAMETERS);
+  return library?.functions.close(-1) === -1 && library.errno[0] === constants.errno.EBADF
+    ? library
+    : undefined;
+}
+
 /** Binds functions that only some systems have. Returns undefined if one is missing or FFI is unavailable. */
 export function bindLibc<S extends Signatures>(signatures: S): Bound<S> | undefined {
-  return find(signatures)?.functions;
+  return libc && find(signatures)?.functions;
 }
 
 function find<S extends Signatures>(signatures: S): Library<S> | undefined {
@@ -84,7 +96,8 @@ function find<S extends Signatures>(signatures: S): Library<S> | undefined {
 
 function open<S extends Signatures>(library: string, signatures: S): Library<S> | undefined {
   const all = Object.entries(signatures);
-  if (bun !== undefined) {
+  if (runtimeName === "Bun") {
+    bun ??= builtin("bun:ffi");
     const functions = all.map(([name, parameters]) => {
       // A `ptr` accepts any non-negative integer, and converts faster than a `u64`.
       const args = parameters.map((type) => (type === "i32" ? type : "ptr"));

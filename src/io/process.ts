@@ -13,6 +13,7 @@ import {
 } from "node:os";
 import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import { printableText } from "../resp/printable.ts";
+import { areTricksEnabled, canUseTrick } from "./runtime-tricks.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 
 export const processId = process.pid;
@@ -34,7 +35,7 @@ export function ownCommand(): readonly string[] {
 }
 
 /** True if `setProcessTitle` has an effect. */
-export const canSetProcessTitle = runtimeName !== "Bun" || process.platform === "linux";
+export const canSetProcessTitle = runtimeName !== "Bun" || (process.platform === "linux" && areTricksEnabled);
 
 /** Sets the process title that `ps` shows. */
 export function setProcessTitle(title: string): void {
@@ -137,9 +138,9 @@ export function jsHeapUsage(): { liveBytes: number; totalBytes: number } {
  * pauses the process for several milliseconds.
  */
 export function releaseStartupMemory(): void {
-  // `Bun.shrink` is deprecated, so a later version may lack it. `Bun.gc` keeps the compiled code.
+  // `Bun.shrink` is deprecated, but `Bun.gc` keeps the compiled code.
   const { Bun } = globalThis as { readonly Bun?: { shrink?(): void } };
-  Bun?.shrink?.();
+  if (canUseTrick("discardCompiledCode")) Bun?.shrink?.();
 }
 
 /** Returns the CPU time that the process has used, in seconds. */

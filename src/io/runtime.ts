@@ -50,6 +50,7 @@ export function builtin<Name extends keyof Modules>(name: Name): Modules[Name] {
 }
 
 type Permission =
+  | { readonly name: "env"; readonly variable: string }
   | { readonly name: "ffi" }
   | { readonly name: "net"; readonly host: string }
   | { readonly name: "run"; readonly command: string };

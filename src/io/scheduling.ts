@@ -3,14 +3,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { monotonicMs } from "./clock.ts";
 import { addressOf, libc } from "./native.ts";
-import { runtimeName } from "./runtime.ts";
+import { canUseTrick } from "./runtime-tricks.ts";
 
 /** Numbers of the sched_getattr and sched_setattr system calls, which have no libc wrappers. */
 const CALLS: Readonly<Record<string, Readonly<Record<"get" | "set", number>>>> = {
   x64: { get: 315, set: 314 },
   arm64: { get: 275, set: 274 },
 };
-const calls = runtimeName === "Bun" && process.platform === "linux" ? CALLS[process.arch] : undefined;
+const calls =
+  canUseTrick("jitThreadPriority") && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
 /** Yields the CPU to other runnable threads. */
 export function yieldCpu(): void {

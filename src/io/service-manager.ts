@@ -18,10 +18,7 @@ export function serviceManager(expected: "no" | "auto" | ServiceManager): Servic
   return undefined;
 }
 
-/**
- * True if libc can be called through FFI. Node has no FFI, and its own API cannot send to a Unix datagram
- * socket.
- */
+/** True if libc can be called through FFI. The runtimes' own APIs cannot send to a Unix datagram socket. */
 export const canNotifySystemd = libc !== undefined;
 
 /**

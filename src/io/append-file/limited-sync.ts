@@ -4,7 +4,7 @@
 // Linux only.
 import { getSystemErrorName } from "node:util";
 import { addressOf, libc } from "../native.ts";
-import { runtimeName } from "../runtime.ts";
+import { canUseTrick } from "../runtime-tricks.ts";
 
 /** System call numbers by architecture. Not every libc has wrappers for these calls. */
 const CALLS: Readonly<Record<string, Readonly<Record<"setup" | "getEvents" | "submit", number>>>> = {
@@ -15,7 +15,7 @@ const CALLS: Readonly<Record<string, Readonly<Record<"setup" | "getEvents" | "su
  * Used only under Bun. The descriptors that older Deno versions return are not the kernel's file descriptors,
  * so the kernel would sync the wrong files.
  */
-const calls = runtimeName === "Bun" && process.platform === "linux" ? CALLS[process.arch] : undefined;
+const calls = canUseTrick("asyncFdatasync") && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
 /** IOCB_CMD_FDSYNC, and the offsets of the opcode and the file descriptor in `struct iocb`. */
 const FDATASYNC = 3;

@@ -1,7 +1,7 @@
 // Wraps fsync so that it gives the same guarantee on every runtime and operating system. On failure, the
 // functions throw the system's error or pass it to their callback.
 import { dirname } from "node:path";
-import { lastSystemError, libc } from "../native.ts";
+import { essentialLibc, lastSystemError } from "../native.ts";
 import { codeOf } from "../reason.ts";
 import { runtimeName } from "../runtime.ts";
 import { type Callback, fs } from "./file-system.ts";
@@ -77,8 +77,8 @@ function openAndChange(path: string, change: () => void): number | undefined {
 
 /** On macOS, fsync leaves the data in the drive's cache. Node and Deno flush that cache themselves; Bun does not. */
 function flushDriveCache(file: number): void {
-  if (runtimeName !== "Bun" || process.platform !== "darwin" || libc === undefined || fs.kernel) return;
-  if (libc.fcntl(file, F_FULLFSYNC) !== -1) return;
+  if (runtimeName !== "Bun" || process.platform !== "darwin" || fs.kernel) return;
+  if (essentialLibc()?.fcntl(file, F_FULLFSYNC) !== -1) return;
   const error = lastSystemError();
   if (!UNSUPPORTED.includes(codeOf(error))) throw error;
 }

@@ -1,6 +1,7 @@
 // Limits the garbage of a process under Bun. JavaScriptCore lets its heap grow to a multiple of the live size
 // before it collects, and it counts WebAssembly memory as live heap. In a node, only Bun's timer would then start
 // minor collections, once per second, and garbage that survives them could grow to several times the data's size.
+import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin } from "../runtime.ts";
 
 export interface HeapUsage {
@@ -39,6 +40,7 @@ export const bunHeap: Heap | undefined = Bun && {
   // heap has doubled in a minor collection, so this simulates that growth with buffers that only declare a
   // length. They take no memory, and nothing reads them.
   requestFullCollection({ sizeBytes }) {
+    if (!canUseTrick("concurrentCollection")) return Bun.gc(true);
     const { ptr, toArrayBuffer } = builtin("bun:ffi");
     const length = Math.ceil((2 * sizeBytes) / BALLAST_BYTES);
     const ballast = Array.from({ length }, () => toArrayBuffer(ptr(new Uint8Array(1)), 0, BALLAST_BYTES));

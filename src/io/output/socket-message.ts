@@ -1,6 +1,6 @@
 // Writes several byte ranges to a socket with one sendmsg(2), which the runtimes' sockets do not offer.
 import { addressOf, bindLibc, type Bound, MSG_DONTWAIT, MSG_NOSIGNAL } from "../native.ts";
-import { runtimeName } from "../runtime.ts";
+import { canUseTrick } from "../runtime-tricks.ts";
 
 const PARAMETERS = { sendmsg: ["i32", "buffer", "i32"] } as const;
 /** The size of `struct msghdr` in words of 64 bits, and the indexes of `msg_iov` and `msg_iovlen`. */
@@ -40,7 +40,7 @@ export class SocketMessage {
   }
 }
 
-const libc = runtimeName === "Bun" && process.platform === "linux" ? bindLibc(PARAMETERS) : undefined;
+const libc = canUseTrick("sendmsg") && process.platform === "linux" ? bindLibc(PARAMETERS) : undefined;
 
-/** Undefined unless this is Bun on Linux: Node has no FFI, and Deno does not expose a socket's descriptor. */
+/** Undefined unless this is a tested Bun on Linux: Node has no FFI, and Deno does not expose a socket's descriptor. */
 export const socketMessage = libc && new SocketMessage(libc);

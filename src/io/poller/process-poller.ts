@@ -1,6 +1,7 @@
 // The poller of this process. Only the `server`, `sentinel` and `proxy` commands enable it.
 import type { FaultDomain } from "../fault-domain.ts";
 import { environment } from "../process.ts";
+import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin } from "../runtime.ts";
 import { StartError } from "../serving/start-error.ts";
 import { elapsedMs, replaceTime, setImmediate, startTimeout } from "../time/real-time.ts";
@@ -19,7 +20,8 @@ export function enablePoller(): void {
   const mode = environment("SLOTMESH_POLLER") || "auto";
   if (!["auto", "always", "never"].includes(mode))
     throw new StartError(`SLOTMESH_POLLER must be auto, always or never, not ${JSON.stringify(mode)}`);
-  const sockets = mode === "never" ? undefined : openEpoll();
+  // `always` also applies to an untested Bun. With runtime tricks off, `openEpoll` has no FFI.
+  const sockets = mode === "always" || (mode === "auto" && canUseTrick("poller")) ? openEpoll() : undefined;
   if (sockets === undefined) return;
   const { drainMicrotasks } = builtin("bun:jsc");
   const readsPerSecond = mode === "always" ? 0 : BUSY_READS_PER_SECOND;

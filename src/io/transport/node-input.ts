@@ -3,7 +3,8 @@
 // than receiving the bytes.
 import type { Socket } from "node:net";
 import { copyBytes } from "../../resp/copies.ts";
-import { builtin, runtimeName } from "../runtime.ts";
+import { canUseTrick } from "../runtime-tricks.ts";
+import { builtin } from "../runtime.ts";
 import type { LentInput } from "./transport.ts";
 
 /** The largest read. */
@@ -65,7 +66,7 @@ function findOnreadKeys(): OnreadKeys {
  * It does nothing if Node's internals differ, or on a system where it is untested.
  */
 export function lendInput(socket: Socket, onInput: (input: LentInput) => void): void {
-  if (runtimeName !== "Node" || process.platform === "win32") return;
+  if (!canUseTrick("sharedReadBuffer") || process.platform === "win32") return;
   const { buffer, callback } = (onreadKeys ??= findOnreadKeys());
   const handle = Reflect.get(socket, "_handle") as { useUserBuffer?(bytes: Uint8Array): void } | null;
   if (buffer === undefined || callback === undefined || handle?.useUserBuffer === undefined) return;

@@ -2,6 +2,7 @@
 // for every write, whereas `fs.writeSync` needs none of them. The descriptor is non-blocking.
 import fs from "node:fs";
 import { codeOf } from "../reason.ts";
+import { canUseTrick } from "../runtime-tricks.ts";
 import { runtimeName } from "../runtime.ts";
 
 /** Keep the function, because a test that embeds a node may replace it later. */
@@ -18,7 +19,11 @@ function isWriteSyncReal(): boolean {
 }
 
 /** Deno and Windows have no descriptors for sockets. */
-export const canWriteDirectly = runtimeName === "Node" && process.platform !== "win32" && isWriteSyncReal();
+export const canWriteDirectly =
+  runtimeName === "Node" &&
+  process.platform !== "win32" &&
+  canUseTrick("socketDescriptor") &&
+  isWriteSyncReal();
 
 /** Returns the number of bytes written: 0 if the socket is full, or after an error. */
 export function writeDirectly(fd: number, bytes: Uint8Array, from: number, to: number): number {

@@ -62,7 +62,10 @@ function wrap(tcp: Socket, secureContext: SecureContext, role: TlsRole): TLSSock
   });
 }
 
-/** Reads the result from the TLS handle, because only a tls.Server sets `authorized` on accepted sockets. */
+/**
+ * Reads the result from the TLS handle, because only a tls.Server sets `authorized` on accepted sockets. This
+ * check has no fallback, so it also runs if runtime tricks are off. It rejects the peer if the internals differ.
+ */
 function verifyErrorOf(socket: TLSSocket): unknown {
   const handle = Reflect.get(socket, "_handle") as { verifyError?(): unknown } | null;
   return handle?.verifyError === undefined ? new Error("the runtime cannot verify it") : handle.verifyError();

@@ -8,6 +8,7 @@ import type { ListenOptions, Socket } from "node:net";
 import { plainBytes } from "../../resp/copies.ts";
 import { libc } from "../native.ts";
 import { codeOf } from "../reason.ts";
+import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin, isPermitted, runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { hasHungUp } from "./hang-up.ts";
@@ -34,6 +35,11 @@ const PLAINTEXT_SETTINGS = canWriteDirectly
   ? { ...SETTINGS, highWaterMark: DIRECT_HIGH_WATER_BYTES }
   : SETTINGS;
 
+/** node:net has no public API for the file descriptor, so it is read from the internal handle. */
+function handleOf(socket: Socket): { readonly fd?: number; fdForIpc?(): number } | null | undefined {
+  return canUseTrick("socketDescriptor") ? Reflect.get(socket, "_handle") : undefined;
+}
+
 export class NodeSocket<T> implements RawSocket<T> {
   readonly remoteAddress: string;
   readonly remotePort: number;
@@ -58,10 +64,8 @@ export class NodeSocket<T> implements RawSocket<T> {
     this.#directFd = canWriteDirectly && socket === tcp ? (this.fd ?? -1) : -1;
   }
 
-  /** Node has no public API for the file descriptor, so read it from the internal handle. */
   get fd(): number | undefined {
-    const handle = Reflect.get(this.tcp, "_handle") as { readonly fd?: number } | null | undefined;
-    return handle?.fd;
+    return handleOf(this.tcp)?.fd;
   }
 
   get isBusy(): boolean {
@@ -94,8 +98,7 @@ export class NodeSocket<T> implements RawSocket<T> {
   /** Deno exposes only a duplicate of a TCP socket's descriptor. */
   #probeDuplicate(): boolean {
     if (libc === undefined) return false;
-    const handle = Reflect.get(this.tcp, "_handle") as { fdForIpc?(): number } | null | undefined;
-    const fd = handle?.fdForIpc?.() ?? -1;
+    const fd = handleOf(this.tcp)?.fdForIpc?.() ?? -1;
     if (fd < 0) return false;
     const isAtEof = hasHungUp(fd) === true;
     libc.close(fd);

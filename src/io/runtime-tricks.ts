@@ -1,0 +1,36 @@
+// Decides which runtime tricks may run. A trick uses FFI or an undocumented part of the runtime, and has a
+// fallback. `SLOTMESH_RUNTIME_TRICKS=off` selects the fallbacks. docs/operators/runtimes.md lists them.
+import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.ts";
+import { StartError } from "./serving/start-error.ts";
+
+/** Before you add a version, run `bun run test all` on it. */
+const TESTED_VERSIONS = /^(Bun 1\.4\.5$|Deno 2\.\d\.|Node 2[0246]\.)/;
+
+/** The tricks that rely on internals, and their runtimes. These tricks run only on a tested version. */
+const RUNTIMES_OF = {
+  concurrentCollection: ["Bun"], // memory/garbage.ts
+  discardCompiledCode: ["Bun"], // process.ts
+  jitThreadPriority: ["Bun"], // scheduling.ts
+  poller: ["Bun"], // poller/
+  sendmsg: ["Bun"], // output/socket-message.ts
+  asyncFdatasync: ["Bun"], // append-file/limited-sync.ts
+  sharedReadBuffer: ["Node"], // transport/node-input.ts
+  socketDescriptor: ["Node", "Deno"], // transport/node.ts, transport/node-output.ts
+} satisfies Record<string, RuntimeName[]>;
+
+const VARIABLE = "SLOTMESH_RUNTIME_TRICKS";
+const setting = (isPermitted({ name: "env", variable: VARIABLE }) && process.env[VARIABLE]) || "auto";
+
+/** Plain libc calls need only this flag: FFI is a documented API, and native.ts probes it on every version. */
+export const areTricksEnabled = setting === "auto";
+
+const isTested = TESTED_VERSIONS.test(runtime);
+
+export const canUseTrick = (trick: keyof typeof RUNTIMES_OF): boolean =>
+  areTricksEnabled && isTested && RUNTIMES_OF[trick].some((name) => name === runtimeName);
+
+/** Throws a StartError if the variable is invalid. Importing the library must not throw, so entry points check. */
+export function checkTricksSetting(): void {
+  if (setting !== "auto" && setting !== "off")
+    throw new StartError(`${VARIABLE} must be auto or off, not ${JSON.stringify(setting)}`);
+}
