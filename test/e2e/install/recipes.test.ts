@@ -31,8 +31,10 @@ const clusterRecipes = recipesOf(CLUSTERS_PAGE, "bun:test");
 const guideRecipes = [recipeFor("bun:test"), ...clusterRecipes];
 const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
 
-test("the README's first example is under ten lines", () => {
-  expect(recipesOf("README.md", "test(")[0]!.trimEnd().split("\n").length).toBeLessThan(10);
+test("the README's first example runs under Node", async () => {
+  const [example] = recipesOf("README.md", "startCluster(");
+  const cwd = linkedProject(scope, { "example.mjs": example! });
+  expect(await run(["node", "example.mjs"], { cwd }, RUN_MS)).toMatchObject({ code: 0, output: "hello\n" });
 });
 
 test("the recipes for Vitest pass", async () => {
