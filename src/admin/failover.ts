@@ -1,20 +1,20 @@
 // Manual failovers, in a cluster (`slotmesh failover`) and in a Sentinel set.
 import type { CommandLink } from "../client/command-link.ts";
-import { monotonicMs, pause } from "../io/clock.ts";
+import { pollUntil } from "../io/time/polling.ts";
+import type { Info } from "../resp/info-fields.ts";
 import { count } from "./counts.ts";
 import type { Dialogue } from "./dialogue.ts";
-import type { Health, Info, Problem } from "./health/health.ts";
+import type { Health, Problem } from "./health/health.ts";
 import { measureHealth } from "./health/measure.ts";
 import { findNode, ignoreErrorReply, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
-import { readInfo } from "./placement/sync.ts";
+import { healthInfoOf } from "./placement/sync.ts";
 import { requireTypesOf } from "./type-support.ts";
 
 /** The nodes themselves abort a manual failover after five seconds. */
-const CLUSTER_TIMEOUT_MS = 6000;
-const SENTINEL_TIMEOUT_MS = 30_000;
-const POLL_INTERVAL_MS = 10;
+const CLUSTER_WAIT = { intervalMs: 10, timeoutMs: 6000 };
+const SENTINEL_WAIT = { intervalMs: 10, timeoutMs: 30_000 };
 const INDEX_POLL_INTERVAL_MS = 100;
 
 const interruptMessage = (): string => "Interrupted. The failover continues in the background.";
@@ -22,10 +22,8 @@ const interruptMessage = (): string => "Interrupted. The failover continues in t
 /** Runs CLUSTER FAILOVER on a replica. Returns false if the replica is not promoted in time. */
 export async function promote(replica: Pick<CommandLink, "text">): Promise<boolean> {
   await replica.text("CLUSTER", "FAILOVER");
-  return await becomesTrue(
-    CLUSTER_TIMEOUT_MS,
-    async () => (await viewOf(replica)).myself.masterId === undefined,
-  );
+  const isMaster = async (): Promise<boolean> => (await viewOf(replica)).myself.masterId === undefined;
+  return (await pollUntil(isMaster, CLUSTER_WAIT)) ?? false;
 }
 
 /** @param options.node the replica to promote, as the user typed it */
@@ -41,8 +39,8 @@ export async function failover(
   const [name, masterName] = [nameOf(replica.id), nameOf(master.id)];
   await requireTypesOf(await cluster.connectTo(master), await cluster.connectTo(replica));
   const readHealth = async (): Promise<Health> => {
-    const readReplica = (): Promise<Info> => readInfo(cluster, replica);
-    return await measureHealth(await readReplica(), await readInfo(cluster, master), readReplica);
+    const readReplica = (): Promise<Info> => healthInfoOf(cluster, replica);
+    return await measureHealth(await readReplica(), await healthInfoOf(cluster, master), readReplica);
   };
   // A user that may not run INFO can still fail over.
   const readProblem = async (): Promise<Problem | undefined> =>
@@ -104,18 +102,9 @@ export async function sentinelFailover(
   if (!(await dialogue.confirm(plan.join("\n"), `Fail over ${masterName}?`))) return;
   dialogue.interruptMessage = interruptMessage;
   await sentinel.ask("SENTINEL", "FAILOVER", masterName);
-  if (!(await becomesTrue(SENTINEL_TIMEOUT_MS, async () => (await masterAddress()) !== old)))
+  if (!(await pollUntil(async () => (await masterAddress()) !== old, SENTINEL_WAIT)))
     throw new OperatorError(
       `no replica has been promoted yet: see the log of sentinel ${sentinel.target.port}`,
     );
   dialogue.printLine(`${await masterAddress()} was promoted to master.`);
-}
-
-async function becomesTrue(timeoutMs: number, condition: () => Promise<boolean>): Promise<boolean> {
-  const deadlineMs = monotonicMs() + timeoutMs;
-  while (!(await condition())) {
-    if (monotonicMs() > deadlineMs) return false;
-    await pause(POLL_INTERVAL_MS);
-  }
-  return true;
 }

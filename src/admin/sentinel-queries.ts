@@ -1,7 +1,7 @@
 // Queries sentinels about the masters that they monitor: whether discovery is complete, and which servers are
 // masters and replicas.
-import { nowMs, pause } from "../io/clock.ts";
 import type { CommandLink } from "../client/command-link.ts";
+import { pollUntilMet } from "../io/time/polling.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 
 const POLL_MS = 20;
@@ -28,16 +28,14 @@ export async function untilSentinelsReady(
   replicas: number,
   timeoutMs: number,
 ): Promise<ReplicationGroups> {
-  const deadlineMs = nowMs() + timeoutMs;
-  for (;;) {
+  const check = async (): Promise<string | undefined> => {
     const results = await Promise.all(
       links.flatMap((link) => names.map((name) => checkSentinel(link, name, replicas, links.length - 1))),
     );
-    const unmet = results.find((result) => result !== undefined);
-    if (unmet === undefined) break;
-    if (nowMs() > deadlineMs) throw new Error(`the sentinels are not ready: ${unmet}`);
-    await pause(POLL_MS);
-  }
+    return results.find((result) => result !== undefined);
+  };
+  const timeoutError = (unmet: string): Error => new Error(`the sentinels are not ready: ${unmet}`);
+  await pollUntilMet(check, { intervalMs: POLL_MS, timeoutMs }, timeoutError);
   const [first] = links;
   if (first === undefined) throw new Error("there are no sentinels");
   return new Map(

@@ -1,7 +1,10 @@
 // Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
 // statistics from its INFO. This also works with a cluster of redis-server nodes.
+import { readClusterInfo } from "../client/info.ts";
 import { reasonOf } from "../io/reason.ts";
-import { type Health, type Info, refusesWrites } from "./health/health.ts";
+import { type Info, isClusterOk, keyCountsIn, numberIn } from "../resp/info-fields.ts";
+import { sum } from "./counts.ts";
+import { type Health, refusesWrites } from "./health/health.ts";
 import { measureHealth, readHealthInfo } from "./health/measure.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
@@ -56,8 +59,7 @@ export class StatusCollector {
 
   async collect(): Promise<ClusterStatus> {
     const source = await this.#refreshView();
-    const state = await source?.text("CLUSTER", "INFO").catch(reasonOf);
-    const isOk = /^cluster_state:ok\r?$/m.test(state ?? "");
+    const isOk = isClusterOk(source && (await readClusterInfo(source).catch(() => undefined)));
     // A node that has never met another node does not know its own address. Such a node serves every slot,
     // although CLUSTER NODES lists no slots for it.
     const isAlone = isOk && this.#view.nodes.length === 1 && this.#view.myself.slots.length === 0;
@@ -115,8 +117,7 @@ export class StatusCollector {
   }
 
   async #infoOf(line: NodeLine): Promise<Info> {
-    const node = await this.cluster.connectTo(line);
-    return await readHealthInfo((command) => node.ask(command));
+    return await readHealthInfo(await this.cluster.connectTo(line));
   }
 
   /** @param infos by node ID */
@@ -124,16 +125,12 @@ export class StatusCollector {
     const fields = await infos.get(line.id)!;
     const { nodes } = await viewOf(this.cluster.node(line.id));
     const master = await infos.get(line.masterId ?? "")?.catch(() => undefined);
-    const number = (name: string): number => Number(fields.get(name) ?? 0);
-    const keys = Array.from(fields, ([name, value]) =>
-      Number(/^db\d+:keys=(\d+)/.exec(`${name}:${value}`)?.[1] ?? 0),
-    );
     return {
-      keys: keys.reduce((sum, count) => sum + count, 0),
-      memoryBytes: number("used_memory"),
-      maxMemoryBytes: number("maxmemory"),
-      opsPerSecond: number("instantaneous_ops_per_sec"),
-      clients: number("connected_clients"),
+      keys: sum(keyCountsIn(fields).values()),
+      memoryBytes: numberIn(fields, "used_memory"),
+      maxMemoryBytes: numberIn(fields, "maxmemory"),
+      opsPerSecond: numberIn(fields, "instantaneous_ops_per_sec"),
+      clients: numberIn(fields, "connected_clients"),
       links: nodes.filter((other) => !other.flags.has("myself") && !isUnreachable(other)).length,
       isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
       health: await measureHealth(fields, master, () => this.#infoOf(line)),

@@ -1,7 +1,7 @@
 // Finds out which module types a server stores, and which it cannot store.
+import { readInfo } from "../client/info.ts";
 import { type ModuleType, MODULE_TYPES, modulesText, typesText } from "../rdb/module-types.ts";
 import { TYPES_IN_USE_FIELD } from "../replication/rdb-support.ts";
-import { infoFields } from "../resp/info-fields.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { errorReplyOf, ignoreErrorReply, type LiveNode } from "./live-cluster.ts";
 import { OperatorError } from "./operator-error.ts";
@@ -14,7 +14,7 @@ export function typesInUse(info: ReadonlyMap<string, string> | undefined): Modul
 
 /** Like `typesInUse`. Returns no types if the node denies INFO. */
 export async function readTypesInUse(node: LiveNode): Promise<ModuleType[]> {
-  return typesInUse(infoFields((await node.text("INFO", "replication").catch(ignoreErrorReply)) ?? ""));
+  return typesInUse(await readInfo(node, "replication").catch(ignoreErrorReply));
 }
 
 /**

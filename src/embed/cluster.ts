@@ -24,7 +24,7 @@ import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import { trackCall } from "./requests/calls.ts";
-import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./nodes/readiness.ts";
+import { type UnmetCondition, READY_TIMEOUT_MS, untilMet } from "./nodes/readiness.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
 import { Services } from "./services.ts";
 import { ClusterTopology } from "./state/cluster-topology.ts";
@@ -214,7 +214,7 @@ export class Cluster {
       this.#requireStarted();
       return check();
     };
-    return pollUntilMet(checkUnlessStopped, timeoutMs, failure);
+    return untilMet(checkUnlessStopped, timeoutMs, failure);
   }
 
   #requireStarted(): void {

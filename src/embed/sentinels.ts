@@ -1,10 +1,11 @@
 // Implements `startSentinels()`: starts masters, their replicas, and the sentinels that monitor them, all in
 // the caller's process.
+import { readInfo } from "../client/info.ts";
+import { pollUntil } from "../io/time/polling.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { replaceFile } from "../io/disk.ts";
-import { nowMs, pause } from "../io/clock.ts";
+import { nowMs } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
-import { infoFields } from "../resp/info-fields.ts";
 import { healthOf, isInSync } from "../admin/health/health.ts";
 import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
@@ -126,10 +127,8 @@ export function createSentinelsHandle(
 
 async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void> {
   await withLink(CommandLink.open(node.target, deadlineMs - nowMs()), async (link) => {
-    while (!isInSync(healthOf(infoFields(await link.text("INFO", "replication"))))) {
-      if (nowMs() > deadlineMs)
-        throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
-      await pause(POLL_INTERVAL_MS);
-    }
+    const hasSynced = async (): Promise<boolean> => isInSync(healthOf(await readInfo(link, "replication")));
+    if (!(await pollUntil(hasSynced, { intervalMs: POLL_INTERVAL_MS, timeoutMs: deadlineMs - nowMs() })))
+      throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
   });
 }

@@ -3,19 +3,23 @@ import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Part } from "../../resp/encode.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import { type Info, infoFields, keyCountsIn } from "../../resp/info-fields.ts";
 import { type NodeView, parseView } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { Candidate, Request } from "./plan.ts";
 
 /** Returns the reply as text. Rejects with an OperatorError that names the node. */
-export async function askText(ask: Ask, address: Address, ...request: readonly Part[]): Promise<string> {
+async function askText(ask: Ask, address: Address, ...request: readonly Part[]): Promise<string> {
   try {
     return String(await ask(address, ...request));
   } catch (error) {
     throw new OperatorError(`${addressText(address)}: ${reasonOf(error)}`, { cause: error });
   }
 }
+
+/** @param request INFO with its section, or CLUSTER INFO */
+export const infoAt = async (ask: Ask, address: Address, ...request: readonly Part[]): Promise<Info> =>
+  infoFields(await askText(ask, address, ...request));
 
 export const viewAt = async (ask: Ask, address: Address): Promise<NodeView> =>
   parseView(await askText(ask, address, "CLUSTER", "NODES"));
@@ -34,14 +38,13 @@ export async function readCandidates(ask: Ask, addresses: readonly Address[]): P
 }
 
 async function readCandidate(ask: Ask, address: Address): Promise<Candidate> {
-  const [view, info] = await Promise.all([viewAt(ask, address), askText(ask, address, "INFO")]);
-  const fields = infoFields(info);
+  const [view, info] = await Promise.all([viewAt(ask, address), infoAt(ask, address, "INFO")]);
   return {
     address,
     view,
-    domain: fields.get("availability_zone") || address.host,
-    hasKeys: /^db\d+:/m.test(info),
-    isLinked: fields.get("master_link_status") === "up",
+    domain: info.get("availability_zone") || address.host,
+    hasKeys: keyCountsIn(info).size > 0,
+    isLinked: info.get("master_link_status") === "up",
   };
 }
 

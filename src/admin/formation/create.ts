@@ -2,21 +2,20 @@
 import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { monotonicMs, pause } from "../../io/clock.ts";
 import { resolveHost } from "../../io/dns.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import { pollUntilMet } from "../../io/time/polling.ts";
+import { isClusterOk } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { count } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { OperatorError } from "../operator-error.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { findViolations } from "../placement/violations.ts";
-import { askText, readCandidates, sendAll } from "./candidates.ts";
+import { infoAt, readCandidates, sendAll } from "./candidates.ts";
 import { type Candidate, nextStage, type PlannedShard, planShards } from "./plan.ts";
 
 /** The time allowed for the nodes to meet and agree. */
-const TIMEOUT_MS = 60_000;
-const POLL_INTERVAL_MS = 50;
+const FORMATION_WAIT = { intervalMs: 50, timeoutMs: 60_000 };
 const RESUME = "Run the same command again to resume.";
 
 export interface CreateOptions {
@@ -40,12 +39,8 @@ export async function createCluster(ask: Ask, options: CreateOptions, dialogue: 
     throw new OperatorError(`${first.reason}: check the address, or start a new node in an empty directory`);
   if (!(await dialogue.confirm(planText(candidates, shards), "Create this cluster?"))) return;
   dialogue.interruptMessage = () => `Interrupted. ${RESUME}`;
-  const deadlineMs = monotonicMs() + TIMEOUT_MS;
-  for (let reason = await advance(ask, addresses, options.replicas); reason !== undefined;) {
-    if (monotonicMs() > deadlineMs) throw new OperatorError(`${reason}. ${RESUME}`);
-    await pause(POLL_INTERVAL_MS);
-    reason = await advance(ask, addresses, options.replicas);
-  }
+  const timeoutError = (reason: string): Error => new OperatorError(`${reason}. ${RESUME}`);
+  await pollUntilMet(() => advance(ask, addresses, options.replicas), FORMATION_WAIT, timeoutError);
   dialogue.printLine(`The cluster serves all slots with ${count(shards.length, "master")}.`);
 }
 
@@ -85,8 +80,8 @@ async function advance(
 }
 
 async function findFailing(ask: Ask, addresses: readonly Address[]): Promise<string | undefined> {
-  const infos = await Promise.all(addresses.map((address) => askText(ask, address, "CLUSTER", "INFO")));
-  const failing = addresses.find((_, i) => infoFields(infos[i]!).get("cluster_state") !== "ok");
+  const infos = await Promise.all(addresses.map((address) => infoAt(ask, address, "CLUSTER", "INFO")));
+  const failing = addresses.find((_, i) => !isClusterOk(infos[i]));
   return failing && `${addressText(failing)} reports cluster_state:fail`;
 }
 

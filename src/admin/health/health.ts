@@ -1,12 +1,10 @@
 // Decides whether a node is healthy. For a replica, the question is: could it take over now, without a loss or an
 // outage? Readiness, handover, failback, `failover`, `drain`, `status` and `doctor` all use this answer.
-import { numberIn } from "../../resp/info-fields.ts";
+import { type Info, numberedIn, numberIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { sizeText } from "../reshard/texts.ts";
 
-/** The fields of a reply to INFO. After a failed save, `readHealthInfo` adds `STOPPED_BY_SAVE`. */
-export type Info = ReadonlyMap<string, string>;
-
+/** A field that `readHealthInfo` adds to the INFO of a node after a failed save. */
 export const STOPPED_BY_SAVE = "stopped_by_save_error";
 
 /** The problems of replication. A node without them has its master's data. */
@@ -43,6 +41,10 @@ export function healthOf(node: Info, master?: Info): Health {
 
 export const isInSync = ({ problem }: Health): boolean =>
   !SYNC_PROBLEMS.some((kind) => kind === problem?.kind);
+
+/** Returns the number of replicas to which a master is streaming. */
+export const countOnline = (master: Info | undefined): number =>
+  [...numberedIn(master, "slave").values()].filter((replica) => replica.get("state") === "online").length;
 
 /** True if the problem lasts until an operator acts. */
 export const isLasting = ({ problem }: Health): boolean =>

@@ -1,21 +1,22 @@
 // Measures the health of a running node. No answer is remembered.
 import type { Address } from "../../client/address.ts";
+import { readInfo, type Requester } from "../../client/info.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import { pause, processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import type { Info } from "../../resp/info-fields.ts";
 import { errorReplyOf } from "../live-cluster.ts";
-import { type Health, healthOf, type Info, isInSync, STOPPED_BY_SAVE } from "./health.ts";
+import { type Health, healthOf, isInSync, STOPPED_BY_SAVE } from "./health.ts";
 
 /** A replica lags if it needs longer than this to reach the offset that its master had. */
 export const MAX_LAG_MS = 1000;
 const POLL_INTERVAL_MS = 50;
 
 /** INFO does not show whether a failed save stops writes. PING is then refused like a write. */
-export async function readHealthInfo(ask: (command: string) => Promise<unknown>): Promise<Info> {
-  const info = infoFields(String(await ask("INFO")));
+export async function readHealthInfo(node: Requester): Promise<Info> {
+  const info = await readInfo(node);
   if (info.get("rdb_last_bgsave_status") !== "err") return info;
-  const reply = await ask("PING").catch(errorReplyOf);
+  const reply = await node.ask("PING").catch(errorReplyOf);
   return String(reply).startsWith("MISCONF ") ? new Map(info).set(STOPPED_BY_SAVE, "1") : info;
 }
 
@@ -41,7 +42,7 @@ export async function measureHealth(
 
 /** Finds a replica's master through the replica's INFO. Rejects if the node does not answer. */
 export async function healthAt(ask: Ask, address: Address): Promise<Health> {
-  const read = (at: Address): Promise<Info> => readHealthInfo((command) => ask(at, command));
+  const read = (at: Address): Promise<Info> => readHealthInfo({ ask: (...request) => ask(at, ...request) });
   const node = await read(address);
   const alone = healthOf(node);
   if (!isInSync(alone) || node.get("role") === "master") return alone;

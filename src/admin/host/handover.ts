@@ -3,9 +3,10 @@ import { type Address, addressText } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import { pollUntil } from "../../io/time/polling.ts";
+import { isClusterOk, numberIn } from "../../resp/info-fields.ts";
 import { promote } from "../failover.ts";
-import { askText } from "../formation/candidates.ts";
+import { infoAt } from "../formation/candidates.ts";
 import { type Health, isInSync, isLasting, type ProblemKind } from "../health/health.ts";
 import { healthAt } from "../health/measure.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
@@ -21,11 +22,11 @@ const HANDOVER_TIMEOUT_MS = 20_000;
 const HEALTH_TIMEOUT_MS = 10_000;
 /** The nodes abort a manual failover after five seconds, which a stalled voter or a slow disk can exceed. */
 const FAILOVER_ATTEMPTS = 2;
+const POLL_INTERVAL_MS = 20;
 /** The time allowed for a former master to sync with the new one. */
-const CATCH_UP_TIMEOUT_MS = 2000;
+const CATCH_UP_WAIT = { intervalMs: POLL_INTERVAL_MS, timeoutMs: 2000 };
 /** The former masters redirect clients for this long, so that the clients learn the new masters. */
 const REDIRECT_MS = 500;
-const POLL_INTERVAL_MS = 20;
 /**
  * The problems with which a replica may still replace a stopping master, best first. A manual failover loses no
  * write, whereas the election after the stop would lose what the replica lacks.
@@ -82,7 +83,7 @@ async function runRound(handover: Handover): Promise<boolean> {
     .filter((node) => node.view.myself.slots.length > 0 && attemptsOf(node) > 0);
   if (masters.length === 0) return false;
   const { view, address } = masters[0]!;
-  const isEarly = monotonicMs() - handover.startedAtMs < CATCH_UP_TIMEOUT_MS;
+  const isEarly = monotonicMs() - handover.startedAtMs < CATCH_UP_WAIT.timeoutMs;
   if (isEarly && (await Promise.all(masters.map((each) => lacksReplicas(pool, view, each)))).includes(true))
     return await pause(POLL_INTERVAL_MS).then(() => true);
   const zones = zonesIn(await pool.ask(address, "CLUSTER", "SHARDS").catch(() => undefined));
@@ -103,16 +104,17 @@ async function runRound(handover: Handover): Promise<boolean> {
     } else if (isStopping && isRetry && attemptsOf(master) === 0)
       log.warn(`Node ${master.address.port} stops as a master: no replica on a running host was promoted.`);
   }
-  if (isStopping && demoted.length > 0)
-    await Promise.all([pause(REDIRECT_MS), ...demoted.map((node) => untilCaughtUp(pool, node))]);
+  const untilInSync = (node: Address): Promise<unknown> =>
+    pollUntil(() => healthAt(pool.ask, node).then(isInSync, () => false), CATCH_UP_WAIT);
+  if (isStopping && demoted.length > 0) await Promise.all([pause(REDIRECT_MS), ...demoted.map(untilInSync)]);
   return true;
 }
 
 /** Just after a failover, the former master already replicates, but has not announced its new role on the bus. */
 async function lacksReplicas({ ask }: LinkPool, view: NodeView, master: NodeReport): Promise<boolean> {
   if (view.nodes.some(({ masterId }) => masterId === idOf(master))) return false;
-  const info = await askText(ask, master.address, "INFO", "replication").catch(() => "");
-  return Number(infoFields(info).get("connected_slaves")) > 0;
+  const info = await infoAt(ask, master.address, "INFO", "replication").catch(() => undefined);
+  return numberIn(info, "connected_slaves") > 0;
 }
 
 async function promoteBest(
@@ -123,10 +125,7 @@ async function promoteBest(
   const { pool, startedAtMs, log } = handover;
   // Without a majority of the masters, the election would only pause the writes.
   const isClusterUp = (): Promise<boolean> =>
-    askText(pool.ask, master.address, "CLUSTER", "INFO").then(
-      (info) => infoFields(info).get("cluster_state") === "ok",
-      () => false,
-    );
+    infoAt(pool.ask, master.address, "CLUSTER", "INFO").then(isClusterOk, () => false);
   if (!(await isClusterUp())) return undefined;
   for (const replica of await rankCandidates(handover, candidates)) {
     if (monotonicMs() - startedAtMs > HANDOVER_TIMEOUT_MS || !(await isClusterUp())) break;
@@ -157,10 +156,4 @@ async function rankCandidates(handover: Handover, candidates: readonly Address[]
       .toSorted((a, b) => rankOf(a) - rankOf(b))
       .map(({ replica }) => replica);
   }
-}
-
-async function untilCaughtUp({ ask }: LinkPool, replica: Address): Promise<void> {
-  const deadlineMs = monotonicMs() + CATCH_UP_TIMEOUT_MS;
-  while (!(await healthAt(ask, replica).then(isInSync, () => false)) && monotonicMs() < deadlineMs)
-    await pause(POLL_INTERVAL_MS);
 }

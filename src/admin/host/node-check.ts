@@ -4,7 +4,7 @@ import type { Address } from "../../client/address.ts";
 import { isErrorReply } from "../../client/command-link.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import { infoFields, isClusterOk, numberIn } from "../../resp/info-fields.ts";
 import { healthAt } from "../health/measure.ts";
 
 export interface NodeCheck {
@@ -21,11 +21,11 @@ export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> 
   try {
     const cluster = infoFields(String(await ask(address, "CLUSTER", "INFO")));
     const { problem } = await healthAt(ask, address);
-    const isUp = cluster.get("cluster_state") === "ok";
+    const isUp = isClusterOk(cluster);
     const hasDiskError = problem?.kind === "persistence";
     const text = isUp || hasDiskError ? problem?.text : "reports that the cluster is down";
-    const okSlots = Number(cluster.get("cluster_slots_ok"));
-    const isFailingOver = Number(cluster.get("cluster_slots_fail")) > 0 && 2 * okSlots > SLOT_COUNT;
+    const okSlots = numberIn(cluster, "cluster_slots_ok");
+    const isFailingOver = numberIn(cluster, "cluster_slots_fail") > 0 && 2 * okSlots > SLOT_COUNT;
     return { address, problem: text && `${name} ${text}`, isServing: isUp || isFailingOver, hasDiskError };
   } catch (error) {
     const text = isErrorReply(error, "LOADING ")

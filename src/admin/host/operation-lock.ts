@@ -3,9 +3,11 @@
 import type { Address } from "../../client/address.ts";
 import { type Ask, LinkPool } from "../../client/link-pool.ts";
 import { randomFraction } from "../../io/random.ts";
-import { infoFields } from "../../resp/info-fields.ts";
+import { numberIn } from "../../resp/info-fields.ts";
 import { OPERATION_CHANNEL, OPERATIONS_FIELD } from "../../resp/operation-channel.ts";
+import { sum } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
+import { infoAt } from "../formation/candidates.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, viewOf } from "../node-view.ts";
 import { readState } from "./shared-state.ts";
@@ -15,11 +17,10 @@ const MAX_BACKOFF_MS = 1000;
 
 /** Returns the number of operations that are announced on the nodes. Skips nodes that do not answer. */
 export async function countOperations(ask: Ask, nodes: readonly Address[]): Promise<number> {
-  const infos = await Promise.all(nodes.map((node) => ask(node, "INFO", "stats").catch(() => "")));
-  return infos.reduce<number>(
-    (sum, info) => sum + Number(infoFields(String(info)).get(OPERATIONS_FIELD) ?? 0),
-    0,
+  const infos = await Promise.all(
+    nodes.map((node) => infoAt(ask, node, "INFO", "stats").catch(() => undefined)),
   );
+  return sum(infos.map((info) => numberIn(info, OPERATIONS_FIELD)));
 }
 
 /** Waits until no other operation runs, and then runs `work`. A cluster without hosts has no lock. */

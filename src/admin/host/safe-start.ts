@@ -1,8 +1,8 @@
 // Delays the start of a master that has no AOF while one of its replicas has newer data. The master would start
 // with an old snapshot or with nothing, and its replicas would resynchronize to that.
 import { type Address, addressText } from "../../client/address.ts";
-import { infoFields } from "../../resp/info-fields.ts";
-import { sendAll } from "../formation/candidates.ts";
+import { keyCountsIn, numberIn } from "../../resp/info-fields.ts";
+import { infoAt, sendAll } from "../formation/candidates.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
 import type { HostSettings } from "./host.ts";
 import { type Network, type NodeReport, survey, tryReport } from "./survey.ts";
@@ -96,14 +96,13 @@ async function findReplica(
   for (const { host, port } of addresses.values()) {
     const report = await tryReport(ask, { host: (await resolve(host)) ?? host, port });
     if (report === undefined || report.view.myself.id !== lines[0]!.id) continue;
-    const info = await ask(report.address, "INFO").then(String, () => undefined);
+    const info = await infoAt(ask, report.address, "INFO").catch(() => undefined);
     if (info === undefined) continue;
-    const fields = infoFields(info);
     return {
       ...report,
-      hasKeys: /^db\d+:/m.test(info),
-      wasLinked: fields.get("master_link_down_since_seconds") !== "-1",
-      offset: Number(fields.get("slave_repl_offset") ?? 0),
+      hasKeys: keyCountsIn(info).size > 0,
+      wasLinked: info.get("master_link_down_since_seconds") !== "-1",
+      offset: numberIn(info, "slave_repl_offset"),
     };
   }
   return undefined;

@@ -2,9 +2,10 @@
 // slots or as a replica. If the node is already a member, for example after an interrupted run, only the
 // remaining steps are performed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { readInfo } from "../../client/info.ts";
 import { otherDatabasesText } from "../../cluster/solo.ts";
-import { pause } from "../../io/clock.ts";
 import { resolveHost } from "../../io/dns.ts";
+import { pollUntil } from "../../io/time/polling.ts";
 import { copyFunctions } from "../functions.ts";
 import { healthOf, isInSync } from "../health/health.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
@@ -29,7 +30,7 @@ import { placementWarnings } from "../placement/texts.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
 import { type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
-import { infoFields, otherDatabasesIn } from "../../resp/info-fields.ts";
+import { keyCountsIn, otherDatabasesIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 
 const POLL_INTERVAL_MS = 50;
@@ -101,10 +102,9 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
  */
 async function requireEmpty(node: LiveNode): Promise<void> {
   const { myself, nodes } = node.initialView;
-  const keyspace = await node.text("INFO", "keyspace");
   const problem = [
     nodes.length > 1 && `belongs to another cluster of ${nodes.length} nodes`,
-    /^db\d+:/m.test(keyspace) && "contains keys",
+    keyCountsIn(await readInfo(node, "keyspace")).size > 0 && "contains keys",
     myself.slots.length > 0 && "already owns slots",
   ].find((text) => text !== false);
   if (problem !== undefined)
@@ -115,7 +115,7 @@ async function requireEmpty(node: LiveNode): Promise<void> {
 
 /** A solo node would refuse to join, but only after the new node has received users and functions. */
 async function requireOnlyDatabaseZero(node: LiveNode): Promise<void> {
-  const databases = otherDatabasesIn(infoFields(await node.text("INFO", "keyspace")));
+  const databases = otherDatabasesIn(await readInfo(node, "keyspace"));
   if (databases.length > 0)
     throw new OperatorError(`${node.address} cannot join a cluster: ${otherDatabasesText(databases)}`);
 }
@@ -186,15 +186,14 @@ async function replicate(
   await node.ask("CLUSTER", "REPLICATE", master);
   dialogue.interruptMessage = () =>
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
-  for (;;) {
-    const fields = infoFields(await node.text("INFO", "replication"));
-    if (fields.get("role") !== "master" && isInSync(healthOf(fields))) break;
-    const error = fields.get("master_sync_error");
-    if (error !== undefined)
-      throw new OperatorError(
-        `${node.address} has joined, but cannot sync with ${nameOf(master)} and keeps retrying: ${printableLine(error)}`,
-      );
-    await pause(POLL_INTERVAL_MS);
-  }
+  const hasSynced = async (): Promise<boolean> => {
+    const info = await readInfo(node, "replication");
+    const error = info.get("master_sync_error");
+    if (error === undefined) return info.get("role") !== "master" && isInSync(healthOf(info));
+    throw new OperatorError(
+      `${node.address} has joined, but cannot sync with ${nameOf(master)} and keeps retrying: ${printableLine(error)}`,
+    );
+  };
+  await pollUntil(hasSynced, { intervalMs: POLL_INTERVAL_MS });
   dialogue.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
 }

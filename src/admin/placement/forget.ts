@@ -1,4 +1,5 @@
 // Removes nodes from a cluster with CLUSTER FORGET.
+import { retryWhile } from "../../io/time/polling.ts";
 import {
   isAlive,
   isLoadingError,
@@ -37,16 +38,13 @@ export async function forgetNodes(cluster: LiveCluster, ids: ReadonlySet<string>
 }
 
 /** A node that is loading data rejects CLUSTER FORGET, like most CLUSTER requests. */
-async function untilLoaded(cluster: LiveCluster, line: NodeLine): Promise<LiveNode> {
-  for (; ; await cluster.pause(POLL_INTERVAL_MS)) {
-    try {
-      const node = await cluster.connectTo(line);
-      await viewOf(node);
-      return node;
-    } catch (error) {
-      if (!isLoadingError(error)) throw error;
-    }
-  }
+function untilLoaded(cluster: LiveCluster, line: NodeLine): Promise<LiveNode> {
+  const connect = async (): Promise<LiveNode> => {
+    const node = await cluster.connectTo(line);
+    await viewOf(node);
+    return node;
+  };
+  return retryWhile(isLoadingError, connect, { intervalMs: POLL_INTERVAL_MS });
 }
 
 export async function forget(node: LiveNode, id: string): Promise<void> {

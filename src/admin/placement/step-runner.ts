@@ -1,9 +1,9 @@
 // Carries out the steps of a placement plan. Every step leaves a working cluster, so a run may stop at any point.
-import { monotonicMs } from "../../io/clock.ts";
+import { retryWhile } from "../../io/time/polling.ts";
 import { countOf } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import { promote } from "../failover.ts";
-import { isAlive, isLoadingError, type LiveCluster, namesOf, NodeReplyError } from "../live-cluster.ts";
+import { errorReplyOf, isAlive, isLoadingError, type LiveCluster, namesOf } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 import { requireTypesOf } from "../type-support.ts";
@@ -15,8 +15,7 @@ const MAX_PARALLEL_SYNCS = 8;
 /** An election can fail without a lasting cause, for example if another one takes its epoch. */
 const FAILOVER_ATTEMPTS = 3;
 /** A master that has just lost its slots refuses to replicate until it has deleted their keys. */
-const REPLICATE_TIMEOUT_MS = 30_000;
-const RETRY_INTERVAL_MS = 100;
+const REPLICATE_WAIT = { intervalMs: 100, timeoutMs: 30_000 };
 const RESUME = "Run the same command again to resume.";
 
 export interface RunOptions {
@@ -165,18 +164,10 @@ export class StepRunner {
     const line = this.#lineOf(node);
     const former = this.expected.find(({ id }) => id === line.masterId);
     if (former?.hasSlots === true) await this.#untilShardInSync(former.id, node);
-    for (
-      const deadlineMs = monotonicMs() + REPLICATE_TIMEOUT_MS;
-      ;
-      await this.cluster.pause(RETRY_INTERVAL_MS)
-    ) {
-      try {
-        await (await this.cluster.connectTo(line)).ask("CLUSTER", "REPLICATE", master);
-        return;
-      } catch (error) {
-        const hasKeys = error instanceof NodeReplyError && error.reply.includes("must be empty");
-        if (!(hasKeys || isLoadingError(error)) || monotonicMs() > deadlineMs) throw error;
-      }
-    }
+    await retryWhile(
+      (error) => isLoadingError(error) || errorReplyOf(error)?.includes("must be empty") === true,
+      async () => (await this.cluster.connectTo(line)).ask("CLUSTER", "REPLICATE", master),
+      REPLICATE_WAIT,
+    );
   }
 }

@@ -1,5 +1,5 @@
 // Reads the failure domains of a running cluster.
-import { infoFields } from "../../resp/info-fields.ts";
+import { readInfo } from "../../client/info.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { ignoreNodeFailure, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
@@ -20,8 +20,8 @@ export async function readPlacement(cluster: LiveCluster, nodes: readonly NodeLi
   const unknown = live.filter(({ id, flags }) => !zones.has(id) && !flags.has("fail?"));
   await Promise.all(
     unknown.map(async (line) => {
-      const zone = await ask(line, readZone);
-      if (zone !== undefined) zones.set(line.id, zone);
+      const zone = (await ask(line, (node) => readInfo(node, "server")))?.get("availability_zone");
+      if (zone) zones.set(line.id, zone);
     }),
   );
   return placeNodes(nodes, zones, cluster.entry.target.host);
@@ -66,11 +66,6 @@ export function zonesIn(shards: ReplyValue | undefined): Map<string, string> {
     if (zone !== "") zones.set(String(fields.get("id")), zone);
   }
   return zones;
-}
-
-async function readZone(node: LiveNode): Promise<string | undefined> {
-  const zone = infoFields(await node.text("INFO", "server")).get("availability_zone");
-  return zone === "" ? undefined : zone;
 }
 
 /** Maps domains to printable names: the zone, or else the host's announced hostname or its IP address. */

@@ -1,6 +1,7 @@
 // Waits until replicas are healthy, and gives up on a replica that makes no progress.
 import { monotonicMs } from "../../io/clock.ts";
-import { type Health, healthOf, type Info, isInSync, isLasting } from "../health/health.ts";
+import type { Info } from "../../resp/info-fields.ts";
+import { countOnline, type Health, healthOf, isInSync, isLasting } from "../health/health.ts";
 import { readHealthInfo } from "../health/measure.ts";
 import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
@@ -11,9 +12,6 @@ const POLL_INTERVAL_MS = 50;
 const MAX_IDLE_MS = 60_000;
 const BUSY_PROBLEMS: ReadonlySet<string | undefined> = new Set(["loading", "full-sync", "indexing"]);
 const LOADING: Info = new Map([["loading", "1"]]);
-
-const countOnline = (master: Info): number =>
-  [...master].filter(([name, link]) => /^slave\d+$/.test(name) && link.includes("state=online")).length;
 
 /**
  * Waits until each replica has reached an offset that its master had while it was streaming to all of them. With
@@ -31,10 +29,10 @@ export async function untilInSync(
   let target: Info | undefined;
   for (let idleMs = 0, lastLagBytes = Infinity; ;) {
     const polledAtMs = monotonicMs();
-    const upstream = await readInfo(cluster, master);
+    const upstream = await healthInfoOf(cluster, master);
     if (upstream.get("role") !== "master")
       throw new OperatorError(`${nameOf(master.id)} is no longer a master`);
-    const infos = await Promise.all(replicas.map((line) => readInfo(cluster, line)));
+    const infos = await Promise.all(replicas.map((line) => healthInfoOf(cluster, line)));
     const isLinked = infos.every((info) => healthOf(info, upstream).lagBytes !== undefined);
     const isStreaming = isLinked && countOnline(upstream) >= replicas.length;
     const isSameHistory = target?.get("master_replid") === upstream.get("master_replid");
@@ -58,10 +56,9 @@ export async function untilInSync(
 }
 
 /** A node that is loading its data refuses a new connection's first request. */
-export async function readInfo(cluster: LiveCluster, line: NodeLine): Promise<Info> {
+export async function healthInfoOf(cluster: LiveCluster, line: NodeLine): Promise<Info> {
   try {
-    const node = await cluster.connectTo(line);
-    return await readHealthInfo((command) => node.ask(command));
+    return await readHealthInfo(await cluster.connectTo(line));
   } catch (error) {
     if (isLoadingError(error)) return LOADING;
     throw error;

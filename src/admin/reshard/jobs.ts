@@ -1,6 +1,7 @@
 // Reads a node's atomic slot migrations: the jobs of CLUSTER GETSLOTMIGRATIONS (slotmesh and Valkey 9), and the
 // tasks of CLUSTER MIGRATION STATUS (Redis 8.4).
-import { infoFields } from "../../resp/info-fields.ts";
+import { readClusterInfo } from "../../client/info.ts";
+import { numberIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { ignoreErrorReply, type LiveNode } from "../live-cluster.ts";
@@ -73,8 +74,8 @@ export function tasksIn(reply: ReplyValue): Task[] {
 
 /** Returns the running tasks of a Redis node, including a failed import that awaits its next attempt. */
 export async function activeTasksOf(node: LiveNode): Promise<Task[]> {
-  const info = infoFields((await node.text("CLUSTER", "INFO").catch(ignoreErrorReply)) ?? "");
-  const activeCount = Number(info.get("cluster_slot_migration_active_tasks") ?? 0);
+  const info = await readClusterInfo(node).catch(ignoreErrorReply);
+  const activeCount = numberIn(info, "cluster_slot_migration_active_tasks");
   if (activeCount === 0) return [];
   // The running tasks precede up to 1000 finished ones.
   const tasks = tasksIn(await node.ask("CLUSTER", "MIGRATION", "STATUS", "ALL")).slice(0, activeCount);

@@ -1,9 +1,9 @@
 // Finds out how running nodes, and the operator's own connections, log in: by password or by certificate.
 import { connectTo } from "../../client/address.ts";
+import { readInfo } from "../../client/info.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { COMMON_NAME_FIELD } from "../../io/tls/common-name.ts";
 import { byteTextOf } from "../../resp/byte-text.ts";
-import { infoFields } from "../../resp/info-fields.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import { ignoreErrorReply, type LiveNode } from "../live-cluster.ts";
 import { type Login, logsInByCertificate, peerLogin, withCertificate } from "./login.ts";
@@ -55,8 +55,8 @@ export class NodeLogins {
 
 /** Redis and Valkey do not report the name, but usually present the same certificate as a server. */
 async function readCommonName(node: LiveNode, hasClientCertificate: boolean): Promise<string | undefined> {
-  const info = await node.text("INFO", "server").catch(ignoreErrorReply);
-  const reported = infoFields(info ?? "").get(COMMON_NAME_FIELD);
+  const info = await readInfo(node, "server").catch(ignoreErrorReply);
+  const reported = info?.get(COMMON_NAME_FIELD);
   if (reported !== undefined || hasClientCertificate || node.target.tls === undefined) return reported;
   const connection = await connectTo(node.target, node.replyTimeoutMs).catch(() => undefined);
   connection?.close();

@@ -1,6 +1,7 @@
 // Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. This code runs in
 // the supervisor (the `slotmesh cluster` process, which starts one child process per node) and executes one
 // request at a time.
+import { readInfo } from "../../client/info.ts";
 import { pause, Sequence } from "../../io/clock.ts";
 import { remove } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -8,6 +9,7 @@ import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
 import { RestartPolicy } from "../../launch/restart-policy.ts";
+import { numberIn } from "../../resp/info-fields.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
@@ -215,7 +217,7 @@ export class Faults {
 
   /** Rejects if the node cannot start a manual failover, where possible with a command to run instead. */
   async #requireReplica({ port }: RunningNode, link: CommandLink): Promise<void> {
-    if (!/^cluster_enabled:1/m.test(await link.text("INFO", "cluster")))
+    if (numberIn(await readInfo(link, "cluster"), "cluster_enabled") !== 1)
       throw new Error(
         "sentinels control these failovers: send SENTINEL FAILOVER <master name> to a sentinel",
       );

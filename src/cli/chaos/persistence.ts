@@ -1,8 +1,8 @@
 // Queries a node's role and persistence settings for `slotmesh chaos restart`. By default, the nodes of a
 // cluster in a temporary directory have no persistence, so a restart can lose their keys.
+import { readInfo } from "../../client/info.ts";
 import { absolute, exists } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { infoFields } from "../../resp/info-fields.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 
 export interface NodeData {
@@ -17,7 +17,7 @@ export interface NodeData {
 }
 
 export async function describeData(link: CommandLink): Promise<NodeData> {
-  const info = infoFields(await link.text("INFO"));
+  const info = await readInfo(link);
   const isSentinel = info.get("redis_mode") === "sentinel";
   const [save, appendonly, dir, name] = await Promise.all(
     ["save", "appendonly", "dir", "dbfilename"].map((directive) => readDirective(link, directive)),

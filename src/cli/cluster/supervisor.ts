@@ -6,7 +6,7 @@
 // number of times. The supervisor also listens on a control socket, through which `slotmesh chaos` injects
 // faults.
 import { startChild, type ExitStatus } from "../../io/children.ts";
-import { after, nowMs, pause } from "../../io/clock.ts";
+import { after, nowMs } from "../../io/clock.ts";
 import {
   absolute,
   bytesInDirectory,
@@ -32,6 +32,7 @@ import {
 } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Listener } from "../../io/sockets.ts";
+import { retryWhile } from "../../io/time/polling.ts";
 import { type Announcement, jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
@@ -325,15 +326,9 @@ class Supervisor implements Supervised {
   async connectTo(node: RunningNode): Promise<CommandLink> {
     const target = node.target();
     const timeoutMs = this.#readyTimeoutMs();
-    const deadlineMs = nowMs() + timeoutMs;
-    for (;;) {
-      try {
-        return await CommandLink.open(target, timeoutMs);
-      } catch (error) {
-        if (this.#isStopping || isPermanent(error) || nowMs() > deadlineMs) throw error;
-        await pause(POLL_MS);
-      }
-    }
+    const isTransient = (error: unknown): boolean => !this.#isStopping && !isPermanent(error);
+    const open = (): Promise<CommandLink> => CommandLink.open(target, timeoutMs);
+    return await retryWhile(isTransient, open, { intervalMs: POLL_MS, timeoutMs });
   }
 
   #announce(ready: Ready, tookMs: number, services: Pick<Announcement, "dashboard" | "rest">): void {

@@ -2,7 +2,7 @@
 import { count } from "../../admin/counts.ts";
 import { FatalConfigError } from "../../config/lines.ts";
 import { VERSION } from "../../config/version.ts";
-import { monotonicMs, nowMs, pause } from "../../io/clock.ts";
+import { nowMs } from "../../io/clock.ts";
 import { absolute, attempt, DiskError, makeDirectory, pathAndReasonOf } from "../../io/disk.ts";
 import { lockFile } from "../../io/lock.ts";
 import {
@@ -17,6 +17,7 @@ import { usableResources } from "../../io/resources.ts";
 import { runtime } from "../../io/runtime.ts";
 import { Log } from "../../io/serving/log.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
+import { retryWhile } from "../../io/time/polling.ts";
 import { isSecretFlag } from "../cluster/node-flags.ts";
 import { requireFreePorts } from "../cluster/ports.ts";
 import { provideEngine } from "../engine-build.ts";
@@ -25,8 +26,7 @@ import { findOwnAddress } from "./own-address.ts";
 import { HostSupervisor } from "./supervisor.ts";
 
 /** The nodes of a killed supervisor keep their ports until they have saved their data. */
-const PORT_WAIT_MS = 3000;
-const PORT_POLL_MS = 100;
+const PORT_WAIT = { intervalMs: 100, timeoutMs: 3000 };
 
 /** @param args the arguments after `host`, as byte strings (one character per byte) */
 export async function runHost(args: readonly string[]): Promise<never> {
@@ -40,7 +40,8 @@ export async function runHost(args: readonly string[]): Promise<never> {
       setProcessTitle(`slotmesh host --port ${plan.ports[0]}`); // hides the passwords from ps
     const address = await findOwnAddress(plan.config, plan.peers);
     lockDirectory(plan.dir);
-    await untilPortsAreFree(address.listenIp, plan);
+    const isPortInUse = (error: unknown): boolean => error instanceof PortInUseError;
+    await retryWhile(isPortInUse, () => requireFreePorts(address.listenIp, portsOf(plan)), PORT_WAIT);
     provideEngine(plan.engine);
     const log = logOf(plan);
     supervisor = new HostSupervisor(plan, address, log);
@@ -62,16 +63,6 @@ function lockDirectory(dir: string): void {
   makeDirectory(dir);
   if (attempt(path, () => lockFile(path)) === undefined)
     throw new StartError(`another slotmesh host is using ${dir}`);
-}
-
-async function untilPortsAreFree(ip: string, plan: HostPlan): Promise<void> {
-  for (const deadlineMs = monotonicMs() + PORT_WAIT_MS; ; await pause(PORT_POLL_MS)) {
-    try {
-      return await requireFreePorts(ip, portsOf(plan));
-    } catch (error) {
-      if (!(error instanceof PortInUseError) || monotonicMs() > deadlineMs) throw error;
-    }
-  }
 }
 
 function logOf({ config }: HostPlan): Log {

@@ -1,17 +1,18 @@
 // Manages the lifecycle of one embedded node (a node that runs in the caller's process): start, stop,
 // restart, kill and pause.
-import { pause, Sequence } from "../../io/clock.ts";
+import { Sequence } from "../../io/clock.ts";
 import { exists, makeDirectory, removeDirectory } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { printError } from "../../io/process.ts";
 import { runtimeName } from "../../io/runtime.ts";
+import { formatAddress } from "../../io/serving/addresses.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { socketsReleased } from "../../io/sockets.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
 import { reachableHost } from "../../admin/node-address.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
-import { formatAddress } from "../../io/serving/addresses.ts";
 import type { Target } from "../../client/resp-client.ts";
+import { pollUntil } from "../../io/time/polling.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
 import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
 import type { Node } from "../../server/node.ts";
@@ -267,8 +268,7 @@ export class EmbeddedNode {
       });
     this.resume();
     if (this.isRunning) node.domain.run(ask, undefined, undefined);
-    const isOver = (): boolean => !this.isRunning || problem !== undefined;
-    while (!isOver()) await pause(POLL_INTERVAL_MS);
+    await pollUntil(() => !this.isRunning || problem !== undefined, { intervalMs: POLL_INTERVAL_MS });
     return problem;
   }
 

@@ -7,8 +7,9 @@ import {
   isSuspectedOrFailed,
   type ClusterNode,
 } from "../../cluster/node.ts";
-import { after, pause, processMs } from "../../io/clock.ts";
+import { after, processMs } from "../../io/clock.ts";
 import type { NodeId } from "../../cluster/bus/message.ts";
+import { pollUntilMet } from "../../io/time/polling.ts";
 import type { EmbeddedNode } from "./node.ts";
 
 /** Default timeout for connecting to a node and for waiting on a cluster condition. */
@@ -23,7 +24,7 @@ export type UnmetCondition = string | undefined;
  * contains the last unmet condition, even if a check is still pending. The timeout uses real time, because a
  * test may advance the nodes' clock during the wait.
  */
-export async function pollUntilMet(
+export async function untilMet(
   check: () => UnmetCondition | Promise<UnmetCondition>,
   timeoutMs: number,
   failure: string,
@@ -31,12 +32,7 @@ export async function pollUntilMet(
   const deadlineMs = processMs() + timeoutMs;
   let unmet: UnmetCondition = "the first check did not finish";
   const timeoutError = (): Error => new Error(`${failure}: ${unmet}`);
-  const poll = async (): Promise<void> => {
-    while ((unmet = await check()) !== undefined) {
-      if (processMs() >= deadlineMs) throw timeoutError();
-      await pause(POLL_MS);
-    }
-  };
+  const options = { intervalMs: POLL_MS, timeoutMs, clock: processMs };
   await new Promise<void>((resolve, reject) => {
     const end = (): void => {
       const leftMs = deadlineMs - processMs();
@@ -44,7 +40,7 @@ export async function pollUntilMet(
       else timer = after(leftMs, end);
     };
     let timer = after(timeoutMs, end);
-    void poll()
+    void pollUntilMet(async () => (unmet = await check()), options, timeoutError)
       .then(resolve, reject)
       .finally(() => timer.stop());
   });
@@ -54,7 +50,7 @@ export async function pollUntilMet(
 export async function untilHealthy(nodes: readonly EmbeddedNode[], timeoutMs: number): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
   for (const node of nodes)
-    await pollUntilMet(() => checkNodeHealth(node), deadlineMs - processMs(), "the cluster is not ready");
+    await untilMet(() => checkNodeHealth(node), deadlineMs - processMs(), "the cluster is not ready");
 }
 
 const NO_NODES: ReadonlySet<NodeId> = new Set();

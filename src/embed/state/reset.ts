@@ -18,7 +18,7 @@ import {
   unblockClients,
 } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
-import { pollUntilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
+import { untilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
 import type { Setup } from "./setup.ts";
 import type { Topology } from "./topology.ts";
 import { definitionsOf, IndexReplacement } from "./indexes.ts";
@@ -122,7 +122,7 @@ export class Reset {
   #untilReady(timeoutMs: number): Promise<void> {
     const check = this.topology.createReadyCheck();
     const failure = `timed out after ${timeoutMs} ms waiting for "ok"`;
-    return pollUntilMet(() => (this.requireStarted(), check()), timeoutMs, failure);
+    return untilMet(() => (this.requireStarted(), check()), timeoutMs, failure);
   }
 
   get #all(): readonly EmbeddedNode[] {

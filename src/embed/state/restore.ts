@@ -3,10 +3,12 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { countSlots } from "../../admin/node-view.ts";
 import { bitmapOf, hasSlot, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
+import { pollUntil } from "../../io/time/polling.ts";
 import { inDomain, restoreUsers } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
-import { createCatchUpCheck, pollUntilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
+import { createCatchUpCheck, untilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
 import { persistData, replaceData } from "./replace-data.ts";
 import { applySettings, type Setup, transferSetup } from "./setup.ts";
 import { byKeyspace, type SavedKeyspace, type SavedState } from "./snapshot.ts";
@@ -14,7 +16,7 @@ import type { EmbeddedShard, Topology } from "./topology.ts";
 import { IndexReplacement } from "./indexes.ts";
 
 /** How long a restore waits for replicas that do not belong to the handle. Such a replica may be paused. */
-const FOREIGN_REPLICAS_TIMEOUT_MS = 10_000;
+const FOREIGN_REPLICAS_WAIT = { intervalMs: 5, timeoutMs: 10_000, clock: processMs };
 
 /** One call of `restore`. */
 export class Restore {
@@ -106,7 +108,7 @@ export class Restore {
     const foreign = this.shards.map((shard) => untilForeignReplicasAcknowledge(shard, this.requireStarted));
     const failure = "the snapshot was restored on the masters, but not on all replicas";
     await Promise.all([
-      pollUntilMet(() => (this.requireStarted(), checkOwn()), READY_TIMEOUT_MS, failure),
+      untilMet(() => (this.requireStarted(), checkOwn()), READY_TIMEOUT_MS, failure),
       ...foreign,
     ]);
   }
@@ -139,9 +141,7 @@ async function untilForeignReplicasAcknowledge(
   const { master, offset } = node.replication;
   if (master.replicas.length <= shard.replicas.length) return;
   inDomain(node, () => master.requestAcks());
-  const check = (): string | undefined => {
-    requireStarted();
-    return shard.master.isRunning && master.countLagging(offset) > 0 ? "a replica lags" : undefined;
-  };
-  await pollUntilMet(check, FOREIGN_REPLICAS_TIMEOUT_MS, "timed out").catch(() => {});
+  const isDone = (): boolean => !shard.master.isRunning || master.countLagging(offset) === 0;
+  const signal = { throwIfAborted: requireStarted };
+  await pollUntil(isDone, { ...FOREIGN_REPLICAS_WAIT, signal }).catch(() => {});
 }

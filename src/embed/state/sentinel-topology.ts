@@ -12,7 +12,7 @@ import type { EmbeddedNode } from "../nodes/node.ts";
 import {
   createCatchUpCheck,
   firstUnmet,
-  pollUntilMet,
+  untilMet,
   READY_TIMEOUT_MS,
   type UnmetCondition,
 } from "../nodes/readiness.ts";
@@ -83,7 +83,7 @@ export class SentinelTopology implements Topology {
       node.restartAfter(() => node.files.removeMaintainedData());
     await Promise.all(this.watched.map(({ nodes }) => restart(nodes[0]!)));
     await Promise.all(this.watched.flatMap(({ nodes }) => nodes.slice(1).map(restart)));
-    await pollUntilMet(this.#createSyncCheck(), READY_TIMEOUT_MS, "the replicas did not sync in time");
+    await untilMet(this.#createSyncCheck(), READY_TIMEOUT_MS, "the replicas did not sync in time");
     // One at a time: creating all at once could block the thread for longer than `downAfterMs`.
     for (const { sentinel, path, bytes } of this.#files)
       await sentinel.restartAfter(() => replaceFile(path, bytes, false));

@@ -1,6 +1,7 @@
 // The state of a server, a cluster or a Sentinel set as a whole. Runs `reset`, `snapshot` and `restore` one at a
 // time, in the order of the calls.
-import { pause, processMs, Sequence } from "../../io/clock.ts";
+import { processMs, Sequence } from "../../io/clock.ts";
+import { pollUntilMet } from "../../io/time/polling.ts";
 import type { EmbeddedDeployment } from "../api.ts";
 import { untilCommandsRun } from "../command.ts";
 import { asHook, rethrowWithPath } from "../handle.ts";
@@ -16,8 +17,7 @@ import { readSnapshot, takeSnapshot } from "./snapshot.ts";
 import type { EmbeddedShard, Topology } from "./topology.ts";
 
 /** How long `snapshot` and `restore` wait for a script, a restart, a failover or a slot migration to end. */
-const SETTLE_TIMEOUT_MS = 10_000;
-const POLL_MS = 5;
+const SETTLE_WAIT = { intervalMs: 5, timeoutMs: 10_000, clock: processMs };
 
 export class State {
   readonly #operations = new Sequence();
@@ -80,19 +80,17 @@ export class State {
    * Waits until the nodes have settled, and calls `work` before they can run again.
    * @param action for the error message
    */
-  #withShards<T>(
+  #withShards<T extends object | void>(
     action: string,
     work: (shards: readonly EmbeddedShard[], requireStarted: () => void) => T | Promise<T>,
   ): Promise<T> {
-    return this.inTurn(async (requireStarted) => {
-      const deadlineMs = processMs() + SETTLE_TIMEOUT_MS;
-      for (;;) {
+    return this.inTurn((requireStarted) => {
+      const attempt = (): string | T | Promise<T> => {
         const shards = firstUnmet(this.topology.nodes, checkIdle) ?? this.topology.shards();
-        if (typeof shards !== "string") return await work(shards, requireStarted);
-        if (processMs() > deadlineMs) throw new Error(`cannot ${action}: ${shards}`);
-        await pause(POLL_MS);
-        requireStarted();
-      }
+        return typeof shards === "string" ? shards : work(shards, requireStarted);
+      };
+      const options = { ...SETTLE_WAIT, signal: { throwIfAborted: requireStarted } };
+      return pollUntilMet<T>(attempt, options, (unmet) => new Error(`cannot ${action}: ${unmet}`));
     }, true);
   }
 

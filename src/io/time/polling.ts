@@ -35,6 +35,21 @@ export async function pollUntil<T>(
   }
 }
 
+/**
+ * Like `pollUntil`, for a check that returns a description of the unmet condition, or else the result. After the
+ * timeout, rejects with the error for the last description.
+ */
+export async function pollUntilMet<T>(
+  check: () => T | string | Promise<T | string>,
+  options: PollOptions,
+  timeoutError: (unmet: string) => Error,
+): Promise<T> {
+  let last!: T | string;
+  await pollUntil(async () => typeof (last = await check()) !== "string", options);
+  if (typeof last === "string") throw timeoutError(last);
+  return last;
+}
+
 /** Repeats `work` while it fails with a transient error. Rejects with the last error after the timeout. */
 export async function retryWhile<T>(
   isTransient: (error: unknown) => boolean,

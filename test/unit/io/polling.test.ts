@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 
-import { backoff, pollUntil, retryWhile } from "../../../src/io/time/polling.ts";
+import { backoff, pollUntil, pollUntilMet, retryWhile } from "../../../src/io/time/polling.ts";
 
 describe("pollUntil", () => {
   test("resolves to the first value other than false and undefined", async () => {
@@ -30,6 +30,20 @@ describe("pollUntil", () => {
     const controller = new AbortController();
     const check = (): undefined => void controller.abort(new Error("closed"));
     await expect(pollUntil(check, { intervalMs: 1, signal: controller.signal })).rejects.toThrow("closed");
+  });
+});
+
+describe("pollUntilMet", () => {
+  test("resolves to the first value that is not a description", async () => {
+    const results = ["not yet", undefined, "too late"];
+    expect(await pollUntilMet(() => results.shift(), { intervalMs: 1 }, Error)).toBeUndefined();
+    expect(results).toEqual(["too late"]);
+  });
+
+  test("rejects with the last description after the timeout", async () => {
+    let checks = 0;
+    const options = { intervalMs: 1, timeoutMs: 2, clock: () => checks };
+    await expect(pollUntilMet(() => `unmet ${++checks}`, options, Error)).rejects.toThrow("unmet 3");
   });
 });
 

@@ -1,6 +1,7 @@
 // Derives the requests per slot from two readings of a master's counters. Requests are the unit of load because
 // `cpu-usec` is wall-clock time: one preemption adds more to a slot than thousands of commands do.
-import { infoFields } from "../../../resp/info-fields.ts";
+import { readInfo } from "../../../client/info.ts";
+import { numberIn } from "../../../resp/info-fields.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { readSlotMetric, type SlotReading } from "../../slot-stats.ts";
@@ -21,19 +22,15 @@ export interface Counters {
 }
 
 export async function readCounters(node: LiveNode): Promise<Counters> {
-  const [counts, info] = await Promise.all([
-    readSlotMetric(node, "command-count"),
-    node.text("INFO", "stats"),
-  ]);
+  const [counts, info] = await Promise.all([readSlotMetric(node, "command-count"), readInfo(node, "stats")]);
   const values = counts ?? (await readSlotMetric(node, "cpu-usec"));
   if (values === undefined) throw new OperatorError(`${node.address} has stopped reporting slot statistics`);
-  const fields = infoFields(info);
   return {
     metric: counts === undefined ? "cpu-usec" : "command-count",
     values,
     bytesIn: counts === undefined ? await readSlotMetric(node, "network-bytes-in") : undefined,
-    totalCommands: Number(fields.get("total_commands_processed") ?? 0),
-    totalConnections: Number(fields.get("total_connections_received") ?? 0),
+    totalCommands: numberIn(info, "total_commands_processed"),
+    totalConnections: numberIn(info, "total_connections_received"),
   };
 }
 

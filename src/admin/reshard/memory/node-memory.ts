@@ -1,5 +1,6 @@
 // Reads how much memory a slotmesh, Redis or Valkey node uses and has left.
-import { infoFields } from "../../../resp/info-fields.ts";
+import { readInfo, type Requester } from "../../../client/info.ts";
+import { attributesIn, type Info, numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
 
@@ -22,23 +23,24 @@ export interface NodeMemory {
 }
 
 /** A node that denies INFO counts as unlimited. */
-export async function readMemory(node: Pick<LiveNode, "text">): Promise<NodeMemory> {
-  const read = async (section: string): Promise<string> =>
-    (await node.text("INFO", section).catch(ignoreErrorReply)) ?? "";
-  const fields = infoFields(await read("memory"));
-  const number = (name: string): number => Number(fields.get(name)) || 0;
+export async function readMemory(node: Requester): Promise<NodeMemory> {
+  const read = (section: string): Promise<Info | undefined> =>
+    readInfo(node, section).catch(ignoreErrorReply);
+  const fields = await read("memory");
+  const number = (name: string): number => numberIn(fields, name);
   const usedBytes = number("used_memory") - number("mem_not_counted_for_evict");
-  const isSlotmesh = fields.get("mem_allocator") === "slotmesh-wasm";
+  const isSlotmesh = fields?.get("mem_allocator") === "slotmesh-wasm";
   const addressSpaceBytes = isSlotmesh ? ADDRESS_SPACE_BYTES : Infinity;
-  const [scope] = (fields.get("maxmemory_policy") ?? "").split("-");
+  const [scope] = (fields?.get("maxmemory_policy") ?? "").split("-");
   // An empty node may receive keys that expire.
   const canEvict =
-    scope === "allkeys" || (scope === "volatile" && !/^db0:.*,expires=0,/m.test(await read("keyspace")));
+    scope === "allkeys" ||
+    (scope === "volatile" && attributesIn(await read("keyspace"), "db0").get("expires") !== "0");
   return {
     usedBytes,
     datasetBytes: number("used_memory_dataset"),
     maxmemoryBytes: number("maxmemory") || Infinity,
-    ceilingBytes: fields.has("memory_headroom") ? usedBytes + number("memory_headroom") : addressSpaceBytes,
+    ceilingBytes: fields?.has("memory_headroom") ? usedBytes + number("memory_headroom") : addressSpaceBytes,
     ceilingSetting: number("memory_ceiling") || addressSpaceBytes,
     isSlotmesh,
     canEvict,

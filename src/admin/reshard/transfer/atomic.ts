@@ -1,27 +1,19 @@
 // Runs one atomic slot migration. The masters transfer the data; this code only starts the migration and polls
 // its status, so an interrupted command leaves nothing to repair.
 import { rangesOf, rangeWords } from "../../../cluster/bus/slot-bitmap.ts";
-import { pause } from "../../../io/clock.ts";
+import { backoff, pollUntil } from "../../../io/time/polling.ts";
 import { isLoadingError, type LiveNode } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { activeTasksOf, exportsIn, type Job, jobsIn, MAX_IMPORT_RETRIES, tasksIn } from "../jobs.ts";
 import type { Pair } from "./dialect.ts";
 
-const FIRST_POLL_MS = 5;
-const MAX_POLL_MS = 200;
+const JOB_WAIT = { intervalMs: backoff(5, 1.5, 200) };
 
 /** The slots were not transferred. The message is the reason, without the slots and the nodes. */
 export class IncompleteMigration extends OperatorError {}
 
 /** Receives the number of keys that a running migration has sent, which is 0 if the server does not report it. */
 export type OnProgress = (keysSent: number) => void;
-
-async function pollUntil(isDone: () => Promise<boolean>): Promise<void> {
-  for (let waitMs = FIRST_POLL_MS; ; waitMs = Math.min(waitMs * 1.5, MAX_POLL_MS)) {
-    await pause(waitMs);
-    if (await isDone()) return;
-  }
-}
 
 /** Migrates with CLUSTER MIGRATESLOTS, between two slotmesh nodes or two Valkey nodes. */
 export async function exportSlots(
@@ -46,7 +38,7 @@ export async function exportSlots(
     if (job?.state !== "active") throw new IncompleteMigration(await exportFailure(job, target.node));
     onProgress(job.keysSent ?? 0);
     return false;
-  });
+  }, JOB_WAIT);
 }
 
 async function exportFailure(job: Job | undefined, target: LiveNode): Promise<string> {
@@ -80,7 +72,7 @@ export async function importSlots(
     }
     onProgress(0);
     return false;
-  });
+  }, JOB_WAIT);
   // The source runs one task at a time, and ends this one when it learns of the new owner.
-  await pollUntil(async () => (await activeTasksOf(source.node)).every(({ name }) => name !== id));
+  await pollUntil(async () => (await activeTasksOf(source.node)).every(({ name }) => name !== id), JOB_WAIT);
 }

@@ -1,5 +1,7 @@
 // Determines how two masters can exchange slots. slotmesh, Valkey and Redis each have their own protocol for
 // atomic migration, so unlike servers move slots key by key.
+import { readInfo } from "../../../client/info.ts";
+import { releaseIn } from "../../../resp/info-fields.ts";
 import { ignoreErrorReply, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 
@@ -44,6 +46,5 @@ export async function askIfSupported(
 }
 
 export async function isValkey(node: LiveNode): Promise<boolean> {
-  const info = await node.text("INFO", "server").catch(ignoreErrorReply);
-  return info?.includes("\nvalkey_version:") === true;
+  return releaseIn(await readInfo(node, "server").catch(ignoreErrorReply)).product === "Valkey";
 }

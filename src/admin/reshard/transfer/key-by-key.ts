@@ -7,7 +7,7 @@
 // Each step is pipelined for the whole group. After a failure, only a slot with keys on both nodes stays open.
 // Clients still reach all of its keys, and moving the slot again continues with step 2.
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
-import { monotonicMs, pause } from "../../../io/clock.ts";
+import { pollUntil } from "../../../io/time/polling.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import { isLoadingError, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
 import { viewOf } from "../../node-view.ts";
@@ -24,8 +24,7 @@ import { isOpenBetween, isTakenBy, readSlotStates, type SlotStates } from "./ope
  */
 export const MAX_GROUP = { slots: 32, keys: 1000 } as const;
 export const MAY_BE_OPEN = "Some of these slots may still be open, with keys that clients cannot reach.";
-const EPOCH_TIMEOUT_MS = 30_000;
-const POLL_INTERVAL_MS = 20;
+const EPOCH_WAIT = { intervalMs: 20, timeoutMs: 30_000 };
 
 const countKeys = async (node: LiveNode, slot: number): Promise<number> =>
   Number(await node.ask("CLUSTER", "COUNTKEYSINSLOT", slot));
@@ -134,19 +133,17 @@ export class KeyByKeyMigration {
    * Waits until the target knows the source's configEpoch, so that it claims the slots with a greater one.
    * Otherwise the source's next heartbeat would win the slots back, and the target would delete their keys.
    */
-  async #untilEpochKnown(): Promise<[source: SlotStates, target: SlotStates]> {
-    const deadlineMs = monotonicMs() + EPOCH_TIMEOUT_MS;
-    for (;;) {
+  async #untilEpochKnown(): Promise<readonly [source: SlotStates, target: SlotStates]> {
+    const states = await pollUntil(async () => {
       const [source, target] = await this.#readStates();
       const { id, configEpoch, masterId } = source.view.myself;
       const { myself, nodes } = target.view;
       const isKnown = nodes.some((line) => line.id === id && line.configEpoch === configEpoch);
       const isCollision = configEpoch !== 0 && configEpoch === myself.configEpoch;
-      if ((isKnown && !isCollision) || masterId !== undefined) return [source, target];
-      if (monotonicMs() > deadlineMs)
-        throw new OperatorError("the target has not learned the source's configEpoch: check the cluster bus");
-      await pause(POLL_INTERVAL_MS);
-    }
+      return ((isKnown && !isCollision) || masterId !== undefined) && ([source, target] as const);
+    }, EPOCH_WAIT);
+    if (states !== undefined) return states;
+    throw new OperatorError("the target has not learned the source's configEpoch: check the cluster bus");
   }
 
   async #closeOnSource(slots: readonly number[]): Promise<void> {

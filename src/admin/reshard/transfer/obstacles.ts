@@ -6,11 +6,12 @@ import {
   RDB_VERSION_SHARED,
   RDB_VERSION_VALKEY,
 } from "../../../../assembly/rdb/format.ts";
+import { readInfo } from "../../../client/info.ts";
 import { type ModuleType, MODULE_TYPES } from "../../../rdb/module-types.ts";
 import { payloadVersion } from "../../../rdb/payload.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
-import { infoFields, otherDatabasesIn } from "../../../resp/info-fields.ts";
+import { attributesIn, otherDatabasesIn } from "../../../resp/info-fields.ts";
 import { count } from "../../counts.ts";
 import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
 import { readSettings } from "../../settings/node-settings.ts";
@@ -37,8 +38,8 @@ export async function findObstacle(
   keys: Float64Array,
 ): Promise<string | undefined> {
   const [source, target] = [pair.source.node, pair.target.node];
-  const keyspace = (await source.text("INFO", "keyspace").catch(ignoreErrorReply)) ?? "";
-  const [database] = otherDatabasesIn(infoFields(keyspace));
+  const keyspace = await readInfo(source, "keyspace").catch(ignoreErrorReply);
+  const [database] = otherDatabasesIn(keyspace);
   if (database !== undefined)
     return `${source.address} has keys in database ${database}, and only database 0 moves key by key.`;
   const used = slots.filter((slot) => keys[slot]! > 0);
@@ -63,7 +64,7 @@ export async function findObstacle(
     missing.length > 0 ? await search(unsupportedType(source, target, missing)) : undefined;
   if (typeObstacle !== undefined) return typeObstacle;
   const lacksFieldExpiry = readable !== undefined && readable < RDB_VERSION_FIELD_EXPIRY;
-  return lacksFieldExpiry && !/\bsubexpiry=0\b/.test(keyspace)
+  return lacksFieldExpiry && attributesIn(keyspace, "db0").get("subexpiry") !== "0"
     ? await search(expiringFields(source, target))
     : undefined;
 }
@@ -78,8 +79,8 @@ export async function missingReplicas(
   expected = 0,
 ): Promise<string | undefined> {
   const settings = await readSettings(node, ...names).catch(ignoreErrorReply);
-  const info = infoFields((await node.text("INFO", "replication").catch(ignoreErrorReply)) ?? "");
-  const connected = Math.max(expected, Number(info.get("connected_slaves") ?? Infinity));
+  const info = await readInfo(node, "replication").catch(ignoreErrorReply);
+  const connected = Math.max(expected, Number(info?.get("connected_slaves") ?? Infinity));
   const name = names.find((each) => Number(settings?.get(each)) > connected);
   return (
     name &&

@@ -1,6 +1,8 @@
 // Waits for the migrations that are running in a cluster, and finds the key-by-key migrations that were
 // interrupted.
+import { readInfo } from "../../../client/info.ts";
 import { monotonicMs } from "../../../io/clock.ts";
+import { attributesIn } from "../../../resp/info-fields.ts";
 import type { Dialogue } from "../../dialogue.ts";
 import { ignoreErrorReply, isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
 import type { NodeView } from "../../node-view.ts";
@@ -61,8 +63,8 @@ export async function untilNoMigrations(
 async function progressSignature(cluster: LiveCluster, states: readonly SlotStates[]): Promise<string> {
   const open = states.map(({ view }) => view.myself).filter(({ openSlots }) => openSlots.length > 0);
   const parts = open.map(async ({ id, openSlots }) => {
-    const stats = await cluster.node(id).text("INFO", "commandstats").catch(ignoreErrorReply);
-    return [id, ...openSlots, /^cmdstat_migrate:calls=\d+/m.exec(stats ?? "")?.[0]].join(" ");
+    const stats = await readInfo(cluster.node(id), "commandstats").catch(ignoreErrorReply);
+    return [id, ...openSlots, attributesIn(stats, "cmdstat_migrate").get("calls")].join(" ");
   });
   return (await Promise.all(parts)).toSorted().join();
 }

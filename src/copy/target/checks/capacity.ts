@@ -65,7 +65,7 @@ export async function checkCapacity(
 ): Promise<string[]> {
   const rooms = await Promise.all(
     masters.map(async (master) => {
-      const memory = await readMemory({ text: async (...request) => String(await master.ask(...request)) });
+      const memory = await readMemory(master);
       const limitBytes = Math.min(memory.maxmemoryBytes, memory.ceilingBytes);
       const freeBytes = Math.max(0, limitBytes - memory.usedBytes);
       // After FLUSHALL, the old keys may still be waiting to be freed, so the data set never counts as occupied.
