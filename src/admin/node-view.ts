@@ -1,6 +1,7 @@
 // Parses the output of CLUSTER NODES into a view (one node's knowledge of the cluster topology), and checks
 // and compares views.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
+import type { Address } from "../client/address.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { printableLine } from "../resp/printable.ts";
@@ -34,6 +35,18 @@ export interface NodeView {
   /** All known nodes, including `myself`. */
   readonly nodes: readonly NodeLine[];
 }
+
+/** A node, and its own view. */
+export interface NodeReport {
+  /** The IP address and the port at which the node has answered. */
+  readonly address: Address;
+  readonly view: NodeView;
+}
+
+export const idOf = ({ view }: NodeReport): string => view.myself.id;
+
+export const knows = ({ view }: NodeReport, other: NodeReport): boolean =>
+  view.nodes.some(({ id }) => id === idOf(other));
 
 /**
  * Valkey misreads the internal secret of a Redis 8 node as that node's address. CLUSTER NODES then shows its 40
@@ -104,6 +117,10 @@ export function splitSlots(masters: number): SlotRange[] {
 export function isBlank({ myself, nodes }: NodeView): boolean {
   return nodes.length === 1 && myself.slots.length === 0 && myself.configEpoch === 0;
 }
+
+/** True if the node has neither slots nor a master. */
+export const hasNoRole = ({ masterId, slots }: NodeLine): boolean =>
+  masterId === undefined && slots.length === 0;
 
 const UNHEALTHY_FLAGS = ["fail", "fail?", "handshake", "noaddr"];
 

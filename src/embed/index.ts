@@ -7,7 +7,7 @@
 //   await cluster.stop();
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink, withLinks } from "../client/command-link.ts";
-import { join } from "../launch/join.ts";
+import { join, type JoinOptions } from "../launch/join.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
 import { checkTricksSetting } from "../io/runtime-tricks.ts";
 import { StartError } from "../io/serving/start-error.ts";
@@ -109,7 +109,7 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
     const shared = { ...options, certificates: await certificatesFor(options, dir) };
     const started = await startMembers(dirs, masters, shared);
     nodes.push(...started.nodes);
-    await untilJoined(started, { masters, replicas, timeoutMs });
+    await untilJoined(started, { masters, timeoutMs });
     const found = nodes.filter(({ cluster }) => cluster.isMaster).length;
     if (found !== masters && !started.areNew && (options.masters ?? options.replicas) !== undefined)
       warn(
@@ -161,10 +161,7 @@ async function closeAll(nodes: readonly EmbeddedNode[], dir: string | undefined)
   await untilStopped(problems);
 }
 
-async function untilJoined(
-  { nodes, areNew }: Members,
-  shape: { masters: number; replicas: number; timeoutMs: number },
-): Promise<void> {
+async function untilJoined({ nodes, areNew }: Members, shape: JoinOptions): Promise<void> {
   if (areNew) return untilHealthy(nodes, shape.timeoutMs);
   const openings = nodes.map(({ target }) => CommandLink.open(target, shape.timeoutMs));
   await withLinks(openings, (links) => join(links, shape));

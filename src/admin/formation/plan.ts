@@ -5,25 +5,34 @@
 // 2. The nodes meet.
 // 3. The replicas attach to their masters, and sync.
 // 4. The masters get their slots. This comes last, so that no slot accepts a write without its replicas.
+//
+// A local cluster has no clients yet, so launch/join.ts sends the same requests in a faster order.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { rangesOf, rangeWords, type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
-import { countSlots, isBlank, type NodeLine, type NodeView, splitSlots } from "../node-view.ts";
+import {
+  countSlots,
+  hasNoRole,
+  idOf,
+  isBlank,
+  type NodeLine,
+  type NodeReport,
+  type NodeView,
+  splitSlots,
+} from "../node-view.ts";
 import { layoutCluster } from "../placement/layout.ts";
+import { ownersOf } from "../slot-owners.ts";
 
-export interface Candidate {
-  /** The IP address and the port at which the other nodes reach the node. */
-  readonly address: Address;
+export interface Candidate extends NodeReport {
   readonly domain: string;
-  readonly view: NodeView;
   readonly hasKeys: boolean;
   /** True if the node is a replica whose link to its master is up. */
   readonly isLinked: boolean;
 }
 
-export interface PlannedShard {
-  readonly master: Candidate;
-  readonly replicas: readonly Candidate[];
+export interface PlannedShard<Node = Candidate> {
+  readonly master: Node;
+  readonly replicas: readonly Node[];
   readonly slots: SlotRange;
 }
 
@@ -40,7 +49,6 @@ export type FormationStage =
   | { readonly kind: "done" };
 
 const nameOf = ({ address }: Candidate): string => addressText(address);
-const idOf = ({ view }: Candidate): string => view.myself.id;
 
 /** The result depends only on the addresses and the domains. It is empty if there are too few nodes. */
 export function planShards(candidates: readonly Candidate[], replicas: number): PlannedShard[] {
@@ -59,11 +67,21 @@ export function planShards(candidates: readonly Candidate[], replicas: number): 
   }));
 }
 
+/** The layout on one machine: the first nodes are the masters, and the others replicate them round-robin. */
+export function planLocalShards<Node>(nodes: readonly Node[], masters: number): PlannedShard<Node>[] {
+  const ranges = splitSlots(masters);
+  return nodes.slice(0, masters).map((master, i) => ({
+    master,
+    replicas: nodes.slice(masters).filter((_, j) => j % masters === i),
+    slots: ranges[i]!,
+  }));
+}
+
 export function nextStage(candidates: readonly Candidate[], shards: readonly PlannedShard[]): FormationStage {
   const reason = findConflict(candidates, shards);
   if (reason !== undefined) return { kind: "conflict", reason };
   const ordered = candidates.toSorted((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
-  return setEpochs(ordered) ?? meet(ordered) ?? attach(ordered, shards) ?? assign(ordered, shards);
+  return send(epochRequests(ordered)) ?? meet(ordered) ?? attach(ordered, shards) ?? assign(ordered, shards);
 }
 
 function findConflict(candidates: readonly Candidate[], shards: readonly PlannedShard[]): string | undefined {
@@ -73,9 +91,7 @@ function findConflict(candidates: readonly Candidate[], shards: readonly Planned
     shards.flatMap(({ master, replicas }) => replicas.map((r) => [idOf(r), idOf(master)])),
   );
   for (const candidate of candidates) {
-    const { myself } = candidate.view;
-    if (candidate.hasKeys && myself.slots.length === 0 && myself.masterId === undefined)
-      return `${nameOf(candidate)} contains keys`;
+    if (candidate.hasKeys && hasNoRole(candidate.view.myself)) return `${nameOf(candidate)} contains keys`;
     for (const { id, slots, masterId } of knownTo(candidate)) {
       const node = byId.get(id);
       const range = ranges.get(id);
@@ -96,10 +112,37 @@ const isSameRange = ([first, ...others]: readonly SlotRange[], { start, end }: S
 const knownTo = ({ view }: Candidate): NodeLine[] =>
   view.nodes.filter(({ flags }) => !flags.has("handshake"));
 
-const requestFor = ({ address }: Candidate, ...words: Request["words"]): Request => ({
+const requestFor = ({ address }: NodeReport, ...words: Request["words"]): Request => ({
   address,
   words: ["CLUSTER", ...words],
 });
+
+export const epochRequests = (nodes: readonly NodeReport[]): Request[] =>
+  nodes.flatMap((node, i) => (isBlank(node.view) ? requestFor(node, "SET-CONFIG-EPOCH", i + 1) : []));
+
+export const meetRequest = (from: NodeReport, { address, view }: NodeReport): Request =>
+  requestFor(from, "MEET", address.host, address.port, view.myself.busPort);
+
+/** Attaches each planned replica that has no role yet. A planned master may have become a replica itself. */
+export const replicaRequests = (shards: readonly PlannedShard<NodeReport>[]): Request[] =>
+  shards.flatMap(({ master, replicas }) =>
+    replicas
+      .filter(({ view }) => hasNoRole(view.myself))
+      .map((replica) => requestFor(replica, "REPLICATE", master.view.myself.masterId ?? idOf(master))),
+  );
+
+/** Gives each planned master the slots of its range that none of the `owners` has. */
+export function slotRequests(
+  shards: readonly PlannedShard<NodeReport>[],
+  owners: readonly NodeLine[],
+): Request[] {
+  const ownerIds = ownersOf(owners);
+  return shards.flatMap(({ master, slots }) => {
+    const free = rangesOf(slotsIn([slots]).filter((slot) => ownerIds[slot] === undefined));
+    const isMaster = master.view.myself.masterId === undefined;
+    return isMaster && free.length > 0 ? requestFor(master, "ADDSLOTSRANGE", ...rangeWords(free)) : [];
+  });
+}
 
 const send = (requests: readonly Request[]): FormationStage | undefined =>
   requests.length === 0 ? undefined : { kind: "send", requests };
@@ -107,23 +150,14 @@ const send = (requests: readonly Request[]): FormationStage | undefined =>
 const waitFor = (candidate: Candidate | undefined, reason: string): FormationStage | undefined =>
   candidate && { kind: "wait", reason: `${nameOf(candidate)} ${reason}` };
 
-const setEpochs = (candidates: readonly Candidate[]): FormationStage | undefined =>
-  send(
-    candidates.flatMap((each, i) => (isBlank(each.view) ? requestFor(each, "SET-CONFIG-EPOCH", i + 1) : [])),
-  );
-
 /** The first node meets all others, and gossip introduces those to each other. */
 function meet(candidates: readonly Candidate[]): FormationStage | undefined {
   const [first, ...others] = candidates as readonly [Candidate, ...Candidate[]];
-  const lineIn = (viewer: Candidate, node: Candidate): NodeLine | undefined =>
-    viewer.view.nodes.find(({ id }) => id === idOf(node));
-  const hasAddress = (viewer: Candidate, node: Candidate): boolean =>
-    lineIn(viewer, node)?.connected === true;
-  const meeting = (from: Candidate, { address, view }: Candidate): Request =>
-    requestFor(from, "MEET", address.host, address.port, view.myself.busPort);
+  const hasAddress = ({ view }: Candidate, node: Candidate): boolean =>
+    view.nodes.some(({ id, connected }) => id === idOf(node) && connected);
   const requests = others.flatMap((node) => {
-    if (!hasAddress(first, node)) return meeting(first, node);
-    return hasAddress(node, first) ? [] : meeting(node, first);
+    if (!hasAddress(first, node)) return meetRequest(first, node);
+    return hasAddress(node, first) ? [] : meetRequest(node, first);
   });
   const behind = candidates.find((each) => knownTo(each).length < candidates.length);
   return send(requests) ?? waitFor(behind, "does not know all other nodes yet");
@@ -133,11 +167,6 @@ function attach(
   candidates: readonly Candidate[],
   shards: readonly PlannedShard[],
 ): FormationStage | undefined {
-  const requests = shards.flatMap(({ master, replicas }) =>
-    replicas
-      .filter(({ view }) => view.myself.masterId === undefined)
-      .map((replica) => requestFor(replica, "REPLICATE", idOf(master))),
-  );
   const replicas = shards.flatMap((shard) => shard.replicas);
   const countReplicas = ({ view }: Candidate): number =>
     view.nodes.filter(({ masterId }) => masterId !== undefined).length;
@@ -149,7 +178,7 @@ function attach(
     ),
   );
   return (
-    send(requests) ??
+    send(replicaRequests(shards)) ??
     waitFor(misplaced?.master, "is known to its replica by another address: set its cluster-announce-ip") ??
     waitFor(
       replicas.find(({ isLinked }) => !isLinked),
@@ -163,9 +192,10 @@ function attach(
 }
 
 function assign(candidates: readonly Candidate[], shards: readonly PlannedShard[]): FormationStage {
-  const requests = shards
-    .filter(({ master }) => master.view.myself.slots.length === 0)
-    .map(({ master, slots }) => requestFor(master, "ADDSLOTSRANGE", slots.start, slots.end));
+  const requests = slotRequests(
+    shards,
+    candidates.map(({ view }) => view.myself),
+  );
   const behind = candidates.find(({ view }) => !coversAllSlots(view));
   return send(requests) ?? waitFor(behind, "does not know all slot owners yet") ?? { kind: "done" };
 }

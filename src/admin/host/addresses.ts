@@ -2,8 +2,7 @@
 // an address change by themselves. This also recovers hosts that are listed by IP address.
 import { isIpAddress } from "../../cluster/ip-address.ts";
 import type { Request } from "../formation/plan.ts";
-import { isUnreachable, type NodeLine } from "../node-view.ts";
-import { idOf, knows, type NodeReport } from "./survey.ts";
+import { idOf, isUnreachable, knows, type NodeLine, type NodeReport } from "../node-view.ts";
 
 export function meetingOf(from: NodeReport, { address, view }: NodeReport): Request {
   const { ip, busPort } = view.myself;

@@ -5,6 +5,7 @@ import type { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
+import { idOf, type NodeReport } from "../node-view.ts";
 import { handOverFailing } from "./handover.ts";
 import { addressesOf, type HostLog, type HostSettings, type RecordStore } from "./host.ts";
 import { Membership } from "./membership.ts";
@@ -12,7 +13,7 @@ import { checkNode, type NodeCheck } from "./node-check.ts";
 import { HostRepair } from "./repair.ts";
 import { RepairSchedule } from "./repair-schedule.ts";
 import type { SharedState } from "./shared-state.ts";
-import { idOf, type Network, type NodeReport } from "./survey.ts";
+import type { Network } from "./survey.ts";
 
 const IDLE_INTERVAL_MS = 1000;
 /** The interval while something is about to change. It grows to the idle interval if nothing does. */

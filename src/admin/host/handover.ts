@@ -9,12 +9,12 @@ import { promote } from "../failover.ts";
 import { infoAt } from "../formation/candidates.ts";
 import { type Health, isInSync, isLasting, type ProblemKind } from "../health/health.ts";
 import { healthAt } from "../health/measure.ts";
-import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
+import { idOf, isUnreachable, type NodeLine, type NodeReport, type NodeView } from "../node-view.ts";
 import { planHandover } from "../placement/handover.ts";
 import { placeNodes, zonesIn } from "../placement/survey.ts";
 import { addressesOf, type HostLog, type HostSettings } from "./host.ts";
 import { readState } from "./shared-state.ts";
-import { idOf, type NodeReport, tryReport } from "./survey.ts";
+import { tryReport } from "./survey.ts";
 
 /** No further failover starts after this time. */
 const HANDOVER_TIMEOUT_MS = 20_000;

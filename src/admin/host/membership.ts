@@ -6,22 +6,13 @@ import type { Ask } from "../../client/link-pool.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import { sendAll } from "../formation/candidates.ts";
 import { coversAllSlots } from "../formation/plan.ts";
-import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
+import { idOf, isUnreachable, knows, type NodeLine, type NodeReport, type NodeView } from "../node-view.ts";
 import { canAnnounce, meetingOf, planAddressRepair } from "./addresses.ts";
 import { advanceFounding, initialReplicas, MEETING } from "./founding.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
 import { findPredecessors, findUnlistedLostHost, planForgetting } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
-import {
-  idOf,
-  knows,
-  type Network,
-  type NodeReport,
-  type PeerReport,
-  seesSlots,
-  survey,
-  type HostSurvey,
-} from "./survey.ts";
+import { type Network, type PeerReport, seesSlots, survey, type HostSurvey } from "./survey.ts";
 
 /** A member queries this many peers in a step, in rotation. */
 const PEERS_PER_STEP = 5;

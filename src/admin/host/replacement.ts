@@ -1,8 +1,8 @@
 // Decides which nodes an empty host replaces.
 import type { Request } from "../formation/plan.ts";
-import { isUnreachable, type NodeLine, type NodeView } from "../node-view.ts";
+import { idOf, isUnreachable, knows, type NodeLine, type NodeReport, type NodeView } from "../node-view.ts";
 import type { HostSettings } from "./host.ts";
-import { idOf, knows, type NodeReport, type HostSurvey } from "./survey.ts";
+import type { HostSurvey } from "./survey.ts";
 
 /**
  * Returns the unreachable nodes that had this host's hostname or address.

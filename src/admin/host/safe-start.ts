@@ -3,9 +3,9 @@
 import { type Address, addressText } from "../../client/address.ts";
 import { keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import { infoAt, sendAll } from "../formation/candidates.ts";
-import type { NodeLine, NodeView } from "../node-view.ts";
+import type { NodeLine, NodeReport, NodeView } from "../node-view.ts";
 import type { HostSettings } from "./host.ts";
-import { type Network, type NodeReport, survey, tryReport } from "./survey.ts";
+import { type Network, survey, tryReport } from "./survey.ts";
 
 /** After this long without an election, the replica takes over without votes. */
 const ELECTION_TIMEOUT_MS = 6000;

@@ -3,7 +3,7 @@ import type { Address } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { viewAt } from "../formation/candidates.ts";
-import type { NodeView } from "../node-view.ts";
+import { idOf, type NodeReport } from "../node-view.ts";
 import { addressesOf, type HostSettings } from "./host.ts";
 import { type HostState, readState } from "./shared-state.ts";
 
@@ -11,12 +11,6 @@ export interface Network {
   readonly ask: Ask;
   /** Returns the IP address of a name, or undefined if the lookup fails. */
   resolve(name: string): Promise<string | undefined>;
-}
-
-export interface NodeReport {
-  /** The IP address and the port at which the node has answered. */
-  readonly address: Address;
-  readonly view: NodeView;
 }
 
 export interface PeerReport extends NodeReport {
@@ -42,11 +36,6 @@ export interface HostSurvey {
   /** This host's entry in the list of peers. */
   readonly self: PeerReport | undefined;
 }
-
-export const idOf = ({ view }: NodeReport): string => view.myself.id;
-
-export const knows = ({ view }: NodeReport, other: NodeReport): boolean =>
-  view.nodes.some(({ id }) => id === idOf(other));
 
 export const seesSlots = ({ view }: NodeReport): boolean => view.nodes.some(({ slots }) => slots.length > 0);
 

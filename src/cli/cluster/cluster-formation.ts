@@ -32,8 +32,8 @@ export class ClusterFormation implements Formation {
   }
 
   async untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready> {
-    const { masters, replicas, ports } = this.plan;
-    const { view, externalNodes, created } = await join(links, { masters, replicas, timeoutMs });
+    const { masters, ports } = this.plan;
+    const { view, externalNodes, created } = await join(links, { masters, timeoutMs });
     const managed = view.nodes.filter((node) => !externalNodes.includes(node));
     const unreachable = externalNodes.filter(isUnreachable).map(({ ip, port }) => `${ip}:${port}`);
     return {

@@ -156,7 +156,7 @@ async function startPair(start: (flags: Flags) => Promise<Server>): Promise<Pair
   const target = ({ port }: Server) => ({ host: "127.0.0.1", port });
   const links = await Promise.all([master, replica].map((server) => CommandLink.open(target(server), 5000)));
   try {
-    await join(links, { masters: 1, replicas: 1, timeoutMs: 30_000 });
+    await join(links, { masters: 1, timeoutMs: 30_000 });
     await links[0]!.text("SET", "a", "b");
     expect(await links[0]!.ask("WAIT", 1, 30_000)).toBe(1);
     // The full sync may have included the first write. This one makes the replica's offset non-zero.

@@ -43,8 +43,7 @@ export class MigrationCluster {
       started.map(({ port }) => CommandLink.open({ host: "127.0.0.1", port }, 5000)),
     );
     try {
-      const replicas = names.length > 2 ? 1 : 0;
-      await join(links, { masters: 2, replicas, timeoutMs: JOIN_MS });
+      await join(links, { masters: 2, timeoutMs: JOIN_MS });
       const ids = await Promise.all(links.map((link) => link.text("CLUSTER", "MYID")));
       const clients = await Promise.all(started.map((server) => server.connect()));
       return new MigrationCluster(

@@ -37,7 +37,7 @@ async function connect(servers: readonly Server[]): Promise<CommandLink[]> {
 test("join forms a cluster from empty nodes, and a second join changes nothing", async () => {
   const servers = await startNodes(4);
   const opened = await connect(servers);
-  const shape = { masters: 2, replicas: 1, timeoutMs: TIMEOUT_MS };
+  const shape = { masters: 2, timeoutMs: TIMEOUT_MS };
   const { view, created } = await join(opened, shape);
   expect(created).toBe(true);
   const byPort = new Map(view.nodes.map((node) => [node.port, node]));
@@ -62,7 +62,7 @@ test("join completes a partly formed cluster", async () => {
   await opened[0]!.text("CLUSTER", "MEET", "127.0.0.1", servers[1]!.port);
   const haveMet = async (): Promise<boolean> => (await nodesOf(servers[1]!.port)).length === 2;
   await eventually(haveMet, "the two nodes know each other");
-  const { view } = await join(opened, { masters: 1, replicas: 2, timeoutMs: TIMEOUT_MS });
+  const { view } = await join(opened, { masters: 1, timeoutMs: TIMEOUT_MS });
   const master = view.nodes.find(({ port }) => port === servers[0]!.port);
   expect(master?.slots).toEqual([{ start: 0, end: 16383 }]);
   expect(view.nodes.filter(({ masterId }) => masterId === master?.id).length).toBe(2);
@@ -70,6 +70,6 @@ test("join completes a partly formed cluster", async () => {
 
 test("join reports the unmet condition on timeout", async () => {
   const opened = await connect(await startNodes(1));
-  const joining = join(opened, { masters: 2, replicas: 0, timeoutMs: 300 });
+  const joining = join(opened, { masters: 2, timeoutMs: 300 });
   await expect(joining).rejects.toThrow(/not ready: .*8192 of 16384 slots/);
 }, 120_000);
