@@ -18,9 +18,9 @@ test("an open slot counts as interrupted only after another tool has stopped sen
   let migrateCalls = 0;
   const node = (id: "a" | "b") => ({
     id,
-    ask: async () => [],
-    async text(command: string) {
-      if (command === "CLUSTER") return VIEWS[id];
+    text: async () => VIEWS[id],
+    async ask(command: string) {
+      if (command === "CLUSTER") return [];
       if (id === "b") return "";
       migrateCalls = Math.min(migrateCalls + 1, 15);
       return `cmdstat_migrate:calls=${migrateCalls},usec=1\r\n`;
