@@ -1,4 +1,5 @@
 // Suggests the command-line flag that fixes a failed connection attempt.
+import { OperatorError } from "../client/errors.ts";
 import type { Target } from "../client/resp-client.ts";
 import { byteText } from "../resp/byte-text.ts";
 
@@ -7,6 +8,12 @@ export function connectionHint(message: string, target: Target): string {
   const hint = hintFor(message, target);
   if (target.role !== "source") return hint;
   return hint.replaceAll("--", "--source-").replace("REDISCLI_AUTH", "the URL or SLOTMESH_SOURCE_AUTH");
+}
+
+/** Appends the hint to the message of an OperatorError. Returns the error. */
+export function withHint(error: unknown, target: Target): unknown {
+  if (error instanceof OperatorError) error.message += connectionHint(error.message, target);
+  return error;
 }
 
 /** A variable that is filled from a file often ends in a line break. */

@@ -1,17 +1,16 @@
 // A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
 // per node, waits for the nodes to agree about the topology, and resolves the node names that users type. A
 // view is one node's parsed CLUSTER NODES reply.
+import { isErrorReply } from "../client/errors.ts";
 import { resolveHost } from "../io/dns.ts";
 import { monotonicMs, nowMs, pause } from "../io/clock.ts";
-import { reasonOf } from "../io/reason.ts";
 import type { Part } from "../resp/encode.ts";
-import { ReplyError } from "../resp/errors.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
-import { CommandLink, ReplyTimeout } from "../client/command-link.ts";
+import { CommandLink } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
 import { type NodeLine, type NodeView, signatureOf, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
-import { connectionHint } from "./connection-hints.ts";
+import { withHint } from "./connection-hints.ts";
 import { redisCliFor } from "./redis-cli.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
@@ -22,68 +21,26 @@ const AGREEMENT_TIMEOUT_MS = 30_000;
 const ASK_ONCE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 50;
 
-export class NodeReplyError extends OperatorError {
-  constructor(
-    where: string,
-    request: string,
-    readonly reply: string,
-  ) {
-    super(`${where} rejected ${request}: ${reply}`);
-  }
-}
+export { errorReplyOf, ignoreErrorReply, ignoreNodeFailure, NodeReplyError } from "../client/errors.ts";
 
-export const isLoadingError = (error: unknown): boolean =>
-  error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
+export const isLoadingError = (error: unknown): boolean => isErrorReply(error, "LOADING ");
 
-/** A rejection handler for an optional request, which a node may not know or may deny to the user. */
-export function ignoreErrorReply(error: unknown): undefined {
-  if (error instanceof NodeReplyError) return undefined;
-  throw error;
-}
-
-/** Like `ignoreErrorReply`, but also ignores a failed connection. */
-export function ignoreNodeFailure(error: unknown): undefined {
-  if (error instanceof OperatorError) return undefined;
-  throw error;
-}
-
-/** Converts the error of a failed request to an OperatorError that names the node. */
-function failureOf(error: unknown, { host, port }: Target, request: string): OperatorError {
-  if (error instanceof ReplyError) return new NodeReplyError(`${host}:${port}`, request, error.message);
-  return new OperatorError(`${host}:${port}: ${reasonOf(error)}`, { cause: error });
-}
-
-export class LiveNode {
+/** A link to a member of a cluster. */
+export class LiveNode extends CommandLink {
   /** The node's view of the cluster when the connection was opened. */
   initialView!: NodeView;
-
-  private constructor(
-    private link: CommandLink,
-    readonly replyTimeoutMs: number,
-  ) {}
+  declare readonly replyTimeoutMs: number;
 
   /** Connects and reads the node's view. Rejects with an OperatorError if either step fails. */
-  static async open(target: Target, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
+  static override async open(target: Target, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
+    const node = new LiveNode(target, Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs), replyTimeoutMs);
     try {
-      return await LiveNode.#open(target, replyTimeoutMs);
-    } catch (error) {
-      if (error instanceof OperatorError) error.message += connectionHint(error.message, target);
-      throw error;
-    }
-  }
-
-  static async #open(target: Target, replyTimeoutMs: number): Promise<LiveNode> {
-    const connectTimeoutMs = Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs);
-    const link = await CommandLink.open(target, connectTimeoutMs, replyTimeoutMs).catch((error: unknown) => {
-      throw failureOf(error, target, "AUTH");
-    });
-    const node = new LiveNode(link, replyTimeoutMs);
-    try {
+      await node.opened;
       node.initialView = await viewOf(node);
       return node;
     } catch (error) {
-      link.close();
-      throw error;
+      node.close();
+      throw withHint(error, target);
     }
   }
 
@@ -91,52 +48,12 @@ export class LiveNode {
     return this.initialView.myself.id;
   }
 
-  get target(): Target {
-    return this.link.target;
-  }
-
-  get isClosed(): boolean {
-    return this.link.isClosed;
-  }
-
-  get address(): string {
-    return `${this.target.host}:${this.target.port}`;
-  }
-
-  /** Rejects with a NodeReplyError on an error reply, or with an OperatorError if the connection fails. */
-  ask(...request: readonly Part[]): Promise<ReplyValue> {
-    return this.#explained(this.link.ask(...request), request);
-  }
-
-  /** Like `ask`, but the strings of the reply are byte strings. */
-  askBytes(...request: readonly Part[]): Promise<ReplyValue> {
-    return this.#explained(this.link.askBytes(...request), request);
-  }
-
-  async #explained(reply: Promise<ReplyValue>, request: readonly Part[]): Promise<ReplyValue> {
-    try {
-      return await reply;
-    } catch (error) {
-      if (error instanceof ReplyTimeout)
-        throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);
-      throw failureOf(error, this.target, request.slice(0, 2).join(" "));
-    }
-  }
-
-  async text(...request: readonly Part[]): Promise<string> {
-    return String(await this.ask(...request));
-  }
-
   /** Replaces the connection. A node selects the user of a certificate only when a client connects. */
   async reconnect(): Promise<void> {
-    const { link } = await LiveNode.open(this.target, this.replyTimeoutMs);
-    if (this.isClosed) return link.close();
-    this.link.close();
-    this.link = link;
-  }
-
-  close(): void {
-    this.link.close();
+    const { client } = await LiveNode.open(this.target, this.replyTimeoutMs);
+    if (this.isClosed) return client.close();
+    this.close();
+    this.client = client;
   }
 }
 
@@ -361,10 +278,4 @@ async function nodesAt(nodes: readonly NodeLine[], text: string): Promise<readon
   if (host === "") return there;
   const address = await resolveHost(host);
   return there.filter(({ ip, hostname }) => [host, address].includes(ip) || hostname === host);
-}
-
-/** Returns the text of an error reply, or undefined for any other error. */
-export function errorReplyOf(error: unknown): string | undefined {
-  if (error instanceof NodeReplyError) return error.reply;
-  return error instanceof ReplyError ? error.message : undefined;
 }

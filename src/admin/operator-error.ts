@@ -1,2 +1,1 @@
-/** An expected failure of an operation. Its message is shown to the user without a stack trace. */
-export class OperatorError extends Error {}
+export { OperatorError } from "../client/errors.ts";

@@ -2,7 +2,6 @@
 import type { CommandLink } from "../client/command-link.ts";
 import { type SlotRange, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotMetric } from "../commands/administration.ts";
-import { ReplyError } from "../resp/errors.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 import { NodeReplyError } from "./live-cluster.ts";
 import { ALL_SLOTS } from "./node-view.ts";
@@ -101,5 +100,5 @@ function ignoreUnknownSyntax(error: unknown): undefined {
 }
 
 function isReplyMatching(error: unknown, pattern: RegExp): boolean {
-  return (error instanceof ReplyError || error instanceof NodeReplyError) && pattern.test(error.message);
+  return error instanceof NodeReplyError && pattern.test(error.reply);
 }

@@ -1,81 +1,131 @@
-// A promise interface to RespClient, for the code that starts or administers a cluster.
+// The promise interface to RespClient, for the code that starts, administers, watches or copies a deployment.
+// Requests reject with a NodeReplyError or a ConnectionError (see errors.ts).
 import { nowMs, pause } from "../io/clock.ts";
 import { byteText } from "../resp/byte-text.ts";
+import { joinBytes } from "../resp/copies.ts";
 import type { Part } from "../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../resp/errors.ts";
 import { printableLine } from "../resp/printable.ts";
-import type { ReplyValue } from "../resp/reply-reader.ts";
-import { type ClientOptions, type Failure, RespClient, type Target } from "./resp-client.ts";
+import type { RawReply, ReplyReader, ReplyValue } from "../resp/reply-reader.ts";
+import { RequestWriter } from "../resp/request-writer.ts";
+import { ConnectionError, isErrorReply, NodeReplyError } from "./errors.ts";
+import { type Failure, RespClient, type Target } from "./resp-client.ts";
 
 const QUERY_TIMEOUT_MS = 2000;
 const RETRY_MS = 5;
 
-/** The server did not reply in time. The link is closed. */
-export class ReplyTimeout extends Error {}
+export type Request = readonly Part[];
 
-/** Error replies are printed to a terminal, so they must not contain line breaks or control characters. */
-const replyError = (text: string): ReplyError => new ReplyError(printableLine(text));
+/** All links share one encoder, because each pipeline is encoded and sent in one step. */
+const encoder = new RequestWriter();
 
-function errorOf({ kind, reason, cause }: Failure, { host, port }: Target): unknown {
-  if (kind === "auth") return replyError(withoutArguments(reason));
-  if (kind === "timeout") return new ReplyTimeout(reason);
-  return cause ?? new Error(kind === "closed" ? `${host}:${port} closed the connection` : reason);
+function encodePipeline(requests: readonly Request[]): Uint8Array {
+  encoder.reset();
+  for (const request of requests) {
+    encoder.begin(request.length);
+    for (const part of request)
+      if (part instanceof Uint8Array) encoder.bytes(part);
+      else encoder.text(String(part));
+  }
+  return joinBytes(encoder.take());
 }
 
+/** Names a request in a message. The name omits binary arguments and passwords. */
+export const requestName = ([command, argument]: Request): string =>
+  typeof argument === "string" && command !== "AUTH" ? `${command} ${argument}` : String(command);
+
 export class CommandLink {
-  private constructor(
-    private readonly client: RespClient<ReplyValue>,
-    readonly target: Target,
-  ) {}
+  readonly address: string;
+  /** Resolves when the link is connected and authenticated. Rejects with a NodeReplyError if AUTH is rejected. */
+  readonly opened: Promise<void>;
+  /** Receives the push messages of RESP3. Only `pipeline` and `askRaw` can read replies between them. */
+  onPush: (message: RawReply) => void = () => {};
+  protected client: RespClient<RawReply>;
+  #rejectOpened!: (error: unknown) => void;
+  #failure: Failure | undefined;
 
   /**
-   * Connects, and authenticates if there is a password. Rejects if either step fails or exceeds `timeoutMs`.
-   * @param replyTimeoutMs the timeout of each later request. Default: none.
+   * Starts connecting. Requests wait for the connection.
+   * @param timeoutMs the timeout of connecting, and of AUTH if there is a password
+   * @param replyTimeoutMs the timeout of each request or pipeline, after which the link closes. Default: none.
    */
-  static open(target: Target, timeoutMs: number, replyTimeoutMs?: number): Promise<CommandLink> {
-    return new Promise((resolve, reject) => {
-      const client: RespClient<ReplyValue> = new RespClient(target, {
-        read: (reader) => reader.next(),
-        connectTimeoutMs: timeoutMs,
-        authTimeoutMs: timeoutMs,
-        replyTimeoutMs,
-        connected: () => resolve(new CommandLink(client, target)),
-        closed: (failure) => reject(errorOf(failure, target)),
-      });
+  constructor(
+    readonly target: Target,
+    timeoutMs: number,
+    readonly replyTimeoutMs?: number,
+  ) {
+    this.address = `${target.host}:${target.port}`;
+    let connected!: () => void;
+    this.opened = new Promise((resolve, reject) => ([connected, this.#rejectOpened] = [resolve, reject]));
+    this.opened.catch(() => {}); // each request reports the failure too
+    this.client = new RespClient(target, {
+      read: (reader) => reader.nextRaw(this.onPush),
+      connectTimeoutMs: timeoutMs,
+      authTimeoutMs: timeoutMs,
+      replyTimeoutMs,
+      connected: () => connected(),
+      closed: (failure) => {
+        this.#failure = failure;
+        this.#rejectOpened(
+          failure.kind === "auth"
+            ? this.#replyError("AUTH", withoutArguments(failure.reason))
+            : this.#connectionError(failure, timeoutMs),
+        );
+      },
     });
   }
 
-  /** Returns the reply. Rejects with a ReplyError, a ReplyTimeout, or an Error if the connection closes. */
-  ask(...request: readonly Part[]): Promise<ReplyValue> {
-    return this.#ask(request);
+  /** Like the constructor, but waits for `opened`. */
+  static async open(target: Target, timeoutMs: number, replyTimeoutMs?: number): Promise<CommandLink> {
+    const link = new CommandLink(target, timeoutMs, replyTimeoutMs);
+    await link.opened;
+    return link;
+  }
+
+  /** Returns the reply, which may have up to 64 MiB. Its strings are decoded as UTF-8. */
+  ask(...request: Request): Promise<ReplyValue> {
+    return this.#ask(request, (reader) => reader.next());
   }
 
   /** Like `ask`, but the strings of the reply are byte strings, which preserve binary keys and values. */
-  askBytes(...request: readonly Part[]): Promise<ReplyValue> {
+  askBytes(...request: Request): Promise<ReplyValue> {
     return this.#ask(request, (reader) => reader.next(byteText));
   }
 
-  #ask(request: readonly Part[], read?: ClientOptions<ReplyValue>["read"]): Promise<ReplyValue> {
-    const { target } = this;
-    if (this.isClosed)
-      return Promise.reject(
-        new Error(this.client.tlsCloseReason ?? `no connection to ${target.host}:${target.port}`),
-      );
-    return new Promise((resolve, reject) =>
-      this.client.ask(
-        request,
-        (reply) => (reply instanceof ReplyError ? reject(replyError(reply.message)) : resolve(reply)),
-        (failure) => reject(errorOf(failure, target)),
-        read,
-      ),
-    );
+  /** Like `ask`, but converts the reply to a string. */
+  async text(...request: Request): Promise<string> {
+    return String(await this.ask(...request));
   }
 
-  /** Like `ask`, but rejects unless the reply is a string. */
-  async text(...request: readonly Part[]): Promise<string> {
-    const value = await this.ask(...request);
-    if (typeof value !== "string") throw new Error(`${request.join(" ")}: expected a string reply`);
-    return value;
+  /**
+   * Sends the requests in one write, and returns one reply of any size for each. Error replies are returned as
+   * values. The strings of the requests must be ASCII.
+   * @param database a database other than 0 is selected for these requests only
+   */
+  async pipeline(requests: readonly Request[], database = 0): Promise<RawReply[]> {
+    if (database !== 0) {
+      const replies = await this.pipeline([["SELECT", database], ...requests, ["SELECT", 0]]);
+      this.checked(`SELECT ${database}`, replies[0]);
+      return replies.slice(1, -1);
+    }
+    if (requests.length === 0) return [];
+    const replies: RawReply[] = [];
+    return await this.#send(encodePipeline(requests), (reader) => {
+      for (let reply; (reply = reader.nextRaw(this.onPush)) !== undefined;)
+        if (replies.push(reply) === requests.length) return replies;
+      return undefined;
+    });
+  }
+
+  /** A pipeline of one request. */
+  async askRaw(...request: Request): Promise<RawReply> {
+    return (await this.pipeline([request]))[0] ?? null;
+  }
+
+  /** Throws a NodeReplyError if a reply of a pipeline is an error. */
+  checked<T extends RawReply>(request: string, reply: T | undefined): T | null {
+    if (reply instanceof ReplyError) throw this.#replyError(request, reply.message);
+    return reply ?? null;
   }
 
   get isClosed(): boolean {
@@ -84,6 +134,39 @@ export class CommandLink {
 
   close(): void {
     this.client.close();
+    this.#rejectOpened(this.#closedError());
+  }
+
+  #ask(request: Request, read: (reader: ReplyReader) => ReplyValue | undefined): Promise<ReplyValue> {
+    return this.#send(request, read).then((reply) => this.checked(requestName(request), reply));
+  }
+
+  #send<T>(request: Request | Uint8Array, read: (reader: ReplyReader) => T | undefined): Promise<T> {
+    if (this.isClosed) return Promise.reject(this.#closedError());
+    return new Promise((resolve, reject) =>
+      this.client.askAs(read, request, resolve, (failure) => reject(this.#connectionError(failure))),
+    );
+  }
+
+  /** Error replies are printed to a terminal, so they must not contain line breaks or control characters. */
+  #replyError(request: string, reply: string): NodeReplyError {
+    return new NodeReplyError(this.address, request, printableLine(reply));
+  }
+
+  #closedError(): ConnectionError {
+    const reason = `no connection to ${this.address}`;
+    return this.#connectionError(this.#failure ?? { kind: "closed", reason, cause: new Error(reason) });
+  }
+
+  #connectionError(failure: Failure, timeoutMs = this.replyTimeoutMs ?? 0): ConnectionError {
+    const { address } = this;
+    const isPlainClose = failure.kind === "closed" && failure.cause === undefined;
+    const reason = isPlainClose ? `${address} closed the connection` : withoutArguments(failure.reason);
+    const message =
+      failure.kind === "timeout"
+        ? `${address} has not answered for ${timeoutMs / 1000} s`
+        : printableLine(isPlainClose ? reason : `${address}: ${reason}`);
+    return new ConnectionError(message, { cause: failure.cause ?? new Error(reason) });
   }
 }
 
@@ -114,9 +197,6 @@ export const tryQuery = <T>(
   query: (link: CommandLink) => Promise<T>,
 ): Promise<T | undefined> =>
   withLink(CommandLink.open(target, QUERY_TIMEOUT_MS, QUERY_TIMEOUT_MS), query).catch(() => undefined);
-
-export const isErrorReply = (error: unknown, prefix: string): boolean =>
-  error instanceof ReplyError && error.message.startsWith(prefix);
 
 /** Repeats a request while the error reply starts with `prefix`, such as "LOADING ", until the deadline. */
 export async function retryOn<T>(prefix: string, deadlineMs: number, ask: () => Promise<T>): Promise<T> {

@@ -1,6 +1,7 @@
 // Requests INFO and CLUSTER INFO. resp/info-fields.ts has the functions that read the fields.
+import { ignoreRefused } from "./errors.ts";
 import type { Part } from "../resp/encode.ts";
-import { type Info, infoFields } from "../resp/info-fields.ts";
+import { type Info, infoFields, keyCountsIn } from "../resp/info-fields.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 
 /** Anything that sends requests to one server, such as a CommandLink. */
@@ -17,3 +18,13 @@ export async function readInfo(server: Requester, ...sections: readonly string[]
 
 export const readClusterInfo = async (server: Requester): Promise<Info> =>
   infoFields(String(await server.ask("CLUSTER", "INFO")));
+
+/** Like `readInfo`, but returns no fields if the server lacks INFO or denies it. */
+export const readOptionalInfo = async (server: Requester, ...sections: readonly string[]): Promise<Info> =>
+  (await readInfo(server, ...sections).catch(ignoreRefused)) ?? new Map();
+
+/** Returns the number of keys of each database that has any. Undefined if INFO lacks the section, as a proxy's does. */
+export async function readKeyCounts(server: Requester): Promise<ReadonlyMap<number, number> | undefined> {
+  const text = String(await server.ask("INFO", "keyspace"));
+  return /^# Keyspace/im.test(text) ? keyCountsIn(infoFields(text)) : undefined;
+}

@@ -10,7 +10,7 @@ import type { Target } from "./resp-client.ts";
 export type Ask = (address: Address, ...request: readonly Part[]) => Promise<ReplyValue>;
 
 export class LinkPool {
-  readonly #links = new Map<string, Promise<CommandLink | undefined>>();
+  readonly #links = new Map<string, CommandLink>();
 
   /**
    * @param settings returns the credentials and the TLS context for a new connection
@@ -25,22 +25,19 @@ export class LinkPool {
 
   async linkTo(address: Address): Promise<CommandLink> {
     const key = addressText(address);
-    const known = this.#links.get(key);
-    const link = await known;
-    if (link?.isClosed === false) return link;
-    if (this.#links.get(key) !== known) return await this.linkTo(address); // another request has reconnected
     const { host, port } = address;
-    const opening = CommandLink.open({ ...this.settings(), host, port }, this.timeoutMs, this.timeoutMs);
-    this.#links.set(
-      key,
-      opening.catch(() => undefined),
-    );
-    return await opening;
+    let link = this.#links.get(key);
+    if (link?.isClosed !== false) {
+      link = new CommandLink({ ...this.settings(), host, port }, this.timeoutMs, this.timeoutMs);
+      this.#links.set(key, link);
+    }
+    await link.opened;
+    return link;
   }
 
   /** Closes the open links. A later request connects again. */
   close(): void {
-    for (const opening of this.#links.values()) void opening.then((link) => link?.close());
+    for (const link of this.#links.values()) link.close();
     this.#links.clear();
   }
 }

@@ -121,16 +121,16 @@ export class RespClient<Reply> {
     this.askAs(read, parts, onReply, onFailure);
   }
 
-  /** Like `ask`, for a reply of another type than the connection's other replies. */
+  /** Like `ask`, for a reply of another type. `parts` may also be encoded requests, whose replies `read` collects. */
   askAs<Other>(
     read: ClientOptions<Other>["read"],
-    parts: readonly Part[],
+    parts: readonly Part[] | Uint8Array,
     onReply: (reply: Other) => void,
     onFailure?: (failure: Failure) => void,
   ): void {
     if (this.#state === "closed") return onFailure?.(CLOSED);
     this.#pending.push({ read, onReply, onFailure, timer: this.#failAfter(this.options.replyTimeoutMs) });
-    this.send(encodeRequest(parts));
+    this.send(parts instanceof Uint8Array ? parts : encodeRequest(parts));
   }
 
   /** Closes the connection or abandons the attempt. Pending `ask` calls receive `failure`. */

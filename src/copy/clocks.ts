@@ -4,8 +4,9 @@ import { nowMs } from "../io/clock.ts";
 import { slotOf } from "../client/slots.ts";
 import { duration } from "../admin/reshard/texts.ts";
 import type { ClockOffset, Deployment, CopiedShard } from "./deployment.ts";
-import { readInfo } from "./source/live/databases.ts";
-import { SourceLink } from "./source/live/link.ts";
+import { readOptionalInfo } from "../client/info.ts";
+import { createReadingLink } from "./source/live/link.ts";
+import type { CommandLink } from "../client/command-link.ts";
 import { bulkOf, itemsOf, textOf } from "./source/live/replies.ts";
 
 /** Clocks that differ by less count as equal. Shifts are multiples of it, so that `verify` can measure them again. */
@@ -16,7 +17,7 @@ const PROBED_KEYS = 1000;
 /** Returns the deployment with the `clock` of each master that reveals it. */
 export async function withClocks(deployment: Deployment): Promise<Deployment> {
   const read = async (shard: CopiedShard): Promise<CopiedShard> => {
-    const link = new SourceLink(shard.target);
+    const link = createReadingLink(shard.target);
     try {
       const clock = (await measure(link, timeInInfo)) ?? (await measure(link, timeReply));
       // Up to release 0.2.0, slotmesh reports a time that misses the steps of the system's clock.
@@ -31,18 +32,18 @@ export async function withClocks(deployment: Deployment): Promise<Deployment> {
 }
 
 /** Returns Unix milliseconds, or NaN if the user may not read the clock that way. */
-type ClockReader = (link: SourceLink) => Promise<number>;
+type ClockReader = (link: CommandLink) => Promise<number>;
 
 const timeInInfo: ClockReader = async (link) =>
-  Number((await readInfo(link, "server")).get("server_time_usec")) / 1000;
+  Number((await readOptionalInfo(link, "server")).get("server_time_usec")) / 1000;
 
 const timeReply: ClockReader = async (link) => {
-  const reply = await link.reply("TIME");
+  const reply = await link.askRaw("TIME");
   return Array.isArray(reply) ? Number(textOf(reply[0])) * 1000 + Number(textOf(reply[1])) / 1000 : NaN;
 };
 
 const timeOfExpiringKey: ClockReader = async (link) => {
-  const page = await link.reply("SCAN", 0, "COUNT", PROBED_KEYS);
+  const page = await link.askRaw("SCAN", 0, "COUNT", PROBED_KEYS);
   const keys = Array.isArray(page) ? itemsOf(page[1]).map(bulkOf) : [];
   const requests = keys.flatMap((key) => ["PEXPIRETIME", "PTTL", "PEXPIRETIME"].map((name) => [name, key]));
   const times = (await link.pipeline(requests)).map((reply) =>
@@ -54,7 +55,7 @@ const timeOfExpiringKey: ClockReader = async (link) => {
   return at < 0 ? NaN : times[at]! - times[at + 1]!;
 };
 
-async function measure(link: SourceLink, read: ClockReader): Promise<ClockOffset | undefined> {
+async function measure(link: CommandLink, read: ClockReader): Promise<ClockOffset | undefined> {
   let best: ClockOffset | undefined;
   for (let sample = 0; sample < SAMPLES; sample++) {
     const sentAtMs = nowMs();

@@ -1,4 +1,5 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
+import { CommandLink } from "../client/command-link.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Target } from "../client/resp-client.ts";
 import {
@@ -12,16 +13,16 @@ import { monotonicMs } from "../io/clock.ts";
 import { infoFields } from "../resp/info-fields.ts";
 import { printableLine } from "../resp/printable.ts";
 import { fieldsOf } from "../resp/reply-reader.ts";
-import { connectionHint } from "../admin/connection-hints.ts";
+import { withHint } from "../admin/connection-hints.ts";
 import { count } from "../admin/counts.ts";
 import { ignoreErrorReply, isAlive, LiveCluster, NodeReplyError } from "../admin/live-cluster.ts";
 import { ALL_SLOTS, countSlots as countRanges, type NodeLine, viewOf } from "../admin/node-view.ts";
 import { OperatorError } from "../admin/operator-error.ts";
 import type { Server } from "../admin/settings/node-settings.ts";
-import { type OpenServer, openServer } from "../admin/settings/servers.ts";
 
 /** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
+const CONNECT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 /** A server that serializes or loads a large value can be busy for a long time. */
 export const REPLY_TIMEOUT_MS = 120_000;
@@ -72,18 +73,10 @@ export function deploymentText({ entry, isCluster, shards }: Deployment): string
 }
 
 /** Connects to a server. Rejects with an OperatorError that suggests the flag to correct. */
-export function connectServer(target: Target): Promise<OpenServer> {
-  return openServer(target, REPLY_TIMEOUT_MS).catch((error: unknown) =>
+export const connectServer = (target: Target): Promise<CommandLink> =>
+  CommandLink.open(target, CONNECT_TIMEOUT_MS, REPLY_TIMEOUT_MS).catch((error: unknown) =>
     Promise.reject(withHint(error, target)),
   );
-}
-
-function withHint(error: unknown, target: Target): unknown {
-  if (!(error instanceof OperatorError)) return error;
-  // Some reasons start with the address, which the message already has.
-  error.message = error.message.replace(/^(\S+): (?=\1 )/, "") + connectionHint(error.message, target);
-  return error;
-}
 
 /** Rejects with an OperatorError if a slot has no reachable owner. Leaves no connection open. */
 export async function surveyDeployment(entry: Target, options: SurveyOptions = {}): Promise<Deployment> {

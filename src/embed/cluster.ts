@@ -1,5 +1,6 @@
 // An embedded cluster, which runs in the caller's process. Implements the operations behind the public
 // `EmbeddedCluster` handle.
+import { causeOf } from "../client/errors.ts";
 import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
 import { removeDirectory } from "../io/disk.ts";
@@ -238,7 +239,9 @@ export class Cluster {
 
 /** Sends one command to a node over a new client connection. Rejects with a ReplyError on an error reply. */
 const ask = ({ target }: EmbeddedNode, ...request: readonly Part[]): Promise<ReplyValue> =>
-  withLink(CommandLink.open(target, READY_TIMEOUT_MS), (link) => link.ask(...request));
+  withLink(CommandLink.open(target, READY_TIMEOUT_MS), (link) => link.ask(...request)).catch(
+    (error: unknown) => Promise.reject(causeOf(error)),
+  );
 
 /**
  * Returns undefined if the predicate is true, otherwise a text that describes the unmet condition. An

@@ -1,5 +1,6 @@
 // Implements `cluster.fill()`. The keys are written with ordinary SET commands, so they are replicated and
 // persisted.
+import { causeOf } from "../client/errors.ts";
 import { CommandLink } from "../client/command-link.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
@@ -30,6 +31,8 @@ export async function fill(
     for (let from = 0; from < count; from += BATCH)
       await Promise.all(keys.slice(from, from + BATCH).map((key, i) => write(key, from + i)));
     return keys;
+  } catch (error) {
+    throw causeOf(error);
   } finally {
     await Promise.allSettled([...links.values()].map(async (link) => (await link).close()));
   }

@@ -18,7 +18,8 @@ import { nowMs } from "../io/clock.ts";
 import { backoff, pollUntil } from "../io/time/polling.ts";
 import { type Info, isClusterOk } from "../resp/info-fields.ts";
 import { countOnline, healthOf, isInSync } from "../admin/health/health.ts";
-import { type CommandLink, isErrorReply, retryOn } from "../client/command-link.ts";
+import { type CommandLink, retryOn } from "../client/command-link.ts";
+import { isErrorReply } from "../client/errors.ts";
 import {
   checkView,
   countSlots,

@@ -2,8 +2,7 @@
 import { addressText } from "../client/address.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
-import { reasonOf } from "../io/reason.ts";
-import { ReplyError } from "../resp/errors.ts";
+import { NodeReplyError, shortReasonOf } from "../client/errors.ts";
 import { infoFields } from "../resp/info-fields.ts";
 import { connectionHint } from "../admin/connection-hints.ts";
 import { isUnjoined, viewOf } from "../admin/node-view.ts";
@@ -35,9 +34,9 @@ export async function discover(entry: Target, sentinelCredentials?: Credentials)
   } catch (error) {
     const anonymous = { ...entry, ...NO_CREDENTIALS };
     const isOpenSentinel =
-      error instanceof ReplyError && (await kindOf(anonymous).catch(reasonOf)) === "sentinel";
+      error instanceof NodeReplyError && (await kindOf(anonymous).catch(shortReasonOf)) === "sentinel";
     if (isOpenSentinel) return deployment("sentinel", anonymous);
-    const reason = reasonOf(error);
+    const reason = shortReasonOf(error);
     const note = /^(NOAUTH|WRONGPASS)/.test(reason)
       ? "; a sentinel's own password goes in SLOTMESH_SENTINEL_AUTH"
       : "";

@@ -1,6 +1,6 @@
 // Finds the slot migrations of which a node is the source. Each migration protocol has its own status command.
+import { NodeReplyError } from "../client/errors.ts";
 import type { CommandLink } from "../client/command-link.ts";
-import { ReplyError } from "../resp/errors.ts";
 import { type NodeLine, parseRange } from "../admin/node-view.ts";
 import { exportsIn, tasksIn } from "../admin/reshard/jobs.ts";
 import type { Migration } from "./model.ts";
@@ -17,7 +17,7 @@ export async function migrationsFrom(
 ): Promise<Migration[]> {
   if (myself.slots.length === 0) return [];
   const atomic = await atomicExports(link, myself.id, clusterInfo, server).catch((error: unknown) => {
-    if (error instanceof ReplyError) return []; // the user may lack the permission
+    if (error instanceof NodeReplyError) return []; // the user may lack the permission
     throw error;
   });
   const keyByKey = myself.migratingSlots.map(({ slot, targetId }): Export => [targetId, String(slot)]);

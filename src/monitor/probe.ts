@@ -1,7 +1,7 @@
 // Polls one node over a persistent connection, and keeps the latest result.
-import { CommandLink, isErrorReply } from "../client/command-link.ts";
+import { CommandLink } from "../client/command-link.ts";
+import { isErrorReply, shortReasonOf } from "../client/errors.ts";
 import { processMs } from "../io/clock.ts";
-import { reasonOf } from "../io/reason.ts";
 import type { NodeMetrics, Reading } from "./model.ts";
 import { type InfoSample, metricsOf, sampleInfo, serverOf } from "./node-metrics.ts";
 import { finishesWithin } from "./running-time.ts";
@@ -51,7 +51,7 @@ export class Probe {
     this.#state = "waiting";
     const result = this.#queryWithRetry().catch((error: unknown): ProbeResult => ({
       kind: isErrorReply(error, "LOADING ") ? "loading" : "unreachable",
-      reason: reasonOf(error),
+      reason: shortReasonOf(error),
     }));
     if (!(await finishesWithin(OVERDUE_MS, result))) this.#state = "overdue";
     this.#result = await result;

@@ -4,12 +4,16 @@
 import { bytesOf, byteText } from "./byte-text.ts";
 import { ReplyError } from "./errors.ts";
 import { integerAt, NOT_INTEGER } from "./integer.ts";
+import { printableLine } from "./printable.ts";
 import { ReplyScanner } from "./reply-scanner.ts";
 
 /**
  * A parsed reply. Errors are returned as values, not thrown, because they can also appear inside an array.
  */
 export type ReplyValue = string | number | null | ReplyError | readonly ReplyValue[];
+
+/** A reply whose bulk strings are bytes. A status is a byte string, an error is printable, and a map is a flat array. */
+export type RawReply = Uint8Array | string | number | null | ReplyError | readonly RawReply[];
 
 /** Maximum size of a decoded reply in bytes. */
 const REPLY_LIMIT = 67_108_864;
@@ -20,8 +24,21 @@ const MAX_LINE_BYTES = 65_536;
 const CR = 13;
 const LF = 10;
 const COLON = 58;
+const PUSH = 62;
+/** The RESP2 type that represents each RESP3 type in a RawReply. */
+const RESP2_TYPES: Readonly<Record<string, string>> = {
+  ",": "+",
+  "#": "+",
+  "(": "+",
+  "=": "$",
+  _: "$",
+  "~": "*",
+  ">": "*",
+  "%": "*",
+};
 /** The length of the longest integer reply. */
 const INTEGER_BYTES = 23;
+const NO_BYTES = new Uint8Array(0);
 const OK = bytesOf("+OK\r\n");
 const decoder = new TextDecoder();
 type Decode = (bytes: Uint8Array) => string;
@@ -32,14 +49,20 @@ const UNFINISHED = Symbol("unfinished");
 
 export class ReplyReader {
   /** The input buffer. The unread bytes are in [#at, #end). */
-  #bytes = new Uint8Array(0);
+  #bytes: Uint8Array;
   #at = 0;
-  #end = 0;
+  #end: number;
   /** The reply that starts at `#at` cannot be complete until `#end` reaches this offset. */
   #neededEnd = 0;
   #scanner: ReplyScanner | undefined;
   /** Number of unread bytes that `#scanner` has already seen. */
   #scanned = 0;
+
+  /** @param input the first input, which is not copied */
+  constructor(input: Uint8Array = NO_BYTES) {
+    this.#bytes = input;
+    this.#end = input.length;
+  }
 
   feed(chunk: Uint8Array): void {
     const kept = this.#end - this.#at;
@@ -74,7 +97,7 @@ export class ReplyReader {
     this.#at += end;
     // A subscriber's reader is long-lived, so it must not keep the buffer of a large message.
     if (this.#at === this.#end) {
-      this.#bytes = new Uint8Array(0);
+      this.#bytes = NO_BYTES;
       this.#at = this.#end = this.#neededEnd = 0;
     }
     return unread.slice(0, end);
@@ -84,6 +107,21 @@ export class ReplyReader {
   nextStart(maxBytes: number): Uint8Array | undefined {
     if (this.#end - this.#at <= maxBytes) return this.nextEncoded();
     return (this.nextEncoded() ?? this.#bytes.subarray(this.#at)).slice(0, maxBytes);
+  }
+
+  /**
+   * Returns the next RESP2 or RESP3 reply of any size, without decoding its bulk strings. Throws like `next`.
+   * @param onPush receives the push messages that precede the reply
+   */
+  nextRaw(onPush: (message: RawReply) => void): RawReply | undefined {
+    for (;;) {
+      const encoded = this.nextInteger() ?? this.nextEncoded();
+      if (!(encoded instanceof Uint8Array)) return encoded;
+      // The bulk strings are views of the copy, so they stay valid when more input arrives.
+      const copy = new ReplyReader(encoded);
+      if (encoded[0] !== PUSH) return copy.#value();
+      onPush(copy.#value());
+    }
   }
 
   /** Consumes the next reply if it is `+OK`, which is much cheaper than `next`. Returns true if it was. */
@@ -120,7 +158,7 @@ export class ReplyReader {
     const start = this.#at;
     try {
       if (this.#scanned > 0 && this.#scan() < 0) throw UNFINISHED;
-      return this.#value(decode);
+      return this.#value(decode) as ReplyValue;
     } catch (reason) {
       this.#at = start;
       if (reason !== UNFINISHED) throw reason;
@@ -138,20 +176,25 @@ export class ReplyReader {
     return end;
   }
 
-  #value(decode: Decode): ReplyValue {
-    const line = decode(this.#line());
+  /** Without `decode`, keeps bulk strings as bytes and accepts RESP3. */
+  #value(decode?: Decode): RawReply {
+    const line = (decode ?? byteText)(this.#line());
     const text = line.slice(1);
-    switch (line[0]) {
+    const isNull = text === "-1" || line === "_";
+    switch (decode ? line[0] : (RESP2_TYPES[line[0]!] ?? line[0])) {
       case "+":
         return text;
       case "-":
-        return new ReplyError(text);
+        return new ReplyError(decode ? text : printableLine(text));
       case ":":
         return Number(text);
-      case "$":
-        return text === "-1" ? null : decode(this.#bulk(count(line)));
+      case "$": {
+        const bytes = isNull ? null : this.#bulk(count(line));
+        return bytes && decode ? decode(bytes) : bytes;
+      }
       case "*":
-        return text === "-1" ? null : Array.from({ length: count(line) }, () => this.#value(decode));
+        if (isNull) return null;
+        return Array.from({ length: count(line) * (line[0] === "%" ? 2 : 1) }, () => this.#value(decode));
       default:
         throw new Error(`reply is not valid RESP2: ${JSON.stringify(line.slice(0, 40))}`);
     }
@@ -179,16 +222,14 @@ export class ReplyReader {
 }
 
 function count(line: string): number {
-  if (!/^.\d{1,9}$/.test(line))
+  if (!/^.\d{1,10}$/.test(line))
     throw new Error(`reply has an invalid length: ${JSON.stringify(line.slice(0, 40))}`);
   return Number(line.slice(1));
 }
 
 /** Parses one complete reply. Throws an Error if it is not valid RESP2. */
 export function readReply(reply: Uint8Array): ReplyValue {
-  const reader = new ReplyReader();
-  reader.feed(reply);
-  return reader.next() ?? null;
+  return new ReplyReader(reply).next() ?? null;
 }
 
 /** Converts a RESP2 map (a flat array of names and values) to a Map. Any other reply gives an empty Map. */

@@ -2,9 +2,9 @@
 import { addressText } from "../../client/address.ts";
 import { CommandLink, withLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { reasonOf } from "../../io/reason.ts";
 import type { Info } from "../../resp/info-fields.ts";
 import type { Health } from "../health/health.ts";
+import { shortReasonOf } from "../../client/errors.ts";
 import { measureHealth } from "../health/measure.ts";
 import { errorReplyOf, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import { UserComparison } from "../users/comparison.ts";
@@ -102,7 +102,7 @@ export async function surveyServer(target: Target): Promise<DoctorSurvey> {
   const address = addressText(target);
   const readings = await withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), (link) =>
     new NodeReader(link, new Set()).read(),
-  ).catch((error: unknown) => Promise.reject(new OperatorError(`${address}: ${reasonOf(error)}`)));
+  ).catch((error: unknown) => Promise.reject(new OperatorError(`${address}: ${shortReasonOf(error)}`)));
   const { info } = readings;
   // The proxy calls itself standalone, but lists its shards.
   const mode = info?.has("shard0") ? "proxy" : (info?.get("redis_mode") ?? info?.get("server_mode"));

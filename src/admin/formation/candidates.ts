@@ -1,7 +1,7 @@
 // Reads the state of the nodes that are about to form a cluster, and sends them the planned requests.
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { reasonOf } from "../../io/reason.ts";
+import { shortReasonOf } from "../../client/errors.ts";
 import type { Part } from "../../resp/encode.ts";
 import { type Info, infoFields, keyCountsIn } from "../../resp/info-fields.ts";
 import { type NodeView, parseView } from "../node-view.ts";
@@ -13,7 +13,7 @@ async function askText(ask: Ask, address: Address, ...request: readonly Part[]):
   try {
     return String(await ask(address, ...request));
   } catch (error) {
-    throw new OperatorError(`${addressText(address)}: ${reasonOf(error)}`, { cause: error });
+    throw new OperatorError(`${addressText(address)}: ${shortReasonOf(error)}`, { cause: error });
   }
 }
 

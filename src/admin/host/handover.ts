@@ -2,9 +2,9 @@
 import { type Address, addressText } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
-import { reasonOf } from "../../io/reason.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import { isClusterOk, numberIn } from "../../resp/info-fields.ts";
+import { shortReasonOf } from "../../client/errors.ts";
 import { promote } from "../failover.ts";
 import { infoAt } from "../formation/candidates.ts";
 import { type Health, isInSync, isLasting, type ProblemKind } from "../health/health.ts";
@@ -132,7 +132,7 @@ async function promoteBest(
     try {
       if (await promote(await pool.linkTo(replica))) return replica;
     } catch (error) {
-      log.warn(`Cannot promote ${addressText(replica)}: ${reasonOf(error)}`);
+      log.warn(`Cannot promote ${addressText(replica)}: ${shortReasonOf(error)}`);
     }
   }
   return undefined;

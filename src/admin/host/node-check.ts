@@ -1,9 +1,8 @@
 // Checks a host's nodes. The results are the main conditions of `/ready` and `/serving`.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Address } from "../../client/address.ts";
-import { isErrorReply } from "../../client/command-link.ts";
+import { isErrorReply, shortReasonOf } from "../../client/errors.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { reasonOf } from "../../io/reason.ts";
 import { infoFields, isClusterOk, numberIn } from "../../resp/info-fields.ts";
 import { healthAt } from "../health/measure.ts";
 
@@ -30,7 +29,7 @@ export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> 
   } catch (error) {
     const text = isErrorReply(error, "LOADING ")
       ? "is loading its data"
-      : `does not answer: ${reasonOf(error)}`;
+      : `does not answer: ${shortReasonOf(error)}`;
     return { address, problem: `${name} ${text}`, isServing: false, hasDiskError: false };
   }
 }

@@ -1,7 +1,7 @@
 // Reads the views of a host's own nodes, and the state of its peers.
 import type { Address } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { reasonOf } from "../../io/reason.ts";
+import { shortReasonOf } from "../../client/errors.ts";
 import { viewAt } from "../formation/candidates.ts";
 import { idOf, type NodeReport } from "../node-view.ts";
 import { addressesOf, type HostSettings } from "./host.ts";
@@ -75,6 +75,6 @@ async function queryPeer({ ask, resolve }: Network, listed: Address): Promise<Pe
     const state = await readState(ask, address);
     return { listed, address, state, view: await viewAt(ask, address) };
   } catch (error) {
-    return { listed, address, reason: reasonOf(error) };
+    return { listed, address, reason: shortReasonOf(error) };
   }
 }

@@ -1,10 +1,7 @@
 // Connects `slotmesh config set` to every node of a cluster, or to one standalone server.
 import { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { reasonOf } from "../../io/reason.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { LiveCluster, LiveNode, NodeReplyError } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
 import type { Server } from "./node-settings.ts";
 import { membersOf, Rollout, ROLLOUT_TIMEOUT_MS } from "./rollout.ts";
 
@@ -42,7 +39,7 @@ async function openWith(entry: Target, fallback: Credentials | undefined): Promi
   } catch (error) {
     if (!(error instanceof NodeReplyError && error.reply.includes("cluster support disabled"))) throw error;
     const server = await openServer(entry);
-    return { servers: [server], isCluster: false, rollout: new Rollout(1), close: server.close };
+    return { servers: [server], isCluster: false, rollout: new Rollout(1), close: () => server.close() };
   }
   const lines = membersOf(cluster).toSorted((a, b) => Number(!a.masterId) - Number(!b.masterId));
   const rollout = new Rollout(lines.length);
@@ -61,23 +58,6 @@ async function openWith(entry: Target, fallback: Credentials | undefined): Promi
   return { servers, isCluster: true, rollout, close: () => cluster.close() };
 }
 
-export type OpenServer = Server & { readonly close: () => void };
-
-/** Unlike `LiveNode.open`, sends no CLUSTER command. Requests reject with the same errors. */
-export async function openServer(target: Target, replyTimeoutMs = ROLLOUT_TIMEOUT_MS): Promise<OpenServer> {
-  const address = `${target.host}:${target.port}`;
-  const explained = <T>(request: readonly unknown[], result: Promise<T>): Promise<T> =>
-    result.catch((error: unknown) => {
-      if (error instanceof ReplyError)
-        throw new NodeReplyError(address, request.slice(0, 2).join(" "), error.message);
-      throw new OperatorError(`${address}: ${reasonOf(error)}`, { cause: error });
-    });
-  const link = await explained(["AUTH"], CommandLink.open(target, ROLLOUT_TIMEOUT_MS, replyTimeoutMs));
-  return {
-    address,
-    target,
-    ask: (...request) => explained(request, link.ask(...request)),
-    askBytes: (...request) => explained(request, link.askBytes(...request)),
-    close: () => link.close(),
-  };
-}
+/** Unlike `LiveNode.open`, sends no CLUSTER command. */
+export const openServer = (target: Target): Promise<CommandLink> =>
+  CommandLink.open(target, ROLLOUT_TIMEOUT_MS, ROLLOUT_TIMEOUT_MS);

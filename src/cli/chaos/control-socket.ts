@@ -4,10 +4,10 @@
 //
 // Windows uses a named pipe instead. A pipe does not appear in the directory, so an empty marker file is
 // created there for discovery.
+import { shortReasonOf } from "../../client/errors.ts";
 import { RespClient } from "../../client/resp-client.ts";
 import { absolute, listDirectory, problemOf, remove, replaceFile, userDirectory } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
-import { reasonOf } from "../../io/reason.ts";
 import { isServed, listenAt, type Connection, type Listener } from "../../io/sockets.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
@@ -58,7 +58,7 @@ export async function listenForControl(
     const words = Array.isArray(request) ? request.map(String) : [String(request)];
     const line = await execute(words).then(
       (text) => `+${text}`,
-      (error: unknown) => `-ERR ${reasonOf(error).replace(/^ERR /, "")}`, // avoid a doubled ERR prefix if the error is a node's error reply
+      (error: unknown) => `-ERR ${shortReasonOf(error).replace(/^ERR /, "")}`, // avoid a doubled ERR prefix if the error is a node's error reply
     );
     connection.send(encoder.encode(`${line.replaceAll(/\s+/g, " ")}\r\n`));
   };

@@ -2,9 +2,9 @@
 // the supervisor (the `slotmesh cluster` process, which starts one child process per node) and executes one
 // request at a time.
 import { readInfo } from "../../client/info.ts";
+import { NodeReplyError } from "../../client/errors.ts";
 import { pause, Sequence } from "../../io/clock.ts";
 import { remove } from "../../io/disk.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { type CommandLink, withLink } from "../../client/command-link.ts";
 import { promote } from "../../admin/failover.ts";
 import { type NodeLine, viewOf } from "../../admin/node-view.ts";
@@ -193,10 +193,10 @@ export class Faults {
     // On success there is no reply: the connection closes.
     const outcome = await link.ask("SHUTDOWN", "SAVE").catch((error: unknown) => error);
     link.close();
-    if (!(outcome instanceof ReplyError)) return await this.#untilEnded(node);
+    if (!(outcome instanceof NodeReplyError)) return await this.#untilEnded(node);
     node.state = "running";
     throw new Error(
-      `node ${node.port} could not save its data and keeps running (${outcome.message}). Its log: ${node.logPath}`,
+      `node ${node.port} could not save its data and keeps running (${outcome.reply}). Its log: ${node.logPath}`,
     );
   }
 

@@ -1,8 +1,8 @@
 // Queries a node's role and persistence settings for `slotmesh chaos restart`. By default, the nodes of a
 // cluster in a temporary directory have no persistence, so a restart can lose their keys.
 import { readInfo } from "../../client/info.ts";
+import { NodeReplyError } from "../../client/errors.ts";
 import { absolute, exists } from "../../io/disk.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 
 export interface NodeData {
@@ -35,7 +35,7 @@ async function readDirective(link: CommandLink, name: string): Promise<string | 
     const reply = await link.ask("CONFIG", "GET", name);
     return Array.isArray(reply) ? String(reply[1]) : undefined;
   } catch (error) {
-    if (error instanceof ReplyError) return undefined; // a sentinel, or CONFIG was renamed
+    if (error instanceof NodeReplyError) return undefined; // a sentinel, or CONFIG was renamed
     throw error;
   }
 }

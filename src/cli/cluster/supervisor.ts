@@ -36,7 +36,8 @@ import { retryWhile } from "../../io/time/polling.ts";
 import { type Announcement, jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
-import { CommandLink, isErrorReply, retryOn, withLink, withLinks } from "../../client/command-link.ts";
+import { CommandLink, retryOn, withLink, withLinks } from "../../client/command-link.ts";
+import { causeOf, isErrorReply } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { listenForControl } from "../chaos/control-socket.ts";
 import { CRASH_EXIT_CODE } from "../../server/introspection/crash-report.ts";
@@ -362,7 +363,8 @@ class Supervisor implements Supervised {
 
 /** True if the node rejected the credentials or the certificates, so that a retry cannot succeed. */
 function isPermanent(error: unknown): boolean {
-  if (error instanceof TlsError) return error.kind !== "closed" && error.kind !== "timeout";
+  const cause = causeOf(error);
+  if (cause instanceof TlsError) return cause.kind !== "closed" && cause.kind !== "timeout";
   return isErrorReply(error, "WRONGPASS");
 }
 

@@ -1,7 +1,7 @@
 // Checks that the snapshots of a cluster's masters have every slot exactly once, and that no master had been replaced.
 import { addRanges, emptyBitmap, firstShared, rangesOf, rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { ignoreNodeFailure, isAlive, LiveCluster } from "../../admin/live-cluster.ts";
-import { type NodeLine, type NodeView, parseView } from "../../admin/node-view.ts";
+import { type NodeLine, type NodeView, parseView, viewOf } from "../../admin/node-view.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { withMasters } from "../connected-masters.ts";
 import { coverageProblem, type Deployment, REPLY_TIMEOUT_MS, type CopiedShard } from "../deployment.ts";
@@ -14,9 +14,7 @@ export type FileSlots = Pick<BackupFile, "slots" | "importingSlots">;
 
 /** Returns each master's view, in the order of the shards. */
 export function readViews(deployment: Deployment): Promise<NodeView[]> {
-  return withMasters(deployment, (masters) =>
-    Promise.all(masters.map(async (master) => parseView(String(await master.ask("CLUSTER", "NODES"))))),
-  );
+  return withMasters(deployment, (masters) => Promise.all(masters.map(viewOf)));
 }
 
 /**

@@ -2,8 +2,9 @@
 import { addCount, sum } from "../../admin/counts.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
-import { readDatabases, readInfo } from "../source/live/databases.ts";
-import { SourceLink } from "../source/live/link.ts";
+import { readDatabases } from "../source/live/databases.ts";
+import { readOptionalInfo } from "../../client/info.ts";
+import { createReadingLink } from "../source/live/link.ts";
 
 export interface Census {
   /** The keys by database, including expired keys that the server has not deleted yet. */
@@ -30,8 +31,10 @@ const CHANGES = "rdb_changes_since_last_save";
 export async function takeCensus({ shards }: Deployment): Promise<Census> {
   const parts = await Promise.all(
     shards.map(({ target }) => {
-      const link = new SourceLink(target);
-      return Promise.all([readDatabases(link), readInfo(link, "default")]).finally(() => link.close());
+      const link = createReadingLink(target);
+      return Promise.all([readDatabases(link), readOptionalInfo(link, "default")]).finally(() =>
+        link.close(),
+      );
     }),
   );
   const keys = new Map<number, number>();

@@ -7,8 +7,9 @@ import { OperatorError } from "../../admin/operator-error.ts";
 import type { Deployment, CopiedShard } from "../deployment.ts";
 import { NO_VALUES } from "../sinks.ts";
 import { KeyReader } from "../source/key-reader.ts";
-import { readInfo } from "../source/live/databases.ts";
-import { SourceLink } from "../source/live/link.ts";
+import { readOptionalInfo } from "../../client/info.ts";
+import { createReadingLink } from "../source/live/link.ts";
+import type { CommandLink } from "../../client/command-link.ts";
 import { textOf } from "../source/live/replies.ts";
 import type { Destination } from "../target/destination.ts";
 import { MARKER_KEY } from "../target/marker.ts";
@@ -18,16 +19,16 @@ import type { Sides } from "./model.ts";
 const REPLICATION_WAIT_MS = 2000;
 
 interface Identity {
-  readonly link: SourceLink;
+  readonly link: CommandLink;
   /** Addresses and IDs. A replica has the replication ID of its master. */
   readonly names: readonly string[];
   readonly hasRunId: boolean;
 }
 
 export async function refuseOverlap(source: Deployment, target: Deployment): Promise<void> {
-  const links: SourceLink[] = [];
+  const links: CommandLink[] = [];
   const identify = (shard: CopiedShard): Promise<Identity> => {
-    links.push(new SourceLink(shard.target));
+    links.push(createReadingLink(shard.target));
     return identityOf(shard, links.at(-1)!);
   };
   try {
@@ -81,16 +82,16 @@ export async function refuseVisibleMarker(
 /** Without INFO, a replica does not name its master, which may be the target. */
 async function isAnonymousReplica({ entry, isCluster, shards }: Deployment): Promise<boolean> {
   if (isCluster || shards[0]!.product !== undefined) return false;
-  const link = new SourceLink(entry);
-  const hello = await link.reply("HELLO", 2).finally(() => link.close());
+  const link = createReadingLink(entry);
+  const hello = await link.askRaw("HELLO", 2).finally(() => link.close());
   return (
     Array.isArray(hello) && hello.some((item) => item instanceof Uint8Array && byteText(item) === "replica")
   );
 }
 
-async function identityOf({ nodeId, address }: CopiedShard, link: SourceLink): Promise<Identity> {
-  const runId = (await readInfo(link, "server")).get("run_id");
-  const replId = (await readInfo(link, "replication")).get("master_replid");
+async function identityOf({ nodeId, address }: CopiedShard, link: CommandLink): Promise<Identity> {
+  const runId = (await readOptionalInfo(link, "server")).get("run_id");
+  const replId = (await readOptionalInfo(link, "replication")).get("master_replid");
   // A proxy or a managed server may report a placeholder.
   const ids = [nodeId, runId, replId].filter((id): id is string => /^(?!0+$)[0-9a-f]{40}$/.test(id ?? ""));
   return { link, names: [address, ...ids], hasRunId: nodeId !== undefined || runId !== undefined };
@@ -103,12 +104,12 @@ async function isSameData(source: Identity, target: Identity): Promise<boolean> 
 }
 
 /** For users who may not run INFO: names one connection, and looks for it in the other server's client list. */
-async function isListedOn(named: SourceLink, other: SourceLink): Promise<boolean> {
+async function isListedOn(named: CommandLink, other: CommandLink): Promise<boolean> {
   const name = `slotmesh-import-${randomHex(16)}`;
   const [, id] = await named.pipeline([
     ["CLIENT", "SETNAME", name],
     ["CLIENT", "ID"],
   ]);
-  const clients = typeof id === "number" ? await other.reply("CLIENT", "LIST", "ID", id) : null;
+  const clients = typeof id === "number" ? await other.askRaw("CLIENT", "LIST", "ID", id) : null;
   return clients instanceof Uint8Array && textOf(clients).includes(name);
 }

@@ -13,7 +13,7 @@ import { NO_VALUES } from "../sinks.ts";
 import { KeyRoutes } from "./live/key-routes.ts";
 import { type Dialect, expireAtOf, isSameExpiry, KeyServer, NO_KEY } from "./live/key-server.ts";
 import { isSplittable, LargeValue } from "./live/large-value.ts";
-import type { Request } from "./live/link.ts";
+import type { Request } from "../../client/command-link.ts";
 import { bulkOf, isError } from "./live/replies.ts";
 import type { ValueDecoder } from "./values.ts";
 

@@ -2,6 +2,7 @@
 //
 // The link must not pass for a replica that stores data. It announces no port and no node ID, so no failover
 // can promote it. It acknowledges only offset 0, so it never satisfies WAIT or `cluster-write-acks`.
+import { requestName } from "../../client/command-link.ts";
 import { addressText, connectTo } from "../../client/address.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { every, monotonicMs, pause, Sequence, type Timer } from "../../io/clock.ts";
@@ -14,7 +15,7 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
-import { connectionHint } from "../../admin/connection-hints.ts";
+import { withHint } from "../../admin/connection-hints.ts";
 import { ignoreErrorReply, NodeReplyError } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { REPLY_TIMEOUT_MS } from "../deployment.ts";
@@ -85,8 +86,7 @@ export class ReplicaLink {
       return link;
     } catch (error) {
       link?.close();
-      if (error instanceof OperatorError) error.message += connectionHint(error.message, target);
-      throw error;
+      throw withHint(error, target);
     }
   }
 
@@ -114,8 +114,7 @@ export class ReplicaLink {
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
     const reply = await this.#request(request, (reader) => reader.next());
     if (!(reply instanceof ReplyError)) return reply;
-    const name = request.slice(0, request[0] === "AUTH" ? 1 : 2).join(" ");
-    throw new NodeReplyError(this.address, name, errorText(reply.message));
+    throw new NodeReplyError(this.address, requestName(request), errorText(reply.message));
   }
 
   /**
@@ -220,4 +219,4 @@ export const isTemporary = (reply: string): boolean =>
   /^(LOADING|NOMASTERLINK|MASTERDOWN|BUSY|TRYAGAIN) /.test(reply);
 
 /** A server on which AUTH is renamed quotes the password in its error. */
-export const errorText = (reply: string): string => printableLine(withoutArguments(reply));
+const errorText = (reply: string): string => printableLine(withoutArguments(reply));

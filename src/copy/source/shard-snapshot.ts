@@ -5,13 +5,12 @@
 import { addRanges, emptyBitmap, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { slotOf } from "../../client/slots.ts";
 import { sum } from "../../admin/counts.ts";
-import { ignoreErrorReply } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
-import { parseKeyspace } from "../connected-masters.ts";
+import { readKeyCount } from "../connected-masters.ts";
 import type { CopiedShard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { overrideSink } from "../sinks.ts";
-import { MasterChanged, MasterLink, migrationError } from "./master-link.ts";
+import { MasterChanged, SourceMaster, migrationError } from "./source-master.ts";
 import { RdbKeys } from "./rdb-keys.ts";
 import { type LinkOptions, ReplicaLink, type StreamPosition } from "./replica-link.ts";
 import type { ValueDecoder } from "./values.ts";
@@ -36,7 +35,7 @@ export function fractionOf(snapshots: readonly ShardSnapshot[]): number {
 export class ShardSnapshot {
   /** The master's key count before the snapshot. 0 if INFO is denied. */
   expectedKeys = 0;
-  readonly #master: MasterLink;
+  readonly #master: SourceMaster;
   #link: ReplicaLink | undefined;
   #keys = 0;
   #state: "open" | "complete" | "closed" = "open";
@@ -46,7 +45,7 @@ export class ShardSnapshot {
     private readonly decoder: ValueDecoder,
     private readonly options: LinkOptions = {},
   ) {
-    this.#master = new MasterLink(shard);
+    this.#master = new SourceMaster(shard);
   }
 
   get fraction(): number {
@@ -97,8 +96,7 @@ export class ShardSnapshot {
 
   /** A new configEpoch may mean that a slot has left and returned, so the snapshot is requested again. */
   async #start(): Promise<{ readonly link: ReplicaLink; readonly position: StreamPosition }> {
-    const keyspace = String(await this.#master.ask("INFO", "keyspace").catch(ignoreErrorReply));
-    this.expectedKeys = sum(parseKeyspace(keyspace)?.values() ?? []);
+    this.expectedKeys = (await readKeyCount(this.#master)) ?? 0;
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       const configEpoch = await this.#master.checkSlots();
       const link = (this.#link = await ReplicaLink.open(this.shard.target, this.options));

@@ -1,6 +1,7 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { isErrorReply, withLink } from "../../client/command-link.ts";
+import { withLink } from "../../client/command-link.ts";
+import { isErrorReply, NodeReplyError } from "../../client/errors.ts";
 import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -11,7 +12,6 @@ import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "../../p
 import { errorText, isError, replyWithin, sendRequest } from "../../proxy/shards/reply-collector.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { forCluster, forOneServer } from "./commands.ts";
 import { detectCluster, openLink, passwordOf, poolSettings } from "./discovery.ts";
 import type { Credentials, Limits, RestBackend } from "./options.ts";
@@ -113,7 +113,7 @@ export class Backend {
       }),
     );
     await Promise.any(attempts).catch(({ errors }: AggregateError) => {
-      throw errors.find((error) => error instanceof ReplyError) ?? errors[0];
+      throw errors.find((error) => error instanceof NodeReplyError) ?? errors[0];
     });
   }
 

@@ -1,14 +1,13 @@
 // Finds out what kind of deployment is behind the HTTP API, and describes it as a pool of the proxy.
 import { addressText } from "../../client/address.ts";
-import { CommandLink, isErrorReply, withLink } from "../../client/command-link.ts";
+import { CommandLink, withLink } from "../../client/command-link.ts";
+import { isErrorReply, NodeReplyError, shortReasonOf } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { DEFAULT_USER, unrestrictedRules } from "../../acl/users.ts";
-import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { PoolSettings } from "../../proxy/config/settings.ts";
 import type { OutboundTls } from "../../proxy/config/tls.ts";
 import { ACL_ENVIRONMENT } from "../../proxy/config/acl-environment.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { Credentials, Limits, RestBackend, ServerAccess } from "./options.ts";
 
@@ -30,7 +29,7 @@ export async function detectCluster(backend: RestBackend): Promise<boolean> {
     try {
       return await withLink(openLink({ ...address, ...access }), hasSlots);
     } catch (error) {
-      failures.push(`cannot use ${addressText(address)}: ${reasonOf(error)}`);
+      failures.push(`cannot use ${addressText(address)}: ${shortReasonOf(error)}`);
     }
   }
   throw new StartError(failures.join("; "));
@@ -44,14 +43,14 @@ async function hasSlots(link: CommandLink): Promise<boolean> {
     const slots = await link.ask("CLUSTER", "SLOTS");
     return Array.isArray(slots) && slots.length > 0;
   } catch (error) {
-    if (!(error instanceof ReplyError) || isErrorReply(error, "NOAUTH")) throw error;
-    if (error.message.includes("cluster support disabled")) return false;
+    if (!(error instanceof NodeReplyError) || isErrorReply(error, "NOAUTH")) throw error;
+    if (error.reply.includes("cluster support disabled")) return false;
     const mode = fieldsOf(await link.ask("HELLO", 2)).get("mode"); // needs no permission
     if (mode === "standalone") return false;
     if (isErrorReply(error, "LOADING")) throw error;
     if (mode === "sentinel")
       throw new Error("it is a sentinel, so the name of a master is required", { cause: error });
-    throw new Error(`a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${error.message}`, {
+    throw new Error(`a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${error.reply}`, {
       cause: error,
     });
   }

@@ -3,7 +3,7 @@ import { DEFAULT_USER } from "../../acl/users.ts";
 import { processMs } from "../../io/clock.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
-import { reasonOf } from "../../io/reason.ts";
+import { errorReplyOf, shortReasonOf } from "../../client/errors.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -73,7 +73,9 @@ export class Tokens {
       throw new StartError("a token must consist of printable ASCII characters, without spaces");
     const profile = this.backend.createProfile(credentials, readOnly);
     await this.backend.verify(profile).catch((error: unknown) => {
-      throw new StartError(`cannot log in as '${credentials.username ?? DEFAULT_USER}': ${reasonOf(error)}`);
+      throw new StartError(
+        `cannot log in as '${credentials.username ?? DEFAULT_USER}': ${shortReasonOf(error)}`,
+      );
     });
     if (token === undefined) return this.#generate(this.#generated, profile, readOnly);
     if (this.find(token) !== undefined) throw new StartError("two logins have the same token");
@@ -95,9 +97,7 @@ export class Tokens {
   async issue(credentials: Credentials): Promise<string> {
     const profile = this.backend.createProfile(credentials);
     await this.backend.verify(profile).catch((error: unknown) => {
-      throw new ReplyError(
-        fromUnicode(error instanceof ReplyError ? error.message : `ERR ${reasonOf(error)}`),
-      );
+      throw new ReplyError(fromUnicode(errorReplyOf(error) ?? `ERR ${shortReasonOf(error)}`));
     });
     const isOverLimit = (): boolean =>
       this.#issued.size >= this.maxIssuedCount && !this.#issued.has(keyOf(profile, false));

@@ -1,6 +1,6 @@
 // Finds the keys that use the most memory, one batch at a time.
-import { type CommandLink, isErrorReply } from "../../client/command-link.ts";
-import { reasonOf } from "../../io/reason.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import { isErrorReply, shortReasonOf } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { askAboutKey, redirectOf } from "./key-requests.ts";
 import type { BigKeys } from "./model.ts";
@@ -38,7 +38,7 @@ async function memoryOf(link: CommandLink, key: string): Promise<number> {
   try {
     return Number(await askAboutKey(link, "MEMORY", "USAGE", bytesOf(key)));
   } catch (error) {
-    const isKeyDenied = isErrorReply(error, "NOPERM ") && reasonOf(error).includes(" to access ");
+    const isKeyDenied = isErrorReply(error, "NOPERM ") && shortReasonOf(error).includes(" to access ");
     if (isKeyDenied || redirectOf(error) !== undefined) return 0;
     throw error;
   }

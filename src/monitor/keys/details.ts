@@ -1,4 +1,5 @@
 // Finds the master that has a key, and previews the value. Keys are escaped as in key-text.ts.
+import { NodeReplyError } from "../../client/errors.ts";
 import { withoutSecret } from "../../client/redirect.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { isSameAddress } from "../../client/address.ts";
@@ -55,7 +56,7 @@ async function readKey(
       const address = redirect && { host: redirect.host || node.target.host, port: redirect.port };
       const next = others.find(({ target }) => isSameAddress(address, target));
       if (next === undefined)
-        throw error instanceof ReplyError ? new ReplyError(withoutSecret(error.message)) : error;
+        throw error instanceof NodeReplyError ? new ReplyError(withoutSecret(error.reply)) : error;
       const details = await readKey(next, key, others);
       return [redirect?.kind === "ASK" ? { ...details, owner: node.name } : details];
     }

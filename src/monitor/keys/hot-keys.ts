@@ -1,5 +1,6 @@
 // Runs HOTKEYS on several nodes and merges the results.
-import { type CommandLink, isErrorReply } from "../../client/command-link.ts";
+import type { CommandLink } from "../../client/command-link.ts";
+import { isErrorReply } from "../../client/errors.ts";
 import { MAX_HOT_KEYS } from "../../commands/hot-keys.ts";
 import { after } from "../../io/clock.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";

@@ -1,12 +1,12 @@
 // Sends requests about a key whose slot may be migrating, and checks the form of the replies.
+import { NodeReplyError } from "../../client/errors.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import { parseRedirect, type Redirect } from "../../client/redirect.ts";
 import type { Part } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 
 export const redirectOf = (error: unknown): Redirect | undefined =>
-  error instanceof ReplyError ? parseRedirect(error.message) : undefined;
+  error instanceof NodeReplyError ? parseRedirect(error.reply) : undefined;
 
 /** Like `askBytes`, but also reaches a key in a slot that the node is still importing. */
 export async function askAboutKey(link: CommandLink, ...request: readonly Part[]): Promise<ReplyValue> {
@@ -21,7 +21,7 @@ export async function askAboutKey(link: CommandLink, ...request: readonly Part[]
 
 /** Ignores the error reply to an optional request, such as NOPERM. Rethrows redirects and connection errors. */
 export function ignoreRefusal(error: unknown): undefined {
-  if (!(error instanceof ReplyError) || redirectOf(error) !== undefined) throw error;
+  if (!(error instanceof NodeReplyError) || redirectOf(error) !== undefined) throw error;
 }
 
 export function arrayOf(reply: ReplyValue | undefined): readonly ReplyValue[] {

@@ -2,7 +2,7 @@
 // affects nothing else.
 import { CommandLink, withLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { reasonOf } from "../../io/reason.ts";
+import { shortReasonOf } from "../../client/errors.ts";
 import type { Merged, NodeFailure } from "./model.ts";
 
 const TIMEOUT_MS = 3000;
@@ -30,7 +30,7 @@ export async function queryNodes<Node extends NamedNode, Item>(
   return {
     items: results.flatMap((result) => (result.status === "fulfilled" ? result.value : [])),
     failures: results.flatMap((result, i): NodeFailure[] =>
-      result.status === "rejected" ? [{ node: nodes[i]!.name, reason: reasonOf(result.reason) }] : [],
+      result.status === "rejected" ? [{ node: nodes[i]!.name, reason: shortReasonOf(result.reason) }] : [],
     ),
   };
 }

@@ -1,7 +1,7 @@
 // Reads a bounded part of a value. Only a string can be read in part, so the other types limit the number of
 // elements by their estimated size, and a JSON document is read only if it is small.
 import type { CommandLink } from "../../client/command-link.ts";
-import { reasonOf } from "../../io/reason.ts";
+import { shortReasonOf } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
@@ -97,7 +97,7 @@ export async function readPreview(link: CommandLink, key: Uint8Array): Promise<V
   const memoryBytes = amountOf(usage);
   const table = await readTable(ask, type, memoryBytes).catch((error: unknown) => {
     if (redirectOf(error) !== undefined) throw error;
-    return noTable(`Cannot read the value: ${reasonOf(error)}`);
+    return noTable(`Cannot read the value: ${shortReasonOf(error)}`);
   });
   return { type: escapeBytes(type), ttlMs: amountOf(ttlMs), memoryBytes, ...table };
 }

@@ -1,8 +1,8 @@
 // Runs one bounded step of a SCAN across masters.
+import { NodeReplyError } from "../../client/errors.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import { arrayOf, askAboutKey, stringsOf } from "./key-requests.ts";
 import { escapeBytes } from "../../admin/key-text.ts";
 import { keyRef } from "./key-ref.ts";
@@ -94,7 +94,7 @@ export async function typedKey(
   node: string,
 ): Promise<KeyPage["items"][number]> {
   const type = await askAboutKey(link, "TYPE", bytesOf(key)).catch((error: unknown) => {
-    if (error instanceof ReplyError) return "unknown";
+    if (error instanceof NodeReplyError) return "unknown";
     throw error;
   });
   return { ...keyRef(key, node), type: escapeBytes(String(type)) };

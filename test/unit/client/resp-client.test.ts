@@ -1,6 +1,7 @@
 // Tests the outbound RESP client and its promise interface against a scripted server.
+import { ConnectionError } from "../../../src/client/errors.ts";
 import { expect, test } from "bun:test";
-import { CommandLink, ReplyTimeout, withLinks } from "../../../src/client/command-link.ts";
+import { CommandLink, withLinks } from "../../../src/client/command-link.ts";
 import {
   type ClientOptions,
   type Failure,
@@ -97,7 +98,7 @@ test("a reply timeout closes a link", async () => {
     5000,
     20,
   );
-  expect(await link.ask("PING").catch((error: unknown) => error)).toBeInstanceOf(ReplyTimeout);
+  expect(await link.ask("PING").catch((error: unknown) => error)).toBeInstanceOf(ConnectionError);
   expect(link.isClosed).toBe(true);
 });
 
@@ -107,7 +108,7 @@ test("withLinks closes the other links if one connection is refused", async () =
     CommandLink.open(target, 5000),
   );
   expect(await withLinks(openings, async () => {}).catch((error: unknown) => error)).toMatchObject({
-    code: "ECONNREFUSED",
+    cause: { code: "ECONNREFUSED" },
   });
   expect((await openings[0]!).isClosed).toBe(true);
 });

@@ -2,18 +2,16 @@
 //
 // slotmesh and Redis 7.0 propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
 // ahead of the stream. That is harmless, because the later XCLAIM commands cause another copy.
+import { bulkOf, fieldOf, itemsOf } from "../../source/live/replies.ts";
 import { slotOf } from "../../../client/slots.ts";
-import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
-import { fieldsOf, type ReplyValue } from "../../../resp/reply-reader.ts";
 import { NodeReplyError } from "../../../admin/live-cluster.ts";
 import type { CopiedShard } from "../../deployment.ts";
-import type { MasterLink } from "../../source/master-link.ts";
+import type { SourceMaster } from "../../source/source-master.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 import type { KeyName } from "./changes.ts";
 import type { Databases } from "../databases.ts";
 import { idOf } from "./diverged-keys.ts";
-import { inDatabase } from "./master-queries.ts";
 
 export const omitsGroupCounters = ({ product, version = "" }: CopiedShard): boolean =>
   product === "slotmesh" || /^7\.[0-2]\./.test(version);
@@ -30,33 +28,22 @@ export class GroupCounters {
     this.#staleStreams.set(idOf(stream.database, stream.key), stream);
   }
 
-  async update(master: MasterLink): Promise<void> {
+  async update(master: SourceMaster): Promise<void> {
     if (this.#staleStreams.size === 0) return;
     await Promise.all(Array.from(this.#staleStreams.values(), (stream) => this.#copy(master, stream)));
     await this.writer.flushed();
     this.#staleStreams.clear();
   }
 
-  async #copy(master: MasterLink, { database, key }: KeyName): Promise<void> {
-    const groups = await inDatabase(master, database, () => master.ask("XINFO", "GROUPS", key)).catch(
-      (error: unknown) => {
-        if (error instanceof NodeReplyError && /^(ERR no such key|WRONGTYPE)/.test(error.reply)) return [];
-        throw error;
-      },
-    );
-    for (const group of (groups as readonly ReplyValue[]).map(fieldsOf)) {
-      const [name, lastId, entriesRead] = ["name", "last-delivered-id", "entries-read"].map((field) =>
-        String(group.get(field) ?? -1),
-      );
-      const request = encodeRequest([
-        "XGROUP",
-        "SETID",
-        key,
-        bytesOf(name!),
-        lastId!,
-        "ENTRIESREAD",
-        entriesRead!,
-      ]);
+  async #copy(master: SourceMaster, { database, key }: KeyName): Promise<void> {
+    const groups = await master.askIn(database, "XINFO", "GROUPS", key).catch((error: unknown) => {
+      if (error instanceof NodeReplyError && /^(ERR no such key|WRONGTYPE)/.test(error.reply)) return [];
+      throw error;
+    });
+    for (const group of itemsOf(groups)) {
+      const [name, lastId] = [bulkOf(fieldOf(group, "name")), bulkOf(fieldOf(group, "last-delivered-id"))];
+      const entriesRead = Number(fieldOf(group, "entries-read") ?? -1);
+      const request = encodeRequest(["XGROUP", "SETID", key, name, lastId, "ENTRIESREAD", entriesRead]);
       // The command fails for a group that the stream has yet to create.
       this.writer.send(this.databases.targetOf(database), slotOf(key, 0, key.length), request, 1, () => {});
     }

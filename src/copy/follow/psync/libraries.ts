@@ -5,7 +5,7 @@
 import { Sequence } from "../../../io/clock.ts";
 import { bytesOf, byteText } from "../../../resp/byte-text.ts";
 import { fieldsOf, type ReplyValue } from "../../../resp/reply-reader.ts";
-import type { MasterLink } from "../../source/master-link.ts";
+import type { SourceMaster } from "../../source/source-master.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 
 export class LibraryFollower {
@@ -18,14 +18,14 @@ export class LibraryFollower {
   constructor(private readonly writer: Pick<TargetWriter, "sendToAll">) {}
 
   /** Records a library of the master's snapshot. */
-  add(master: MasterLink, code: Uint8Array): void {
+  add(master: SourceMaster, code: Uint8Array): void {
     const name = /^#!.*\sname=["']?(\w+)/i.exec(byteText(code))?.[1];
     if (name === undefined) return;
     this.#byShard.set(idOf(master), new Set(this.#byShard.get(idOf(master))).add(name));
     this.#copied.add(name);
   }
 
-  update(master: MasterLink): Promise<void> {
+  update(master: SourceMaster): Promise<void> {
     return this.#updates.run(async () => {
       const listed = (await master.ask("FUNCTION", "LIST", "WITHCODE")) as readonly ReplyValue[];
       const libraries = new Map(
@@ -47,4 +47,4 @@ export class LibraryFollower {
 }
 
 /** Unlike the address, the first slot survives a failover. */
-const idOf = ({ shard }: MasterLink): number => shard.slots[0]!.start;
+const idOf = ({ shard }: SourceMaster): number => shard.slots[0]!.start;

@@ -2,7 +2,7 @@
 import type { KeySink } from "../../model.ts";
 import { KeyReader } from "../../source/key-reader.ts";
 import { isSplittable } from "../../source/live/large-value.ts";
-import type { MasterLink } from "../../source/master-link.ts";
+import type { SourceMaster } from "../../source/source-master.ts";
 import { overrideSink } from "../../sinks.ts";
 import type { ValueDecoder } from "../../source/values.ts";
 import type { TargetWriter } from "../../target/writer.ts";
@@ -11,7 +11,7 @@ import type { Databases } from "../databases.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 import { recordExpiries } from "./expiry-times.ts";
-import { inDatabase, type KeyState, readKey, readOffset, readSizeBytes } from "./master-queries.ts";
+import { type KeyState, readKey, readOffset, readSizeBytes } from "./master-queries.ts";
 import type { OverwrittenKeys } from "./overwritten-keys.ts";
 
 const BATCH_KEYS = 256;
@@ -44,14 +44,14 @@ export class Recopier {
   }
 
   /** Resolves when the target has the stale keys. After a failure, the remaining keys are still stale. */
-  async recopy(master: MasterLink, replId: string): Promise<void> {
+  async recopy(master: SourceMaster, replId: string): Promise<void> {
     const { stale } = this.diverged;
     for (let first = 0; first < stale.length; first += BATCH_KEYS)
       await this.#recopyPage(master, replId, stale.slice(first, first + BATCH_KEYS));
     await this.parts.writer.flushed();
   }
 
-  async #recopyPage(master: MasterLink, replId: string, names: readonly KeyName[]): Promise<void> {
+  async #recopyPage(master: SourceMaster, replId: string, names: readonly KeyName[]): Promise<void> {
     const { largeValueBytes = MAX_DUMP_BYTES } = this.parts;
     const sizes = await Promise.all(names.map((name) => readSizeBytes(master, name)));
     let [batch, batchBytes]: [KeyName[], number] = [[], 0];
@@ -67,7 +67,7 @@ export class Recopier {
     if (batch.length > 0) await this.#dump(master, replId, batch);
   }
 
-  async #dump(master: MasterLink, replId: string, names: readonly KeyName[]): Promise<void> {
+  async #dump(master: SourceMaster, replId: string, names: readonly KeyName[]): Promise<void> {
     const states = await Promise.all(names.map((name) => readKey(master, replId, name)));
     for (const [i, state] of states.entries()) {
       this.#write(names[i]!, state);
@@ -80,10 +80,10 @@ export class Recopier {
    * Returns false if the value's type cannot be split. A write during the read may tear the value, but that write is
    * then in the stream, and makes the key stale again.
    */
-  async #readInPieces(master: MasterLink, replId: string, name: KeyName): Promise<boolean> {
+  async #readInPieces(master: SourceMaster, replId: string, name: KeyName): Promise<boolean> {
     const { databases, decoder, writer, largeValueBytes } = this.parts;
     const { database, key } = name;
-    if (!isSplittable(await inDatabase(master, database, () => master.ask("TYPE", key)))) return false;
+    if (!isSplittable(await master.askIn(database, "TYPE", key))) return false;
     const fromOffset = await readOffset(master, replId);
     writer.delete(databases.targetOf(database), key);
     const server = { entry: master.shard.target, isCluster: false, shards: [master.shard] };

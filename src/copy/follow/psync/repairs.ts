@@ -1,6 +1,6 @@
 // Reads from the source whatever the replay of one shard's stream has left stale on the target.
 import { monotonicMs } from "../../../io/clock.ts";
-import type { MasterLink } from "../../source/master-link.ts";
+import type { SourceMaster } from "../../source/source-master.ts";
 import type { StreamPosition } from "../../source/replica-link.ts";
 import type { Change, Unit } from "./changes.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
@@ -53,7 +53,7 @@ export class Repairs {
    * Resolves when the target has every write up to the position. Can be repeated after a failure. Returns the
    * milliseconds that the recopy of keys took.
    */
-  async run(master: MasterLink, { replId, offset }: StreamPosition): Promise<number> {
+  async run(master: SourceMaster, { replId, offset }: StreamPosition): Promise<number> {
     const { diverged } = this;
     let recopyMs = 0;
     if (diverged.hasStale) {

@@ -1,11 +1,11 @@
 // Checks that a source can be followed with PSYNC, so that a refusal comes before the first write.
+import { errorReplyOf } from "../../../client/errors.ts";
+import { readInfo } from "../../../client/info.ts";
 import type { Part } from "../../../resp/encode.ts";
-import { infoFields } from "../../../resp/info-fields.ts";
 import { printableLine } from "../../../resp/printable.ts";
-import { NodeReplyError } from "../../../admin/live-cluster.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
-import { MasterLink } from "../../source/master-link.ts";
+import { SourceMaster } from "../../source/source-master.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
 import { MARKER_KEY } from "../../target/marker.ts";
 
@@ -22,7 +22,7 @@ const PROBES: readonly (readonly [name: string, ...args: Part[]])[] = [
 export async function requireFollowable(source: Deployment): Promise<void> {
   await Promise.all(
     shardsWithSlots(source).map(async (shard) => {
-      const master = new MasterLink(shard);
+      const master = new SourceMaster(shard);
       try {
         await requirePermissions(master);
         await requireMasterRole(master);
@@ -33,16 +33,9 @@ export async function requireFollowable(source: Deployment): Promise<void> {
   );
 }
 
-async function requirePermissions(master: MasterLink): Promise<void> {
-  const replies = await Promise.allSettled(PROBES.map((probe) => master.ask(...probe)));
-  const denied = PROBES.filter((_, i) => {
-    const reply = replies[i]!;
-    return (
-      reply.status === "rejected" &&
-      reply.reason instanceof NodeReplyError &&
-      reply.reason.reply.includes("NOPERM ")
-    );
-  });
+async function requirePermissions(master: SourceMaster): Promise<void> {
+  const replies = await Promise.all(PROBES.map((probe) => master.ask(...probe).then(() => "", errorReplyOf)));
+  const denied = PROBES.filter((_, i) => replies[i]?.includes("NOPERM "));
   if (denied.length === 0) return;
   const rules = PROBES.map(([name]) => `+${name}`).join(" ");
   throw new OperatorError(
@@ -51,8 +44,8 @@ async function requirePermissions(master: MasterLink): Promise<void> {
 }
 
 /** The lag of a replica is invisible to the follower, which could neither date expiries nor say when to switch. */
-export async function requireMasterRole(master: MasterLink): Promise<void> {
-  const info = infoFields(String(await master.ask("INFO", "replication")));
+export async function requireMasterRole(master: SourceMaster): Promise<void> {
+  const info = await readInfo(master, "replication");
   if (info.get("role") !== "slave") return;
   const address = printableLine(`${info.get("master_host")}:${info.get("master_port")}`);
   throw new OperatorError(

@@ -2,11 +2,11 @@
 import { tryQuery } from "../../../client/command-link.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
-import { type NodeLine, parseView, viewOf } from "../../../admin/node-view.ts";
+import { type NodeLine, viewOf } from "../../../admin/node-view.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import { LinkLost } from "../../source/link-input.ts";
-import { MasterLink } from "../../source/master-link.ts";
+import { SourceMaster } from "../../source/source-master.ts";
 import { PsyncPostponed, ReplicaLink, type StreamPosition } from "../../source/replica-link.ts";
 import { requireMasterRole } from "./requirements.ts";
 
@@ -30,9 +30,9 @@ export class Resumption {
   constructor(private shard: CopiedShard) {}
 
   /** Remembers the cluster's nodes while the master is still reachable. */
-  async learnNodes(master: MasterLink): Promise<void> {
+  async learnNodes(master: SourceMaster): Promise<void> {
     if (this.shard.nodeId === undefined) return;
-    const { nodes } = parseView(String(await master.ask("CLUSTER", "NODES")));
+    const { nodes } = await master.query(viewOf);
     this.#nodes = nodes.map((node) => this.#targetOf(node));
   }
 
@@ -63,7 +63,7 @@ export class Resumption {
 
   async #attempt(shard: CopiedShard, from: StreamPosition, loss: LinkLost): Promise<Resumed> {
     if (this.#isClosed) throw loss;
-    const master = (this.#opened = new MasterLink(shard));
+    const master = (this.#opened = new SourceMaster(shard));
     await (shard.nodeId === undefined ? requireMasterRole(master) : master.checkSlots()).finally(() =>
       master.close(),
     );

@@ -6,7 +6,7 @@ import { OperatorError } from "../../../admin/operator-error.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import type { SourceKey } from "../../model.ts";
 import { LinkLost } from "../../source/link-input.ts";
-import { MasterChanged, MasterLink } from "../../source/master-link.ts";
+import { MasterChanged, SourceMaster } from "../../source/source-master.ts";
 import type { ReplicaLink, StreamPosition } from "../../source/replica-link.ts";
 import { overrideSink } from "../../sinks.ts";
 import { ShardSnapshot } from "../../source/shard-snapshot.ts";
@@ -45,7 +45,7 @@ export class ShardFollower {
   readonly #applier: Applier;
   readonly #repairs: Repairs;
   readonly #resumption: Resumption;
-  #master: MasterLink;
+  #master: SourceMaster;
   #times = new OffsetTimes(0);
   /** Undefined during the snapshot and while resuming. */
   #stream: Stream | undefined;
@@ -62,7 +62,7 @@ export class ShardFollower {
     private readonly parts: ShardParts,
   ) {
     this.snapshot = new ShardSnapshot(shard, parts.decoder);
-    this.#master = new MasterLink(shard);
+    this.#master = new SourceMaster(shard);
     this.#translator = new Translator(shard, parts.selection, parts.writer.isCluster, parts.shift);
     this.#applier = new Applier(parts);
     this.#repairs = new Repairs(parts, this.#applier.diverged);
@@ -151,7 +151,7 @@ export class ShardFollower {
       this.#translator.rewind();
       const resumed = await this.#resumption.resume(this.#position, loss);
       this.#attach(resumed.link, resumed.position);
-      this.#master = new MasterLink(resumed.shard);
+      this.#master = new SourceMaster(resumed.shard);
       if (resumed.position.replId === replId) continue;
       this.#applier.diverged.distrustRecopies();
       this.#times.forgetLater();

@@ -12,7 +12,7 @@ import { OperatorError } from "../../../admin/operator-error.ts";
 import { ExpiryShift } from "../../clocks.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import type { Selection } from "../../selection.ts";
-import { migrationError } from "../../source/master-link.ts";
+import { migrationError } from "../../source/source-master.ts";
 import { ownershipOf } from "../../source/shard-snapshot.ts";
 import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";

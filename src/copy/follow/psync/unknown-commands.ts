@@ -2,7 +2,7 @@
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { ignoreNodeFailure } from "../../../admin/live-cluster.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
-import type { MasterLink } from "../../source/master-link.ts";
+import type { SourceMaster } from "../../source/source-master.ts";
 import type { Change, Unit } from "./changes.ts";
 import { commandText, type Translator, viewsOf } from "./translator.ts";
 
@@ -11,7 +11,7 @@ const hasUnknown = ({ changes }: Unit): boolean => changes.some(({ type }) => ty
 /** Even a lost connection ends the import, because the translator has passed the commands and cannot go back. */
 export async function resolveUnknown(
   units: readonly Unit[],
-  master: MasterLink,
+  master: SourceMaster,
   translator: Translator,
 ): Promise<readonly Unit[]> {
   if (!units.some(hasUnknown)) return units;

@@ -1,5 +1,5 @@
 // Detects in INFO the writes that CLIENT TRACKING does not report. Detects nothing if the source denies INFO.
-import { readInfo } from "../../source/live/databases.ts";
+import { readOptionalInfo } from "../../../client/info.ts";
 import type { Master } from "../../source/live/masters.ts";
 
 interface Counters {
@@ -37,8 +37,8 @@ export class ActivityProbe {
 
 async function readCounters({ link }: Master): Promise<Counters> {
   const [persistence, commands] = await Promise.all([
-    readInfo(link, "persistence"),
-    readInfo(link, "commandstats"),
+    readOptionalInfo(link, "persistence"),
+    readOptionalInfo(link, "commandstats"),
   ]);
   return {
     changes: Number(persistence.get("rdb_changes_since_last_save") ?? 0),

@@ -3,8 +3,10 @@
 import { byteText } from "../../../resp/byte-text.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
-import { SourceLink } from "../../source/live/link.ts";
-import { isError, type Reply } from "../../source/live/replies.ts";
+import { createReadingLink } from "../../source/live/link.ts";
+import type { CommandLink } from "../../../client/command-link.ts";
+import { isError } from "../../source/live/replies.ts";
+import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The memory for the names that wait to be copied. About 300 000 short names fit. */
 const MAX_BYTES = 33_554_432;
@@ -16,7 +18,7 @@ export type Gap = "flush" | "swap" | "overflow";
 export class ChangedKeys {
   /** Called when keys or a gap are added. */
   onChange: () => void = () => {};
-  readonly #links: readonly SourceLink[];
+  readonly #links: readonly CommandLink[];
   #names = new Set<string>();
   #bytes = 0;
   #gap: Gap | undefined;
@@ -26,7 +28,8 @@ export class ChangedKeys {
     { shards }: Deployment,
     private readonly maxBytes = MAX_BYTES,
   ) {
-    this.#links = shards.map(({ target }) => new SourceLink(target, (message) => this.#onPush(message)));
+    this.#links = shards.map(({ target }) => createReadingLink(target));
+    for (const link of this.#links) link.onPush = (message) => this.#onPush(message);
   }
 
   get size(): number {
@@ -39,7 +42,7 @@ export class ChangedKeys {
 
   /** Rejects with an OperatorError if a master refuses tracking. */
   async start(): Promise<void> {
-    const startOn = async (link: SourceLink): Promise<void> => {
+    const startOn = async (link: CommandLink): Promise<void> => {
       const replies = await link.pipeline([
         ["HELLO", 3],
         ["CLIENT", "TRACKING", "ON", "BCAST"],
@@ -57,7 +60,7 @@ export class ChangedKeys {
   async synchronize(): Promise<void> {
     // A server broadcasts at the end of an event-loop iteration, so invalidations can follow the first reply.
     // An error reply, for a user who may not run PING, serves as well.
-    for (let i = 0; i < 2; i++) await Promise.all(this.#links.map((link) => link.reply("PING")));
+    for (let i = 0; i < 2; i++) await Promise.all(this.#links.map((link) => link.askRaw("PING")));
   }
 
   /** Removes and returns all names, as byte strings. */
@@ -87,11 +90,11 @@ export class ChangedKeys {
     this.#bytes = 0;
   }
 
-  #onPush(message: Reply): void {
-    const [kind, keys] = Array.isArray(message) ? (message as readonly Reply[]) : [];
+  #onPush(message: RawReply): void {
+    const [kind, keys] = Array.isArray(message) ? (message as readonly RawReply[]) : [];
     if (!(kind instanceof Uint8Array) || byteText(kind) !== "invalidate" || this.#gap !== undefined) return;
     if (!Array.isArray(keys)) return this.openGap("flush");
-    for (const key of keys as readonly Reply[]) {
+    for (const key of keys as readonly RawReply[]) {
       const { size } = this.#names;
       if (key instanceof Uint8Array && this.#names.add(byteText(key)).size > size)
         this.#bytes += key.length + ENTRY_OVERHEAD_BYTES;

@@ -1,8 +1,8 @@
 // Finds the databases of a live server that have keys, also for a user who may not run INFO.
-import { infoFields } from "../../../resp/info-fields.ts";
-import { parseKeyspace } from "../../connected-masters.ts";
-import type { SourceLink } from "./link.ts";
-import { isError, isRefusal, textOf } from "./replies.ts";
+import { ignoreRefused } from "../../../client/errors.ts";
+import { readKeyCounts } from "../../../client/info.ts";
+import type { CommandLink } from "../../../client/command-link.ts";
+import { isError, isRefusal } from "./replies.ts";
 
 /** The number of databases that one pipeline probes. It covers the default of 16, and the first invalid index. */
 const PROBED_DATABASES = 17;
@@ -14,22 +14,12 @@ export interface Databases {
   readonly isComplete: boolean;
 }
 
-/** Returns "" if the server denies INFO. */
-async function readInfoText(link: SourceLink, section: string): Promise<string> {
-  const reply = await link.reply("INFO", section);
-  return isRefusal(reply) ? "" : textOf(link.checked("INFO", reply));
-}
-
-/** Returns no fields if the server denies INFO. */
-export const readInfo = async (link: SourceLink, section: string): Promise<ReadonlyMap<string, string>> =>
-  infoFields(await readInfoText(link, section));
-
-export async function readDatabases(link: SourceLink): Promise<Databases> {
-  const keys = parseKeyspace(await readInfoText(link, "keyspace"));
+export async function readDatabases(link: CommandLink): Promise<Databases> {
+  const keys = await readKeyCounts(link).catch(ignoreRefused);
   return keys === undefined ? await probeDatabases(link) : { keys, isComplete: true };
 }
 
-async function probeDatabases(link: SourceLink): Promise<Databases> {
+async function probeDatabases(link: CommandLink): Promise<Databases> {
   const keys = new Map<number, number | undefined>();
   for (let first = 0; ; first += PROBED_DATABASES) {
     const numbers = Array.from({ length: PROBED_DATABASES }, (_, i) => first + i);

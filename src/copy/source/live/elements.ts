@@ -2,8 +2,9 @@
 import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { SplittableType } from "../../model.ts";
-import type { Request } from "./link.ts";
-import { bulkOf, itemsOf, type Reply, textOf } from "./replies.ts";
+import type { Request } from "../../../client/command-link.ts";
+import { bulkOf, itemsOf, textOf } from "./replies.ts";
+import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The size that one step aims at. */
 const STEP_BYTES = 524_288;
@@ -12,9 +13,9 @@ const MAX_STEP_ELEMENTS = 4096;
 export interface ValueQueries {
   readonly key: Uint8Array;
   /** Rejects on an error reply. */
-  ask(request: Request): Promise<Reply>;
+  ask(request: Request): Promise<RawReply>;
   /** Returns the reply to HPEXPIRETIME, or undefined if the server has no field expiries. */
-  fieldExpiries(fields: readonly Uint8Array[]): Promise<readonly Reply[] | undefined>;
+  fieldExpiries(fields: readonly Uint8Array[]): Promise<readonly RawReply[] | undefined>;
 }
 
 /** Yields encoded commands. */

@@ -1,13 +1,13 @@
 // Lists the search indexes of a live deployment. No command returns an exact definition: FT.INFO omits options.
 import { indexesText } from "../../../rdb/indexes/stored-index.ts";
-import { readInfo } from "./databases.ts";
+import { readOptionalInfo } from "../../../client/info.ts";
 import type { Master } from "./masters.ts";
 import { isError, isUnknownCommand, itemsOf, textOf } from "./replies.ts";
 
 /** Returns the sorted names on the first master, as byte strings, or undefined if the master denies FT._LIST. */
 export async function readIndexNames([master]: readonly Master[]): Promise<string[] | undefined> {
   if (master === undefined) return [];
-  const reply = await master.link.reply("FT._LIST");
+  const reply = await master.link.askRaw("FT._LIST");
   if (isUnknownCommand(reply)) return [];
   return isError(reply) ? undefined : itemsOf(reply).map(textOf).toSorted();
 }
@@ -16,7 +16,7 @@ export const indexesLeftOut = (names: readonly string[]): string =>
   `SCAN cannot read the definition of the ${indexesText(names)}. Repeat FT.CREATE on the target, or allow PSYNC.`;
 
 export const mayHaveIndexes = async ({ link }: Master): Promise<boolean> =>
-  (await readInfo(link, "search")).get("search_number_of_indexes") !== "0";
+  (await readOptionalInfo(link, "search")).get("search_number_of_indexes") !== "0";
 
 export const INDEXES_DENIED =
   "Search indexes are left out, if there are any. To list them, allow FT._LIST with +ft._list.";

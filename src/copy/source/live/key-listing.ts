@@ -4,7 +4,7 @@ import { slotOf } from "../../../client/slots.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import { Selection } from "../../selection.ts";
 import { readDatabases } from "./databases.ts";
-import type { Request } from "./link.ts";
+import type { Request } from "../../../client/command-link.ts";
 import type { LiveMasters, Master } from "./masters.ts";
 import { bulkOf, itemsOf, textOf } from "./replies.ts";
 
@@ -101,7 +101,7 @@ export class KeyListing {
     };
     let cursor = "0";
     do {
-      const [reply] = await link.pipelineIn(database, [["SCAN", cursor, "COUNT", PAGE_KEYS, ...filters]]);
+      const [reply] = await link.pipeline([["SCAN", cursor, "COUNT", PAGE_KEYS, ...filters]], database);
       const [next, names] = itemsOf(link.checked("SCAN", reply));
       const keys = itemsOf(names).map(bulkOf);
       cursor = textOf(next);

@@ -5,13 +5,14 @@ import type { Target } from "../../../client/resp-client.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
-import { SourceLink } from "./link.ts";
+import { createReadingLink } from "./link.ts";
+import type { CommandLink } from "../../../client/command-link.ts";
 
 export class KeyRoutes {
   readonly #owners: Target[];
   /** By address. */
-  readonly #sharedLinks = new Map<string, SourceLink>();
-  readonly #ownLinks = new Set<SourceLink>();
+  readonly #sharedLinks = new Map<string, CommandLink>();
+  readonly #ownLinks = new Set<CommandLink>();
   #isClosed = false;
 
   constructor(private readonly deployment: Deployment) {
@@ -32,18 +33,18 @@ export class KeyRoutes {
   }
 
   /** Replaces a closed connection, because a server may close an idle client. */
-  linkTo(target: Target): SourceLink {
+  linkTo(target: Target): CommandLink {
     this.requireOpen();
     const address = `${target.host}:${target.port}`;
     if (this.#sharedLinks.get(address)?.isClosed !== false)
-      this.#sharedLinks.set(address, new SourceLink(target));
+      this.#sharedLinks.set(address, createReadingLink(target));
     return this.#sharedLinks.get(address)!;
   }
 
   /** Runs `use` on a connection that carries no other requests. */
-  async withOwnLink<T>(target: Target, use: (link: SourceLink) => Promise<T>): Promise<T> {
+  async withOwnLink<T>(target: Target, use: (link: CommandLink) => Promise<T>): Promise<T> {
     this.requireOpen();
-    const link = new SourceLink(target);
+    const link = createReadingLink(target);
     this.#ownLinks.add(link);
     return await use(link).finally(() => {
       link.close();

@@ -1,7 +1,8 @@
 // Asks one server about the size and the expiry of keys, with the commands that the server allows.
 import { nowMs } from "../../../io/clock.ts";
-import type { Request, SourceLink } from "./link.ts";
-import { isError, isRefusal, type Reply } from "./replies.ts";
+import type { Request, CommandLink } from "../../../client/command-link.ts";
+import { isError, isRefusal } from "./replies.ts";
+import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The reply of PEXPIRETIME and PTTL for a key that does not exist. */
 export const NO_KEY = -2;
@@ -30,17 +31,17 @@ export interface Dialect {
 export class KeyServer {
   /** @param isAsking true to read keys of a slot that the server is importing */
   constructor(
-    readonly link: SourceLink,
+    readonly link: CommandLink,
     readonly database: number,
     readonly isAsking: boolean,
     readonly dialect: Dialect,
     readonly clockOffsetMs: number | undefined,
   ) {}
 
-  async pipeline(requests: readonly Request[]): Promise<Reply[]> {
-    if (!this.isAsking) return await this.link.pipelineIn(this.database, requests);
+  async pipeline(requests: readonly Request[]): Promise<RawReply[]> {
+    if (!this.isAsking) return await this.link.pipeline(requests, this.database);
     const asking = requests.flatMap((request) => [["ASKING"], request]);
-    return (await this.link.pipelineIn(this.database, asking)).filter((_, i) => i % 2 === 1);
+    return (await this.link.pipeline(asking, this.database)).filter((_, i) => i % 2 === 1);
   }
 
   /** PTTL is the fallback for Redis 6. Its expiries are late by the time that the reply takes. */
@@ -49,7 +50,7 @@ export class KeyServer {
   }
 
   /** Returns the reply to `expiryCommand` for each key, and that command. */
-  async expiries(keys: readonly Uint8Array[]): Promise<{ command: string; replies: Reply[] }> {
+  async expiries(keys: readonly Uint8Array[]): Promise<{ command: string; replies: RawReply[] }> {
     const command = this.expiryCommand;
     const replies = await this.pipeline(keys.map((key) => [command, key]));
     if (command === "PTTL" || !replies.some(isRefusal)) return { command, replies };

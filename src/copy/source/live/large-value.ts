@@ -5,7 +5,7 @@ import { NodeReplyError } from "../../../admin/live-cluster.ts";
 import type { KeySink, SplittableType } from "../../model.ts";
 import { stepsOf, type ValueQueries } from "./elements.ts";
 import { expireAtOf, isSameExpiry, type KeyServer, LENGTH_COMMANDS, NO_KEY } from "./key-server.ts";
-import type { Request } from "./link.ts";
+import type { Request } from "../../../client/command-link.ts";
 import { isUnknownCommand, itemsOf, textOf } from "./replies.ts";
 
 /**

@@ -1,6 +1,6 @@
 // Reads the function libraries of a live deployment.
 import type { Master } from "./masters.ts";
-import { bulkOf, isRefusal, isUnknownCommand, itemsOf, type Reply, textOf } from "./replies.ts";
+import { bulkOf, fieldOf, isRefusal, isUnknownCommand, itemsOf, textOf } from "./replies.ts";
 
 export const LIBRARIES_DENIED =
   "Function libraries are left out, because the server denies FUNCTION LIST. Allow it with +function|list.";
@@ -17,17 +17,14 @@ export interface Library {
 export async function readLibraries(masters: readonly Master[]): Promise<Map<string, Library> | undefined> {
   const libraries = new Map<string, Library>();
   for (const { link } of masters) {
-    const reply = await link.reply("FUNCTION", "LIST", "WITHCODE");
+    const reply = await link.askRaw("FUNCTION", "LIST", "WITHCODE");
     // FUNCTION and PEXPIRETIME both came with Redis 7.0. A server that lacks only FUNCTION has disabled it.
-    if (isUnknownCommand(reply) && isUnknownCommand(await link.reply("PEXPIRETIME", ""))) continue;
+    if (isUnknownCommand(reply) && isUnknownCommand(await link.askRaw("PEXPIRETIME", ""))) continue;
     if (isRefusal(reply)) return undefined;
-    for (const library of itemsOf(link.checked("FUNCTION LIST", reply)).map(itemsOf)) {
+    for (const library of itemsOf(link.checked("FUNCTION LIST", reply))) {
       const code = bulkOf(fieldOf(library, "library_code"));
       libraries.set(textOf(code), { name: bulkOf(fieldOf(library, "library_name")), code });
     }
   }
   return libraries;
 }
-
-const fieldOf = (map: readonly Reply[], name: string): Reply | undefined =>
-  map.find((_, i) => i % 2 === 1 && textOf(map[i - 1]) === name);

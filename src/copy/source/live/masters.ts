@@ -3,13 +3,13 @@
 import { addRanges, emptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { every, type Timer } from "../../../io/clock.ts";
-import { parseView } from "../../../admin/node-view.ts";
+import { viewOf } from "../../../admin/node-view.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment, CopiedShard } from "../../deployment.ts";
-import { slotsText } from "../master-link.ts";
-import { readInfo } from "./databases.ts";
-import { SourceLink } from "./link.ts";
-import { textOf } from "./replies.ts";
+import { slotsText } from "../source-master.ts";
+import { readOptionalInfo } from "../../../client/info.ts";
+import { createReadingLink } from "./link.ts";
+import type { CommandLink } from "../../../client/command-link.ts";
 
 /** The checks also keep the server's `timeout` from closing an idle connection. */
 const CHECK_INTERVAL_MS = 1000;
@@ -17,7 +17,7 @@ const CHECK_INTERVAL_MS = 1000;
 export interface Master {
   readonly shard: CopiedShard;
   readonly slots: SlotBitmap;
-  readonly link: SourceLink;
+  readonly link: CommandLink;
 }
 
 export class LiveMasters {
@@ -31,7 +31,7 @@ export class LiveMasters {
     this.all = deployment.shards.map((shard) => {
       const slots = emptyBitmap();
       addRanges(slots, shard.slots);
-      return { shard, slots, link: new SourceLink(shard.target) };
+      return { shard, slots, link: createReadingLink(shard.target) };
     });
     this.#timer = every(CHECK_INTERVAL_MS, () => void this.check().catch(() => {}));
   }
@@ -84,8 +84,8 @@ export async function withLiveMasters<T>(
 
 async function stateOf(master: Master): Promise<string> {
   const { shard, link } = master;
-  if (shard.nodeId === undefined) return (await readInfo(link, "replication")).get("role") ?? "";
-  const { myself } = parseView(textOf(link.checked("CLUSTER NODES", await link.reply("CLUSTER", "NODES"))));
+  if (shard.nodeId === undefined) return (await readOptionalInfo(link, "replication")).get("role") ?? "";
+  const { myself } = await viewOf(link);
   if (myself.id !== shard.nodeId || myself.masterId !== undefined)
     throw changeError(master, "is no longer the master of its shard");
   if (myself.openSlots.length > 0) throw changeError(master, `is migrating slot ${myself.openSlots[0]}`);
