@@ -40,6 +40,14 @@ export class RequestArena implements RequestMemory {
     return this.memory.u32[ARGV]! >>> 2;
   }
 
+  /** The total size of the current request's arguments. */
+  get argumentBytes(): number {
+    const { argv, u32 } = this;
+    let total = 0;
+    for (let i = u32[ARGC]!; i > 0; i--) total += u32[argv + i * 2 - 1]!;
+    return total;
+  }
+
   reserveArgv(count: number): boolean {
     if (count <= this.#capacity) return true;
     const capacity = Math.max(count, this.#capacity * 2);

@@ -7,7 +7,9 @@ export function checkClients(clients: Clients, config: Config, nowMs: number): v
   if (timeoutMs > 0) {
     for (const client of clients.all()) {
       client.updateOutputActivity(nowMs);
-      if (client.isSubjectToTimeout && nowMs - client.lastActiveAtMs > timeoutMs)
+      // `timeout` does not apply to clients that wait for others. Replication links have their own.
+      const canTimeOut = !client.isSuspended && !client.isMonitor && client.kind === "normal";
+      if (canTimeOut && nowMs - client.lastActiveAtMs > timeoutMs)
         client.close("idle client exceeded the configured timeout");
     }
   }

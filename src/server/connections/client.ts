@@ -1,27 +1,17 @@
-// A client connection: its protocol settings, its input and its state.
-import { STATE_ARGC, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
-import type { User, Users } from "../../acl/users.ts";
-import type { Client, ClientBuffers, ClientKind, ClientTraffic } from "../../commands/context.ts";
-import type { SubscriptionKind } from "../../commands/subscriptions.ts";
-import type { TrackingState } from "../../commands/tracking.ts";
+// A client connection: its input, its output, and the state that decides when its requests run.
+import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../../assembly/abi.ts";
+import type { Client, ClientBuffers, ClientTraffic } from "../../commands/context.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import type { SocketSource } from "../../io/transport/transport.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
-import { Decoder } from "../../resp/decoder.ts";
 import type { Slice } from "../../resp/reply.ts";
-import {
-  NEEDS_AUTH,
-  NEEDS_PEER,
-  NEEDS_SCRIPT_FLAGS,
-  NEEDS_UNSUBSCRIBED,
-  REDIRECT_GATES,
-} from "../base/gates.ts";
+import { NEEDS_PEER } from "../base/gates.ts";
 import { BufferedChunks } from "./buffered-chunks.ts";
+import { type Accounts, ClientSession } from "./client-session.ts";
 import {
   type BlockedOn,
   type ClientState,
@@ -32,17 +22,12 @@ import {
   READY,
 } from "./client-state.ts";
 import { Input, type RequestBlock } from "./input.ts";
-import type { Logs } from "./logs.ts";
 import type { ClientOutput } from "./reply-barrier.ts";
 import { encodeInlineRequest } from "./request-queue.ts";
-import type { Transaction } from "./transaction.ts";
 
-type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
-
-export interface ClientHost {
+export interface ClientHost extends Accounts {
   readonly requests: RequestArena;
   readonly log: Log;
-  readonly users: Users;
   readonly monitors: Set<ClientConnection>;
   /** Runs the complete requests of a chunk. */
   readonly dispatcher: {
@@ -55,8 +40,6 @@ export interface ClientHost {
   limitsOutput(client: ClientConnection): boolean;
   beforeRepliesSent(client: ClientConnection, byteCount: number): void;
   onRepliesSent(client: ClientConnection, byteCount: number): void;
-  /** Returns the enabled user that the verified certificate names, if `tls-auth-clients-user` is set. */
-  certificateUser(connection: Connection): User | undefined;
   closeOverInputLimit(client: ClientConnection): void;
   readonly clientFinishing: { emit(client: ClientConnection): void };
   detach(client: ClientConnection): void;
@@ -71,79 +54,28 @@ export function connectionOf(client: Client): ClientConnection {
 
 /** Process memory per idle connection, mostly JavaScript objects. */
 const CONNECTION_BYTES = 2048;
-/** Memory per watched key, subscription or tracking prefix, without its name. */
-const ENTRY_BYTES = 512;
 /** Beyond this, the input of a deferred client stays in the socket, where it counts towards no limit. */
 const MAX_DEFERRED_BYTES = 65_536;
 const CRLF = Uint8Array.of(13, 10);
 
-export class ClientConnection implements Client, ConnectionHandler {
+export class ClientConnection extends ClientSession implements Client, ConnectionHandler {
   /** Only this class assigns the state. */
   state: ClientState = READY;
   /** True while a batch of requests runs. Their bytes stay in place, even if the connection closes. */
   isRunning = false;
-  user: User;
-  /** False for a client that connected while a password was required, until it authenticates. */
-  #hasLoggedIn = false;
-  name = "";
-  libraryName = "";
-  libraryVersion = "";
-  database = 0;
-  #protocol: 2 | 3 = 2;
-  /** The RESP version of the current reply. A script has its own. */
-  replyProtocol: 2 | 3 = 2;
-  /** The gates that are closed for this client only. */
-  closedGates = 0;
-  /** Set by READONLY. */
-  readsReplica = false;
-  /** Set by ASKING, for the next request. */
-  asking = false;
-  /** The replication stream from this node's master. Its requests are never rejected or redirected. */
-  isMaster = false;
-  /** Set by SYNC and PSYNC. */
-  isReplica = false;
-  /** Set by CLIENT REPLY. "skipping" suppresses the reply to the next request. */
-  replyMode: "on" | "off" | "skip" | "skipping" = "on";
   lastActiveAtMs: number;
   /** Maximum bytes of input that may wait to run. */
   inputLimit = Infinity;
-  /** Row id of the last command, even if it was rejected; -1 if none or unknown. */
-  lastCommand = -1;
-  /** The log offsets after the client's last batch or, inside a transaction, after MULTI. */
-  backlogOffset = 0;
-  aofOffset = 0;
   /** Address of the first request of the current batch. */
   batchStart = 0;
   chunkBytes = CHUNK_BYTES;
 
   /** Called when the socket has accepted all queued output. Set for replicas. */
   onDrained: (() => void) | undefined;
-  /** Called with each error reply. Set for the master, which receives no replies. */
-  onError: ((text: string, command: string) => void) | undefined;
-  /** Returns true if it has handled the unknown command. */
-  onUnknownCommand: ((args: Args) => boolean) | undefined;
-  /** Called with the argument of each ECHO. */
-  onControlRecord: ((text: string) => void) | undefined;
 
-  readonly decoder = new Decoder();
   readonly input: Input;
-  isNoEvict = false;
-  isNoTouch = false;
-  tracking: TrackingState | undefined;
-  #subscriptions: ClientSubscriptions | undefined;
   /** Start and end offsets of this client's pending pushes in the buffer of pubsub/pushes.ts. */
   readonly pushes: number[] = [];
-  transaction: Transaction | undefined;
-  /** A watched key has changed. */
-  isDirty = false;
-  /** True while the current requests are calls from this client's script. */
-  isInScript = false;
-  scriptTimeUs: number | undefined;
-  /** The script's declared keys. Under `compat-version 7.0`, tracking records them, whatever the script reads. */
-  scriptKeys: readonly string[] | undefined;
-  watchedCount = 0;
-  /** Total length of the watched keys, and of the subscribed channels and patterns. */
-  entryNameBytes = 0;
   readonly traffic: ClientTraffic = {
     inputBytes: 0,
     outputBytes: 0,
@@ -157,36 +89,25 @@ export class ClientConnection implements Client, ConnectionHandler {
   /** The largest batch of replies since the last reset by the cron. */
   replyPeakBytes = 0;
   #previousOutputBytes = 0;
-  /** True once a large value was sent since the last read. Further values wait for their turn. */
+  /** True once a large value was sent since the last read. Further values let other connections write first. */
   #hasSentValue = false;
   #isMonitor = false;
   /** The peer has closed or half-closed while a request was deferred. */
   #hasPeerLeft = false;
   /** Input that waits while the client is suspended. A postponed request comes first. */
   readonly #bufferedInput = new BufferedChunks();
-  /** For the command logs: the arguments of a request that is blocked on keys, and its time so far. */
-  pendingLogEntry: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
 
   constructor(
-    readonly id: number,
-    readonly connection: Connection,
+    id: number,
+    connection: Connection,
     readonly output: ClientOutput,
     private readonly host: ClientHost,
     public createdAtMs: number,
   ) {
+    super(id, connection, host);
     connection.output = output;
-    this.user = host.users.default;
-    this.resetUser();
     this.input = new Input(host.requests, this.decoder);
     this.lastActiveAtMs = createdAtMs;
-  }
-
-  get protocol(): 2 | 3 {
-    return this.#protocol;
-  }
-
-  set protocol(version: 2 | 3) {
-    this.#protocol = this.replyProtocol = version;
   }
 
   received(chunk: Uint8Array): void {
@@ -280,67 +201,6 @@ export class ClientConnection implements Client, ConnectionHandler {
     return this.state.kind === "blocked" && this.state.on === "keys";
   }
 
-  get authenticated(): boolean {
-    return (this.closedGates & NEEDS_AUTH) === 0;
-  }
-
-  logIn(user: User): void {
-    this.user = user;
-    this.#hasLoggedIn = true;
-    this.updateAuthGate();
-  }
-
-  resetUser(): void {
-    const { users } = this.host;
-    const certified = this.host.certificateUser(this.connection);
-    this.user = certified ?? users.default;
-    this.#hasLoggedIn = certified !== undefined || !users.requiresAuthentication;
-    this.updateAuthGate();
-  }
-
-  /** Called after a change of the default user. An unauthenticated client may only send small requests. */
-  updateAuthGate(): void {
-    const isAuthenticated = this.#hasLoggedIn || !this.host.users.requiresAuthentication;
-    this.setGate(NEEDS_AUTH, !isAuthenticated);
-    this.decoder.trusted = isAuthenticated;
-  }
-
-  setGate(gate: number, isClosed: boolean): void {
-    this.closedGates = isClosed ? this.closedGates | gate : this.closedGates & ~gate;
-  }
-
-  get followsRedirects(): boolean {
-    return (this.closedGates & REDIRECT_GATES) !== 0;
-  }
-
-  set followsRedirects(value: boolean) {
-    this.setGate(REDIRECT_GATES | NEEDS_SCRIPT_FLAGS, value);
-  }
-
-  get kind(): ClientKind {
-    if (this.isMaster) return "master";
-    if (this.isReplica) return "replica";
-    return this.#subscriptions === undefined ? "normal" : "pubsub";
-  }
-
-  /** True if the client counts towards `maxmemory-clients`. Replicas and the master have their own limits. */
-  get isMemoryCounted(): boolean {
-    return !this.isMaster && !this.isReplica;
-  }
-
-  get isEvictable(): boolean {
-    return !this.isNoEvict && this.isMemoryCounted;
-  }
-
-  get subscriptions(): ClientSubscriptions | undefined {
-    return this.#subscriptions;
-  }
-
-  set subscriptions(all: ClientSubscriptions | undefined) {
-    this.#subscriptions = all;
-    this.setGate(NEEDS_UNSUBSCRIBED, all !== undefined);
-  }
-
   get isMonitor(): boolean {
     return this.#isMonitor;
   }
@@ -351,22 +211,6 @@ export class ClientConnection implements Client, ConnectionHandler {
     this.#isMonitor = value;
   }
 
-  get isUnixSocket(): boolean {
-    return this.connection.path !== undefined;
-  }
-
-  get isTls(): boolean {
-    return this.connection.isTls;
-  }
-
-  get address(): string {
-    return formatClientAddress(this.connection);
-  }
-
-  get localAddress(): string {
-    return formatServerAddress(this.connection);
-  }
-
   /** Bytes received but not decoded. While requests run, includes their whole batch. */
   get inputBytes(): number {
     const { decoder, input } = this;
@@ -375,7 +219,7 @@ export class ClientConnection implements Client, ConnectionHandler {
   }
 
   get argumentBytes(): number {
-    if (this.isRunning) return currentArgumentBytes(this.host.requests);
+    if (this.isRunning) return this.host.requests.argumentBytes;
     return "argumentBytes" in this.state ? this.state.argumentBytes : this.decoder.argumentBytes;
   }
 
@@ -416,18 +260,8 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** The part of `memoryBytes` that is outside the engine's heap. */
   get jsHeapBytes(): number {
-    const all = this.#subscriptions;
-    const entryCount = this.watchedCount + (all ? all.channel.size + all.pattern.size + all.shard.size : 0);
-    const bufferedBytes = this.#bufferedInput.byteCount + this.outputBytes;
-    let bytes = CONNECTION_BYTES + entryCount * ENTRY_BYTES + this.entryNameBytes + bufferedBytes;
-    for (const prefix of this.tracking?.prefixes ?? []) bytes += ENTRY_BYTES + prefix.length;
-    if (this.isBlockedOnKeys) bytes += this.argumentBytes;
-    return bytes + this.name.length + this.libraryName.length + this.libraryVersion.length;
-  }
-
-  /** `timeout` does not apply to clients that wait for others. Replication links have their own. */
-  get isSubjectToTimeout(): boolean {
-    return !this.isSuspended && !this.#isMonitor && this.kind === "normal";
+    const bytes = CONNECTION_BYTES + this.sessionBytes + this.#bufferedInput.byteCount + this.outputBytes;
+    return this.isBlockedOnKeys ? bytes + this.argumentBytes : bytes;
   }
 
   /** Called by the cron. A client that reads its output, however slowly, is not idle. */
@@ -437,25 +271,6 @@ export class ClientConnection implements Client, ConnectionHandler {
     this.#previousOutputBytes = outputBytes;
   }
 
-  get queuedCount(): number {
-    return this.transaction?.queue.count ?? -1;
-  }
-
-  get queuedBytes(): number {
-    return this.transaction?.queue.capacityBytes ?? 0;
-  }
-
-  /** True while the current request is part of EXEC or of a script. */
-  get isExecuting(): boolean {
-    return this.isInScript || this.transaction?.isExecuting === true;
-  }
-
-  /** Records that the client may have written or read everything that is logged now. */
-  recordLogOffsets({ backlog, aof }: Logs): void {
-    this.backlogOffset = backlog.end;
-    this.aofOffset = aof.loggedTo;
-  }
-
   /**
    * Returns a log's offset after this client's previous request. Later writes of other clients do not count.
    * @param end the current end of the log
@@ -463,10 +278,6 @@ export class ClientConnection implements Client, ConnectionHandler {
   offsetBeforeRequest(end: number, recordedOffset = this.backlogOffset): number {
     const ranNothingSince = this.isExecuting || this.decoder.start === this.batchStart;
     return ranNothingSince ? Math.min(recordedOffset, end) : end;
-  }
-
-  get cannotBlock(): boolean {
-    return this.isMaster || this.isExecuting;
   }
 
   get isOverInputLimit(): boolean {
@@ -543,7 +354,7 @@ export class ClientConnection implements Client, ConnectionHandler {
 
   /** Buffers all input after the running request until `resume`. The request gets its reply later. */
   block(on: BlockedOn = "other"): void {
-    const argumentBytes = currentArgumentBytes(this.host.requests);
+    const { argumentBytes } = this.host.requests;
     this.#suspend({ kind: "blocked", on, argumentBytes }, this.decoder.at);
   }
 
@@ -601,19 +412,4 @@ export class ClientConnection implements Client, ConnectionHandler {
     if (byteCount > this.inputLimit) this.closeOverInputLimit();
     else if (byteCount > MAX_DEFERRED_BYTES && this.state === DEFERRED) this.connection.pauseInput();
   }
-
-  /** Returns true if CLIENT REPLY suppresses the reply that was just written. */
-  consumeReplySuppression(): boolean {
-    const mode = this.replyMode;
-    if (mode === "skip") this.replyMode = "skipping"; // CLIENT REPLY SKIP has no reply either
-    if (mode === "skipping") this.replyMode = "on";
-    return mode !== "on";
-  }
-}
-
-/** Returns the total size of the arguments in the argv table. */
-function currentArgumentBytes({ memory, argv }: RequestArena): number {
-  let total = 0;
-  for (let i = memory.getU32(STATE_ARGC); i > 0; i--) total += memory.u32[argv + i * 2 - 1]!;
-  return total;
 }
