@@ -10,7 +10,7 @@ export interface EngineCallbacks {
   readonly grown: () => void;
   /** Called with a key event that does not fit in linear memory: see assembly/env.ts. */
   readonly spillEvents: (list: number, listLength: number, header: number, key: number) => void;
-  /** Called before a large block changes, moves or is freed: see keyspace/loans.ts. */
+  /** Called before a large block changes, moves or is freed: see keyspace/shared-strings.ts. */
   readonly recallLoan: (block: number) => void;
   /** Called for `=~` in a JSON path: see assembly/env.ts. */
   readonly prepareRegex: (slot: number, pattern: number, length: number, cost: number) => void;

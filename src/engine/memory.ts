@@ -13,7 +13,7 @@ import { withChecks, failedAssertion } from "./checked.ts";
 import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
 import { makeEngine } from "./instances.ts";
-import { Loans } from "./keyspace/loans.ts";
+import { SharedStrings } from "./keyspace/shared-strings.ts";
 import { prepareRegex, testRegex } from "./regex/matcher.ts";
 
 const EVENT_HEADER_BYTES = 16;
@@ -50,7 +50,7 @@ export class Memory {
   unaligned = new DataView(new ArrayBuffer(0));
   readonly wasm: Exports;
   readonly ceiling: Ceiling = new Ceiling(this);
-  readonly loans: Loans = new Loans(this);
+  readonly sharedStrings: SharedStrings = new SharedStrings(this);
   /** All scratch spaces (scratch.ts). Compaction cannot move one that has grown. */
   readonly scratches: { shrink(): void }[] = [];
   /** The deadline of the running search query. */
@@ -65,7 +65,7 @@ export class Memory {
         this.#copyEvents({ ptr: list >>> 0, length: listLength >>> 0 });
         this.#copyEvent(header >>> 0, key >>> 0);
       },
-      recallLoan: (block) => this.loans.recall(block >>> 0),
+      recallLoan: (block) => this.sharedStrings.unshare(block >>> 0),
       prepareRegex: (slot, pattern, length, cost) => {
         const { size, compileSteps } = prepareRegex(slot, this.#view(pattern, length));
         this.unaligned.setUint32(cost >>> 0, size, true);

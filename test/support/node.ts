@@ -1,6 +1,6 @@
 // Runs a server node in the test process without sockets. Clients are fake connections (`Peer`), so a test
 // controls chunk boundaries, backpressure and disconnects.
-import type { ByteRange, LentBytes } from "../../src/io/output/output-queue.ts";
+import type { ByteRange, BorrowedBytes } from "../../src/io/output/output-queue.ts";
 import type { Connection, ConnectionHandler } from "../../src/io/sockets.ts";
 import { Config } from "../../src/config/config.ts";
 import { applyLines } from "../../src/config/parse.ts";
@@ -85,7 +85,7 @@ export class Peer {
   readonly isPaused = false;
   readonly descriptor = -1;
   readonly barrierBytes = 0;
-  readonly canSendLent = true;
+  readonly canSendZeroCopy = true;
   queuedBytes = 0;
   isClosed = false;
   isFinished = false;
@@ -163,7 +163,7 @@ export class Peer {
     if (!this.reads) this.queuedBytes += bytes.length;
   }
 
-  sendLent(head: ByteRange, body: LentBytes, tail: Uint8Array): void {
+  sendZeroCopy(head: ByteRange, body: BorrowedBytes, tail: Uint8Array): void {
     const view = ({ bytes, from, length }: ByteRange): Uint8Array => bytes.subarray(from, from + length);
     this.send(Buffer.concat([view(head), view(body), tail]));
     body.release();

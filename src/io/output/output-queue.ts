@@ -1,4 +1,4 @@
-// The output that a socket has not accepted yet. Bytes are copied into the queue, unless their owner lends them.
+// The output that a socket has not accepted yet. Bytes are copied into the queue, unless they are added with `borrow`.
 import { copyBytes } from "../../resp/copies.ts";
 import { type SocketMessage, socketMessage } from "./socket-message.ts";
 import type { RawSocket } from "../transport/transport.ts";
@@ -10,13 +10,13 @@ export interface ByteRange {
 }
 
 /** Bytes that stay unchanged until `release`. Their owner may move them between two writes. */
-export interface LentBytes extends ByteRange {
+export interface BorrowedBytes extends ByteRange {
   release(): void;
 }
 
 /** The unsent part of a source. The offsets count from `source.from`. */
 interface Segment {
-  readonly source: LentBytes;
+  readonly source: BorrowedBytes;
   start: number;
   end: number;
   next: Segment | undefined;
@@ -32,7 +32,7 @@ const JOINED_BYTES = 131_072;
 
 let joined: Uint8Array | undefined;
 
-class Block implements LentBytes {
+class Block implements BorrowedBytes {
   readonly bytes: Uint8Array;
   readonly from = 0;
   usedBytes = 0;
@@ -66,7 +66,7 @@ export class OutputQueue {
   }
 
   /** Appends the bytes without a copy, and releases them when they are written or discarded. */
-  borrow(source: LentBytes): void {
+  borrow(source: BorrowedBytes): void {
     this.#append(source, 0, source.length);
   }
 
@@ -77,7 +77,7 @@ export class OutputQueue {
     return (this.#block = new Block(Math.max(doubled, length)));
   }
 
-  #append(source: LentBytes, start: number, end: number): void {
+  #append(source: BorrowedBytes, start: number, end: number): void {
     const last = this.#last;
     this.byteCount += end - start;
     if (last?.source === source && last.end === start) {

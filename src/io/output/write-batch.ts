@@ -10,7 +10,7 @@ import { soon } from "../clock.ts";
 import { FaultDomain } from "../fault-domain.ts";
 import { yieldCpu } from "../scheduling.ts";
 import { GatheredOutput, type Outlet, type OutputBuffer } from "./gathered-output.ts";
-import { WriteTurns } from "./write-turns.ts";
+import { WriteScheduler } from "./write-scheduler.ts";
 
 /** Large enough to merge the messages of many publishers. Only the used part takes physical memory. */
 const CAPACITY_BYTES = 1_048_576;
@@ -21,7 +21,7 @@ const MAX_DIRECT_WRITES = 32;
 
 export class WriteBatch implements OutputBuffer {
   readonly isPassing = true;
-  readonly turns = new WriteTurns();
+  readonly scheduler = new WriteScheduler();
   #beforeWriteHooks: readonly (() => void)[] = [];
   readonly #gathered = new GatheredOutput(CAPACITY_BYTES);
   /** True while a flush is scheduled for the end of this iteration. */

@@ -28,7 +28,7 @@ export async function listenHttp(
   const [listener] = await listenOnAll([host], port, { tls });
   listener!.serve((connection) => {
     connection.keepAlive(KEEP_ALIVE_S);
-    return handOver(connection, server);
+    return attachAsStream(connection, server);
   });
   return listener!;
 }
@@ -50,7 +50,7 @@ function listenPlain(server: Server, host: string, port: number): Promise<HttpLi
 }
 
 /** Passes the connection to the server as a stream, with backpressure in both directions. */
-function handOver(connection: Connection, server: Server): ConnectionHandler {
+function attachAsStream(connection: Connection, server: Server): ConnectionHandler {
   let onDrained: (() => void) | undefined;
   const stream = new (builtin("node:stream").Duplex)({
     read: () => connection.resumeInput(),

@@ -12,12 +12,12 @@ import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import type { PolledSocket, SocketReader } from "../poller/polled-socket.ts";
 import { poller } from "../poller/process-poller.ts";
 import { hasHungUp } from "./hang-up.ts";
-import type { LentInput, RawSocket, SocketEvents, SocketSource } from "./transport.ts";
+import type { BorrowedInput, RawSocket, SocketEvents, SocketSource } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
-import { type ByteRange, type LentBytes, OutputQueue } from "../output/output-queue.ts";
+import { type ByteRange, type BorrowedBytes, OutputQueue } from "../output/output-queue.ts";
 import { writeBatch } from "../output/write-batch.ts";
-import type { TurnWriter } from "../output/write-turns.ts";
+import type { ScheduledWriter } from "../output/write-scheduler.ts";
 
 /** Time for the peer to close its side after this side has shut down. */
 const LINGER_MS = 5_000;
@@ -62,8 +62,8 @@ const UNIX_ADDRESS = "/unixsocket";
 export interface SocketReceiver {
   readonly domain: FaultDomain | undefined;
   onData(chunk: Uint8Array): void;
-  /** Called outside the fault domain. See `SocketEvents.lend`. */
-  onLentInput?(input: LentInput): void;
+  /** Called outside the fault domain. See `SocketEvents.borrowedData`. */
+  onBorrowedInput?(input: BorrowedInput): void;
   onDrain(): void;
   onEnd(): void;
   onClose(): void;
@@ -119,7 +119,7 @@ export interface TlsSession {
   readonly closeReason: string | undefined;
 }
 
-export class Connection implements Outlet, Resource, SocketReader, SocketReceiver, TurnWriter {
+export class Connection implements Outlet, Resource, SocketReader, SocketReceiver, ScheduledWriter {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
@@ -265,16 +265,16 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     this.#queue.copy(bytes, from + written, to);
   }
 
-  /** True if `sendLent` may be called now: no output is waiting for a condition or an injected delay. */
-  get canSendLent(): boolean {
+  /** True if `sendZeroCopy` may be called now: no output is waiting for a condition or an injected delay. */
+  get canSendZeroCopy(): boolean {
     return this.output.isPassing && this.delay === undefined;
   }
 
   /**
    * Sends `head`, `body` and `tail` without copying `body`. The caller may reuse the other two after the call.
-   * @param isDeferred true to let other connections write first (see write-turns.ts)
+   * @param isDeferred true to let other connections write first (see write-scheduler.ts)
    */
-  sendLent(head: ByteRange, body: LentBytes, tail: Uint8Array, isDeferred: boolean): void {
+  sendZeroCopy(head: ByteRange, body: BorrowedBytes, tail: Uint8Array, isDeferred: boolean): void {
     writeBatch.flush();
     if (this.#closed || this.#finishing) return body.release();
     const queue = this.#queue;
@@ -283,11 +283,11 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     queue.borrow(body);
     queue.copy(tail, 0, tail.length);
     if (!isFirst || this.isPartitioned) return;
-    if (isDeferred) writeBatch.turns.add(this);
+    if (isDeferred) writeBatch.scheduler.add(this);
     else queue.write(Infinity);
   }
 
-  onWriteTurn(maxBytes: number): void {
+  writeQuantum(maxBytes: number): void {
     handle(this, Connection.#writeQueue, maxBytes);
   }
 
@@ -319,7 +319,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   close(): void {
     if (this.#closed) return;
     writeBatch.flush();
-    if (writeBatch.turns.delete(this) && !this.isPartitioned) this.#queue.write(Infinity);
+    if (writeBatch.scheduler.delete(this) && !this.isPartitioned) this.#queue.write(Infinity);
     poller?.release(this);
     this.socket.end();
     this.onClose();
@@ -380,13 +380,13 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     if (chunk.length > 0) connection.#receive(chunk);
   }
 
-  onLentInput(input: LentInput): void {
+  onBorrowedInput(input: BorrowedInput): void {
     // A paused domain would run the call later, when the buffer has other contents.
-    if (this.domain?.isPaused !== true) handle(this, Connection.#readLent, input);
+    if (this.domain?.isPaused !== true) handle(this, Connection.#readBorrowed, input);
   }
 
   /** Passes input to the handler for one time slice. `onData` receives the rest. */
-  static #readLent(connection: Connection, input: LentInput): void {
+  static #readBorrowed(connection: Connection, input: BorrowedInput): void {
     let endUs: number | undefined;
     while (connection.#isReceiving && connection.#handler?.readable?.(input) === true && input.length > 0) {
       const nowUs = monotonicUs();
@@ -475,7 +475,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     if (before === 0 || connection.isPartitioned) return;
     const hasRoom = queue.write(maxBytes);
     if (queue.byteCount === 0) return connection.#onQueueEmpty();
-    if (hasRoom) writeBatch.turns.add(connection);
+    if (hasRoom) writeBatch.scheduler.add(connection);
     if (connection.#finishing && queue.byteCount < before) connection.#closeAfter(STALL_MS);
   }
 
@@ -571,7 +571,7 @@ export type Events = SocketEvents<SocketReceiver | undefined>;
 /** Passes the events of a socket to its current receiver. */
 export const events: Omit<Events, "open"> = {
   data: (socket, chunk) => handle(socket.data, received, chunk),
-  lend: (socket, input) => socket.data?.onLentInput?.(input),
+  borrowedData: (socket, input) => socket.data?.onBorrowedInput?.(input),
   drain: (socket) => handle(socket.data, drained, undefined),
   end: (socket) => handle(socket.data, ended, undefined),
   close: (socket) => handle(socket.data, closed, undefined),

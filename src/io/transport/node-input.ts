@@ -5,12 +5,12 @@ import type { Socket } from "node:net";
 import { copyBytes } from "../../resp/copies.ts";
 import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin } from "../runtime.ts";
-import type { LentInput } from "./transport.ts";
+import type { BorrowedInput } from "./transport.ts";
 
 /** The largest read. */
 const READ_BYTES = 262_144;
 
-class SharedInput implements LentInput {
+class SharedInput implements BorrowedInput {
   readonly bytes = new Uint8Array(READ_BYTES);
   #from = 0;
   #to = 0;
@@ -59,13 +59,13 @@ function findOnreadKeys(): OnreadKeys {
 }
 
 /**
- * Makes a new socket lend its input to `onInput`. The socket still emits `data` events for the input that
+ * Makes a new socket pass the shared buffer to `onInput`. The socket still emits `data` events for the input that
  * `onInput` leaves, and for input that must wait in the stream.
  *
  * `net.createServer` has no `onread` option, so this function does what the option does in a socket's constructor.
  * It does nothing if Node's internals differ, or on a system where it is untested.
  */
-export function lendInput(socket: Socket, onInput: (input: LentInput) => void): void {
+export function useSharedReadBuffer(socket: Socket, onInput: (input: BorrowedInput) => void): void {
   if (!canUseTrick("sharedReadBuffer") || process.platform === "win32") return;
   const { buffer, callback } = (onreadKeys ??= findOnreadKeys());
   const handle = Reflect.get(socket, "_handle") as { useUserBuffer?(bytes: Uint8Array): void } | null;

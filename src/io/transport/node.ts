@@ -12,7 +12,7 @@ import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin, isPermitted, runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
 import { hasHungUp } from "./hang-up.ts";
-import { lendInput } from "./node-input.ts";
+import { useSharedReadBuffer } from "./node-input.ts";
 import { canWriteDirectly, writeDirectly } from "./node-output.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
@@ -158,7 +158,7 @@ export class NodeSocket<T> implements RawSocket<T> {
 
 function accepted<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
   const raw = new NodeSocket(socket, data);
-  lendInput(socket, (input) => events.lend?.(raw, input));
+  useSharedReadBuffer(socket, (input) => events.borrowedData?.(raw, input));
   opened(raw, events);
 }
 

@@ -41,7 +41,7 @@ export interface SocketSource {
 }
 
 /** Input in a buffer that the transport reuses after the event. */
-export interface LentInput extends SocketSource {
+export interface BorrowedInput extends SocketSource {
   /** The number of bytes that are not read yet. */
   readonly length: number;
 }
@@ -52,7 +52,7 @@ export interface SocketEvents<T> {
   /** `chunk` is a plain Uint8Array, never a Buffer, and the receiver may keep it. */
   data(socket: RawSocket<T>, chunk: Uint8Array): void;
   /** Offers input before a chunk is allocated for it. The bytes that the receiver leaves follow as `data`. */
-  lend?(socket: RawSocket<T>, input: LentInput): void;
+  borrowedData?(socket: RawSocket<T>, input: BorrowedInput): void;
   /** The socket accepts data again after a partial write. */
   drain(socket: RawSocket<T>): void;
   /** The peer has shut down its sending side. */

@@ -304,13 +304,13 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   sendValue(replies: ReplyArena, value: Slice): boolean {
     const { connection, host } = this;
     host.flushLog();
-    if (!connection.canSendLent || !replies.tryAppendBulkHeader(value.length)) return false;
+    if (!connection.canSendZeroCopy || !replies.tryAppendBulkHeader(value.length)) return false;
     const length = replies.length + value.length + CRLF.length;
     host.beforeRepliesSent(this, length);
     const head = { bytes: replies.bytes, from: replies.start, length: replies.length };
     // Deferred output would count towards a limit, although the socket has room for it.
     const isDeferred = this.#hasSentValue && !host.limitsOutput(this);
-    connection.sendLent(head, host.requests.memory.loans.lend(value), CRLF, isDeferred);
+    connection.sendZeroCopy(head, host.requests.memory.sharedStrings.share(value), CRLF, isDeferred);
     this.#hasSentValue = true;
     replies.reset();
     this.#countSent(length);

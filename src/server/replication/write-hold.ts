@@ -65,7 +65,7 @@ export class WriteHold {
     this.#failures.delete(client);
     const lease = after(leaseMs, () => this.#fail(LEASE_EXPIRED));
     this.#hold = { client, sinceMs: monotonicMs(), leaseMs, lease, nodeLine: this.#nodeLine() };
-    pauses.beginHold();
+    pauses.beginWriteHold();
     return this.#hold.nodeLine;
   }
 
@@ -128,6 +128,6 @@ export class WriteHold {
     lease.stop();
     // A stall of the node can make a hold outlast its lease.
     this.#restUntilMs = monotonicMs() + REST_FACTOR * Math.min(leaseMs, monotonicMs() - sinceMs);
-    this.parts.pauses.endHold();
+    this.parts.pauses.endWriteHold();
   }
 }

@@ -31,7 +31,7 @@ export class Pauses {
   mayBeReplaced!: () => boolean;
   readonly #active = new Map<PausePurpose, Pause>();
   /** The work that waits for the end of the write hold. Undefined while there is no hold. */
-  #afterHold: (() => void)[] | undefined;
+  #afterWriteHold: (() => void)[] | undefined;
 
   constructor(private readonly parts: PausesParts) {}
 
@@ -84,25 +84,25 @@ export class Pauses {
    * Postpones the writes of clients for the cut of a backup (replication/write-hold.ts). Unlike a pause, a hold lets
    * the log grow, so it aborts no slot migration, and a failover cannot rely on it.
    */
-  beginHold(): void {
-    this.#afterHold ??= [];
+  beginWriteHold(): void {
+    this.#afterWriteHold ??= [];
     this.#setGates();
   }
 
-  endHold(): void {
-    const waiting = this.#afterHold ?? [];
-    this.#afterHold = undefined;
+  endWriteHold(): void {
+    const waiting = this.#afterWriteHold ?? [];
+    this.#afterWriteHold = undefined;
     this.#setGates();
     soon(() => {
-      for (const work of waiting) this.outsideHold(work);
+      for (const work of waiting) this.runOutsideWriteHold(work);
       this.parts.clients.retryPostponed();
     });
   }
 
   /** Runs `work` now, or after the write hold if there is one. */
-  outsideHold(work: () => void): void {
-    if (this.#afterHold === undefined) work();
-    else this.#afterHold.push(work);
+  runOutsideWriteHold(work: () => void): void {
+    if (this.#afterWriteHold === undefined) work();
+    else this.#afterWriteHold.push(work);
   }
 
   stop(): void {
@@ -114,7 +114,7 @@ export class Pauses {
     const modes = new Set([...this.#active.values()].map((pause) => pause.mode));
     const { gates, memory, role } = this.parts;
     gates.set(NEEDS_UNPAUSED, modes.has("all"));
-    gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write") || this.#afterHold !== undefined);
+    gates.set(NEEDS_WRITES_UNPAUSED, modes.has("write") || this.#afterWriteHold !== undefined);
     gates.set(NEEDS_NO_FAILOVER, this.#active.has("failover"));
     // Nothing may be logged during a pause, so expired keys are only hidden. A replica always hides them.
     if (!role.isReplica)

@@ -86,7 +86,7 @@ export class NodeMigration implements Migration {
     };
     // The target may have stored the keys after its part of a backup's cut, so they stay until this node's part.
     const transfer = new Transfer(host, request, (outcome) =>
-      this.parts.pauses.outsideHold(() => {
+      this.parts.pauses.runOutsideWriteHold(() => {
         if (this.#jobs.delete(job)) this.#end(job, database, request, outcome);
       }),
     );

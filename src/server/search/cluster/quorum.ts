@@ -23,28 +23,28 @@ export function askQuorum(
   parts: QuorumParts,
   operation: Operation,
   request: Request,
-  done: (newest: CatalogEntry | undefined, present: readonly ClusterNode[]) => void,
+  done: (newest: CatalogEntry | undefined, responders: readonly ClusterNode[]) => void,
 ): void {
   const masters = activeMasters(parts.state);
-  const conclude = (responses: readonly Response[]): void => {
+  const onResponses = (responses: readonly Response[]): void => {
     for (const [i, master] of masters.entries()) throwIfFinal(master, responses[i]!);
-    const present = masters.filter((_, i) => responses[i]!.type === "entries");
+    const responders = masters.filter((_, i) => responses[i]!.type === "entries");
     // The shards are counted now, because a master that was asked may have been replaced since.
-    if (present.length > 0 && 2 * present.filter(hasSlots).length >= countShardsWithSlots(parts.state))
-      return done(newestOf(responses.flatMap(entriesOf)), present);
+    if (responders.length > 0 && 2 * responders.filter(hasSlots).length >= countShardsWithSlots(parts.state))
+      return done(newestOf(responses.flatMap(entriesOf)), responders);
     if (operation.retries.schedule(() => askQuorum(parts, operation, request, done))) return;
-    const absent = masters.filter((master) => !present.includes(master));
-    const example = absent.find(hasSlots) ?? absent[0];
-    const response = example && responses[masters.indexOf(example)]!;
-    const cause = response && "text" in response ? `: ${labelOf(example)} ${response.text}` : "";
-    const doubt = request.type === "write" ? ", and the change may still take effect" : "";
-    throw new ReplyError(`TRYAGAIN fewer than half of the masters have responded${doubt}${cause}`);
+    const unresponsive = masters.filter((master) => !responders.includes(master));
+    const failedMaster = unresponsive.find(hasSlots) ?? unresponsive[0];
+    const response = failedMaster && responses[masters.indexOf(failedMaster)]!;
+    const cause = response && "text" in response ? `: ${labelOf(failedMaster)} ${response.text}` : "";
+    const writeWarning = request.type === "write" ? ", and the change may still take effect" : "";
+    throw new ReplyError(`TRYAGAIN fewer than half of the masters have responded${writeWarning}${cause}`);
   };
   parts.peers.askAll(
     masters,
     () => request,
     TIMEOUT_MS,
-    (responses) => operation.continue(() => conclude(responses)),
+    (responses) => operation.continue(() => onResponses(responses)),
   );
 }
 

@@ -17,7 +17,7 @@ const LARGE = Buffer.alloc(16 * 1_048_576, randomBytes(4099));
 
 /** Reads into its own memory, like a node's client. */
 class Reader extends End {
-  lentBytes = 0;
+  borrowedBytes = 0;
   /** Called before each read. Returns false to decline the read. */
   beforeRead = (): boolean => true;
 
@@ -29,7 +29,7 @@ class Reader extends End {
     if (!this.beforeRead()) return false;
     const bytes = new Uint8Array(10_000);
     const length = source.readInto(bytes, 1, bytes.length - 1);
-    this.lentBytes += length;
+    this.borrowedBytes += length;
     this.received(bytes.subarray(1, 1 + length));
     return true;
   }
@@ -62,7 +62,7 @@ const scenarios: Scenarios = {
     const replies = record(client);
     client.write("request");
     await until(() => server.text === "request");
-    assert.equal(server.lentBytes, 7);
+    assert.equal(server.borrowedBytes, 7);
     const { prototype } = client.constructor as typeof Socket;
     prototype.write = () => assert.fail("the stream was used");
     try {

@@ -80,12 +80,12 @@ function expectIntact(change: (writer: Peer, memory: Memory) => unknown): void {
   writer.must("SET", "gap", OTHER);
   writer.must("SET", "k", VALUE);
   const readers = [3, 1000].map((roomBytes) => new Reader(node, roomBytes).send("GET k\r\nGET k\r\n"));
-  expect(memory.loans.count).toBe(1);
+  expect(memory.sharedStrings.count).toBe(1);
   change(writer, memory);
   while (memory.wasm.releaseWaiting(1000) !== 0);
   for (let i = 0; i < 8; i++) writer.must("SET", `filler:${i}`, OTHER);
   for (const reader of readers) expect(reader.drain() === bulk(VALUE).repeat(2)).toBe(true);
-  expect(memory.loans.count).toBe(0);
+  expect(memory.sharedStrings.count).toBe(0);
 }
 
 const CHANGES: readonly (readonly Argument[])[] = [
@@ -133,7 +133,7 @@ test("a reply is intact after PFCOUNT has cached its estimate", () => {
   const value = `HYLL\x01\0\0\0\0\0\0\0\0\0\0\x80${"\x40\x00".repeat(16_384)}`;
   writer.must("SET", "k", Buffer.from(value, "latin1"));
   const reader = new Reader(node, 0).send("GET k\r\n");
-  expect(memory.loans.count).toBe(1);
+  expect(memory.sharedStrings.count).toBe(1);
   expect(writer.ask("PFCOUNT", "k")).toBe(":0\r\n");
   expect(reader.drain() === bulk(value)).toBe(true);
 });
@@ -153,11 +153,11 @@ test("a reply is intact after eviction", () => {
   });
 });
 
-test("a value stays lent while memory grows and while it is read", () => {
+test("a value stays shared while memory grows and while it is read", () => {
   expectIntact((writer, memory) => {
     writer.must("SETRANGE", "huge", memory.bytes.length, "x");
     writer.must("STRLEN", "k");
-    expect(memory.loans.count).toBe(1);
+    expect(memory.sharedStrings.count).toBe(1);
   });
 });
 
@@ -197,7 +197,7 @@ test("each pipeline gets its first value at once, and the others in turns", asyn
   const readers = [0, 1].map(() => new Reader(node, Infinity).send("GET k\r\n".repeat(20)));
   for (const { output } of readers) expect(output === bulk(VALUE)).toBe(true);
   await eventually(() => readers.every(({ output }) => output === bulk(VALUE).repeat(20)));
-  expect(memory.loans.count).toBe(0);
+  expect(memory.sharedStrings.count).toBe(0);
 });
 
 test("a reset that restarts the node first writes the values that wait for their turn", async () => {
@@ -213,7 +213,7 @@ test.each(["close", "abort", "onClose"] as const)("%s releases the values of a c
   const reader = new Reader(node, Infinity).send("GET k\r\n".repeat(3));
   reader.connection[method]();
   expect(reader.output.length).toBe(bulk(VALUE).length * (method === "close" ? 3 : 1));
-  expect(memory.loans.count).toBe(0);
+  expect(memory.sharedStrings.count).toBe(0);
 });
 
 test.each([{ "client-output-buffer-limit": "normal 250000 0 0" }, { "maxmemory-clients": "250000" }])(
@@ -223,7 +223,7 @@ test.each([{ "client-output-buffer-limit": "normal 250000 0 0" }, { "maxmemory-c
     const [fast, slow] = [Infinity, 0].map((room) => new Reader(node, room).send("GET k\r\n".repeat(10)));
     expect([fast!.connection.isClosed, slow!.connection.isClosed]).toEqual([false, true]);
     expect(fast!.output.length).toBe(10 * bulk(VALUE).length);
-    expect(memory.loans.count).toBe(0);
+    expect(memory.sharedStrings.count).toBe(0);
   },
 );
 

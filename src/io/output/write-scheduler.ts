@@ -1,31 +1,31 @@
-// Shares the thread between connections that have much output ready. They write in turns after each event-loop
-// iteration, so the reply to a new request does not wait for whole pipelines of large values.
+// A round-robin scheduler for connections that have much output ready. They write one quantum each after an
+// event-loop iteration, so the reply to a new request does not wait for whole pipelines of large values.
 import { monotonicUs } from "../clock.ts";
 import { setImmediate } from "../time/real-time.ts";
 
-/** A turn takes some tens of microseconds. */
-const TURN_BYTES = 262_144;
-/** No turn starts this long after the first one of an iteration. */
+/** A quantum takes some tens of microseconds. */
+const QUANTUM_BYTES = 262_144;
+/** No quantum starts this long after the first one of an iteration. */
 const MAX_WRITING_US = 1000;
 
-export interface TurnWriter {
-  /** Writes up to `maxBytes`. The writer must be added again if it needs another turn. */
-  onWriteTurn(maxBytes: number): void;
+export interface ScheduledWriter {
+  /** Writes up to `maxBytes`. The writer must be added again if output remains. */
+  writeQuantum(maxBytes: number): void;
 }
 
-export class WriteTurns {
-  /** In the order of their turns. */
-  readonly #writers = new Set<TurnWriter>();
+export class WriteScheduler {
+  /** In round-robin order. */
+  readonly #writers = new Set<ScheduledWriter>();
   #isScheduled = false;
   #scheduledAtUs = 0;
 
-  add(writer: TurnWriter): void {
+  add(writer: ScheduledWriter): void {
     this.#writers.add(writer);
     this.#schedule();
   }
 
-  /** Returns true if the writer was waiting for its turn. */
-  delete(writer: TurnWriter): boolean {
+  /** Returns true if the writer was scheduled. */
+  delete(writer: ScheduledWriter): boolean {
     return this.#writers.delete(writer);
   }
 
@@ -42,7 +42,7 @@ export class WriteTurns {
     const endUs = startUs + Math.min(startUs - this.#scheduledAtUs, MAX_WRITING_US);
     for (const writer of this.#writers) {
       this.#writers.delete(writer);
-      writer.onWriteTurn(TURN_BYTES);
+      writer.writeQuantum(QUANTUM_BYTES);
       if (monotonicUs() >= endUs) break;
     }
     this.#isScheduled = false;
