@@ -1,6 +1,7 @@
 // Queries sentinels about the masters that they monitor: whether discovery is complete, and which servers are
 // masters and replicas.
-import type { CommandLink } from "../client/command-link.ts";
+import { type CommandLink, tryQuery } from "../client/command-link.ts";
+import type { Target } from "../client/resp-client.ts";
 import { pollUntilMet } from "../io/time/polling.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 
@@ -73,7 +74,23 @@ export async function listInstances(
   return Array.isArray(reply) ? reply.map(fieldsOf) : [];
 }
 
-export async function replicationGroupOf(link: CommandLink, name: string): Promise<ReplicationGroup> {
+/**
+ * Returns the distinct ports that the sentinels report as the master. They differ during a failover. Skips
+ * sentinels that do not answer.
+ * @param isWanted selects the group among those with the `names`. Default: the first.
+ */
+export async function reportedMasters(
+  sentinels: readonly Target[],
+  names: readonly string[],
+  isWanted: (group: ReplicationGroup) => boolean = () => true,
+): Promise<number[]> {
+  const readGroups = (link: CommandLink): Promise<ReplicationGroup[]> =>
+    Promise.all(names.map((name) => replicationGroupOf(link, name)));
+  const answers = await Promise.all(sentinels.map((target) => tryQuery(target, readGroups)));
+  return [...new Set(answers.flatMap((groups) => groups?.find(isWanted)?.master ?? []))];
+}
+
+async function replicationGroupOf(link: CommandLink, name: string): Promise<ReplicationGroup> {
   const master = await masterOf(link, name);
   const ports = (await listInstances(link, "REPLICAS", name)).map((replica) => Number(replica.get("port")));
   return { master: Number(master.get("port")), replicas: ports.toSorted((a, b) => a - b) };

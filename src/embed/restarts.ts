@@ -1,16 +1,13 @@
 // Applies the restart policy, which protects the data, to the nodes behind a handle.
-import { RestartPolicy } from "../launch/restart-policy.ts";
-import { replicationGroupOf } from "../admin/sentinel-queries.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../launch/takeover.ts";
+import { NOT_PROMOTED, RestartPolicy, untilMayRestart, untilTakenOver } from "../launch/restart-policy.ts";
+import { reportedMasters } from "../admin/sentinel-queries.ts";
 import { tryQuery } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
-import { nowMs, pause } from "../io/clock.ts";
 import { dataNodesOf, type HandleNodes, type SentinelSet } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** Time allowed for the automatic failover of a stopped master. */
 const FAILOVER_TIMEOUT_MS = 30_000;
-const POLL_INTERVAL_MS = 100;
 
 export const allNodesOf = (deployment: HandleNodes): readonly EmbeddedNode[] => [
   ...dataNodesOf(deployment),
@@ -38,33 +35,27 @@ export function restartPolicyOf(deployment: HandleNodes): RestartPolicy<Embedded
 
 /** Returns false if the stopped node is still the master of a replica that has its keys. */
 async function untilReplaced(deployment: HandleNodes, node: EmbeddedNode): Promise<boolean> {
-  const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
   if (deployment.kind === "server") return true;
   if (deployment.kind === "cluster")
-    return await untilTakenOver(node.port, () => runningTargets(dataNodesOf(deployment)), untilMs);
+    return await untilTakenOver(
+      node.port,
+      () => runningTargets(dataNodesOf(deployment)),
+      FAILOVER_TIMEOUT_MS,
+    );
   const shard = deployment.shards.find(({ nodes }) => nodes.includes(node));
-  while (shard?.nodes.some(({ isRunning }) => isRunning)) {
-    const masters = await reportedMasters(deployment, shard.name);
-    if (masters.length > 0 && !masters.includes(node.port)) break;
-    if (nowMs() > untilMs) return false;
-    await pause(POLL_INTERVAL_MS);
-  }
-  return true;
+  return await untilMayRestart(async () => {
+    if (!shard?.nodes.some(({ isRunning }) => isRunning)) return true;
+    const masters = await reportedMasters(runningTargets(deployment.sentinels), [shard.name]);
+    return masters.length > 0 && !masters.includes(node.port);
+  }, FAILOVER_TIMEOUT_MS);
 }
 
 /** A node restarts in its initial role, which a failover may have changed since. */
 async function assumeCurrentRole(set: SentinelSet, node: EmbeddedNode): Promise<void> {
   const shard = set.shards.find(({ nodes }) => nodes.includes(node));
-  const [port, ...others] = shard === undefined ? [] : await reportedMasters(set, shard.name);
+  const [port, ...others] =
+    shard === undefined ? [] : await reportedMasters(runningTargets(set.sentinels), [shard.name]);
   if (port === undefined || others.length > 0) return;
   const master = port === node.port ? ["NO", "ONE"] : [node.host, port];
   await tryQuery(node.clientSettings, (link) => link.ask("REPLICAOF", ...master));
-}
-
-/** Returns the distinct ports that the sentinels report for a master. They differ during a failover. */
-async function reportedMasters({ sentinels }: SentinelSet, name: string): Promise<number[]> {
-  const groups = await Promise.all(
-    runningTargets(sentinels).map((target) => tryQuery(target, (link) => replicationGroupOf(link, name))),
-  );
-  return [...new Set(groups.flatMap((group) => group?.master ?? []))];
 }

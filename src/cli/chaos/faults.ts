@@ -201,8 +201,7 @@ export class Faults {
   }
 
   async #start(node: RunningNode): Promise<NodeData> {
-    await this.cluster.start(node);
-    this.#require(node, "running");
+    await this.#startStopped(node);
     return await withLink(this.cluster.connectTo(node), describeData);
   }
 

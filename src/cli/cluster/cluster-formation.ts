@@ -1,7 +1,7 @@
 // Defines how `slotmesh cluster` starts and checks its nodes in cluster mode, where masters divide the slots
 // among themselves and may have replicas. Implements the `Formation` interface (see formation.ts).
 import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
-import { nowMs } from "../../io/clock.ts";
+import { NOT_PROMOTED, untilTakenOver } from "../../launch/restart-policy.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -10,7 +10,6 @@ import { withBusPorts } from "./ports.ts";
 import { join, untilHealthy } from "../../launch/join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
 import { isUnreachable, type NodeLine, type NodeView } from "../../admin/node-view.ts";
-import { NOT_PROMOTED, untilTakenOver } from "../../launch/takeover.ts";
 
 /** Time allowed for a failover, in addition to the time that failure detection takes. */
 const FAILOVER_TIMEOUT_MS = 5000;
@@ -55,8 +54,8 @@ export class ClusterFormation implements Formation {
   }
 
   async untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined> {
-    const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
-    return (await untilTakenOver(port, others, untilMs))
+    const timeoutMs = 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
+    return (await untilTakenOver(port, others, timeoutMs))
       ? undefined
       : `${NOT_PROMOTED}: send CLUSTER FAILOVER TAKEOVER to the replica`;
   }

@@ -1,12 +1,11 @@
 // Defines how `slotmesh cluster --sentinels` starts and checks its nodes: masters and replicas with cluster
 // mode disabled, and sentinels that monitor them. Implements the `Formation` interface (see formation.ts).
 import { directoryOf, exists, makeDirectory, readByteText, replaceFile } from "../../io/disk.ts";
-import { nowMs, pause } from "../../io/clock.ts";
+import { NOT_PROMOTED, untilMayRestart } from "../../launch/restart-policy.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { NOT_PROMOTED } from "../../launch/takeover.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
-import { type CommandLink, tryQuery } from "../../client/command-link.ts";
+import type { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
@@ -17,17 +16,12 @@ import {
   sentinelFile,
   setMaster,
 } from "../../launch/sentinel-files.ts";
-import {
-  type ReplicationGroup,
-  replicationGroupOf,
-  untilSentinelsReady,
-} from "../../admin/sentinel-queries.ts";
+import { type ReplicationGroup, reportedMasters, untilSentinelsReady } from "../../admin/sentinel-queries.ts";
 
 /** The sentinels' `down-after-milliseconds`. */
 const DOWN_AFTER_MS = 1000;
 /** Timeout for the sentinels to complete a failover, including failed attempts. */
 const FAILOVER_TIMEOUT_MS = 30_000;
-const POLL_INTERVAL_MS = 100;
 
 const isIn = ({ master, replicas }: ReplicationGroup, port: number): boolean =>
   master === port || replicas.includes(port);
@@ -118,39 +112,19 @@ export class SentinelFormation implements Formation {
     );
   }
 
-  /**
-   * Waits until another server is master, then configures the stopped server as a replica of the new master.
-   * If the stopped server restarted as master, it would load old or no data from disk, and its replicas would
-   * resync from it and lose their newer data. Returns undefined if the server may restart, or otherwise the
-   * reason why it must not.
-   */
+  /** Once another server is the master, configures the stopped server as its replica. */
   async untilReplaced(port: number, others: () => readonly Target[]): Promise<string | undefined> {
     const configuration = this.#configurations.get(port);
     if (configuration === undefined || this.plan.replicas === 0) return undefined; // a sentinel, or no replica to promote
-    const untilMs = nowMs() + FAILOVER_TIMEOUT_MS;
-    while (nowMs() < untilMs) {
+    const isReplaced = async (): Promise<boolean> => {
       const sentinels = others().filter((target) => this.plan.sentinelPorts.includes(target.port));
-      if (sentinels.length === 0) return undefined; // the supervisor is stopping, or no sentinel is running
-      const found = (
-        await Promise.all(sentinels.map((target) => this.#groupContaining(target, port)))
-      ).filter((group) => group !== undefined);
-      const masters = new Set(found.map(({ master }) => master));
-      if (masters.size === 1 && !masters.has(port)) {
-        setMaster(configuration, `${this.plan.host} ${[...masters][0]}`);
-        return undefined;
-      }
-      await pause(POLL_INTERVAL_MS);
-    }
-    return `${NOT_PROMOTED}: send SENTINEL FAILOVER to a sentinel`;
-  }
-
-  /**
-   * Returns the group that contains `port`, or undefined if the sentinel is down or does not know the port.
-   */
-  async #groupContaining(target: Target, port: number): Promise<ReplicationGroup | undefined> {
-    const groups = await tryQuery(target, (link) =>
-      Promise.all(this.#names.map((name) => replicationGroupOf(link, name))),
-    );
-    return groups?.find((group) => isIn(group, port));
+      if (sentinels.length === 0) return true; // the supervisor is stopping, or no sentinel is running
+      const masters = await reportedMasters(sentinels, this.#names, (group) => isIn(group, port));
+      if (masters.length !== 1 || masters[0] === port) return false;
+      setMaster(configuration, `${this.plan.host} ${masters[0]}`);
+      return true;
+    };
+    const mayRestart = await untilMayRestart(isReplaced, FAILOVER_TIMEOUT_MS);
+    return mayRestart ? undefined : `${NOT_PROMOTED}: send SENTINEL FAILOVER to a sentinel`;
   }
 }

@@ -1,6 +1,6 @@
 // Tests the wait for a crashed master's failover.
 import { expect, test } from "bun:test";
-import { untilTakenOver } from "../../../src/launch/takeover.ts";
+import { untilTakenOver } from "../../../src/launch/restart-policy.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 
@@ -11,6 +11,6 @@ test("a node that accepts connections but never replies does not block the wait"
   const nodes = ["", `$${view.length}\r\n${view}\r\n`].map((reply) =>
     startScriptedServer(scope, () => reply),
   );
-  expect(await untilTakenOver(1, () => nodes, Date.now() + 10_000)).toBe(true);
+  expect(await untilTakenOver(1, () => nodes, 10_000)).toBe(true);
   expect(nodes[0]!.received).toContain("NODES");
 }, 15_000);
