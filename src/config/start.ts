@@ -1,10 +1,12 @@
 // Loads the startup configuration: defaults, then the file, standard input and the command line.
 import { absolute, readByteText, readStandardInput } from "../io/disk.ts";
 import { expand } from "../io/glob.ts";
+import { StartError } from "../io/serving/start-error.ts";
+import { TlsSettingError } from "../io/tls/settings.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import { readArguments } from "./arguments.ts";
 import { Config } from "./config.ts";
-import { throwConfigError, FatalConfigError, readFileLines } from "./lines.ts";
+import { FatalConfigError, readFileLines, throwConfigError } from "./lines.ts";
 import { applyLines, type Files, expandPath, isPattern, type LineListener, readFile } from "./parse.ts";
 
 export interface Sources extends Files {
@@ -48,4 +50,15 @@ export function configure(
 /** Formats a startup error for standard error. */
 export function describeFatal(error: FatalConfigError, version: string): string {
   return `*** FATAL CONFIG FILE ERROR (slotmesh ${version}) ***\n${error.message}`;
+}
+
+/** Calls `read` for a node that another program starts, and reports invalid settings as a StartError. */
+export function withStartError<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof FatalConfigError || error instanceof TlsSettingError)
+      throw new StartError(error.message);
+    throw error;
+  }
 }

@@ -2,7 +2,7 @@
 // `EmbeddedCluster` handle.
 import { causeOf } from "../client/errors.ts";
 import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
-import { type ClusterNode, isReplica } from "../cluster/node.ts";
+import { isReplica } from "../cluster/node.ts";
 import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
@@ -50,7 +50,7 @@ export class Cluster {
     private readonly startExtraNode: () => Promise<Member>,
     private readonly end: () => Promise<void>,
   ) {
-    this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
+    this.#conditions = new Conditions(() => this.#nodes);
     this.state = new State(
       new ClusterTopology(
         members,
@@ -64,7 +64,7 @@ export class Cluster {
 
   ownerOf(key: string | Uint8Array): Member {
     const slot = slotOfKey(key);
-    const master = this.#masterOf(slot);
+    const master = masterOfSlot(slot, this.#nodes);
     const owner = this.members.find(({ handle }) => handle.id === master?.id);
     if (owner?.node.isRunning === true) return owner;
     const reason = master === undefined ? "no node" : `port ${master.port}, which is not running,`;
@@ -72,7 +72,7 @@ export class Cluster {
   }
 
   replicaOf(key: string | Uint8Array): Member | undefined {
-    const master = this.#masterOf(slotOfKey(key));
+    const master = masterOfSlot(slotOfKey(key), this.#nodes);
     return this.members.find(
       ({ node }) =>
         node.isRunning && master !== undefined && node.cluster.state.myself.masterId === master.id,
@@ -161,8 +161,7 @@ export class Cluster {
   }
 
   async reshard(slots: readonly SlotRange[], node: EmbeddedNode, allowEviction: boolean): Promise<void> {
-    const nodes = this.members.map((member) => member.node);
-    await requireCapacity(nodes, slotsIn(slots), node, allowEviction);
+    await requireCapacity(this.#nodes, slotsIn(slots), node, allowEviction);
     const id = await ask(node, "CLUSTER", "MIGRATION", "IMPORT", ...rangeWords(slots));
     const wanted = bitmapOf(slotsIn(slots));
     const check = (): UnmetCondition => {
@@ -231,9 +230,8 @@ export class Cluster {
     });
   }
 
-  #masterOf(slot: number): ClusterNode | undefined {
-    const nodes = this.members.map(({ node }) => node);
-    return masterOfSlot(slot, nodes);
+  get #nodes(): readonly EmbeddedNode[] {
+    return this.members.map(({ node }) => node);
   }
 }
 

@@ -8,7 +8,7 @@
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink, withLinks } from "../client/command-link.ts";
 import { join, type JoinOptions } from "../launch/join.ts";
-import { makeNodeDirectories } from "../launch/node-directories.ts";
+import { makeNodeDirectories, nodeDirectory } from "../launch/node-directories.ts";
 import { checkTricksSetting } from "../io/runtime-tricks.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type {
@@ -116,7 +116,7 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
         `startCluster ignores 'masters' and 'replicas', because 'dir' contains a cluster with ${found} masters`,
       );
     const startExtraNode = (): Promise<Member> => {
-      const member = startUnjoinedNode(`${dir}/node-${dirs.length + added.length + 1}`, shared).then(
+      const member = startUnjoinedNode(nodeDirectory(dir, dirs.length + added.length), shared).then(
         (node) => {
           nodes.push(node);
           return createMember(node);

@@ -4,6 +4,8 @@ import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
 import { quote } from "../resp/words.ts";
 import { StartError } from "../io/serving/start-error.ts";
 
+export const nodeDirectory = (dir: string, index: number): string => absolute(`node-${index + 1}`, dir);
+
 /**
  * Returns the directories of `count` nodes, creating them if necessary. Throws a StartError if `dir` contains
  * a cluster of a different size, or a DiskError if it is unusable.
@@ -15,7 +17,7 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
       `${dir} contains a cluster of ${found} nodes, but ${count} were requested: change the node count or use another directory`,
     );
   }
-  const dirs = Array.from({ length: count }, (_, i) => absolute(`node-${i + 1}`, dir));
+  const dirs = Array.from({ length: count }, (_, i) => nodeDirectory(dir, i));
   for (const each of dirs) makeDirectory(each);
   return dirs;
 }

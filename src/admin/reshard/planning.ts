@@ -1,10 +1,10 @@
 // Measures a cluster and plans a resharding operation with the planner that `--by` selects.
-import { count, grouped } from "../counts.ts";
+import { count, grouped, sum } from "../counts.ts";
 import type { Dialogue } from "../dialogue.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { OperatorError } from "../operator-error.ts";
 import { planByLoad } from "./load/plan.ts";
-import { isConclusive, MIN_REQUESTS_PER_MASTER, totalOf } from "./load/sample.ts";
+import { isConclusive, MIN_REQUESTS_PER_MASTER } from "./load/sample.ts";
 import { LoadSampler } from "./load/sampler.ts";
 import { DEFAULT_WINDOW_MS, type Measure, type Options } from "./operation.ts";
 import type { Plan } from "./slot-moves.ts";
@@ -31,7 +31,7 @@ export async function makePlan(
   const sample = await LoadSampler.use(cluster, dialogue, (sampler) => sampler.sample(survey, windowMs));
   if (isConclusive(sample, masters.length))
     return await planByLoad(cluster, survey, masters, sample, { allowEviction });
-  const received = Math.min(totalOf(sample.ranking), totalOf(sample.requests));
+  const received = Math.min(sum(sample.ranking), sum(sample.requests));
   throw new IdleClusterError(
     `the cluster is idle or nearly so. It received ${count(received, "request")} in half of the window, ` +
       `and a plan needs ${grouped(MIN_REQUESTS_PER_MASTER * masters.length)}. Choose another measure, or a longer --window on the command line.`,

@@ -35,9 +35,12 @@ export async function mastersOf(
   roleOf: (id: string) => Master["role"] = () => "both",
 ): Promise<Master[]> {
   const weightOf = await resolveWeights(nodes, options);
-  const found = masters.map(({ id, slots }) => {
-    return { id, slots, weight: weightOf.get(id) ?? 1, role: roleOf(id) };
-  });
+  const found = masters.map(({ id, slots }) => ({
+    id,
+    slots,
+    weight: weightOf.get(id) ?? 1,
+    role: roleOf(id),
+  }));
   if (found.every(({ weight }) => weight === 0))
     throw new OperatorError("no master would be left with slots");
   return found;

@@ -4,14 +4,12 @@ import { certificateDirectives, listenerDirectives, type LocalCertificates } fro
 import type { CliAccess } from "../../admin/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import type { Config } from "../../config/config.ts";
-import { FatalConfigError } from "../../config/lines.ts";
-import { configure } from "../../config/start.ts";
+import { configure, withStartError } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
 import { problemOf, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsContext } from "../../io/tls/context.ts";
-import { TlsSettingError } from "../../io/tls/settings.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../resp/words.ts";
 import { requireReplicationAccess, supervisorLogin } from "./access.ts";
@@ -125,16 +123,6 @@ export class Launcher {
     updatePrivateFile(path, lines.join(""));
     const include = path.replaceAll(/[*?[]/g, "[$&]"); // `include` expands patterns
     return [...flags.filter((flag) => !isSecretFlag(flag)), ...flagsOf({ include })];
-  }
-}
-
-function withStartError<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof FatalConfigError || error instanceof TlsSettingError)
-      throw new StartError(error.message);
-    throw error;
   }
 }
 

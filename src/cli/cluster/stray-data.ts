@@ -1,6 +1,7 @@
 // Finds data files that an operator has put where `slotmesh host` or `slotmesh cluster` cannot use them.
 import type { Config } from "../../config/config.ts";
 import { absolute, exists, listDirectory, problemOf } from "../../io/disk.ts";
+import { nodeDirectory } from "../../launch/node-directories.ts";
 import { printableLine } from "../../resp/printable.ts";
 
 const DATA_DIRECTIVES = ["dbfilename", "appendfilename", "appenddirname"] as const;
@@ -24,7 +25,7 @@ export function findStrayData(config: Config, dir: string, nodes = 0): string[] 
       );
   };
   const unread = new Set([dir, ...(config.isDefault("dir") ? [] : [absolute(config.path("dir"))])]);
-  const newNodes = Array.from({ length: nodes }, (_, i) => absolute(`node-${i + 1}`, dir));
+  const newNodes = Array.from({ length: nodes }, (_, i) => nodeDirectory(dir, i));
   return [
     ...[...unread].flatMap((folder) =>
       warningsFor(folder, "is not loaded, because each node has its own directory:"),

@@ -8,13 +8,14 @@ import type { Config } from "../../config/config.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { nodeDirectory } from "../../launch/node-directories.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import type { Member } from "../cluster/formation.ts";
 import { Launcher } from "../cluster/launcher.ts";
 import { metricsPortsOf } from "../cluster/ports.ts";
 import { requireAuthentication } from "./exposure.ts";
 import type { HostPlan } from "./host-plan.ts";
-import { nodeDirectory, writeNodeFiles } from "./node-files.ts";
+import { writeNodeFiles } from "./node-files.ts";
 import type { OwnAddress } from "./own-address.ts";
 
 /** The parts of a node's command line that change while the host runs. */

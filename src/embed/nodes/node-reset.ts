@@ -1,7 +1,7 @@
 // Resets a running node to its initial state without restarting it, so that idle clients stay connected. The
 // functions access the node directly instead of sending commands, because a test may have made it reject
 // commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
-import { after, untilSoon } from "../../io/clock.ts";
+import { untilSoon, waitAtMost } from "../../io/clock.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { Config } from "../../config/config.ts";
@@ -106,13 +106,7 @@ export async function finishRequests(node: Node, reason: string): Promise<void> 
       );
     }
   });
-  await new Promise<void>((resolve) => {
-    const timeout = after(REPLY_TIMEOUT_MS, resolve);
-    void Promise.all(written).then(() => {
-      timeout.stop();
-      resolve();
-    });
-  });
+  await waitAtMost(REPLY_TIMEOUT_MS, Promise.all(written));
 }
 
 /** Returns true if the node is running a script, shutting down, or in a manual failover. */

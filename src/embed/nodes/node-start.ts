@@ -12,10 +12,10 @@ import { fromUnicode } from "../../resp/byte-text.ts";
 import { reachableHost } from "../../admin/node-address.ts";
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
 import { Config } from "../../config/config.ts";
-import { FatalConfigError, type Line, throwConfigError } from "../../config/lines.ts";
+import { type Line, throwConfigError } from "../../config/lines.ts";
 import { applyLines, type LineListener } from "../../config/parse.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
-import { configure } from "../../config/start.ts";
+import { configure, withStartError } from "../../config/start.ts";
 import { Node } from "../../server/node.ts";
 import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "../api.ts";
 import { resumeClock } from "./clock.ts";
@@ -171,19 +171,6 @@ export function configOf(directives: Directives, isDurable: boolean, users: AclU
     if (config.included.has(name))
       warn(`the directive '${name}' of an included file is ignored: use the option '${name}'`);
   return config;
-}
-
-/**
- * Calls `make` and converts a FatalConfigError to a StartError. A FatalConfigError is meant to point to a
- * line of a configuration file, and an embedded node has no such file.
- */
-function withStartError<T>(make: () => T): T {
-  try {
-    return make();
-  } catch (error) {
-    if (error instanceof FatalConfigError) throw new StartError(error.message);
-    throw error;
-  }
 }
 
 function wordsOf(value: DirectiveValue): readonly string[] {

@@ -1,8 +1,9 @@
 // A model of a cluster under load, for the tests of the load planner and the watch policy.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { sum } from "../../../src/admin/counts.ts";
 import { splitSlots } from "../../../src/admin/node-view.ts";
 import { type LoadInput, type LoadPlan, planLoadMoves } from "../../../src/admin/reshard/load/planner.ts";
-import { type LoadSample, totalOf } from "../../../src/admin/reshard/load/sample.ts";
+import type { LoadSample } from "../../../src/admin/reshard/load/sample.ts";
 import { loadOf, type Master, sharesOf } from "../../../src/admin/reshard/slot-plan.ts";
 import type { Random } from "../random.ts";
 
@@ -22,7 +23,7 @@ export const exactSample = (requests: Float64Array): LoadSample => ({ ranking: r
 
 /** Draws about `count` requests for each half of a sample, from a Poisson process with the given rates. */
 export function noisySample(random: Random, rates: Float64Array, count: number): LoadSample {
-  const scale = count / totalOf(rates);
+  const scale = count / sum(rates);
   const gap = (): number => -Math.log(1 - random.unit());
   const draw = (rate: number): number => {
     let requests = 0;

@@ -1,8 +1,8 @@
 // Tests the planner of `--by load` with examples and with random workloads whose true rates are known.
 import { expect, test } from "bun:test";
+import { sum } from "../../../src/admin/counts.ts";
 import { type Counters, requestsBetween } from "../../../src/admin/reshard/load/counters.ts";
 import type { LoadPlan } from "../../../src/admin/reshard/load/planner.ts";
-import { totalOf } from "../../../src/admin/reshard/load/sample.ts";
 import { applyMoves, type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";
 import { slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
@@ -130,7 +130,7 @@ test("a new master takes only its share, even if other masters are below theirs"
   ];
   const requests = skewed(5);
   const moved = movedSlots(planFor(masters, exactSample(requests)));
-  expect(sumOf(moved, requests) / totalOf(requests)).toBeCloseTo(0.25, 2);
+  expect(sumOf(moved, requests) / sum(requests)).toBeCloseTo(0.25, 2);
 });
 
 function counters(values: number[], rest: Partial<Counters> = {}): Counters {

@@ -1,7 +1,8 @@
 // Properties of the plans by slots, keys, memory and load, for random clusters and operations.
 import { describe, expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { LOAD_TOLERANCE, totalOf } from "../../../src/admin/reshard/load/sample.ts";
+import { sum } from "../../../src/admin/counts.ts";
+import { LOAD_TOLERANCE } from "../../../src/admin/reshard/load/sample.ts";
 import { fitMoves } from "../../../src/admin/reshard/memory/fitting.ts";
 import { type Measure, MEASURES } from "../../../src/admin/reshard/operation.ts";
 import { TOLERANCE } from "../../../src/admin/reshard/size/ledger.ts";
@@ -134,7 +135,7 @@ describe.each([...MEASURES])("a plan by %s", (by) => {
         expect(deviation).toBeLessThanOrEqual(tolerance);
         const shares = sharesOf(able, loads);
         const excess = able.reduce(
-          (sum, { slots }, i) => sum + Math.max(0, loadOf(slots, loads) - shares[i]!),
+          (over, { slots }, i) => over + Math.max(0, loadOf(slots, loads) - shares[i]!),
           0,
         );
         expect(
@@ -142,7 +143,7 @@ describe.each([...MEASURES])("a plan by %s", (by) => {
             moves.flatMap(({ slots }) => slots),
             loads,
           ),
-        ).toBeLessThanOrEqual(excess + (totalOf(loads) * tolerance) / 2);
+        ).toBeLessThanOrEqual(excess + (sum(loads) * tolerance) / 2);
         if (by !== "load")
           expect(countRanges(after)).toBeLessThanOrEqual(countRanges(masters) + 4 * masters.length);
         expect(plan(after)).toEqual([]);
@@ -161,7 +162,7 @@ describe.each([...MEASURES])("a plan by %s", (by) => {
     const parts = Float64Array.from(masters.slice(1), () => 100 ** random.unit());
     // Less than one slot is wasted on each target, so a packing exists.
     const freeBytes = new Map(
-      Array.from(parts, (part, i) => [`m${i + 1}`, (sumOf(slots, bytes) * part) / totalOf(parts) + largest]),
+      Array.from(parts, (part, i) => [`m${i + 1}`, (sumOf(slots, bytes) * part) / sum(parts) + largest]),
     );
     const moves = fitMoves(masters, bytes, { freeBytes: () => freeBytes }, (limits) => plan(masters, limits));
     applyChecked(masters, moves, by);

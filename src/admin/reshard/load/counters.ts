@@ -2,10 +2,10 @@
 // `cpu-usec` is wall-clock time: one preemption adds more to a slot than thousands of commands do.
 import { readInfo } from "../../../client/info.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
+import { sum } from "../../counts.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { readSlotMetric, type SlotReading } from "../../slot-stats.ts";
-import { totalOf } from "./sample.ts";
 
 /** The size of `GET k` in RESP. */
 const MIN_REQUEST_BYTES = 20;
@@ -65,7 +65,7 @@ function estimateRequests(
 ): Float64Array {
   let estimates = cpuUs;
   for (let round = 0; round < SCALING_ROUNDS; round++) {
-    const scale = commands / Math.max(1, totalOf(estimates));
+    const scale = commands / Math.max(1, sum(estimates));
     estimates = estimates.map((value, i) =>
       Math.min(value * scale, (bytesIn?.[i] ?? Infinity) / MIN_REQUEST_BYTES),
     );

@@ -1,6 +1,6 @@
 // Turns a load sample into a plan for the operator: measures the sizes that the planner needs, and explains what
 // limits the result.
-import { count } from "../../counts.ts";
+import { count, sum } from "../../counts.ts";
 import type { LiveCluster } from "../../live-cluster.ts";
 import { Capacity, SAFE_FILL } from "../memory/capacity.ts";
 import { fitMoves } from "../memory/fitting.ts";
@@ -9,7 +9,7 @@ import { isComplete, type Master } from "../slot-plan.ts";
 import { measureBytes, measureKeys, type SlotSurvey } from "../survey.ts";
 import { percent } from "../texts.ts";
 import { planLoadMoves } from "./planner.ts";
-import { imbalancesOf, type LoadSample, totalOf } from "./sample.ts";
+import { imbalancesOf, type LoadSample } from "./sample.ts";
 
 interface Restrictions {
   readonly allowEviction: boolean | undefined;
@@ -37,7 +37,7 @@ export async function planByLoad(
   const moves = isComplete(masters, safeMoves)
     ? safeMoves
     : fitMoves(masters, bytes, capacity, (limits) => planLoadMoves({ ...input, ...limits }).moves);
-  const total = totalOf(sample.requests);
+  const total = sum(sample.requests);
   const fractions = sample.requests.map((requests) => requests / total);
   const notes = [
     ...capacity.check(moves, bytes),

@@ -6,6 +6,7 @@
 //
 // If the result fragments the slot map, the planner starts again and ranks blocks of adjacent slots together.
 import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { sum } from "../../counts.ts";
 import {
   applyMoves,
   countRanges,
@@ -19,7 +20,7 @@ import {
   type SlotMove,
   sumOf,
 } from "../slot-plan.ts";
-import { densitiesOf, imbalancesOf, LOAD_TOLERANCE, type LoadSample, totalOf } from "./sample.ts";
+import { densitiesOf, imbalancesOf, LOAD_TOLERANCE, type LoadSample } from "./sample.ts";
 
 /** Plans aim well inside the tolerance, so that the noise of the next sample does not cause another move. */
 const MARGIN = LOAD_TOLERANCE / 2;
@@ -131,7 +132,7 @@ class LoadPlanner {
   ) {
     const { masters, requests } = input;
     const shares = sharesOf(masters, requests);
-    this.#heavyLimit = (totalOf(requests) / masters.length) * LOAD_TOLERANCE;
+    this.#heavyLimit = (sum(requests) / masters.length) * LOAD_TOLERANCE;
     this.#accounts = masters.map((master, i) => this.#accountOf(master, shares[i]!));
     this.#takers = this.#accounts.filter((each) => each.master.role !== "give" && !isLeaving(each));
     this.#openTakers = new Set(this.#takers);
@@ -167,7 +168,7 @@ class LoadPlanner {
     for (const giver of accounts) this.#spreadHeavySlots(giver);
     setGoals(
       accounts.filter((each) => !isLeaving(each)),
-      totalOf(requests),
+      sum(requests),
     );
     for (const giver of accounts.filter(({ load, goal }) => load > goal)) this.#giveDensestSlots(giver);
     for (const giver of leaving) this.#empty(giver);
@@ -276,7 +277,7 @@ const fixedLoadOf = ({ master, load, heavyLoad }: Account): number =>
 
 /** Divides `load` by weight, except that no master's goal is below its fixed load. */
 function setGoals(accounts: readonly Account[], load: number): void {
-  const weight = accounts.reduce((sum, { master }) => sum + master.weight, 0);
+  const weight = accounts.reduce((total, { master }) => total + master.weight, 0);
   for (const account of accounts) account.goal = (load * account.master.weight) / weight;
   const crowded = accounts.find((each) => fixedLoadOf(each) > each.goal);
   if (crowded === undefined) return;

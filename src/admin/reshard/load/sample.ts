@@ -1,5 +1,6 @@
 // A sample of the requests per slot, and the conclusions that it supports despite its noise.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { sum } from "../../counts.ts";
 import { loadOf, type Master, sharesOf, sumOf } from "../slot-plan.ts";
 
 /** Allowed deviation from a master's share of the requests, as a fraction. */
@@ -18,15 +19,15 @@ export interface LoadSample {
   readonly requests: Float64Array;
 }
 
-export const totalOf = (values: Float64Array): number => values.reduce((sum, value) => sum + value, 0);
-
 export function isConclusive({ ranking, requests }: LoadSample, masterCount: number): boolean {
-  return Math.min(totalOf(ranking), totalOf(requests)) >= MIN_REQUESTS_PER_MASTER * masterCount;
+  return Math.min(sum(ranking), sum(requests)) >= MIN_REQUESTS_PER_MASTER * masterCount;
 }
 
 export function mergeSamples(samples: readonly LoadSample[]): LoadSample {
   const merge = (half: keyof LoadSample): Float64Array =>
-    new Float64Array(SLOT_COUNT).map((_, slot) => samples.reduce((sum, each) => sum + each[half][slot]!, 0));
+    new Float64Array(SLOT_COUNT).map((_, slot) =>
+      samples.reduce((total, each) => total + each[half][slot]!, 0),
+    );
   return { ranking: merge("ranking"), requests: merge("requests") };
 }
 
@@ -79,4 +80,4 @@ interface Block {
 }
 
 const densityOf = (blocks: readonly Block[]): number =>
-  blocks.reduce((sum, { count }) => sum + count, 0) / blocks.reduce((sum, { size }) => sum + size, 0);
+  blocks.reduce((total, { count }) => total + count, 0) / blocks.reduce((total, { size }) => total + size, 0);

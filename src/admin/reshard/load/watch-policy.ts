@@ -1,8 +1,9 @@
 // Decides when `slotmesh rebalance --watch` acts, and which slots it must leave in place. A state machine
 // without I/O: samples, failures and time go in, and decisions come out.
 import { rangeText, slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { sum } from "../../counts.ts";
 import type { Master } from "../slot-plan.ts";
-import { imbalancesOf, isConclusive, type LoadSample, mergeSamples, totalOf } from "./sample.ts";
+import { imbalancesOf, isConclusive, type LoadSample, mergeSamples } from "./sample.ts";
 
 /** An imbalance must last for this many consecutive windows. */
 export const LASTING_WINDOWS = 3;
@@ -46,8 +47,7 @@ export class WatchPolicy {
       this.#sparse = [];
       return this.#decide(masters, merged, nowMs);
     }
-    if (totalOf(sample.requests) > 0 && this.#sparse.length < MAX_MERGED_WINDOWS)
-      return { kind: "collecting" };
+    if (sum(sample.requests) > 0 && this.#sparse.length < MAX_MERGED_WINDOWS) return { kind: "collecting" };
     this.#restart();
     return { kind: "idle" };
   }

@@ -1,8 +1,10 @@
 // Measures the memory of each slot of a master: from its slot statistics, or else from a sample of its keys.
 import { bytesOf } from "../../../resp/byte-text.ts";
+import { sum } from "../../counts.ts";
 import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
 import { readSlotMetric } from "../../slot-stats.ts";
 import { groupBySize, sumOf } from "../slot-plan.ts";
+import { keysInSlot } from "../transfer/key-sender.ts";
 import { readMemory } from "./node-memory.ts";
 
 /** slotmesh measures this many keys in about a second, well within the reply timeout. */
@@ -26,11 +28,11 @@ export async function readSlotBytes(
   const fraction = Math.min(1, MAX_SAMPLED_KEYS / sumOf(slots, keys));
   const measured = reported ?? (await sampledBytes(node, slots, keys, fraction).catch(ignoreErrorReply));
   const sizes = measured ?? slots.map((slot) => keys[slot]!);
-  const sum = sizes.reduce((total, size) => total + size, 0);
+  const sumBytes = sum(sizes);
   // A partial sample can miss large keys, and the size of a collection is extrapolated from a few elements.
   const isComplete = reported !== undefined || (measured !== undefined && fraction === 1);
-  const total = Math.min(isComplete ? sum : Math.max(sum, datasetBytes), usedBytes || Infinity);
-  return sizes.map((size) => Math.max(1, Math.round(size * (total / Math.max(1, sum)))));
+  const total = Math.min(isComplete ? sumBytes : Math.max(sumBytes, datasetBytes), usedBytes || Infinity);
+  return sizes.map((size) => Math.max(1, Math.round(size * (total / Math.max(1, sumBytes)))));
 }
 
 async function reportedBytes(
@@ -55,13 +57,9 @@ async function sampledBytes(
 ): Promise<number[]> {
   const counts = keys.map((count) => Math.min(Math.ceil(count * fraction), KEYS_PER_ROUND_TRIP));
   const measure = async (slot: number): Promise<number> => {
-    const reply = await node.askBytes("CLUSTER", "GETKEYSINSLOT", slot, counts[slot]!);
-    const names = Array.isArray(reply) ? reply : [];
-    const usages = await Promise.all(names.map((name) => node.ask("MEMORY", "USAGE", bytesOf(String(name)))));
-    return (
-      (usages.reduce((sum: number, usage) => sum + Number(usage), 0) / Math.max(1, names.length)) *
-      keys[slot]!
-    );
+    const names = await keysInSlot(node, slot, counts[slot]!);
+    const usages = await Promise.all(names.map((name) => node.ask("MEMORY", "USAGE", bytesOf(name))));
+    return (sum(usages.map(Number)) / Math.max(1, names.length)) * keys[slot]!;
   };
   const sizes: number[] = [];
   for (const group of groupBySize(slots, counts, KEYS_PER_ROUND_TRIP))
