@@ -33,12 +33,60 @@ function saved(node: Node): readonly number[] {
   return [0, 1].map((database) => next.keys.databases.size(database));
 }
 
-test("FLUSHALL of few keys completes the full sync's snapshot first", () => {
-  const { node, peer } = filled(500);
-  node.layers.persistence.snapshots.flushBudgetUs = 10_000_000; // Large enough even on a busy machine.
+const FLUSHES = ["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB", "FLUSHDB ASYNC"];
+/** Large enough even on a busy machine. */
+const AMPLE_BUDGET_US = 10_000_000;
+
+/** Returns a node with `count` keys in database 0 and one in database 1, and the time budget of a flush. */
+function withTwoDatabases(count: number, budgetUs: number): { node: Node; peer: Peer } {
+  const { node, peer } = filled(count, { save: "" });
+  peer.mustChunk("SELECT 1\r\nSET other 1\r\nSELECT 0\r\n");
+  node.layers.persistence.snapshots.flushBudgetUs = budgetUs;
+  return { node, peer };
+}
+
+function startFullSync(node: Node): Peer {
   const replica = new Peer(node);
   replica.mustChunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
-  expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
+  return replica;
+}
+
+function flush(peer: Peer, command: string): void {
+  expect(peer.ask(...command.split(" "))).toBe("+OK\r\n");
+  expect(peer.ask("DBSIZE")).toBe(":0\r\n");
+}
+
+test.each(FLUSHES)("%s within its time budget lets a full sync continue", (command) => {
+  const { node, peer } = withTwoDatabases(500, AMPLE_BUDGET_US);
+  const replica = startFullSync(node);
+  flush(peer, command);
+  expect(replica.isClosed).toBe(false);
+});
+
+test.each(FLUSHES)("%s over its time budget aborts a full sync instead of waiting", (command) => {
+  const { node, peer } = withTwoDatabases(5000, 0);
+  const replica = startFullSync(node);
+  flush(peer, command);
+  expect(replica.isClosed).toBe(true);
+});
+
+test.each([
+  ["within its time budget lets BGSAVE save the flushed keys", AMPLE_BUDGET_US, [5000, 1]],
+  ["over its time budget restarts BGSAVE instead of waiting", 0, [0, 1]],
+])("FLUSHDB %s", async (_, budgetUs, expected) => {
+  const { node, peer } = withTwoDatabases(5000, budgetUs);
+  peer.must("BGSAVE");
+  flush(peer, "FLUSHDB");
+  node.persistence.tick(); // starts a scheduled save
+  await eventually(() => !node.persistence.isSaving);
+  expect(saved(node)).toEqual(expected);
+});
+
+test("FLUSHDB does not wait for the keys of another database", () => {
+  const { node, peer } = withTwoDatabases(5000, 0);
+  const replica = startFullSync(node);
+  peer.must("SELECT", 2);
+  flush(peer, "FLUSHDB");
   expect(replica.isClosed).toBe(false);
 });
 
@@ -46,7 +94,7 @@ test("a replica that needs the RDB size in advance gets the whole file after FLU
   const { node, peer } = filled(5000);
   for (let i = 0; i < 50; i++) peer.must("SET", `long:${i}`, "x".repeat(60_000));
   peer.must("CONFIG", "SET", "rdbcompression", "no");
-  node.layers.persistence.snapshots.flushBudgetUs = 10_000_000;
+  node.layers.persistence.snapshots.flushBudgetUs = AMPLE_BUDGET_US;
   const replica = new Peer(node);
   replica.submit("SYNC");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
@@ -74,8 +122,7 @@ test("SWAPDB interrupts neither BGSAVE nor a full sync", async () => {
   const { node, peer } = filled(count);
   peer.must("SELECT", 1);
   peer.must("SET", "here", "1");
-  const replica = new Peer(node);
-  replica.mustChunk("REPLCONF capa eof capa psync2\r\nPSYNC ? -1\r\n");
+  const replica = startFullSync(node);
   peer.must("BGSAVE");
   expect(peer.ask("SWAPDB", 0, 1)).toBe("+OK\r\n");
   expect(node.persistence.isSaving).toBe(true);
