@@ -71,6 +71,29 @@ describe("a master with cluster-write-acks 1", () => {
   });
 });
 
+describe("when a master is killed while its replicas lag", () => {
+  /** Resolves when a promoted replica acknowledges writes. Rejects if it lacks an acknowledged write. */
+  async function killAheadOfReplicas(bed: Testbed): Promise<void> {
+    const writer = await SetWriter.start(bed);
+    for (const replica of ["r0a", "r0b"]) {
+      bed.stallReplication(replica);
+      await bed.sim.sleep(200);
+    }
+    bed.kill("m0");
+    await writer.untilAcked(10_000);
+  }
+
+  bedScenario(
+    "cluster-write-acks 1 loses no acknowledged write",
+    withAcks(1, [2, 0, 0]),
+    killAheadOfReplicas,
+  );
+
+  bedScenario("cluster-write-acks 0 loses acknowledged writes", withAcks(0, [2, 0, 0]), async (bed) => {
+    expect(await killAheadOfReplicas(bed).catch(String)).toContain("lacks the acknowledged writes");
+  });
+});
+
 // A master that restarts before its failure is detected has lost its in-memory data. It asks its replicas for
 // their offsets and lets a replica take over.
 describe("a restarted master", () => {
