@@ -17,20 +17,12 @@ defaults:
 
 jobs:
   test:
-    name: test (${{ matrix.part }})
     runs-on: ubuntu-24.04
     # Debian 12 has the reference server, Redis 7.0. Some tests mount small disks and filter packets.
     container:
       image: node:20-bookworm
       options: --init --privileged
-    timeout-minutes: ${{ matrix.part == 'default' && 60 || 360 }}
-    strategy:
-      fail-fast: false
-      matrix:
-        # Weekly and manual runs add the long run, in shards, because a hosted job ends after six hours.
-        part: >-
-          ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
-          && '["default", "1/6", "2/6", "3/6", "4/6", "5/6", "6/6"]' || '["default"]') }}
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
         with:
@@ -39,12 +31,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - if: matrix.part == 'default'
-        run: .ci/run
-      - if: matrix.part != 'default'
-        env:
-          SHARD: ${{ matrix.part }}
-        run: .ci/run install && npx -y bun@1.4.5 run test long --shard="$SHARD"
+      - run: .ci/run
 
   pack:
     runs-on: ubuntu-24.04

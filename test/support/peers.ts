@@ -11,11 +11,11 @@ export type PeerName = (typeof PEERS)[number];
 export const PEER_VERSIONS = { redis: "8.8.0", valkey: "9.1.0" } as const;
 
 /** Contains one installation prefix per peer, named like the peer. */
-const DIRECTORY = process.env["SLOTMESH_PEERS"] ?? join(ROOT, ".peers");
+export const PEERS_DIRECTORY = process.env["SLOTMESH_PEERS"] ?? join(ROOT, ".peers");
 
 /** Returns the path of one of a peer's programs, such as valkey-cli. */
 export function peerProgram(peer: PeerName, program: "server" | "cli" | "benchmark" | "check-rdb"): string {
-  return join(DIRECTORY, peer, "bin", `${peer}-${program}`);
+  return join(PEERS_DIRECTORY, peer, "bin", `${peer}-${program}`);
 }
 
 export function hasPeer(peer: PeerName): boolean {

@@ -3,8 +3,8 @@
 import { randomInt } from "node:crypto";
 
 /**
- * Returns SLOTMESH_SEED if it is set. Otherwise returns a fixed seed in a default test run (see run.ts), and
- * a random seed in the `long` group or when a file is run directly.
+ * Returns SLOTMESH_SEED if it is set. Otherwise returns a fixed seed in `bun run test`, and a random seed
+ * when a file is run directly. A soak sets a fresh SLOTMESH_SEED for each file.
  * @param name varies the fixed seed, so that tests in the same file get different sequences
  */
 export function pickSeed(name = ""): number {

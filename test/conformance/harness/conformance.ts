@@ -1,6 +1,6 @@
 // Declares conformance tests, which send the same sequence of seeded random test steps (see step.ts) to
-// redis-server and to slotmesh and compare the replies. The default run uses RESP3 in standalone mode and
-// RESP2 in cluster mode. The long run uses both protocols in both modes. Names in the code call such a
+// redis-server and to slotmesh and compare the replies. A test uses RESP3 in standalone mode and
+// RESP2 in cluster mode. A soak uses both protocols in both modes. Names in the code call such a
 // sequence a "stream", which is unrelated to Redis streams.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
@@ -25,7 +25,7 @@ import { compareStream, report } from "./stream.ts";
 
 export interface ConformanceOptions {
   /**
-   * Number of steps per test in the long run. The default run takes a sixth of them. Default: 4000.
+   * Number of steps per test in a soak. Other runs take a sixth of them. Default: 4000.
    * SLOTMESH_STEPS overrides the number.
    */
   readonly steps?: number;

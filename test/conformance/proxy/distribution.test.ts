@@ -16,7 +16,7 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const md5 = (bytes: Uint8Array): Uint8Array => createHash("md5").update(bytes).digest();
-const KEYS = Number(process.env["SLOTMESH_KEYS"] ?? repetitions(120, 4000));
+const KEYS = repetitions(120, 100_000);
 
 /**
  * Variants of the `servers` setting: with and without names (including non-ASCII ones), on TCP ports and Unix

@@ -20,7 +20,7 @@ import { strings } from "./strings.ts";
 
 /**
  * Script generator and script count per data type. Each count is large enough to run every command at every
- * size. The default run takes a random eighth of the scripts.
+ * size. Outside a soak, the test takes a random eighth of the scripts.
  */
 const WALKS: readonly (readonly [walk: ScriptGenerator, scripts: number])[] = [
   [lists, 900],

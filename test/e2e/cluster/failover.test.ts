@@ -95,7 +95,7 @@ test.each(variants([{ ours: 6 }, { ours: 3, redis: 3 }], 0))(
   },
 );
 
-// In the default run, redis-cli-cluster.test.ts covers add-node and del-node.
+// Outside a soak, redis-cli-cluster.test.ts covers add-node and del-node.
 longTest("redis-cli adds a node and removes it again", async () => {
   const { servers } = await start({ ours: 6 });
   const [fresh] = await startNodes(scope, { ours: 1 });

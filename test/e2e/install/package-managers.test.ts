@@ -1,5 +1,5 @@
-// Runs the documented command of each package manager that installs slotmesh from a git URL. The default run installs a
-// miniature with slotmesh's manifests. The long run installs slotmesh itself, and runs the README's example.
+// Runs the documented command of each package manager that installs slotmesh from a git URL. The test installs a
+// miniature with slotmesh's manifests. A soak installs slotmesh itself, and runs the README's example.
 import { afterEach, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";

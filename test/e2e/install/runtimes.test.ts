@@ -142,7 +142,7 @@ longTest(
   60_000,
 );
 
-/** A sample of the conformance tests. The long suite (test/long) runs all of them. */
+/** A sample of the conformance tests. The soak `large` runs all of them. */
 const CONFORMANCE_FILES = variants(
   ["connections/connection", "connections/malformed", "transactions/transactions"],
   0,

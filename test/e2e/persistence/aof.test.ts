@@ -16,7 +16,7 @@ import {
 import { eventually } from "../../support/eventually.ts";
 import { seeded } from "../../support/random.ts";
 import { killUnderLoad } from "../../support/persistence/killed-writers.ts";
-import { longTest, repetitions } from "../../support/repetitions.ts";
+import { longTest } from "../../support/repetitions.ts";
 import { type Flags, redisCli, startSlotmesh, startSubject } from "../../support/servers.ts";
 import { canMount, smallDisk } from "../../support/persistence/disks.ts";
 
@@ -27,9 +27,7 @@ const scope = fileScope();
 test(
   "a server that is killed during writes keeps every acknowledged write",
   () =>
-    seeded((random) =>
-      killUnderLoad(scope, { policies: ["always", "everysec"], rounds: repetitions(2, 4), random }),
-    ),
+    seeded((random) => killUnderLoad(scope, { policies: ["always", "everysec"], rounds: [0, 1], random })),
   180_000, // fsync can be slow on a shared disk
 );
 

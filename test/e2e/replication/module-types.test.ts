@@ -1,5 +1,5 @@
 // JSON documents and Bloom filters on disk, on replicas and in slot migrations, also with a Redis that lacks them.
-// In the default run, sim/contract/node.test.ts covers what the long tests here check with real processes.
+// Outside a soak, sim/contract/node.test.ts covers what the soak tests here check with real processes.
 import { afterEach, expect, test } from "bun:test";
 import { appendFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";

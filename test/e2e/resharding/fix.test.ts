@@ -1,5 +1,5 @@
 // Tests `redis-cli --cluster fix` on each kind of interrupted slot migration. The result must be the same as
-// with redis-server. The default run takes some of the cases that are marked `mixed`.
+// with redis-server. Outside a soak, the test takes some of the cases that are marked `mixed`.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { describeFixCases } from "../../support/cluster-fix/compare.ts";

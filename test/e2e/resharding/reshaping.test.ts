@@ -109,7 +109,7 @@ test(
   RUN_MS,
 );
 
-// In the default run, operations.test.ts covers the interruption with a fake cluster.
+// Outside a soak, operations.test.ts covers the interruption with a fake cluster.
 longTest(
   "an interrupted rebalance continues when it is run again",
   async () => {

@@ -7,6 +7,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
+import { variants } from "../../support/repetitions.ts";
 import { ROOT, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -14,16 +15,20 @@ import { Fixture, HOST, TIMEOUT_MS, until } from "../../unit/io/tls/fixture.ts";
 
 const scope = fileScope();
 
-test.each([...RUNTIMES])("under %s: the TLS scenarios pass, and the process exits", async (runtime) => {
-  const { outputs } = await Bun.build({
-    entrypoints: [`${ROOT}test/unit/io/tls/run-scenarios.ts`],
-    outdir: tempDir(scope),
-    naming: "scenarios.mjs",
-    target: "node",
-  });
-  const { code, output } = await run(commandOf(runtime, outputs[0]!.path));
-  expect([code, output]).toEqual([0, "done\n"]);
-});
+// test/unit/io/tls runs the same scenarios under Bun.
+test.each(variants(RUNTIMES, 1, 2))(
+  "under %s: the TLS scenarios pass, and the process exits",
+  async (runtime) => {
+    const { outputs } = await Bun.build({
+      entrypoints: [`${ROOT}test/unit/io/tls/run-scenarios.ts`],
+      outdir: tempDir(scope),
+      naming: "scenarios.mjs",
+      target: "node",
+    });
+    const { code, output } = await run(commandOf(runtime, outputs[0]!.path));
+    expect([code, output]).toEqual([0, "done\n"]);
+  },
+);
 
 test("CommandLink connects to redis-server, and reports a rejected certificate", async () => {
   const { flags, files } = new TestCa(tempDir(scope)).issue();

@@ -92,7 +92,7 @@ async function failToStart(failure: Failure, ...lines: readonly string[]) {
 const occurrences = (text: string, phrase: string): number => text.split(phrase).length - 1;
 
 describe.each(Object.entries<Failure>(FAILURES))("%s", (name, failure) => {
-  // The default run tests every mode with one configuration error and one runtime error.
+  // Outside a soak, every mode is tested with only one configuration error and one runtime error.
   const hasAllModes = IS_LONG_RUN || ["a bad directive", "a port in use"].includes(name);
   const daemonizeValues = hasAllModes ? ["no", "yes"] : ["no"];
 

@@ -57,16 +57,3 @@ export function runWithFaults(seed: number): void {
   endFaults(world);
   world.runUntil(() => world.disagreement() === undefined, SETTLE_MS);
 }
-
-/** Runs `count` consecutive seeds and returns the messages of their failures. */
-export function failuresOf(first: number, count: number): string[] {
-  const failures: string[] = [];
-  for (let seed = first; seed < first + count; seed++) {
-    try {
-      runWithFaults(seed);
-    } catch (error) {
-      failures.push(error instanceof Error ? error.message : String(error));
-    }
-  }
-  return failures;
-}

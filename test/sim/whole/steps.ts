@@ -14,7 +14,7 @@ import { type Directives, fieldsOf, Server } from "./server.ts";
 export const CONFIG_SAVED_MS = 1500;
 
 /**
- * Declares a test that runs `body` in a simulation, with one seed by default and three in the long run.
+ * Declares a test that runs `body` in a simulation, with one seed by default and three in a soak.
  * SLOTMESH_RUNS overrides the number of seeds.
  */
 export function scenario(name: string, body: (sim: Simulation) => Promise<void>): void {

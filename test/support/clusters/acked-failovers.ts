@@ -2,9 +2,9 @@
 // workload. With `cluster-write-acks`, the promoted replica must have every acknowledged write, and a write
 // that was observed as lost must not reappear. Without that setting, the workload's report shows how many
 // writes were lost.
-import { Scope } from "../cleanup.ts";
+import type { Scope } from "../cleanup.ts";
 import type { Report } from "./cluster-load.ts";
-import { nodesOf } from "../cluster.ts";
+import { info, type NodeLine, nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { isMaster, LIMIT_MS, LoadedCluster } from "./loaded-cluster.ts";
 import type { Random } from "../random.ts";
@@ -27,7 +27,10 @@ export interface ShardOptions {
 
 const NODE_TIMEOUT_MS = 1000;
 
-class AckedFailovers {
+export class AckedFailovers {
+  /** Number of failovers so far. */
+  count = 0;
+
   private constructor(
     private readonly cluster: LoadedCluster,
     private readonly random: Random,
@@ -51,9 +54,16 @@ class AckedFailovers {
     );
   }
 
+  /** Number of reads that have missed an acknowledged write. */
+  get losses(): number {
+    const { lost, stale } = this.cluster.load.report;
+    return lost + stale;
+  }
+
   /** Kills or partitions one random master. Returns when the cluster is healthy again. */
   async injectFault(fault: Fault): Promise<void> {
     await this.cluster.withDiagnostics(`a master is ${fault}`, () => this.#injectFault(fault));
+    this.count++;
   }
 
   async #injectFault(fault: Fault): Promise<void> {
@@ -65,17 +75,37 @@ class AckedFailovers {
       `the master is ${master.port}, its replicas are ${candidates.map(({ port }) => port).join(" and ")}`,
     );
     await this.#untilWritten(random.between(50, 500));
-    if (fault === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
+    if (fault === "killed") await this.#killAheadOfReplicas(master, random.shuffle(candidates));
     else await cluster.network!.cutOff(master.port);
     const hasTakenOver = async (): Promise<boolean> =>
       (await nodesOf(candidates[0]!.port)).some(
         (node) => isMaster(node) && candidates.some(({ id }) => id === node.id),
       );
     await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
+    await cluster.network!.heal();
     if (fault === "killed") await cluster.restart(master.port);
-    else await cluster.network!.heal();
     await cluster.untilHealthy();
     await this.#untilWritten(50);
+  }
+
+  /**
+   * Stalls the replication links one after another, and kills the master when every replica lacks some of its
+   * writes. A kill alone loses nothing on one machine, because the kernel still delivers what the master has sent.
+   */
+  async #killAheadOfReplicas(master: NodeLine, replicas: readonly NodeLine[]): Promise<void> {
+    const { cluster, random } = this;
+    const offsetOf = async ({ port }: NodeLine): Promise<number> =>
+      Number((await info(port, "replication"))["master_repl_offset"]);
+    for (const replica of replicas) {
+      await cluster.network!.stallReplication(replica.port, master.port);
+      await Bun.sleep(random.between(50, 250));
+    }
+    const isAhead = async (): Promise<boolean> => {
+      const replicated = Math.max(...(await Promise.all(replicas.map(offsetOf))));
+      return (await offsetOf(master)) > replicated;
+    };
+    await eventually(isAhead, LIMIT_MS, "the master has writes that no replica has");
+    await cluster.serverAt(master.port).stop("SIGKILL");
   }
 
   async #untilWritten(count: number): Promise<void> {
@@ -87,22 +117,5 @@ class AckedFailovers {
   /** Stops the workload, verifies every key and returns the report. */
   end(): Promise<Report> {
     return this.cluster.load.stop();
-  }
-}
-
-/** Starts a cluster, fails a master `rounds` times and returns the workload's report. */
-export async function failMasters(
-  random: Random,
-  shard: ShardOptions,
-  fault: Fault,
-  rounds: number,
-): Promise<Report> {
-  const scope = new Scope();
-  try {
-    const failovers = await AckedFailovers.begin(scope, random, shard);
-    for (let round = 0; round < rounds; round++) await failovers.injectFault(fault);
-    return await failovers.end();
-  } finally {
-    await scope.close();
   }
 }

@@ -61,6 +61,12 @@ export class BreakableNetwork {
     }`);
   }
 
+  /** Drops the traffic between a replica and its master's client port, until `heal` is called. The bus still works. */
+  async stallReplication(replicaPort: number, masterPort: number): Promise<void> {
+    const link = `ct mark ${replicaPort} meta l4proto tcp ct original proto-dst ${masterPort}`;
+    await nft(`add rule inet ${this.#table} cut ${link} drop`);
+  }
+
   async heal(): Promise<void> {
     await nft(`flush chain inet ${this.#table} cut`);
   }

@@ -8,7 +8,7 @@ import { ROOT } from "../servers.ts";
 import { TEST_TIMEOUT_MS } from "../timeouts.ts";
 
 /**
- * Declares a test for Node, and in the long run also for Deno.
+ * Declares a test for Node, and in a soak also for Deno.
  * @param script name of a file in this folder
  */
 export function testUnderOtherRuntimes(name: string, script: string): void {

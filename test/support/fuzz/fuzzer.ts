@@ -32,8 +32,11 @@ const CASE_MS = 40;
  * Runs `count` cases of a fuzzer and returns how many inputs were accepted. A failure reports the seed and
  * the case.
  */
-export async function runFuzzer(name: "restore" | "file" | "damage" | "aof", count: number): Promise<number> {
-  const seed = pickSeed();
+export async function runFuzzer(
+  name: "restore" | "file" | "damage" | "aof",
+  count: number,
+  seed = pickSeed(),
+): Promise<number> {
   const command = [process.execPath, PROGRAM, name, String(seed), "0", String(count)];
   const { code, output } = await run(command, {}, LONGEST_MS + count * CASE_MS);
   const accepted = /^(\d+) of \d+ accepted/m.exec(output)?.[1];

@@ -15,7 +15,8 @@ import { tempDir } from "../temp.ts";
 export interface KillOptions {
   /** The `appendfsync` policies. Each restart uses the next policy in the list. */
   readonly policies: readonly ("always" | "everysec" | "no")[];
-  readonly rounds: number;
+  /** Yields 0, 1, 2… The server is killed once for each number. */
+  readonly rounds: Iterable<number>;
   readonly random: Random;
   /** If set, the server runs on this disk, and each kill also simulates a power failure. */
   readonly disk?: PowerLossDisk;
@@ -98,17 +99,21 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
   const dir = disk?.directory ?? tempDir(scope);
   const writers = Array.from({ length: WRITERS }, (_, id) => new Writer(id));
   let durableUntilMs = Infinity;
-  for (let round = 0; round <= rounds; round++) {
-    const policy = policies[round % policies.length]!;
+  const startAndCheck = async (policy: string): Promise<Server> => {
     const server = await startSlotmesh(scope, { appendonly: "yes", appendfsync: policy }, { dir });
     const client = await server.connect();
     for (const writer of writers) await writer.check(client, durableUntilMs);
-    if (round === rounds) break;
+    return server;
+  };
+  for (const round of rounds) {
+    const policy = policies[round % policies.length]!;
+    const server = await startAndCheck(policy);
     const minDurationMs = policy === "everysec" && random.chance(0.3) ? LONG_MS : 0;
     const killedAtMs = await killWhileWriting(server, writers, random, minDurationMs, disk);
     await disk?.restart();
     durableUntilMs = policy === "everysec" ? killedAtMs - EVERYSEC_LOSS_MS : Infinity;
   }
+  await startAndCheck(policies[0]!);
 }
 
 /**

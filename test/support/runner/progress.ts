@@ -4,6 +4,8 @@
 const FILE_HEADING = /^test\/\S+:$/;
 /** On GitHub Actions, `bun test` puts these markers around each file. */
 const GROUP_MARKER = /^::(end)?group::/;
+/** The error of a test that would start after the end of a soak. Such a test does not count. */
+export const NOT_STARTED = "the soak ended before this test";
 
 export class Progress {
   #passed = 0;
@@ -12,12 +14,18 @@ export class Progress {
   #details: string[] = [];
   #heading = "";
   #headingOfDetails = "";
+  #hasSoakEnded = false;
 
   constructor(private readonly group: string) {}
 
   /** Takes a line of output. Returns the lines to print, which are none until a test fails. */
   take(text: string): string[] {
     const line = text.replace(GROUP_MARKER, "");
+    if (line.endsWith(NOT_STARTED)) this.#hasSoakEnded = true;
+    if (this.#hasSoakEnded) {
+      this.#details = [];
+      return [];
+    }
     if (FILE_HEADING.test(line)) this.#heading = line;
     else if (line.startsWith("(pass) ")) this.#passed++;
     else if (line !== "" && !line.startsWith("(skip) ")) {

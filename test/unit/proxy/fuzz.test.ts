@@ -10,10 +10,10 @@ import { freePorts } from "../../support/ports.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { timedLoops } from "../../support/repetitions.ts";
 
 const scope = fileScope();
-const STREAMS = Number(process.env["SLOTMESH_STREAMS"] ?? repetitions(500, 3000));
+const rounds = timedLoops(1);
 
 const REPLIES = [
   "+OK\r\n",
@@ -101,7 +101,7 @@ test("the proxy survives random input from clients and shards", async () => {
     await proxy.apply(readSettings(text, "proxy.yml"));
     const healthyClient = await Client.open(port);
     scope.defer(() => healthyClient.close());
-    for (let sent = 0; sent < STREAMS; sent += 50) {
+    for (const _ of rounds(10)) {
       const clients = await Promise.all(Array.from({ length: 50 }, () => Client.open(port)));
       for (const client of clients) client.write(stream(random));
       expect(await healthyClient.ask("PING")).toBe("PONG");

@@ -14,7 +14,7 @@ import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { pickSeed, pickSeeds, seeded } from "../../../support/random.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
 
-/** The other files of this folder follow slotmesh in the default run. */
+/** The other files of this folder follow slotmesh outside a soak. */
 const SOURCES = variants(PRODUCTS, 1, 2, 3)
   .filter(hasProduct)
   .flatMap((product) => ["standalone", "clustered"].map((kind) => [product, kind] as const));

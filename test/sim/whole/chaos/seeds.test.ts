@@ -1,22 +1,10 @@
-// Random runs of the whole-node simulator: one seed for each profile, and more in the long group.
+// Random runs of the whole-node simulator: one seed for each profile, and further seeds in a soak.
 import { expect, test } from "bun:test";
-import { pickSeed, pickSeeds } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { pickSeed } from "../../../support/random.ts";
+import { testSeeds } from "../../../support/soak/test-seeds.ts";
 import { simulate } from "../../io/simulation.ts";
 import { PROFILE_COUNT } from "./profiles.ts";
 import { type Counts, runChaos } from "./run.ts";
-
-const counts: Counts = {};
-let runCount = 0;
-
-test.each(pickSeeds(repetitions(PROFILE_COUNT, 20 * PROFILE_COUNT)))("seed %d keeps the promises", (seed) => {
-  const { lines } = simulate(seed, (sim) => runChaos(sim, counts));
-  expect(lines.some((line) => line.endsWith("the faults have ended"))).toBe(true);
-  if (++runCount !== PROFILE_COUNT) return;
-  // A server that fails every search while the cluster changes would satisfy the checker.
-  for (const change of ["Failover", "AtomicMigration", "KeyMigration", "Join"])
-    expect(counts[`searchesDuring${change}`], change).toBeGreaterThan(0);
-});
 
 test("the same seed gives the same transcript, whatever ran before it", () => {
   const seed = pickSeed();
@@ -24,4 +12,16 @@ test("the same seed gives the same transcript, whatever ran before it", () => {
   expect(again!.lines).toEqual(first!.lines);
   expect(again!.digest).toBe(first!.digest);
   expect(other!.digest).not.toBe(first!.digest);
+});
+
+const counts: Counts = {};
+let runCount = 0;
+
+testSeeds("the cluster keeps its guarantees under random faults", PROFILE_COUNT, (seed) => {
+  const { lines } = simulate(seed, (sim) => runChaos(sim, counts));
+  expect(lines.some((line) => line.endsWith("the faults have ended"))).toBe(true);
+  if (++runCount !== PROFILE_COUNT) return;
+  // A server that fails every search while the cluster changes would satisfy the checker.
+  for (const change of ["Failover", "AtomicMigration", "KeyMigration", "Join"])
+    expect(counts[`searchesDuring${change}`], change).toBeGreaterThan(0);
 });

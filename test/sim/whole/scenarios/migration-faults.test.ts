@@ -1,5 +1,5 @@
 // Injects one fault in a chosen phase of an atomic migration from m0 to m1. The cluster must then become
-// consistent without `redis-cli --cluster fix`. The default run covers a few faults, and the long run all.
+// consistent without `redis-cli --cluster fix`. A soak covers all faults, and other runs a few.
 import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { PORT } from "../connection.ts";

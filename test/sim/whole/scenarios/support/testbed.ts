@@ -35,7 +35,7 @@ export function bedScenario(name: string, layout: Layout, body: (bed: Testbed) =
   scenario(name, async (sim) => body(await Testbed.start(sim, layout)));
 }
 
-/** Declares a scenario only in the long run. Another scenario must cover the feature in the default run. */
+/** Declares a scenario only in a soak. Another scenario must cover the feature outside a soak. */
 export const longBedScenario: typeof bedScenario = IS_LONG_RUN ? bedScenario : () => {};
 
 const tags = new Map<number, string>();
