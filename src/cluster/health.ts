@@ -78,12 +78,14 @@ export class Health {
     const rejoinMs = Math.min(REJOIN_MAX_MS, Math.max(REJOIN_MIN_MS, state.options.nodeTimeoutMs));
     const isBack = nowMs - this.#minorityAtMs >= rejoinMs;
     state.isCurrent = isConfirmed && isBack;
-    if (ok === state.ok) return !ok;
+    // A replica serves again before the rejoin delay has passed, and no event marks the end of that delay.
+    const isPending = !ok || !isBack;
+    if (ok === state.ok) return isPending;
     if (ok && isMaster(state.myself) && !isBack) return true;
     state.ok = ok;
     step.pending.routes = true;
     step.log("notice", `Cluster state changed: ${ok ? "ok" : "fail"}`);
-    return !ok;
+    return isPending;
   }
 
   /**

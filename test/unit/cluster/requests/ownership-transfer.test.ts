@@ -3,7 +3,11 @@
 // progress.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/ownership-transfer.ts";
+import {
+  checkCanImport,
+  transferStatusOf,
+  outcomeOf,
+} from "../../../../src/cluster/requests/ownership-transfer.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
 import { ScriptedNode, pong } from "../scripted-node.ts";
@@ -135,4 +139,17 @@ test("keys of transferred slots that are loaded from an old file are deleted, un
   expect(restarted.take("deleteSlotKeys")).toEqual([]);
   expect(restarted.receive(B, pong([]))).toContainEqual({ type: "deleteSlotKeys", slots: [0, 1] });
   expect([...restarted.state.slots.importing]).toEqual([[5, B]]);
+});
+
+test("a replica that is promoted soon after a partition imports slots once the rejoin delay has passed", () => {
+  const node = new ScriptedNode(AS_REPLICA);
+  node.runWithPongs(20_000, [A, B, C]);
+  expect(node.state.ok).toBe(false);
+  node.linkAll();
+  node.runWithPongs(300, []);
+  expect(node.state.ok).toBe(true);
+  node.must({ type: "failover", how: "takeover" });
+  expect(checkCanImport(node.state, SLOTS, A)).toEqual({ error: "ERR The node is cut off from the cluster" });
+  node.runWithPongs(5000, []);
+  expect(checkCanImport(node.state, SLOTS, A)).toBeUndefined();
 });
