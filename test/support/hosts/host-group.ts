@@ -8,7 +8,7 @@ import { MAIN } from "../install/runtimes.ts";
 import { freePortRun } from "../ports.ts";
 import { type Child, run, type SpawnOptions } from "../process.ts";
 import { tempDir } from "../temp.ts";
-import { TestCa, validDays } from "../tls.ts";
+import { TestCa, type TestCertificate, validDays } from "../tls.ts";
 import type { Site, SiteFactory } from "./sites.ts";
 
 /** Covers the start of all processes, a node timeout and a few full syncs on a busy machine. */
@@ -27,6 +27,8 @@ export interface GroupOptions {
   readonly nodes?: number;
   /** True for TLS and ACL users. */
   readonly isSecure?: boolean;
+  /** Further lines of a secure group's ACL file. */
+  readonly users?: readonly string[];
   readonly hasProxy?: boolean;
   /** Further arguments of every host. */
   readonly args?: readonly string[];
@@ -51,7 +53,9 @@ export class Host {
   ) {}
 
   start(args: readonly string[] = [], options?: SpawnOptions): this {
-    const own = ["--dir", this.dir, "--bind", this.site.address];
+    const { address, bindAddress = address } = this.site;
+    const own = ["--dir", this.dir, "--bind", bindAddress];
+    if (bindAddress !== address) own.push("--cluster-announce-ip", address);
     this.child = this.site.spawn(
       [process.execPath, MAIN, "host", ...this.group.args(), ...own, ...args],
       options,
@@ -94,6 +98,8 @@ export class HostGroup {
   readonly hosts: Host[] = [];
   /** The settings of an administrator's connection. */
   readonly access: ConnectOptions = {};
+  /** The certificate of all nodes. Undefined without TLS. */
+  readonly certificate: TestCertificate | undefined;
   readonly #configFile: string;
   readonly #cliFlags: readonly string[] = [];
 
@@ -106,8 +112,8 @@ export class HostGroup {
     const dir = tempDir(scope);
     const lines = [];
     if (options.isSecure) {
-      const certificate = new TestCa(dir).issue("node", validDays(-1, 90));
-      writeFileSync(join(dir, "users.acl"), USERS);
+      const certificate = (this.certificate = new TestCa(dir).issue("node", validDays(-1, 90)));
+      writeFileSync(join(dir, "users.acl"), USERS + (options.users ?? []).join("\n"));
       lines.push("tls-cluster yes", "tls-auth-clients no", `aclfile ${join(dir, "users.acl")}`);
       lines.push("masteruser node", "masterauth node-password");
       lines.push(...Object.entries(certificate.flags).map((words) => words.join(" ")));

@@ -8,6 +8,8 @@ export interface Site {
   /** The site's entry in `--peers`. */
   readonly name: string;
   readonly address: string;
+  /** The address on which the processes listen, if `address` is only forwarded to it. */
+  readonly bindAddress?: string;
   spawn(command: readonly string[], options?: SpawnOptions): Child;
   /** Kills the supervisor and its children at once. */
   kill(): Promise<void>;

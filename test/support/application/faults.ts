@@ -1,0 +1,129 @@
+// The faults of the application scenario. Each returns once all hosts are running and connected again.
+import { join } from "node:path";
+import { Scope } from "../cleanup.ts";
+import { eventually } from "../eventually.ts";
+import { type Host, type HostGroup, SETTLE_MS } from "../hosts/host-group.ts";
+import type { Relay } from "../hosts/relay.ts";
+import { run } from "../process.ts";
+import type { Random } from "../random.ts";
+import { MAIN, startSlotmesh } from "../servers.ts";
+import { tempDir } from "../temp.ts";
+import { type Period, SlotOwners } from "./period.ts";
+import { RoutedClient } from "./routed-client.ts";
+import { silenceReplicationLink } from "./silent-link.ts";
+import type { Workload } from "./workload.ts";
+
+export interface FaultContext {
+  readonly group: HostGroup;
+  readonly relay: Relay;
+  readonly random: Random;
+  readonly period: Period;
+  readonly workloads: readonly Workload[];
+  /** Waits until every workload succeeds again although the victim is away. */
+  untilServedWithoutVictim(): Promise<void>;
+}
+
+export const BACKUP_USER = "user backup on >backup-password +psync +replconf +cluster|nodes +info";
+
+export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>> = {
+  async "kill a host"(context) {
+    const host = pickVictim(context);
+    await host.site.kill();
+    await context.untilServedWithoutVictim();
+    await host.start().untilReady();
+  },
+
+  async "cut a host off"(context) {
+    // Clients that still reach the host keep writing to a master that is being replaced.
+    await context.relay.cutOff(pickVictim(context).site, context.random.chance(0.5));
+    await context.untilServedWithoutVictim();
+    context.relay.heal();
+  },
+
+  "silence a replication link": silenceReplicationLink,
+
+  async "replace a host"(context) {
+    const host = pickVictim(context);
+    await host.site.kill();
+    host.wipe();
+    await host.start().untilReady();
+  },
+
+  async "restart a host"(context) {
+    const host = pickVictim(context);
+    await host.stop();
+    await host.start().untilReady();
+  },
+
+  "move slots": moveSlots,
+
+  "back up and restore": backUpAndRestore,
+};
+
+function pickVictim({ group, random, period }: FaultContext): Host {
+  const host = random.pick(group.hosts);
+  period.victims.add(host);
+  return host;
+}
+
+/** A master moves no slots for a few seconds after a partition (docs/operators/moving-slots.md). */
+const REJOINING = "The node is cut off from the cluster";
+
+/** Runs an operator's command. Only a stalled node or the end of a partition justifies another attempt. */
+async function operate({ period }: FaultContext, attempt: () => ReturnType<typeof run>): Promise<void> {
+  const tryOnce = async (): Promise<string | undefined> => {
+    const { code, output } = await attempt();
+    return code === 0 ? undefined : `exit status ${code}:\n${output}`;
+  };
+  const failure = await tryOnce();
+  if (failure === undefined) return;
+  if (!period.hasUnplannedFailure && !failure.includes(REJOINING)) throw new Error(failure);
+  await eventually(
+    async () => (await tryOnce()) === undefined,
+    SETTLE_MS,
+    `another attempt after ${failure}`,
+  );
+}
+
+/** The largest shard becomes the smallest, so slots move in every round. */
+async function moveSlots(context: FaultContext): Promise<void> {
+  const { group, random, period } = context;
+  const [largest, ...others] = period.owners.masters.toSorted((a, b) => b.slots.length - a.slots.length);
+  const shards = [largest!, ...random.shuffle(others)];
+  await operate(context, async () => {
+    const nodes = await group.nodes();
+    const weights = shards.flatMap(({ id }, i) => {
+      const masterId = nodes.find((node) => node.id === id)!.masterId ?? id;
+      return ["--weight", `${masterId}=${i + 2}`];
+    });
+    return await group.cli("rebalance", ...weights, "--yes");
+  });
+  const sizesOf = ({ masters }: SlotOwners): number[] => masters.map(({ slots }) => slots.length);
+  const after = await SlotOwners.read(group);
+  const stayed = after.masters.some(({ slots }) => Bun.deepEquals(slots, largest!.slots));
+  if (stayed)
+    throw new Error(`no slot has left the largest shard; the shards have ${sizesOf(after).join(", ")}`);
+}
+
+/** Takes a backup under load, restores it into a single server, and has each workload check that server. */
+async function backUpAndRestore(context: FaultContext): Promise<void> {
+  const { group, random, workloads } = context;
+  const scope = new Scope();
+  try {
+    const dir = join(tempDir(scope), "backup");
+    const checks = workloads.map((workload) => workload.expectInBackup?.());
+    const source = `${random.pick(group.hosts).site.address}:${group.port}`;
+    const login = ["--tls", "--cacert", group.certificate!.files.caCertFile, "--user", "backup"];
+    const env = { REDISCLI_AUTH: "backup-password" };
+    await operate(context, () => run([process.execPath, MAIN, "backup", source, dir, ...login], { env }));
+
+    const server = await startSlotmesh(scope);
+    const { code, output } = await run([process.execPath, MAIN, "restore", dir, server.address, "--yes"]);
+    if (code !== 0) throw new Error(`restore exited with ${code}:\n${output}`);
+    const restored = new RoutedClient([{ host: "127.0.0.1", port: server.port }], {}, SETTLE_MS);
+    scope.defer(() => restored.close());
+    for (const check of checks) await check?.(restored);
+  } finally {
+    await scope.close();
+  }
+}

@@ -1,0 +1,159 @@
+// BullMQ queues over an ioredis cluster client. Every acknowledged job completes with its own result. BullMQ
+// repeats a job whose worker has lost its lock, so a job may run as often as the queue has recorded a start.
+import { type Job, Queue, Worker } from "bullmq";
+import { Cluster } from "ioredis";
+import { assertNone, untilNoProblems } from "../checks.ts";
+import type { Period } from "../period.ts";
+import { REQUEST_TIMEOUT_MS, type RoutedClient, within } from "../routed-client.ts";
+import type { Workload, WorkloadContext, WorkloadKind } from "../workload.ts";
+
+/** Each of these hash tags starts on another shard. */
+const PREFIXES = ["app:queue:{a}", "app:queue:{b}", "app:queue:{c}"];
+const NAME = "jobs";
+/** A step fails while the workers are further behind than this many jobs. */
+const MAX_BACKLOG = 10;
+/** Longer than the workers' blocking command, which takes `drainDelay`. */
+const SOCKET_TIMEOUT_MS = 4000;
+const WORKER_OPTIONS = { drainDelay: 1, lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
+
+interface JobRecord {
+  readonly id: string;
+  readonly input: number;
+  readonly prefix: string;
+  readonly periodIndex: number;
+  isAcknowledged: boolean;
+  runs: number;
+}
+
+const keyOf = (prefix: string, suffix: string): string => `${prefix}:${NAME}:${suffix}`;
+const resultOf = (input: number): number => input * 7;
+
+/** Returns the IDs of a queue's jobs in all states. */
+async function readIds(client: RoutedClient, prefix: string): Promise<string[]> {
+  const lists = ["wait", "active"].map((state) =>
+    client.must<string[]>("LRANGE", keyOf(prefix, state), 0, -1),
+  );
+  const sets = ["completed", "failed"].map((state) =>
+    client.must<string[]>("ZRANGE", keyOf(prefix, state), 0, -1),
+  );
+  return (await Promise.all([...lists, ...sets])).flat();
+}
+
+class QueueWorkload implements Workload {
+  readonly counts = { "completed jobs": 0, "repeated jobs": 0, "uncertain jobs": 0, "restored jobs": 0 };
+  readonly #jobs = new Map<string, JobRecord>();
+  readonly #queues: Queue[];
+  readonly #strayRuns: string[] = [];
+  #nextInput = 0;
+  #periodIndex = 0;
+
+  constructor(private readonly context: WorkloadContext) {
+    const { scope, entries, access } = context;
+    const { tls, username, password } = access;
+    const connection = new Cluster([...entries], {
+      enableReadyCheck: false, // as docs/developers/clients.md advises
+      slotsRefreshTimeout: REQUEST_TIMEOUT_MS,
+      redisOptions: { tls, username, password, maxRetriesPerRequest: null, socketTimeout: SOCKET_TIMEOUT_MS },
+    });
+    this.#queues = PREFIXES.map((prefix) => new Queue(NAME, { connection, prefix }));
+    const workers = PREFIXES.map(
+      (prefix) => new Worker(NAME, async (job) => this.#run(job), { connection, prefix, ...WORKER_OPTIONS }),
+    );
+    // Faults cause connection errors. The checker notices any error that has a lasting effect.
+    for (const each of [connection, ...this.#queues, ...workers]) (each as Cluster).on("error", () => {});
+    scope.defer(async () => {
+      await Promise.all(workers.map((worker) => worker.close(true)));
+      await Promise.all(this.#queues.map((queue) => queue.close()));
+      connection.disconnect();
+    });
+  }
+
+  async begin({ index }: Period): Promise<void> {
+    this.#periodIndex = index;
+  }
+
+  async step(): Promise<boolean> {
+    const input = this.#nextInput++;
+    const [id, prefix] = [`job-${input}`, PREFIXES[input % PREFIXES.length]!];
+    const job = { id, input, prefix, periodIndex: this.#periodIndex, isAcknowledged: false, runs: 0 };
+    this.#jobs.set(id, job);
+    // ioredis sends a command again after a reconnect. The job ID makes that harmless.
+    const adding = this.#queues[input % PREFIXES.length]!.add("multiply", input, { jobId: id });
+    const acknowledgement = adding.then(() => (job.isAcknowledged = true));
+    await within(REQUEST_TIMEOUT_MS, acknowledgement).catch(() => this.counts["uncertain jobs"]++);
+    return job.isAcknowledged && this.#jobs.get(`job-${input - MAX_BACKLOG}`)?.runs !== 0;
+  }
+
+  #run({ id = "", data }: Job<number>): number {
+    const job = this.#jobs.get(id);
+    if (job?.input === data) job.runs++;
+    else this.#strayRuns.push(`a worker received ${id} with the input ${data}, which is not an open job`);
+    return resultOf(data);
+  }
+
+  async verify({ index }: Period): Promise<void> {
+    await untilNoProblems("every job has completed", async () =>
+      (await Promise.all(PREFIXES.map((prefix) => this.#findProblems(prefix)))).flat(),
+    );
+    assertNone(this.#strayRuns);
+    const jobs = [...this.#jobs.values()];
+    const recent = jobs.filter(({ periodIndex, runs }) => periodIndex === index && runs > 0);
+    this.counts["completed jobs"] += recent.length;
+    this.counts["repeated jobs"] += recent.filter(({ runs }) => runs > 1).length;
+    // A completed job stays for the next fault too.
+    const old = jobs.filter(({ periodIndex }) => periodIndex < index);
+    await untilNoProblems("the old jobs are removed", () =>
+      Promise.all(old.map(this.#remove)).then(() => []),
+    );
+    for (const { id } of old) this.#jobs.delete(id);
+  }
+
+  readonly #remove = async ({ id, prefix }: JobRecord): Promise<void> => {
+    await this.context.admin.must("ZREM", keyOf(prefix, "completed"), id);
+    await this.context.admin.must("DEL", keyOf(prefix, id));
+  };
+
+  async #findProblems(prefix: string): Promise<string[]> {
+    const { admin } = this.context;
+    const completed = new Set(await admin.must<string[]>("ZRANGE", keyOf(prefix, "completed"), 0, -1));
+    const expected = [...this.#jobs.values()].filter(
+      (job) => job.prefix === prefix && (job.isAcknowledged || job.runs > 0 || completed.has(job.id)),
+    );
+    const open = expected.filter(({ id }) => !completed.has(id));
+    if (open.length > 0) return open.map(({ id, runs }) => `${id} has not completed, after ${runs} runs`);
+    const ids = await readIds(admin, prefix);
+    if (ids.length !== expected.length)
+      return [`${prefix} has ${ids.length} jobs instead of ${expected.length}`];
+    const findProblem = async ({ id, input, runs }: JobRecord): Promise<string[]> => {
+      const [result, starts] = await admin.must<string[]>("HMGET", keyOf(prefix, id), "returnvalue", "ats");
+      const isRight = result === String(resultOf(input)) && runs >= 1 && runs <= Number(starts);
+      return isRight
+        ? []
+        : [`${id} has the result ${result}, after ${runs} runs and ${starts} recorded starts`];
+    };
+    return (await Promise.all(expected.map(findProblem))).flat();
+  }
+
+  expectInBackup(): (restored: RoutedClient) => Promise<void> {
+    const expected = [...this.#jobs.values()].filter(({ isAcknowledged }) => isAcknowledged);
+    return async (restored) => {
+      const ids = (await Promise.all(PREFIXES.map((prefix) => readIds(restored, prefix)))).flat();
+      const findProblem = async ({ id, input, prefix }: JobRecord): Promise<string[]> => {
+        const data = await restored.must<string | null>("HGET", keyOf(prefix, id), "data");
+        const states = ids.filter((each) => each === id).length;
+        return data === String(input) && states === 1
+          ? []
+          : [`${id} has the data ${data} and ${states} states`];
+      };
+      assertNone((await Promise.all(expected.map(findProblem))).flat());
+      this.counts["restored jobs"] += expected.length;
+    };
+  }
+}
+
+export const queue: WorkloadKind = {
+  name: "queue",
+  rules: "~app:queue:* +@all -@dangerous -function -script +script|load +script|exists +info",
+  minimums: { "completed jobs": 200, "restored jobs": 10 },
+  start: async (context) => new QueueWorkload(context),
+};
