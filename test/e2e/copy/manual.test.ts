@@ -184,6 +184,7 @@ test("the runbook undoes a FLUSHALL on every master, alone or in a transaction o
   await cluster.client.must("SET", "created", "new");
   expect(await cluster.keyCount()).toBe(2);
 
+  await shell(`cp '${ROOT}docs/operators/find-flushes.pl' .`);
   for (const step of stepsOf("Undo a FLUSHALL")) {
     await terminal.run(step, "once");
     if (step.command.includes("cp -a")) await shell(ADD_LATER_FILE);
