@@ -19,12 +19,12 @@ sub read_argument {
 
 for my $path (@ARGV) {
   open my $file, "<:raw", $path or die "$path: $!\n";
-  my ($offset, $follows_drop);
+  my ($offset, $is_after_drop);
   while (my $line = <$file>) {
     my ($count) = $line =~ /^\*(\d+)/ or next;
-    $offset = tell($file) - length($line) unless $follows_drop;
+    $offset = tell($file) - length($line) unless $is_after_drop;
     my ($name, $text) = map { read_argument($file) } 1 .. $count;
-    $follows_drop = $name eq "ECHO\r\n" && $text =~ $index_drop;
+    $is_after_drop = $name eq "ECHO\r\n" && $text =~ $index_drop;
     print "$path $offset\n" if lc($name) eq "$command\r\n";
   }
 }
