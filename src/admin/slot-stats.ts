@@ -1,9 +1,9 @@
 // Reads CLUSTER SLOT-STATS from slotmesh, Redis and Valkey nodes, and enables its load statistics.
 import type { CommandLink } from "../client/command-link.ts";
+import { ignoreReply } from "../client/errors.ts";
 import { type SlotRange, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotMetric } from "../commands/administration.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
-import { NodeReplyError } from "./live-cluster.ts";
 import { ALL_SLOTS } from "./node-view.ts";
 
 export const SLOT_STATS_DIRECTIVE = "cluster-slot-stats-enabled";
@@ -26,7 +26,9 @@ export async function readSlotMetric(
   { start, end }: SlotRange = ALL_SLOTS,
 ): Promise<SlotReading | undefined> {
   const ask = (...options: string[]): Promise<ReplyValue | undefined> =>
-    node.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", start, end, ...options).catch(ignoreUnknownSyntax);
+    node
+      .ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", start, end, ...options)
+      .catch(ignoreReply(/unknown subcommand/i));
   if (!withoutMetricOption.has(node)) {
     const reply = await ask("METRIC", metric);
     if (reply !== undefined) return parsePairs(reply);
@@ -84,21 +86,9 @@ export async function enableLoadStats(node: Connection): Promise<string | undefi
   const previous = String(fieldsOf(reply).get(SLOT_STATS_DIRECTIVE) ?? "no");
   const flags = previous.split(" ").filter((flag) => flag !== "no");
   if (flags.includes("yes") || flags.includes("cpu")) return undefined;
-  try {
-    await node.ask("CONFIG", "SET", SLOT_STATS_DIRECTIVE, [...flags, "cpu"].join(" "));
-  } catch (error) {
-    // Valkey accepts only yes and no. Redis 8.8 rejects yes at run time, because yes includes memory tracking.
-    if (!isReplyMatching(error, /'yes' or 'no'/)) throw error;
-    await node.ask("CONFIG", "SET", SLOT_STATS_DIRECTIVE, "yes");
-  }
+  const set = (value: string): Promise<ReplyValue> => node.ask("CONFIG", "SET", SLOT_STATS_DIRECTIVE, value);
+  // Valkey accepts only yes and no. Redis 8.8 rejects yes at run time, because yes includes memory tracking.
+  if ((await set([...flags, "cpu"].join(" ")).catch(ignoreReply(/'yes' or 'no'/))) === undefined)
+    await set("yes");
   return previous;
-}
-
-function ignoreUnknownSyntax(error: unknown): undefined {
-  if (isReplyMatching(error, /unknown subcommand/i)) return undefined;
-  throw error;
-}
-
-function isReplyMatching(error: unknown, pattern: RegExp): boolean {
-  return error instanceof NodeReplyError && pattern.test(error.reply);
 }

@@ -46,6 +46,15 @@ export function ignoreErrorReply(error: unknown): undefined {
   if (!(error instanceof NodeReplyError)) throw error;
 }
 
+/** Returns a rejection handler that ignores the error replies that match. */
+export const ignoreReply =
+  (pattern: RegExp) =>
+  (error: unknown): undefined => {
+    if (!(error instanceof NodeReplyError && pattern.test(error.reply))) throw error;
+  };
+
+export const ignoreLoading = ignoreReply(/^LOADING /);
+
 /** Like `ignoreErrorReply`, but also ignores a failed connection. */
 export function ignoreNodeFailure(error: unknown): undefined {
   if (!(error instanceof OperatorError)) throw error;

@@ -19,7 +19,7 @@ import { backoff, pollUntil } from "../io/time/polling.ts";
 import { type Info, isClusterOk } from "../resp/info-fields.ts";
 import { countOnline, healthOf, isInSync } from "../admin/health/health.ts";
 import { type CommandLink, retryOn } from "../client/command-link.ts";
-import { isErrorReply } from "../client/errors.ts";
+import { ignoreLoading } from "../client/errors.ts";
 import {
   checkView,
   countSlots,
@@ -189,7 +189,8 @@ async function checkAgreement(nodes: readonly LinkedNode[]): Promise<Agreement |
   let first: NodeView | undefined;
   for (let at = 0; at < nodes.length; at = 2 * at + 1) {
     const batch = nodes.slice(at, 2 * at + 1);
-    const reports = await Promise.all(batch.map(queryNode));
+    // A replica replies with LOADING during a full sync.
+    const reports = await Promise.all(batch.map(({ link }) => queryNode(link).catch(ignoreLoading)));
     for (const [i, found] of reports.entries()) {
       if (found === undefined) return `port ${batch[i]!.address.port} is loading its dataset`;
       first ??= found.view;
@@ -209,21 +210,15 @@ interface NodeState {
   readonly slots: string;
 }
 
-/** Returns undefined if the node replies with LOADING, as a replica does during a full sync. */
-async function queryNode({ link }: LinkedNode): Promise<NodeState | undefined> {
-  try {
-    const [view, isOk] = await Promise.all([viewOf(link), readClusterInfo(link).then(isClusterOk)]);
-    const hasReplicas = view.nodes.some(({ masterId }) => masterId !== undefined);
-    if (!hasReplicas) return { view, isOk, replication: new Map(), slots: "" };
-    const [replication, slots] = await Promise.all([
-      readInfo(link, "replication"),
-      link.ask("CLUSTER", "SLOTS"),
-    ]);
-    return { view, isOk, replication, slots: JSON.stringify(slots) };
-  } catch (error) {
-    if (isErrorReply(error, LOADING)) return undefined;
-    throw error;
-  }
+async function queryNode(link: CommandLink): Promise<NodeState> {
+  const [view, isOk] = await Promise.all([viewOf(link), readClusterInfo(link).then(isClusterOk)]);
+  const hasReplicas = view.nodes.some(({ masterId }) => masterId !== undefined);
+  if (!hasReplicas) return { view, isOk, replication: new Map(), slots: "" };
+  const [replication, slots] = await Promise.all([
+    readInfo(link, "replication"),
+    link.ask("CLUSTER", "SLOTS"),
+  ]);
+  return { view, isOk, replication, slots: JSON.stringify(slots) };
 }
 
 /**

@@ -1,13 +1,7 @@
 // Removes nodes from a cluster with CLUSTER FORGET.
+import { ignoreReply } from "../../client/errors.ts";
 import { retryWhile } from "../../io/time/polling.ts";
-import {
-  isAlive,
-  isLoadingError,
-  type LiveCluster,
-  type LiveNode,
-  namesOf,
-  NodeReplyError,
-} from "../live-cluster.ts";
+import { isAlive, isLoadingError, type LiveCluster, type LiveNode, namesOf } from "../live-cluster.ts";
 import { type NodeLine, viewOf } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 
@@ -48,10 +42,5 @@ function untilLoaded(cluster: LiveCluster, line: NodeLine): Promise<LiveNode> {
 }
 
 export async function forget(node: LiveNode, id: string): Promise<void> {
-  try {
-    await node.ask("CLUSTER", "FORGET", id);
-  } catch (error) {
-    const isForgotten = error instanceof NodeReplyError && error.reply.startsWith("ERR Unknown node");
-    if (!isForgotten) throw error;
-  }
+  await node.ask("CLUSTER", "FORGET", id).catch(ignoreReply(/^ERR Unknown node/));
 }

@@ -1,5 +1,6 @@
 // Checks that nodes have the memory for the data of their new masters.
-import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
+import { ignoreLoading } from "../../client/errors.ts";
+import type { LiveCluster } from "../live-cluster.ts";
 import { Capacity } from "../reshard/memory/capacity.ts";
 import { receivedBy, type SlotMove } from "../reshard/slot-plan.ts";
 import { measureBytes, type SlotSurvey } from "../reshard/survey.ts";
@@ -22,14 +23,11 @@ export async function checkReplicaMemory(
   const sources = masters.filter(({ id }) => moves.some(({ source }) => source === id));
   if (bytes.every((size) => size === 0)) await measureBytes(cluster, { ...survey, masters: sources });
   const checks = Array.from(newMasters, async ([id, master]) => {
-    try {
-      const node = await cluster.connectTo(nodes.find((line) => line.id === id)!);
-      return await capacity.checkReplica(node, nameOf(id), master, receivedBy(master, moves, bytes));
-    } catch (error) {
-      if (isLoadingError(error))
-        return [`Warning: the memory of ${nameOf(id)} was not checked, because it is loading.`];
-      throw error;
-    }
+    const warnings = await cluster
+      .connectTo(nodes.find((line) => line.id === id)!)
+      .then((node) => capacity.checkReplica(node, nameOf(id), master, receivedBy(master, moves, bytes)))
+      .catch(ignoreLoading);
+    return warnings ?? [`Warning: the memory of ${nameOf(id)} was not checked, because it is loading.`];
   });
   return (await Promise.all(checks)).flat();
 }

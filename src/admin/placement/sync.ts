@@ -1,9 +1,10 @@
 // Waits until replicas are healthy, and gives up on a replica that makes no progress.
+import { ignoreLoading } from "../../client/errors.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Info } from "../../resp/info-fields.ts";
 import { countOnline, type Health, healthOf, isInSync, isLasting } from "../health/health.ts";
 import { readHealthInfo } from "../health/measure.ts";
-import { isLoadingError, type LiveCluster } from "../live-cluster.ts";
+import type { LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { OperatorError } from "../operator-error.ts";
 
@@ -57,10 +58,5 @@ export async function untilInSync(
 
 /** A node that is loading its data refuses a new connection's first request. */
 export async function healthInfoOf(cluster: LiveCluster, line: NodeLine): Promise<Info> {
-  try {
-    return await readHealthInfo(await cluster.connectTo(line));
-  } catch (error) {
-    if (isLoadingError(error)) return LOADING;
-    throw error;
-  }
+  return (await cluster.connectTo(line).then(readHealthInfo).catch(ignoreLoading)) ?? LOADING;
 }

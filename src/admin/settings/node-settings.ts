@@ -1,9 +1,10 @@
 // Reads, validates, changes and saves the settings of one running server. Values are byte strings
 // (resp/byte-text.ts).
+import { ignoreReply } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
-import { type LiveNode, NodeReplyError } from "../live-cluster.ts";
+import type { LiveNode } from "../live-cluster.ts";
 
 /** A connection to a cluster node or to a standalone server. */
 export type Server = Pick<LiveNode, "address" | "target" | "ask" | "askBytes">;
@@ -31,28 +32,14 @@ export async function writeSettings(server: Server, settings: Settings): Promise
  */
 export async function validateSettings(server: Server, settings: Settings): Promise<void> {
   const last = settings.has("timeout") ? "tcp-keepalive" : "timeout";
-  try {
-    await server.ask("CONFIG", "SET", ...argumentsOf(settings), last, "invalid");
-  } catch (error) {
-    if (!(error instanceof NodeReplyError && error.reply.includes(`argument '${last}'`))) throw error;
-  }
+  const ignoreLast = ignoreReply(new RegExp(`argument '${last}'`));
+  await server.ask("CONFIG", "SET", ...argumentsOf(settings), last, "invalid").catch(ignoreLast);
 }
 
 /** Returns false if the server has no configuration file. */
 export const rewriteConfiguration = (server: Server): Promise<boolean> =>
-  trySave(server, ["CONFIG", "REWRITE"], "without a config file");
+  trySave(server, ["CONFIG", "REWRITE"], /without a config file/);
 
 /** Returns false if the server replies that it has no file to save to. */
-export async function trySave(
-  server: Server,
-  request: readonly string[],
-  noFileError: string,
-): Promise<boolean> {
-  try {
-    await server.ask(...request);
-    return true;
-  } catch (error) {
-    if (error instanceof NodeReplyError && error.reply.includes(noFileError)) return false;
-    throw error;
-  }
-}
+export const trySave = async (server: Server, request: readonly string[], noFile: RegExp): Promise<boolean> =>
+  (await server.ask(...request).catch(ignoreReply(noFile))) !== undefined;

@@ -42,7 +42,7 @@ export class NodeUsers {
   /** Saves to the ACL file, or else to the configuration file. Returns false if the node has neither. */
   async save(): Promise<boolean> {
     return (
-      (await trySave(this.node, ["ACL", "SAVE"], "not configured to use an ACL file")) ||
+      (await trySave(this.node, ["ACL", "SAVE"], /not configured to use an ACL file/)) ||
       (await rewriteConfiguration(this.node))
     );
   }

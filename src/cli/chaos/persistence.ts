@@ -1,7 +1,7 @@
 // Queries a node's role and persistence settings for `slotmesh chaos restart`. By default, the nodes of a
 // cluster in a temporary directory have no persistence, so a restart can lose their keys.
 import { readInfo } from "../../client/info.ts";
-import { NodeReplyError } from "../../client/errors.ts";
+import { ignoreErrorReply } from "../../client/errors.ts";
 import { absolute, exists } from "../../io/disk.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 
@@ -31,11 +31,6 @@ export async function describeData(link: CommandLink): Promise<NodeData> {
 }
 
 async function readDirective(link: CommandLink, name: string): Promise<string | undefined> {
-  try {
-    const reply = await link.ask("CONFIG", "GET", name);
-    return Array.isArray(reply) ? String(reply[1]) : undefined;
-  } catch (error) {
-    if (error instanceof NodeReplyError) return undefined; // a sentinel, or CONFIG was renamed
-    throw error;
-  }
+  const reply = await link.ask("CONFIG", "GET", name).catch(ignoreErrorReply); // a sentinel, or CONFIG was renamed
+  return Array.isArray(reply) ? String(reply[1]) : undefined;
 }

@@ -1,5 +1,7 @@
 // Checks that the data of a plan fits its targets and their replicas, and explains with figures if it does not.
-import { isAlive, type LiveCluster, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
+import { ignoreErrorReply } from "../../../client/errors.ts";
+import { isAlive, type LiveCluster, type LiveNode } from "../../live-cluster.ts";
+import type { NodeLine } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { receivedBy, type SlotMove } from "../slot-plan.ts";
 import type { SlotSurvey } from "../survey.ts";
@@ -151,17 +153,13 @@ async function readShard(cluster: LiveCluster, { nodes, nameOf }: Members, id: s
     usedBytes,
     effect: canEvict ? "eviction" : "error",
   };
+  const readLimits = async (line: NodeLine): Promise<Limit[]> => {
+    const node = await cluster.connectTo(line);
+    return await replicaLimits(node, nameOf(line.id), await readMemory(node), master);
+  };
   const replicas = nodes
     .filter((line) => line.masterId === id && isAlive(line))
-    .map(async (line) => {
-      try {
-        const node = await cluster.connectTo(line);
-        return await replicaLimits(node, nameOf(line.id), await readMemory(node), master);
-      } catch (error) {
-        if (error instanceof NodeReplyError) return []; // the replica is loading
-        throw error;
-      }
-    });
+    .map(async (line) => (await readLimits(line).catch(ignoreErrorReply)) ?? []); // the replica may be loading
   return { master, limits: [own, ...(await Promise.all(replicas)).flat()] };
 }
 

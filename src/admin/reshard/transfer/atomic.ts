@@ -1,8 +1,9 @@
 // Runs one atomic slot migration. The masters transfer the data; this code only starts the migration and polls
 // its status, so an interrupted command leaves nothing to repair.
+import { ignoreLoading } from "../../../client/errors.ts";
 import { rangesOf, rangeWords } from "../../../cluster/bus/slot-bitmap.ts";
 import { backoff, pollUntil } from "../../../io/time/polling.ts";
-import { isLoadingError, type LiveNode } from "../../live-cluster.ts";
+import type { LiveNode } from "../../live-cluster.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { activeTasksOf, exportsIn, type Job, jobsIn, MAX_IMPORT_RETRIES, tasksIn } from "../jobs.ts";
 import type { Pair } from "./dialect.ts";
@@ -29,9 +30,7 @@ export async function exportSlots(
   await source.node.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", targetId);
   await pollUntil(async () => {
     // A master that loses its last slot may become a replica, and lists no jobs while it loads the full sync.
-    const jobs = await readExports().catch((error: unknown) => {
-      if (!isLoadingError(error)) throw error;
-    });
+    const jobs = await readExports().catch(ignoreLoading);
     if (jobs === undefined) return false;
     const job = jobs.find((each) => !before.has(each.name) && each.target === targetId);
     if (job?.state === "success") return true;

@@ -1,8 +1,9 @@
 // Determines how two masters can exchange slots. slotmesh, Valkey and Redis each have their own protocol for
 // atomic migration, so unlike servers move slots key by key.
+import { ignoreReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { releaseIn } from "../../../resp/info-fields.ts";
-import { ignoreErrorReply, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
+import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 
 /** A node's protocol for atomic migration. Redis before 8.4 and Valkey before 9 have none. */
@@ -33,17 +34,11 @@ export async function dialectOf(node: LiveNode): Promise<Dialect> {
 }
 
 /** Sends a CLUSTER subcommand. Returns undefined if the server does not have it. */
-export async function askIfSupported(
+export const askIfSupported = (
   node: LiveNode,
   ...words: readonly string[]
-): Promise<ReplyValue | undefined> {
-  try {
-    return await node.ask("CLUSTER", ...words);
-  } catch (error) {
-    if (error instanceof NodeReplyError && /unknown (sub)?command/i.test(error.reply)) return undefined;
-    throw error;
-  }
-}
+): Promise<ReplyValue | undefined> =>
+  node.ask("CLUSTER", ...words).catch(ignoreReply(/unknown (sub)?command/i));
 
 export async function isValkey(node: LiveNode): Promise<boolean> {
   return releaseIn(await readInfo(node, "server").catch(ignoreErrorReply)).product === "Valkey";

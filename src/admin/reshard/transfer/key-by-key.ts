@@ -6,10 +6,11 @@
 //
 // Each step is pipelined for the whole group. After a failure, only a slot with keys on both nodes stays open.
 // Clients still reach all of its keys, and moving the slot again continues with step 2.
+import { ignoreLoading } from "../../../client/errors.ts";
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { pollUntil } from "../../../io/time/polling.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
-import { isLoadingError, type LiveNode, NodeReplyError } from "../../live-cluster.ts";
+import { type LiveNode, NodeReplyError } from "../../live-cluster.ts";
 import { viewOf } from "../../node-view.ts";
 import { OperatorError } from "../../operator-error.ts";
 import { rangesText } from "../texts.ts";
@@ -41,12 +42,8 @@ async function setSlots(node: LiveNode, slots: readonly number[], ...state: stri
 
 /** A node that was a master a moment ago replies with LOADING only during its first full sync as a replica. */
 async function isReplica(node: LiveNode): Promise<boolean> {
-  try {
-    return (await viewOf(node)).myself.masterId !== undefined;
-  } catch (error) {
-    if (isLoadingError(error)) return true;
-    throw error;
-  }
+  const view = await viewOf(node).catch(ignoreLoading);
+  return view === undefined || view.myself.masterId !== undefined;
 }
 
 const without = (slots: readonly number[], others: readonly number[]): number[] =>
