@@ -8,7 +8,14 @@
 //
 // A local cluster has no clients yet, so launch/join.ts sends the same requests in a faster order.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { rangesOf, rangeWords, type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import {
+  addRanges,
+  differenceOf,
+  emptyBitmap,
+  rangeWords,
+  type SlotRange,
+  slotRanges,
+} from "../../cluster/bus/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import {
   countSlots,
@@ -21,7 +28,6 @@ import {
   splitSlots,
 } from "../node-view.ts";
 import { layoutCluster } from "../placement/layout.ts";
-import { ownersOf } from "../slot-owners.ts";
 
 export interface Candidate extends NodeReport {
   readonly domain: string;
@@ -136,9 +142,12 @@ export function slotRequests(
   shards: readonly PlannedShard<NodeReport>[],
   owners: readonly NodeLine[],
 ): Request[] {
-  const ownerIds = ownersOf(owners);
+  const taken = emptyBitmap();
+  for (const { slots } of owners) addRanges(taken, slots);
   return shards.flatMap(({ master, slots }) => {
-    const free = rangesOf(slotsIn([slots]).filter((slot) => ownerIds[slot] === undefined));
+    const planned = emptyBitmap();
+    addRanges(planned, [slots]);
+    const free = slotRanges(differenceOf(planned, taken));
     const isMaster = master.view.myself.masterId === undefined;
     return isMaster && free.length > 0 ? requestFor(master, "ADDSLOTSRANGE", ...rangeWords(free)) : [];
   });
