@@ -1,14 +1,18 @@
 // A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
 // per node, waits for the nodes to agree about the topology, and resolves the node names that users type. A
 // view is one node's parsed CLUSTER NODES reply.
-import { isErrorReply } from "../client/errors.ts";
+import { CLUSTER_DISABLED } from "../resp/errors.ts";
+import { retryWhile } from "../io/time/polling.ts";
+import { addressText } from "../client/address.ts";
+import { identify } from "../client/identify.ts";
+import { isErrorReply, isRefused } from "../client/errors.ts";
 import { resolveHost } from "../io/dns.ts";
 import { monotonicMs, nowMs, pause } from "../io/clock.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
-import { CommandLink } from "../client/command-link.ts";
+import { CommandLink, withLink } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
-import { type NodeLine, type NodeView, signatureOf, viewOf } from "./node-view.ts";
+import { isUnjoined, type NodeLine, type NodeView, signatureOf, viewOf } from "./node-view.ts";
 import { OperatorError } from "./operator-error.ts";
 import { withHint } from "./connection-hints.ts";
 import { redisCliFor } from "./redis-cli.ts";
@@ -56,6 +60,24 @@ export class LiveNode extends CommandLink {
     this.client = client;
   }
 }
+
+/**
+ * A rejection handler for `LiveCluster.connect`. A standalone server rejects CLUSTER NODES, with an error that
+ * depends on the user's permissions. Rejects for any other server.
+ */
+export const ignoreStandalone =
+  (target: Target) =>
+  async (error: unknown): Promise<undefined> => {
+    if (isErrorReply(error, CLUSTER_DISABLED.message)) return;
+    if (!isRefused(error)) throw error;
+    const opening = CommandLink.open(target, CONNECT_TIMEOUT_MS, REPLY_TIMEOUT_MS);
+    const { kind, isClusterMode } = await withLink(opening, identify).catch(() => Promise.reject(error));
+    if (isClusterMode) throw error;
+    if (kind !== "single")
+      throw new OperatorError(
+        `${addressText(target)} is a ${kind}: give the address of a master or a replica`,
+      );
+  };
 
 interface AgreementOptions {
   readonly isSatisfied?: (view: NodeView) => boolean;
@@ -106,9 +128,9 @@ export class LiveCluster {
     if (this.#isClosed) throw new OperatorError("the connections to the cluster were closed");
   }
 
-  /** True if the entry node has never been in a cluster. It then serves every slot without owning any. */
+  /** True if the entry node has neither slots nor peers. A solo node then serves every slot. */
   get isAlone(): boolean {
-    return this.entry.initialView.nodes.length === 1 && this.entry.initialView.myself.slots.length === 0;
+    return isUnjoined(this.entry.initialView);
   }
 
   /**
@@ -129,24 +151,22 @@ export class LiveCluster {
    * @param due.includeLoading also wait for nodes that reply with LOADING; by default they are skipped
    */
   async untilAgreed(due: AgreementOptions = {}): Promise<NodeView> {
-    const deadlineMs = nowMs() + AGREEMENT_TIMEOUT_MS;
-    for (;;) {
-      const found = await this.#checkAgreement(due).catch((error: unknown) => {
-        if (error instanceof OperatorError) return error.message; // a node may be starting or may have just stopped
-        throw error;
-      });
-      if (typeof found !== "string") return found;
-      if (nowMs() > deadlineMs) throw new OperatorError(found);
-      await this.pause(POLL_INTERVAL_MS);
-    }
+    // A node that fails may be starting, or may have just stopped.
+    const isTransient = (error: unknown): boolean => error instanceof OperatorError && !this.#isClosed;
+    const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: AGREEMENT_TIMEOUT_MS, clock: nowMs };
+    return await retryWhile(isTransient, () => this.#checkAgreement(due), timing).catch((error: unknown) => {
+      this.#requireOpen();
+      // Callers must not mistake the timeout for the error reply to one of their own requests.
+      throw error instanceof OperatorError ? new OperatorError(error.message) : error;
+    });
   }
 
-  /** Polls every node once. Returns the common view, or the reason why the nodes have no common view. */
+  /** Polls every node once. Returns the common view, or rejects with the reason why there is none. */
   async #checkAgreement({
     isSatisfied = () => true,
     without,
     includeLoading = false,
-  }: AgreementOptions): Promise<NodeView | string> {
+  }: AgreementOptions): Promise<NodeView> {
     const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
     const results = await Promise.allSettled(asked.map((node) => viewOf(node)));
     const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
@@ -167,10 +187,12 @@ export class LiveCluster {
     );
     const all = views.filter((view) => view !== undefined);
     const best = all.find(({ nodes }) => nodes.filter(isAlive).every(hasAddress)) ?? all[0];
-    if (best === undefined) return "no node responds";
+    if (best === undefined) throw new OperatorError("no node responds");
     const signature = liveSignatureOf(best);
     if (all.every((view) => liveSignatureOf(view) === signature) && all.every(isSatisfied)) return best;
-    return `the nodes do not agree about the cluster: see ${redisCliFor(this.entry.target)} --cluster check ${this.entry.address}`;
+    throw new OperatorError(
+      `the nodes do not agree about the cluster: see ${redisCliFor(this.entry.target)} --cluster check ${this.entry.address}`,
+    );
   }
 
   /** Returns a connection to a node, connecting first if necessary. */

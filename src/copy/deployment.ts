@@ -1,5 +1,8 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
-import { CommandLink } from "../client/command-link.ts";
+import { pollUntil } from "../io/time/polling.ts";
+import { identify } from "../client/identify.ts";
+import { readClusterInfo, readOptionalInfo } from "../client/info.ts";
+import { CommandLink, withLink } from "../client/command-link.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Target } from "../client/resp-client.ts";
 import {
@@ -9,16 +12,13 @@ import {
   firstShared,
   type SlotRange,
 } from "../cluster/bus/slot-bitmap.ts";
-import { monotonicMs } from "../io/clock.ts";
-import { infoFields } from "../resp/info-fields.ts";
+import { type Info, isClusterOk, numberedIn, type Product, releaseIn } from "../resp/info-fields.ts";
 import { printableLine } from "../resp/printable.ts";
-import { fieldsOf } from "../resp/reply-reader.ts";
 import { withHint } from "../admin/connection-hints.ts";
 import { count } from "../admin/counts.ts";
-import { ignoreErrorReply, isAlive, LiveCluster, NodeReplyError } from "../admin/live-cluster.ts";
+import { ignoreErrorReply, isAlive, LiveCluster } from "../admin/live-cluster.ts";
 import { ALL_SLOTS, countSlots as countRanges, type NodeLine, viewOf } from "../admin/node-view.ts";
 import { OperatorError } from "../admin/operator-error.ts";
-import type { Server } from "../admin/settings/node-settings.ts";
 
 /** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
@@ -26,8 +26,6 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
 /** A server that serializes or loads a large value can be busy for a long time. */
 export const REPLY_TIMEOUT_MS = 120_000;
-
-export type Product = "slotmesh" | "Redis" | "Valkey";
 
 /** A server's clock minus this machine's. */
 export interface ClockOffset {
@@ -80,90 +78,45 @@ export const connectServer = (target: Target): Promise<CommandLink> =>
 
 /** Rejects with an OperatorError if a slot has no reachable owner. Leaves no connection open. */
 export async function surveyDeployment(entry: Target, options: SurveyOptions = {}): Promise<Deployment> {
-  const server = await connectServer(entry);
-  try {
-    const info = await readInfo(server);
-    refuseSentinel(server, info);
-    const single: CopiedShard = {
-      nodeId: undefined,
-      address: server.address,
-      target: entry,
-      slots: [ALL_SLOTS],
-      openSlots: [],
-      migratingSlots: [],
-      ...productOf(info),
-    };
-    const shards = (await isClusterNode(server, info)) ? await surveyMasters(single, options) : undefined;
-    return { entry, isCluster: shards !== undefined, shards: shards ?? [single] };
-  } finally {
-    server.close();
-  }
+  const { kind, product, version, info } = await withLink(connectServer(entry), (link) =>
+    identify(link).catch((error: unknown) => Promise.reject(withHint(error, entry))),
+  );
+  const address = `${entry.host}:${entry.port}`;
+  if (kind === "sentinel") throw sentinelError(address, info);
+  const shards = kind === "cluster" ? await surveyMasters(entry, product, options) : undefined;
+  const slots = { slots: [ALL_SLOTS], openSlots: [], migratingSlots: [] };
+  const single: CopiedShard = { nodeId: undefined, address, target: entry, ...slots, product, version };
+  return { entry, isCluster: shards !== undefined, shards: shards ?? [single] };
 }
 
-type Info = ReadonlyMap<string, string>;
-
-/** Returns no fields if the server denies INFO. */
-async function readInfo(server: Server): Promise<Info> {
-  const reply = await server.ask("INFO").catch((error: unknown) => {
-    const isDenied = error instanceof NodeReplyError && /^(NOPERM|ERR) /.test(error.reply);
-    if (!isDenied) throw withHint(error, server.target);
-    return "";
-  });
-  return infoFields(String(reply));
-}
-
-function productOf(info: Info): Pick<CopiedShard, "product" | "version"> {
-  // slotmesh and Valkey also report a redis_version.
-  const product = (["slotmesh", "Valkey", "Redis"] as const).find((name) => info.has(versionField(name)));
-  return { product, version: product && info.get(versionField(product)) };
-}
-
-const versionField = (product: Product): string => `${product.toLowerCase()}_version`;
-
-function refuseSentinel({ address }: Server, info: Info): void {
-  if ((info.get("redis_mode") ?? info.get("server_mode")) !== "sentinel") return;
-  const masters = [...info.values()].flatMap((line) => /^name=.*,address=([^,]+)/.exec(line)?.[1] ?? []);
+function sentinelError(address: string, info: Info): OperatorError {
+  const masters = [...numberedIn(info, "master").values()].map((master) => master.get("address"));
   const named = masters.length === 0 ? "" : ` (${printableLine(masters.join(", "))})`;
-  throw new OperatorError(
+  return new OperatorError(
     `${address} is a sentinel, which has no data. Name the address of its master${named}.`,
   );
 }
 
-/** A node of a cluster must never pass for a single server, because the other shards would be left out. */
-async function isClusterNode(server: Server, info: Info): Promise<boolean> {
-  if (info.has("cluster_enabled")) return info.get("cluster_enabled") === "1";
-  const hello = await server.ask("HELLO", 2).catch(ignoreErrorReply);
-  const mode = fieldsOf(hello).get("mode");
-  refuseSentinel(server, new Map([["redis_mode", String(mode)]]));
-  if (mode !== undefined) return mode === "cluster";
-  try {
-    await server.ask("CLUSTER", "NODES");
-    return true;
-  } catch (error) {
-    if (error instanceof NodeReplyError && error.reply.includes("cluster support disabled")) return false;
-    throw error;
-  }
-}
-
-/** Returns undefined for a slotmesh node that serves all slots without a cluster. */
+/** Returns undefined for a slotmesh node without peers and slots. With `cluster-solo no`, it can still be backed up. */
 async function surveyMasters(
-  { target, product }: CopiedShard,
+  target: Target,
+  product: Product | undefined,
   { allowsUnassigned = false }: SurveyOptions,
 ): Promise<readonly CopiedShard[] | undefined> {
   const cluster = await LiveCluster.connect(target);
   try {
-    if (cluster.isAlone && product !== "Redis" && product !== "Valkey") return undefined;
-    const deadlineMs = monotonicMs() + AGREEMENT_TIMEOUT_MS;
-    for (;;) {
+    if (cluster.isAlone && (product ?? "slotmesh") === "slotmesh") return undefined;
+    let problem: string | undefined;
+    const check = async (): Promise<readonly CopiedShard[] | false> => {
       const shards = await readMasters(cluster);
-      let problem = coverageProblem(shards);
+      problem = coverageProblem(shards);
       if (problem !== undefined && allowsUnassigned)
         problem = coverageProblem(shards, await requiredSlots(cluster, shards));
-      if (problem === undefined) return shards.toSorted((a, b) => firstSlotOf(a) - firstSlotOf(b));
-      if (monotonicMs() > deadlineMs)
-        throw new OperatorError(`${problem}: run slotmesh doctor ${cluster.entry.address}`);
-      await cluster.pause(RETRY_MS);
-    }
+      return problem === undefined && shards.toSorted((a, b) => firstSlotOf(a) - firstSlotOf(b));
+    };
+    const shards = await pollUntil(check, { intervalMs: RETRY_MS, timeoutMs: AGREEMENT_TIMEOUT_MS });
+    if (shards !== undefined) return shards;
+    throw new OperatorError(`${problem}: run slotmesh doctor ${cluster.entry.address}`);
   } finally {
     cluster.close();
   }
@@ -174,8 +127,7 @@ async function requiredSlots(
   cluster: LiveCluster,
   shards: readonly CopiedShard[],
 ): Promise<readonly SlotRange[]> {
-  const info = await cluster.entry.text("CLUSTER", "INFO").catch(ignoreErrorReply);
-  if (info?.includes("cluster_state:ok") !== true) return [ALL_SLOTS];
+  if (!isClusterOk(await readClusterInfo(cluster.entry).catch(ignoreErrorReply))) return [ALL_SLOTS];
   const nodes = [cluster.entry, ...shards.map(({ nodeId }) => cluster.node(nodeId!))];
   const lines = (await Promise.all(nodes.map(viewOf))).flatMap((view) => view.nodes);
   const assigned = lines.flatMap(({ slots }) => slots);
@@ -201,11 +153,11 @@ async function readMasters(cluster: LiveCluster): Promise<readonly CopiedShard[]
 /** Returns undefined if the node has become a replica. */
 async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<CopiedShard | undefined> {
   const node = await cluster.connectTo(line);
-  const [{ myself }, info] = await Promise.all([viewOf(node), readInfo(node)]);
+  const [{ myself }, info] = await Promise.all([viewOf(node), readOptionalInfo(node)]);
   if (myself.masterId !== undefined) return undefined;
   const { id: nodeId, slots, openSlots, migratingSlots } = myself;
   const { address, target } = node;
-  return { nodeId, address, target, slots, openSlots, migratingSlots, ...productOf(info) };
+  return { nodeId, address, target, slots, openSlots, migratingSlots, ...releaseIn(info) };
 }
 
 /** Describes a slot that two shards have, or the required slots that none has. Otherwise returns undefined. */

@@ -5,7 +5,8 @@ import {
   RDB_VERSION_NEWEST,
   RDB_VERSION_SHARED,
 } from "../../assembly/rdb/format.ts";
-import type { Product, CopiedShard } from "./deployment.ts";
+import type { CopiedShard } from "./deployment.ts";
+import type { Product } from "../resp/info-fields.ts";
 
 /** Releases with their RDB versions, newest first. Valkey's own version adds only field expiries. */
 const RELEASES: Readonly<Record<Product, readonly (readonly [release: string, rdbVersion: number])[]>> = {

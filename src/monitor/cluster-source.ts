@@ -1,7 +1,9 @@
 // Reads a cluster's topology. Every node supplies its view, because any single view can be outdated: the node
 // may be on the minority side of a partition, or may have been removed from the cluster.
-import { infoFields } from "../resp/info-fields.ts";
-import { ALL_SLOTS, isUnjoined, type NodeLine, viewOf } from "../admin/node-view.ts";
+import { isSolo } from "../client/identify.ts";
+import { readClusterInfo } from "../client/info.ts";
+import { isClusterOk, numberIn } from "../resp/info-fields.ts";
+import { ALL_SLOTS, type NodeLine, viewOf } from "../admin/node-view.ts";
 import { migrationsFrom } from "./migrations.ts";
 import type { Health, Migration, Range } from "./model.ts";
 import { ownersOf, rangesByLabel } from "../admin/slot-owners.ts";
@@ -17,19 +19,15 @@ export interface ClusterReport extends Report {
 
 export const clusterSource: Source<ClusterReport> = {
   async query(link, address, server) {
-    const [view, text] = await Promise.all([viewOf(link), link.text("CLUSTER", "INFO")]);
-    const { myself, nodes } = view;
-    const info = infoFields(text);
-    const isOk = info.get("cluster_state") === "ok";
-    // A slotmesh node that has never met another node serves every slot without listing any.
-    const isAlone = isOk && isUnjoined(view);
-    const lines = isAlone ? [{ ...myself, slots: [ALL_SLOTS] }] : nodes;
+    const [{ myself, nodes }, info] = await Promise.all([viewOf(link), readClusterInfo(link)]);
+    // A solo node serves every slot without listing any.
+    const lines = isSolo(info) ? [{ ...myself, slots: [ALL_SLOTS] }] : nodes;
     return {
       id: myself.id,
       address,
       lines: new Map(lines.filter(({ flags }) => !flags.has("handshake")).map((line) => [line.id, line])),
-      isOk,
-      votesReceived: Number(info.get("cluster_stats_messages_auth-ack_received") ?? 0),
+      isOk: isClusterOk(info),
+      votesReceived: numberIn(info, "cluster_stats_messages_auth-ack_received"),
       migrations: await migrationsFrom(link, myself, info, server),
     };
   },

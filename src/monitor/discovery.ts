@@ -1,11 +1,12 @@
 // Finds out whether an address belongs to a cluster, a Sentinel set or a standalone server.
+import { identify } from "../client/identify.ts";
+import { readClusterInfo, readInfo } from "../client/info.ts";
 import { addressText } from "../client/address.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
 import { NodeReplyError, shortReasonOf } from "../client/errors.ts";
-import { infoFields } from "../resp/info-fields.ts";
 import { connectionHint } from "../admin/connection-hints.ts";
-import { isUnjoined, viewOf } from "../admin/node-view.ts";
+import { viewOf } from "../admin/node-view.ts";
 import { OperatorError } from "../admin/operator-error.ts";
 import { listInstances } from "../admin/sentinel-queries.ts";
 import type { MonitorTarget } from "./source.ts";
@@ -47,15 +48,11 @@ export async function discover(entry: Target, sentinelCredentials?: Credentials)
 /** Also checks that the user may read the topology. */
 function kindOf(target: Target): Promise<MonitorTarget["kind"]> {
   return withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), async (link) => {
-    const info = infoFields(await link.text("INFO", "server"));
-    const mode = info.get("redis_mode") ?? info.get("server_mode");
-    if (mode === "sentinel") {
+    await readInfo(link, "server");
+    const { kind, isClusterMode } = await identify(link);
+    if (kind === "sentinel")
       await Promise.all([listInstances(link, "MASTERS"), link.ask("SENTINEL", "MYID")]);
-      return mode;
-    }
-    if (mode !== "cluster") return "standalone";
-    const [view, text] = await Promise.all([viewOf(link), link.text("CLUSTER", "INFO")]);
-    const isSolo = isUnjoined(view) && infoFields(text).get("cluster_state") === "ok";
-    return isSolo ? "standalone" : mode;
+    if (isClusterMode) await Promise.all([viewOf(link), readClusterInfo(link)]);
+    return kind === "single" || kind === "proxy" ? "standalone" : kind;
   });
 }

@@ -1,41 +1,34 @@
 // Computes a node's metrics from consecutive INFO replies.
-import type { CommandLink } from "../client/command-link.ts";
+import { readInfo, type Requester } from "../client/info.ts";
 import { processMs } from "../io/clock.ts";
-import { infoFields, serverIn } from "../resp/info-fields.ts";
+import { attributesIn, type Info, keyCountsIn, numberIn } from "../resp/info-fields.ts";
 import { sum } from "../admin/counts.ts";
 import type { NodeMetrics } from "./model.ts";
 
-/** One request per section, because Redis 6 accepts only one section name. */
 const SECTIONS = ["clients", "memory", "replication", "keyspace", "commandstats"] as const;
 /** Commands that monitors and replicas send. They would distort the figures of the application. */
 const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf|memory|config|acl|slowlog|hotkeys)\b/;
 
 export interface InfoSample {
   readonly atMs: number;
-  readonly fields: ReadonlyMap<string, string>;
+  readonly fields: Info;
   readonly keysByDatabase: Readonly<Record<number, number>>;
   readonly calls: number;
   readonly commandUs: number;
 }
 
-export async function sampleInfo(link: CommandLink): Promise<InfoSample> {
-  const sections = await Promise.all(SECTIONS.map((section) => link.text("INFO", section)));
-  const fields = infoFields(sections.join(""));
-  const keysByDatabase: Record<number, number> = {};
-  const totals = { calls: 0, commandUs: 0 };
-  for (const [name, value] of fields) {
-    if (/^db\d+$/.test(name))
-      keysByDatabase[Number(name.slice(2))] = Number(/^keys=(\d+)/.exec(value)?.[1] ?? 0);
-    if (!name.startsWith("cmdstat_") || BACKGROUND_COMMANDS.test(name)) continue;
-    const [, calls = 0, usec = 0] = /^calls=(\d+),usec=(\d+)/.exec(value) ?? [];
-    totals.calls += Number(calls);
-    totals.commandUs += Number(usec);
-  }
-  return { atMs: processMs(), fields, keysByDatabase, ...totals };
-}
-
-export async function serverOf(link: CommandLink): Promise<string> {
-  return serverIn(infoFields(await link.text("INFO", "server")));
+export async function sampleInfo(server: Requester): Promise<InfoSample> {
+  const fields = await readInfo(server, ...SECTIONS);
+  const commands = [...fields.keys()]
+    .filter((name) => name.startsWith("cmdstat_") && !BACKGROUND_COMMANDS.test(name))
+    .map((name) => attributesIn(fields, name));
+  return {
+    atMs: processMs(),
+    fields,
+    keysByDatabase: Object.fromEntries(keyCountsIn(fields)),
+    calls: sum(commands.map((command) => numberIn(command, "calls"))),
+    commandUs: sum(commands.map((command) => numberIn(command, "usec"))),
+  };
 }
 
 export function metricsOf(server: string, now: InfoSample, before: InfoSample | undefined): NodeMetrics {
@@ -45,8 +38,8 @@ export function metricsOf(server: string, now: InfoSample, before: InfoSample | 
     server,
     keys: sum(Object.values(now.keysByDatabase)),
     keysByDatabase: now.keysByDatabase,
-    memoryBytes: Number(now.fields.get("used_memory") ?? 0),
-    clients: Math.max(0, Number(now.fields.get("connected_clients") ?? 0) - internalClients),
+    memoryBytes: numberIn(now.fields, "used_memory"),
+    clients: Math.max(0, numberIn(now.fields, "connected_clients") - internalClients),
     link,
     ...(before && ratesBetween(before, now)),
   };

@@ -1,9 +1,11 @@
 // Polls one node over a persistent connection, and keeps the latest result.
+import { serverIn } from "../resp/info-fields.ts";
+import { readInfo } from "../client/info.ts";
 import { CommandLink } from "../client/command-link.ts";
 import { isErrorReply, shortReasonOf } from "../client/errors.ts";
 import { processMs } from "../io/clock.ts";
 import type { NodeMetrics, Reading } from "./model.ts";
-import { type InfoSample, metricsOf, sampleInfo, serverOf } from "./node-metrics.ts";
+import { type InfoSample, metricsOf, sampleInfo } from "./node-metrics.ts";
 import { finishesWithin } from "./running-time.ts";
 import type { MonitorTarget, NodeAddress, Report, Source } from "./source.ts";
 
@@ -79,7 +81,7 @@ export class Probe {
 
   async #query(): Promise<ProbeResult> {
     const link = this.#link?.isClosed === false ? this.#link : await this.#connect();
-    const server = (this.#server ||= await serverOf(link));
+    const server = (this.#server ||= serverIn(await readInfo(link, "server")));
     const [report, info] = await Promise.all([
       this.source.query(link, this.address, server),
       sampleInfo(link),

@@ -1,7 +1,7 @@
 // Keeps a recent report about a monitored cluster or server, for the dashboard. All pages share one survey, and a
 // survey starts only when a page asks for the report.
 import { processMs } from "../io/clock.ts";
-import { errorReplyOf, LiveCluster } from "../admin/live-cluster.ts";
+import { ignoreStandalone, isLoadingError, LiveCluster } from "../admin/live-cluster.ts";
 import type { ConnectableNode, Monitor } from "./monitor.ts";
 import { isHealthy, servesKeys } from "./snapshot.ts";
 import { OperatorError } from "../admin/operator-error.ts";
@@ -72,10 +72,9 @@ export class ReportCache {
     const master = isStandalone ? nodes.find(servesKeys) : undefined;
     const entry = master ?? nodes.find(isHealthy) ?? nodes[0]; // a slow node may still answer
     if (entry === undefined) throw new OperatorError("no node has answered yet");
-    // A solo node answers CLUSTER NODES, and any other standalone server rejects it.
-    const cluster = (this.#cluster = await LiveCluster.connect(entry.target, TIMEOUT_MS).catch(
-      (error: unknown) =>
-        isStandalone && errorReplyOf(error) !== undefined ? undefined : Promise.reject(error),
+    const connecting = LiveCluster.connect(entry.target, TIMEOUT_MS);
+    const cluster = (this.#cluster = await connecting.catch((error: unknown) =>
+      isStandalone && isLoadingError(error) ? undefined : ignoreStandalone(entry.target)(error),
     ));
     if (cluster === undefined) return diagnose(await surveyServer(entry.target));
     try {

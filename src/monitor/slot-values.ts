@@ -4,7 +4,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { pause, processMs, Sequence } from "../io/clock.ts";
-import { reasonOf } from "../io/reason.ts";
+import { shortReasonOf } from "../client/errors.ts";
 import { count } from "../admin/counts.ts";
 import { countKeys, readSlotMetric, SLOT_STATS_DIRECTIVE, type SlotReading } from "../admin/slot-stats.ts";
 import type { SlotValues } from "./model.ts";
@@ -50,7 +50,7 @@ export class SlotValueReader {
       const values = Array<number | null>(SLOT_COUNT).fill(null);
       const failures = new Map<string, number>();
       const readMaster = async (master: ConnectableNode): Promise<void> => {
-        const reading = await reader.read(master).catch(reasonOf);
+        const reading = await reader.read(master).catch(shortReasonOf);
         if (typeof reading === "string") failures.set(reading, (failures.get(reading) ?? 0) + 1);
         else for (const slot of slotsIn(master.slots)) values[slot] = reading.get(slot) ?? null;
       };

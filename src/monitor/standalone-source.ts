@@ -1,9 +1,10 @@
 // Reads the topology of a standalone server and its replicas. No node stores a list of members, so the source
 // follows the replication links that each node reports, in both directions.
+import { readInfo } from "../client/info.ts";
 import { addressText } from "../client/address.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { processMs } from "../io/clock.ts";
-import { infoFields } from "../resp/info-fields.ts";
+import { type Info, numberedIn, numberIn } from "../resp/info-fields.ts";
 import { ALL_SLOTS, isUnjoined, viewOf } from "../admin/node-view.ts";
 import type { LocatedMember, NodeAddress, Report, Source, Topology } from "./source.ts";
 
@@ -32,8 +33,7 @@ export class StandaloneSource implements Source<StandaloneReport> {
   ) {}
 
   async query(link: CommandLink, address: NodeAddress): Promise<StandaloneReport> {
-    const sections = await Promise.all(["server", "replication"].map((name) => link.text("INFO", name)));
-    const info = infoFields(sections.join(""));
+    const info = await readInfo(link, "server", "replication");
     const id = addressText(address);
     const maybeSolo = info.get("redis_mode") === "cluster" && this.seeds.map(addressText).includes(id);
     const isSolo = maybeSolo && isUnjoined(await viewOf(link));
@@ -108,12 +108,10 @@ export class StandaloneSource implements Source<StandaloneReport> {
 }
 
 /** Ignores replication clients that announce no port, such as a backup. */
-function replicasIn(info: ReadonlyMap<string, string>): NodeAddress[] {
-  return [...info].flatMap(([name, value]) => {
-    const [, host, port] = (/^slave\d+$/.test(name) && /^ip=([^,]+),port=([1-9]\d*)/.exec(value)) || [];
-    return host === undefined ? [] : { host, port: Number(port) };
-  });
-}
+const replicasIn = (info: Info): NodeAddress[] =>
+  [...numberedIn(info, "slave").values()]
+    .map((replica) => ({ host: replica.get("ip") ?? "", port: numberIn(replica, "port") }))
+    .filter(({ host, port }) => host !== "" && port > 0);
 
 function memberAt(id: string, address: NodeAddress, masterId: string | undefined): LocatedMember {
   const role = masterId === undefined ? "master" : "replica";

@@ -1,10 +1,11 @@
 // Collects the input of the checks from a running cluster or a standalone server.
+import { identify } from "../../client/identify.ts";
 import { addressText } from "../../client/address.ts";
 import { CommandLink, withLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Info } from "../../resp/info-fields.ts";
 import type { Health } from "../health/health.ts";
-import { shortReasonOf } from "../../client/errors.ts";
+import { ignoreNodeFailure } from "../../client/errors.ts";
 import { measureHealth } from "../health/measure.ts";
 import { errorReplyOf, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import { UserComparison } from "../users/comparison.ts";
@@ -46,7 +47,8 @@ export class ClusterSurveyor {
         visits.flatMap(({ node, reader }) => (node && reader?.userList ? [[node, reader.userList]] : [])),
       ),
     ]);
-    const isSolo = cluster.isAlone && visits[0]?.facts.clusterInfo?.get("cluster_state") !== "fail";
+    const isSolo =
+      cluster.isAlone && (await identify(cluster.entry).catch(ignoreNodeFailure))?.kind === "single";
     const lines = isSolo ? [{ ...initialView.myself, slots: [ALL_SLOTS] }] : members;
     const nameOf = domainNamesOf(lines);
     const nodes = Array.from(placeNodes(lines, zones, target.host), (placed, i): NodeFacts => {
@@ -97,17 +99,13 @@ export class ClusterSurveyor {
   }
 }
 
-/** Rejects with an OperatorError if the server cannot be read, or is a sentinel or a proxy. */
+/** Rejects with an OperatorError if the server cannot be read. */
 export async function surveyServer(target: Target): Promise<DoctorSurvey> {
   const address = addressText(target);
   const readings = await withLink(CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS), (link) =>
     new NodeReader(link, new Set()).read(),
-  ).catch((error: unknown) => Promise.reject(new OperatorError(`${address}: ${shortReasonOf(error)}`)));
+  );
   const { info } = readings;
-  // The proxy calls itself standalone, but lists its shards.
-  const mode = info?.has("shard0") ? "proxy" : (info?.get("redis_mode") ?? info?.get("server_mode"));
-  if (mode === "sentinel" || mode === "proxy")
-    throw new OperatorError(`${address} is a ${mode}: give the address of a master or a replica`);
   const domain = info?.get("availability_zone") || target.host;
   const node: NodeFacts = {
     ...readings,

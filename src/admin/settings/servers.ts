@@ -1,7 +1,7 @@
 // Connects `slotmesh config set` to every node of a cluster, or to one standalone server.
 import { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { LiveCluster, LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { ignoreStandalone, LiveCluster, LiveNode, NodeReplyError } from "../live-cluster.ts";
 import type { Server } from "./node-settings.ts";
 import { membersOf, Rollout, ROLLOUT_TIMEOUT_MS } from "./rollout.ts";
 
@@ -33,11 +33,8 @@ export async function openServers(entry: Target, fallback: Credentials | undefin
 }
 
 async function openWith(entry: Target, fallback: Credentials | undefined): Promise<Servers> {
-  let cluster: LiveCluster;
-  try {
-    cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
-  } catch (error) {
-    if (!(error instanceof NodeReplyError && error.reply.includes("cluster support disabled"))) throw error;
+  const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS).catch(ignoreStandalone(entry));
+  if (cluster === undefined) {
     const server = await openServer(entry);
     return { servers: [server], isCluster: false, rollout: new Rollout(1), close: () => server.close() };
   }

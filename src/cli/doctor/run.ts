@@ -3,7 +3,7 @@ import { diagnose } from "../../admin/doctor/diagnosis.ts";
 import type { DoctorSurvey } from "../../admin/doctor/facts.ts";
 import { TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
 import { ClusterSurveyor, surveyServer } from "../../admin/doctor/survey.ts";
-import { errorReplyOf, type LiveCluster } from "../../admin/live-cluster.ts";
+import { ignoreStandalone } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
@@ -31,18 +31,7 @@ export async function runDoctor(args: readonly string[]): Promise<void> {
 }
 
 async function survey(entry: Target): Promise<DoctorSurvey> {
-  let cluster: LiveCluster;
-  try {
-    cluster = await connectCluster(entry, TIMEOUT_MS);
-  } catch (error) {
-    // A standalone server rejects CLUSTER NODES, with an error that depends on the user's permissions.
-    const reply = errorReplyOf(error) ?? "";
-    if (!/^(ERR|NOPERM) /.test(reply)) throw error;
-    const server = await surveyServer(entry);
-    const isStandalone =
-      reply.includes("cluster support disabled") || server.nodes[0]!.info?.get("cluster_enabled") === "0";
-    if (!isStandalone) throw error;
-    return server;
-  }
+  const cluster = await connectCluster(entry, TIMEOUT_MS).catch(ignoreStandalone(entry));
+  if (cluster === undefined) return await surveyServer(entry);
   return await new ClusterSurveyor().survey(cluster).finally(() => cluster.close());
 }

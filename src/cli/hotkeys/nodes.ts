@@ -1,10 +1,9 @@
 // Finds the nodes that `slotmesh hotkeys` queries.
 import type { NodeFailure } from "../../monitor/keys/model.ts";
 import type { NamedNode } from "../../monitor/keys/node-queries.ts";
-import { LiveCluster, namesOf, NodeReplyError } from "../../admin/live-cluster.ts";
+import { ignoreStandalone, LiveCluster, namesOf } from "../../admin/live-cluster.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { CLUSTER_DISABLED } from "../../resp/errors.ts";
 
 const REPLY_TIMEOUT_MS = 3000;
 
@@ -16,13 +15,9 @@ export interface QueriedNodes {
 
 /** Returns the masters and replicas of the cluster of `entry`, or only `entry` if it is a standalone server. */
 export async function findNodes(entry: Target): Promise<QueriedNodes> {
-  try {
-    const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS);
-    return await membersOf(cluster).finally(() => cluster.close());
-  } catch (error) {
-    if (!(error instanceof NodeReplyError && error.reply === CLUSTER_DISABLED.message)) throw error;
-    return { isCluster: false, nodes: [{ name: `${entry.port}`, target: entry }], unreachable: [] };
-  }
+  const cluster = await LiveCluster.connect(entry, REPLY_TIMEOUT_MS).catch(ignoreStandalone(entry));
+  if (cluster !== undefined) return await membersOf(cluster).finally(() => cluster.close());
+  return { isCluster: false, nodes: [{ name: `${entry.port}`, target: entry }], unreachable: [] };
 }
 
 async function membersOf(cluster: LiveCluster): Promise<QueriedNodes> {

@@ -1,14 +1,14 @@
 // Finds out what kind of deployment is behind the HTTP API, and describes it as a pool of the proxy.
+import { identify } from "../../client/identify.ts";
 import { addressText } from "../../client/address.ts";
 import { CommandLink, withLink } from "../../client/command-link.ts";
-import { isErrorReply, NodeReplyError, shortReasonOf } from "../../client/errors.ts";
+import { isRefused, shortReasonOf } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { DEFAULT_USER, unrestrictedRules } from "../../acl/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { PoolSettings } from "../../proxy/config/settings.ts";
 import type { OutboundTls } from "../../proxy/config/tls.ts";
 import { ACL_ENVIRONMENT } from "../../proxy/config/acl-environment.ts";
-import { fieldsOf } from "../../resp/reply-reader.ts";
 import type { Credentials, Limits, RestBackend, ServerAccess } from "./options.ts";
 
 export const QUERY_TIMEOUT_MS = 10_000;
@@ -35,25 +35,19 @@ export async function detectCluster(backend: RestBackend): Promise<boolean> {
   throw new StartError(failures.join("; "));
 }
 
+/** A cluster without slots is served like a single server, until its first redirect. */
 async function hasSlots(link: CommandLink): Promise<boolean> {
-  try {
-    // A solo node serves all keys. It lists all slots for the sake of cluster clients, but has none assigned.
-    const info = await link.text("CLUSTER", "INFO").catch(() => "");
-    if (/^cluster_slots_assigned:0\b/m.test(info)) return false;
-    const slots = await link.ask("CLUSTER", "SLOTS");
-    return Array.isArray(slots) && slots.length > 0;
-  } catch (error) {
-    if (!(error instanceof NodeReplyError) || isErrorReply(error, "NOAUTH")) throw error;
-    if (error.reply.includes("cluster support disabled")) return false;
-    const mode = fieldsOf(await link.ask("HELLO", 2)).get("mode"); // needs no permission
-    if (mode === "standalone") return false;
-    if (isErrorReply(error, "LOADING")) throw error;
-    if (mode === "sentinel")
-      throw new Error("it is a sentinel, so the name of a master is required", { cause: error });
-    throw new Error(`a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${error.reply}`, {
-      cause: error,
-    });
-  }
+  const { kind, lacksSlots } = await identify(link);
+  if (kind === "sentinel") throw new Error("it is a sentinel, so the name of a master is required");
+  if (kind !== "cluster" || lacksSlots) return false;
+  const slots = await link.ask("CLUSTER", "SLOTS").catch((cause: unknown) => {
+    if (!isRefused(cause)) throw cause;
+    throw new Error(
+      `a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${shortReasonOf(cause)}`,
+      { cause },
+    );
+  });
+  return Array.isArray(slots) && slots.length > 0;
 }
 
 const outboundTls = ({ tls, tlsServerName }: ServerAccess = {}): OutboundTls | undefined =>

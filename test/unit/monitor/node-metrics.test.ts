@@ -1,10 +1,9 @@
 // Tests the figures that the monitor computes from INFO.
 import { expect, test } from "bun:test";
 import { lagBetween, metricsOf, sampleInfo } from "../../../src/monitor/node-metrics.ts";
-import type { CommandLink } from "../../../src/client/command-link.ts";
 
 async function sample(atMs: number, ...lines: string[]) {
-  const link = { text: async () => `${lines.join("\r\n")}\r\n` } as unknown as CommandLink;
+  const link = { ask: async () => `${lines.join("\r\n")}\r\n` };
   return { ...(await sampleInfo(link)), atMs };
 }
 

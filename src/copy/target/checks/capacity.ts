@@ -7,7 +7,7 @@ import { OperatorError } from "../../../admin/operator-error.ts";
 import { type NodeMemory, readMemory } from "../../../admin/reshard/memory/node-memory.ts";
 import { sizeText } from "../../../admin/reshard/texts.ts";
 import type { ConnectedMaster } from "../../connected-masters.ts";
-import type { Product } from "../../deployment.ts";
+import type { Product } from "../../../resp/info-fields.ts";
 import type { Needs } from "../needs.ts";
 import { readSetting } from "./contents.ts";
 
