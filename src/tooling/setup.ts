@@ -5,7 +5,8 @@
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { commandOf, executable } from "../io/process.ts";
 import { runtimeName } from "../io/runtime.ts";
 
@@ -25,9 +26,9 @@ const INSTALL =
     : // Without --ignore-scripts, Bun would run the `prepare` script, which runs this file again.
       ["install", "--frozen-lockfile", "--ignore-scripts", "--silent"];
 
-function run([program = "", ...args]: readonly string[]): void {
-  const done = spawnSync(program, args, { cwd: root, stdio: ["ignore", 2, 2] });
-  if (done.status !== 0) {
+async function run([program = "", ...args]: readonly string[]): Promise<void> {
+  const [code] = await once(spawn(program, args, { cwd: root, stdio: ["ignore", 2, 2] }), "exit");
+  if (code !== 0) {
     console.error(`setup: ${program} ${args.join(" ")} failed`);
     process.exit(1);
   }
@@ -46,22 +47,15 @@ function sourceHash(): string {
  * Compiles a module unless it was already built from these sources. The release build also generates the type
  * declarations of its exports.
  */
-function build({ target, entry, name }: typeof release, hash: string): void {
+async function build({ target, entry, name }: typeof release, hash: string): Promise<void> {
   const wasm = `${root}build/${name}.wasm`;
   const stamp = `${root}build/${name}.hash`;
   if (existsSync(wasm) && existsSync(stamp) && readFileSync(stamp, "utf8") === hash) return;
   mkdirSync(`${root}build`, { recursive: true });
   const fresh = `build/${name}.${process.pid}`;
   const types = target === "release" ? ["--bindings", "raw"] : [];
-  run([
-    ...commandOf("node_modules/assemblyscript/bin/asc.js"),
-    entry,
-    "--target",
-    target,
-    "--outFile",
-    `${fresh}.wasm`,
-    ...types,
-  ]);
+  const compiler = commandOf("node_modules/assemblyscript/bin/asc.js");
+  await run([...compiler, entry, "--target", target, "--outFile", `${fresh}.wasm`, ...types]);
   // Replace the files atomically, because another process may be reading them.
   if (types.length > 0) {
     renameSync(`${root}${fresh}.d.ts`, `${root}build/${name}.d.ts`);
@@ -85,13 +79,12 @@ if (existsSync(`${root}bun.lock`)) {
   const installed = `${root}node_modules/.slotmesh-lock`;
   if (!existsSync(installed) || readFileSync(installed, "utf8") !== lock) {
     console.error("installing packages and compiling the engine (first run only) ...");
-    run([executable, ...INSTALL]);
+    await run([executable, ...INSTALL]);
     writeFileSync(installed, lock);
   }
   const hash = sourceHash();
-  build(release, hash);
-  build(allocator, hash);
-  if (wantsDebug) build(debug, hash);
+  const modules = wantsDebug ? [release, allocator, debug] : [release, allocator];
+  await Promise.all(modules.map((module) => build(module, hash)));
 }
 // This needs a new process, because Bun does not find packages that were installed after it started.
-if (runtimeName === "Bun") run(commandOf("src/tooling/page.ts"));
+if (runtimeName === "Bun") await run(commandOf("src/tooling/page.ts"));
