@@ -1,4 +1,4 @@
-// Ensures that redis-server, redis-cli and redis-benchmark are available to the tests. Installs them with
+// Finds redis-server, redis-cli and redis-benchmark. For the tests outside the selection, installs them with
 // apt-get if possible.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -10,6 +10,14 @@ const TOOLS = [
 ] as const;
 
 const INSTALL_LIMIT_MS = 300_000;
+
+export const hasRedisCli = Bun.which("redis-cli") !== null;
+
+/** True if the redis-server on PATH is of the release that the conformance tests compare with. */
+export function hasReferenceServer(): boolean {
+  if (Bun.which("redis-server") === null) return false;
+  return spawnSync("redis-server", ["--version"], { encoding: "utf8" }).stdout.includes(" v=7.0.");
+}
 
 /** Returns the Debian packages whose programs are not on PATH. */
 function missingPackages(find: (program: string) => string | null = Bun.which): string[] {

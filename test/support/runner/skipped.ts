@@ -1,9 +1,11 @@
 // Explains skipped tests: which files skipped them, what this machine lacks, and how to provide it.
+import { dirname } from "node:path";
 import { canBreakNetwork } from "../clusters/breakable-network.ts";
 import { hasRedisPy } from "../libraries/python.ts";
 import { hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
 import { canMount, smallDisk } from "../persistence/disks.ts";
 import { hasChromium } from "../system/browser.ts";
+import { hasRedisCli, hasReferenceServer } from "../tools.ts";
 
 /** Optional programs, and the Debian package of each. */
 const PROGRAMS = {
@@ -11,13 +13,22 @@ const PROGRAMS = {
   "prometheus-redis-exporter": "prometheus-redis-exporter",
   zsh: "zsh",
   fish: "fish",
-  ss: "iproute2",
   prlimit: "util-linux",
 } as const;
 
 type Requirement = readonly [name: string, isMet: boolean, remedy: string];
 
-async function requirements(): Promise<Requirement[]> {
+/** What the optional tests of `bun run test` need. */
+function selectionRequirements(): Requirement[] {
+  return [
+    ["redis-server 7.0", hasReferenceServer(), "apt-get install redis-server (Debian 12, Ubuntu 24.04)"],
+    ["redis-cli", hasRedisCli, "apt-get install redis-tools"],
+    ["ip and ss", Bun.which("ip") !== null, "apt-get install iproute2"],
+    ["Linux", process.platform === "linux", "run on Linux"],
+  ];
+}
+
+async function otherRequirements(): Promise<Requirement[]> {
   return [
     ...PEERS.map((peer): Requirement => {
       const version = PEER_VERSIONS[peer];
@@ -30,22 +41,25 @@ async function requirements(): Promise<Requirement[]> {
       `apt-get install ${pack}`,
     ]),
     ["chromium", hasChromium, "apt-get install chromium, or set SLOTMESH_CHROMIUM"],
-    ["redis-py (long run)", hasRedisPy, "apt-get install python3-redis"],
+    ["redis-py (soaks)", hasRedisPy, "apt-get install python3-redis"],
     ["firewall rules", canBreakNetwork, "apt-get install nftables, and run as root"],
     ["permission to mount", await canMount(smallDisk), "run as root, outside an unprivileged container"],
-    ["Linux", process.platform === "linux", "run on Linux"],
   ];
 }
 
-/** @param files the file of each skipped test */
-export async function explainSkipped(files: readonly string[]): Promise<string> {
-  const counts = [...Map.groupBy(files.toSorted(), (file) => file)];
-  const missing = (await requirements()).filter(([, isMet]) => !isMet);
+/**
+ * @param files the file of each skipped test
+ * @param isSelection keeps the text short: it names folders, and only what the selection can use
+ */
+export async function explainSkipped(files: readonly string[], isSelection: boolean): Promise<string> {
+  const counts = [...Map.groupBy(files.toSorted(), (file) => (isSelection ? `${dirname(file)}/` : file))];
+  const requirements = [...selectionRequirements(), ...(isSelection ? [] : await otherRequirements())];
+  const missing = requirements.filter(([, isMet]) => !isMet);
   return [
     "skipped tests:",
-    ...counts.map(([file, { length }]) => `${String(length).padStart(5)} in ${file}`),
+    ...counts.map(([path, { length }]) => `${String(length).padStart(5)} in ${path}`),
     ...(missing.length === 0
       ? ["The `skipIf` conditions in these files name what the tests need."]
-      : ["missing on this machine:", ...missing.map(([name, , remedy]) => `  ${name}: ${remedy}`)]),
+      : ["to enable them, provide:", ...missing.map(([name, , remedy]) => `  ${name}: ${remedy}`)]),
   ].join("\n");
 }

@@ -5,11 +5,13 @@ import { type Counts, formatCounts } from "./report.ts";
 /**
  * Prints the skipped tests, the failures, a line per outcome and the total.
  * @param options the options that were passed to `bun test`
+ * @param isSelection true if only the selection ran
  * @returns the exit code: 0 if a test passed and none failed
  */
 export async function printSummary(
   outcomes: readonly Outcome[],
   options: readonly string[],
+  isSelection = false,
 ): Promise<number> {
   const skippedFiles = outcomes.flatMap((outcome) => outcome.skippedFiles);
   // The report also lists the tests that a name filter leaves out.
@@ -17,7 +19,7 @@ export async function printSummary(
   if (skippedFiles.length > 0 && !isFiltered) {
     // Loading this module probes the machine, which takes about a second.
     const { explainSkipped } = await import("./skipped.ts");
-    console.log(`\n${await explainSkipped(skippedFiles)}`);
+    console.log(`\n${await explainSkipped(skippedFiles, isSelection)}`);
   }
   for (const { failures } of outcomes) for (const failure of failures) console.log(`\n${failure}`);
   console.log();
