@@ -9,6 +9,7 @@ export const SELECTED: readonly string[] = [
   // The runner skips the conformance tests unless redis-server 7.0 is installed.
   "conformance/types/",
   // Real processes and client libraries.
+  "e2e/story/",
   "e2e/cluster/cluster-default.test.ts",
   "e2e/copy/keep-existing.test.ts",
   "e2e/copy/module-types.test.ts",
