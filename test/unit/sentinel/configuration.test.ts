@@ -7,6 +7,7 @@ import { savedId, type SentinelLine, writeLines } from "../../../src/sentinel/co
 import { ScriptQueue } from "../../../src/sentinel/scripts.ts";
 import { SentinelState } from "../../../src/sentinel/state.ts";
 import { readLine, readingOrder } from "../../../src/sentinel/configuration.ts";
+import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { MAIN } from "../../support/servers.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -104,7 +105,8 @@ test("a startup error names the line and suggests the closest directive", async 
   expect(await start("", "--port", "1")).toContain("Sentinel needs config file on disk to save state");
   const device = join(tempDir(scope), "device");
   symlinkSync("/dev/null", device);
-  expect(await start("", device, "--port", "1")).toContain(`${device} is not writable: Not a regular file`);
+  const port = String(await freePort());
+  expect(await start("", device, "--port", port)).toContain(`${device} is not writable: Not a regular file`);
   writeFileSync(file, "sentinel monitor m 10.0.0.1 6379 1\n");
   const server = await run([process.execPath, MAIN, "server", file]);
   expect(server.output).toContain("sentinel directive while not in sentinel mode");
