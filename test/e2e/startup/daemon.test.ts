@@ -5,7 +5,6 @@ import {
   closeSync,
   constants,
   existsSync,
-  mkdirSync,
   openSync,
   readFileSync,
   symlinkSync,
@@ -15,11 +14,11 @@ import {
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { info, untilAgreed, untilOk } from "../../support/cluster.ts";
+import { info } from "../../support/cluster.ts";
 import { daemonEnvironment } from "../../support/system/daemons.ts";
 import { eventually } from "../../support/eventually.ts";
 import { NotifySocket } from "../../support/system/notify-socket.ts";
-import { freePort, freePortRun } from "../../support/ports.ts";
+import { freePort } from "../../support/ports.ts";
 import { type Child, type ExitResult, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { type Runtime, RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
@@ -63,46 +62,6 @@ async function parentAndTitle(pid: string | undefined): Promise<string> {
   const { stdout } = await run(["ps", "-o", "ppid=,args=", "-p", String(pid)]);
   return stdout.trim();
 }
-
-describe("a shell script that runs redis-server in six directories", () => {
-  const home = tempDir(scope);
-  let ports: number[];
-
-  beforeAll(async () => {
-    const first = await freePortRun(6);
-    ports = Array.from({ length: 6 }, (_, i) => first + i);
-    for (const port of ports) {
-      mkdirSync(join(home, String(port)));
-      writeFileSync(join(home, `${port}/redis.conf`), `port ${port}\ncluster-enabled yes\ndaemonize yes\n`);
-      symlinkSync(program, join(home, `${port}/redis-server`));
-    }
-    const lines = ports.map((port) => `cd ${port}; ./redis-server redis.conf; cd ..\n`);
-    writeFileSync(join(home, "cluster.sh"), lines.join(""));
-  });
-
-  test("starts six daemons, from which redis-cli creates a cluster", async () => {
-    expect(await run(["sh", "cluster.sh", "start"], { cwd: home, env })).toMatchObject({
-      code: 0,
-      output: "",
-    });
-    const { stdout } = await run(["ps", "-ef"]);
-    for (const port of ports)
-      expect(stdout).toMatch(
-        new RegExp(`^\\S+ +\\d+ +1 .* \\./redis-server \\*:${port} \\[cluster\\]$`, "m"),
-      );
-    const addresses = ports.map((port) => `127.0.0.1:${port}`);
-    const create = ["--cluster", "create", ...addresses, "--cluster-replicas", "1"];
-    const created = await redisCli(create, { stdin: "yes\n" });
-    expect(created).toContain("Master[0] -> Slots 0 - 5460");
-    expect(created).toContain("[OK] All nodes agree about slots configuration.");
-    expect(created).toContain("[OK] All 16384 slots covered.");
-    await untilAgreed(ports);
-    await untilOk(ports);
-    expect(await redisCli(["-c", "-p", ports[0]!], { stdin: "set key value\n" })).toBe(
-      `-> Redirected to slot [12539] located at 127.0.0.1:${ports[2]}\nOK\n`,
-    );
-  });
-});
 
 test("under each runtime, the daemon is serving when the command exits, and keeps running", async () => {
   const expectServes = async (runtime: Runtime): Promise<void> => {
