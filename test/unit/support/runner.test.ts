@@ -1,6 +1,6 @@
 // Tests how the test runner and `.ci/run` report results. The input is the output of a real `bun test` command.
 import { expect, test } from "bun:test";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { run } from "../../support/process.ts";
@@ -52,4 +52,24 @@ test(".ci/run fails if micromamba cannot install a peer", async () => {
   expect(output).toMatch(/micromamba could not install redis [\d.]+\n/);
   expect(output).toContain("0 passed, 1 failed");
   expect(code).toBe(1);
+});
+
+test.each([
+  ["echo '5 passed, 0 failed'", "9 passed, 0 failed, 1 skipped", 0],
+  ["echo '4 passed, 2 failed, 3 skipped'; exit 1", "8 passed, 2 failed, 4 skipped", 1],
+  ["echo '5 passed, 0 failed'; exit 1", "9 passed, 1 failed, 1 skipped", 1],
+  ["exit 0", "4 passed, 1 failed, 1 skipped", 1],
+])(".ci/run adds up the check, the selection and a rest that runs `%s`", async (rest, summary, exitCode) => {
+  const dir = tempDir(scope);
+  const fake = (program: string, script = "") =>
+    Bun.write(join(dir, program), `#!/bin/sh\n${script}\n`).then(() => chmodSync(join(dir, program), 0o755));
+  for (const program of ["apt-get", "sudo", "redis/bin/redis-server", "valkey/bin/valkey-server"])
+    await fake(program);
+  await fake(
+    "npx",
+    `case "$*" in *"run test") echo '3 passed, 0 failed, 1 skipped' ;; *"run test rest") ${rest} ;; esac`,
+  );
+  const env = { PATH: `${dir}:${process.env["PATH"]}`, SLOTMESH_PEERS: dir };
+  const { code, stdout } = await run(["bash", `${ROOT}.ci/run`], { env });
+  expect([stdout.trimEnd().split("\n").at(-1), code]).toEqual([summary, exitCode]);
 });
