@@ -1,4 +1,4 @@
-// Regenerates the reference pages in docs/ from the code: `bun run docs`. Tests fail when a page is out of date.
+// Regenerates the reference pages in docs/ from the code: `bun run docs`. `bun run check` fails on a stale page.
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { apiReference } from "./api-reference.ts";

@@ -1,5 +1,5 @@
 // The checks behind the `must` methods of the test clients. A test uses `must` unless it asserts on the reply or
-// expects an error, so set-up that fails also fails the test. test/unit/test-tree.test.ts enforces this.
+// expects an error, so set-up that fails also fails the test. test/form/test-tree.test.ts enforces this.
 import type { Answer, ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { type Argument, plain, printRequest, type Value } from "./resp.ts";
 
