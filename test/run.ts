@@ -34,6 +34,14 @@ const GROUPS: readonly Group[] = [
   { name: "unit", workers: 2, engine: "debug", env: MANY_ENGINES },
   { name: "sim", workers: 2, engine: "debug", env: MANY_ENGINES },
   { name: "conformance", workers: 3, engine: "debug", needsRedis: true },
+  {
+    name: "no-tricks",
+    folder: "e2e/story",
+    isOutsideSelection: true,
+    workers: 3,
+    engine: "release",
+    env: { SLOTMESH_RUNTIME_TRICKS: "off" },
+  },
   { name: "compatibility", workers: 2, engine: "release" },
 ];
 const LANES = [0, 1];
