@@ -9,7 +9,10 @@ import { DEFAULT_LOOP_MS, scheduleRound } from "../../support/soak/schedule.ts";
 import { filesOf, isListed, SOAKS } from "../../support/soak/table.ts";
 import { sourcesBelow } from "../../support/sources.ts";
 
-const TEST_FILES = sourcesBelow("test").filter((file) => file.endsWith(".test.ts"));
+/** test/form/ belongs to `bun run check`. */
+const TEST_FILES = sourcesBelow("test").filter(
+  (file) => file.endsWith(".test.ts") && !file.startsWith("test/form/"),
+);
 const chosenFiles = (line: string): string[] =>
   parseSoakArguments(line.split(" "))!.soaks.flatMap(({ files }) => files);
 
