@@ -10,6 +10,7 @@ import { freePort } from "../../support/ports.ts";
 import { type Child, run } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
+import { variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const PASSWORD = "cluster-password";
@@ -22,7 +23,7 @@ beforeAll(async () => {
   await (await server.connect()).ok("SET", "key", "value");
 });
 
-describe.each(["bun", "node", "deno"] as const)("on %s", (runtime) => {
+describe.each(variants(["bun", "node", "deno"] as const, 0, 1))("on %s", (runtime) => {
   let url: URL;
   let child: Child;
   let page: DashboardClient;

@@ -1,6 +1,7 @@
 // Tests the `users` and `tls` options of the library, with unmodified client libraries.
 import { RedisClient } from "bun";
 import { beforeAll, describe, expect, onTestFinished, test } from "bun:test";
+import { longTest } from "../../support/repetitions.ts";
 import { Cluster, Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
 import {
@@ -124,7 +125,8 @@ test.each<[unknown, string]>([
 
 const NAME = "all operations work with TLS and without the default user";
 
-test(`under bun: ${NAME}`, async () => {
+// The tests above already run under Bun.
+longTest(`under bun: ${NAME}`, async () => {
   const { code, output } = await run(commandOf("bun", `${ROOT}test/support/embed/secure-cluster.mjs`));
   expect([code, output]).toEqual([0, ""]);
 });

@@ -11,6 +11,7 @@ import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { parseSteps, Terminal } from "../../support/install/transcript.ts";
+import { variants } from "../../support/repetitions.ts";
 
 const GUIDE_MS = 400_000;
 /** Without `cluster-ping-interval`, the peers need up to half the node timeout to agree on each change. */
@@ -84,7 +85,8 @@ async function followGuide(scope: Scope, peer: PeerName): Promise<void> {
   expect(report.writes).toBeGreaterThan(0);
 }
 
-for (const peer of PEERS)
+// mixed-cluster.test.ts covers the same operations with both peers.
+for (const peer of variants(PEERS, 0))
   test.skipIf(!hasPeer(peer))(
     `the guide moves a ${peer} cluster to slotmesh and back`,
     async () => {

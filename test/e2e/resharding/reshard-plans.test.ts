@@ -10,6 +10,7 @@ import { tagsFor } from "../../support/load/slots.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { spawn } from "../../support/process.ts";
 import { MAIN, type Server, startSlotmesh } from "../../support/servers.ts";
+import { IS_LONG_RUN } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
@@ -82,6 +83,7 @@ for (const kind of ["slotmesh", "valkey"] as const)
       expect(await ask(servers[0], "GET", `{${tagsFor([5000])[0]}}`)).toBeNull();
     });
 
+    if (kind === "valkey" && !IS_LONG_RUN) return;
     test("a plan that does not fit is refused, and a drain uses the memory that is free", async () => {
       const [a, b, c] = await startMasters(kind);
       const added = await startNode(kind);

@@ -73,7 +73,7 @@ test(
 test(
   "random hosts form one cluster and keep its writes through random crashes, and a lost disk before the slots",
   () => {
-    for (const seed of pickSeeds(repetitions(3, 12)))
+    for (const seed of pickSeeds(repetitions(1, 12)))
       simulate(seed, async (sim) => {
         const { random } = sim;
         const replicas = random.between(1, 2);

@@ -1,5 +1,6 @@
 // A formed cluster of hosts keeps its acknowledged writes, and becomes safe again, after each kind of change.
 import { expect } from "bun:test";
+import { variants } from "../../../support/repetitions.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
 import { fieldsOf } from "../server.ts";
@@ -88,7 +89,7 @@ underLoad(
   },
 );
 
-for (const hasNames of [true, false])
+for (const hasNames of variants([true, false], 0))
   underLoad(
     `hosts that are listed by ${hasNames ? "name" : "address"} restart at each other's addresses`,
     async ({ hosts }) => {

@@ -1,5 +1,6 @@
 // Cluster nodes with an AOF restart without a full sync, and a planned failover pauses writes only briefly.
 import { expect } from "bun:test";
+import { variants } from "../../../support/repetitions.ts";
 import { READING_MS } from "../../io/scheduler.ts";
 import { isError } from "../connection.ts";
 import { Router } from "../router.ts";
@@ -87,7 +88,7 @@ for (const acks of [0, 1]) {
     expectNoFullSync(bed, () => restartInTurn(bed)),
   );
 
-  for (const order of [SHARD, SHARD.toReversed()])
+  for (const order of variants([SHARD, SHARD.toReversed()], acks))
     bedScenario(
       `cluster-write-acks ${acks}: the whole cluster stops, ${order[0]} first`,
       layout(acks),

@@ -108,20 +108,25 @@ class Subject {
 }
 
 describe("with an eviction policy", () => {
-  test.each([
+  const CASES: [maxmemory: string, size: number][] = [
     ["0", 250_000],
     ["48mb", 250_000],
     ["0", 3000],
     ["4gb", 20_000],
-  ])("and maxmemory %s, large values replace values of %d bytes", (maxmemory, size) => {
-    const subject = new Subject({ "maxmemory-policy": "allkeys-random", maxmemory });
-    subject.fillWith(size);
-    for (let index = 0; index < 20; index++) {
-      const options = index % 2 === 0 ? [] : ["EX", 1000, "NX"];
-      expect(subject.ask("SET", `large:${index}`, bytes(2 * MIB), ...options)).toBe(OK);
-      expect(subject.node.memory.usedBytes).toBeGreaterThan(40 * MIB);
-    }
-  });
+  ];
+
+  test.each(variants(CASES, 1, 2, 3))(
+    "and maxmemory %s, large values replace values of %d bytes",
+    (maxmemory, size) => {
+      const subject = new Subject({ "maxmemory-policy": "allkeys-random", maxmemory });
+      subject.fillWith(size);
+      for (let index = 0; index < 20; index++) {
+        const options = index % 2 === 0 ? [] : ["EX", 1000, "NX"];
+        expect(subject.ask("SET", `large:${index}`, bytes(2 * MIB), ...options)).toBe(OK);
+        expect(subject.node.memory.usedBytes).toBeGreaterThan(40 * MIB);
+      }
+    },
+  );
 
   test("commands that create more data than the reserve make room", () => {
     const subject = new Subject({ "maxmemory-policy": "volatile-random" });
