@@ -1,4 +1,5 @@
-// Checks that the generated pages are up to date, that quoted messages exist, and that links and paths resolve.
+// Checks that the generated pages are up to date, that pages are short, that quoted messages exist, and that links
+// and paths resolve.
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -68,6 +69,19 @@ test("every message in docs/operators/troubleshooting.md occurs in the sources",
   expect(messages.filter((message) => !exists(message))).toEqual([]);
 });
 
+const pages = [
+  ...readdirSync(ROOT),
+  ...readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" }).map((file) => `docs/${file}`),
+].filter((file) => file.endsWith(".md") && !file.includes("node_modules"));
+
+test("no page has more than 2500 hand-written words, as `wc -w` counts them", () => {
+  const counts = pages.map((page) => {
+    const [handWritten] = read(page).split("<!-- The rest of this page is generated");
+    return { page, words: handWritten!.match(/\S+/g)?.length ?? 0 };
+  });
+  expect(counts.filter(({ words }) => words > 2500)).toEqual([]);
+});
+
 const proseOf = (page: string): string => read(page).replaceAll(/^```.*?^```$/gms, "");
 
 /** Returns the anchors that GitHub gives to a page's headings. */
@@ -81,13 +95,6 @@ function anchorsOf(page: string): string[] {
 }
 
 test("every relative link and anchor in the Markdown files resolves", () => {
-  const files = readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" });
-  const pages = [
-    ...readdirSync(ROOT).filter((file) => file.endsWith(".md")),
-    ...files
-      .filter((file) => file.endsWith(".md") && !file.includes("node_modules"))
-      .map((file) => `docs/${file}`),
-  ];
   const links = pages.flatMap((page) =>
     [...proseOf(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, target]) => ({ page, target: target! })),
   );
