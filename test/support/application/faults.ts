@@ -34,10 +34,18 @@ export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<
   },
 
   async "cut a host off"(context) {
+    const { group, relay, random } = context;
+    const { site } = pickVictim(context);
     // Clients that still reach the host keep writing to a master that is being replaced.
-    await context.relay.cutOff(pickVictim(context).site, context.random.chance(0.5));
+    await relay.cutOff(site, random.chance(0.5));
+    const viewer = group.hosts.find((host) => host.site !== site)!;
+    const isUnreachable = async (): Promise<boolean> =>
+      (await group.nodes(viewer)).every(
+        ({ host, flags }) => host !== site.address || /fail/.test(flags.join()),
+      );
+    await eventually(isUnreachable, SETTLE_MS, `${viewer.site.name} has lost ${site.name}`);
     await context.untilServedWithoutVictim();
-    context.relay.heal();
+    relay.heal();
   },
 
   "silence a replication link": silenceReplicationLink,
@@ -66,31 +74,25 @@ function pickVictim({ group, random, period }: FaultContext): Host {
   return host;
 }
 
-/** A master moves no slots for a few seconds after a partition (docs/operators/moving-slots.md). */
-const REJOINING = "The node is cut off from the cluster";
-
-/** Runs an operator's command. Only a stalled node or the end of a partition justifies another attempt. */
-async function operate({ period }: FaultContext, attempt: () => ReturnType<typeof run>): Promise<void> {
-  const tryOnce = async (): Promise<string | undefined> => {
+/**
+ * Runs an operator's command until it succeeds, as the docs advise. A node that stalls, or that has only just
+ * rejoined, can fail an attempt.
+ */
+async function operate(attempt: () => ReturnType<typeof run>): Promise<void> {
+  const succeeds = async (): Promise<boolean> => {
     const { code, output } = await attempt();
-    return code === 0 ? undefined : `exit status ${code}:\n${output}`;
+    if (code === 0) return true;
+    console.log(`  an attempt exited with ${code}:\n${output}`);
+    throw new Error(output);
   };
-  const failure = await tryOnce();
-  if (failure === undefined) return;
-  if (!period.hasUnplannedFailure && !failure.includes(REJOINING)) throw new Error(failure);
-  await eventually(
-    async () => (await tryOnce()) === undefined,
-    SETTLE_MS,
-    `another attempt after ${failure}`,
-  );
+  await eventually(succeeds, SETTLE_MS, "the command succeeds");
 }
 
 /** The largest shard becomes the smallest, so slots move in every round. */
-async function moveSlots(context: FaultContext): Promise<void> {
-  const { group, random, period } = context;
+async function moveSlots({ group, random, period }: FaultContext): Promise<void> {
   const [largest, ...others] = period.owners.masters.toSorted((a, b) => b.slots.length - a.slots.length);
   const shards = [largest!, ...random.shuffle(others)];
-  await operate(context, async () => {
+  await operate(async () => {
     const nodes = await group.nodes();
     const weights = shards.flatMap(({ id }, i) => {
       const masterId = nodes.find((node) => node.id === id)!.masterId ?? id;
@@ -106,8 +108,7 @@ async function moveSlots(context: FaultContext): Promise<void> {
 }
 
 /** Takes a backup under load, restores it into a single server, and has each workload check that server. */
-async function backUpAndRestore(context: FaultContext): Promise<void> {
-  const { group, random, workloads } = context;
+async function backUpAndRestore({ group, random, workloads }: FaultContext): Promise<void> {
   const scope = new Scope();
   try {
     const dir = join(tempDir(scope), "backup");
@@ -115,7 +116,7 @@ async function backUpAndRestore(context: FaultContext): Promise<void> {
     const source = `${random.pick(group.hosts).site.address}:${group.port}`;
     const login = ["--tls", "--cacert", group.certificate!.files.caCertFile, "--user", "backup"];
     const env = { REDISCLI_AUTH: "backup-password" };
-    await operate(context, () => run([process.execPath, MAIN, "backup", source, dir, ...login], { env }));
+    await operate(() => run([process.execPath, MAIN, "backup", source, dir, ...login], { env }));
 
     const server = await startSlotmesh(scope);
     const { code, output } = await run([process.execPath, MAIN, "restore", dir, server.address, "--yes"]);

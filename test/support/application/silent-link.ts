@@ -1,57 +1,83 @@
 // The fault that follows a partition: TCP's retransmission backoff keeps one replication connection silent, while
 // the cluster bus and new connections work. `cluster-write-acks` prevents a loss through the stale replica, so the
-// data would not reveal it. This fault therefore checks the two promises of docs/operators/failover.md directly.
+// data would not reveal it. This fault therefore checks two promises of docs/operators/failover.md directly: the
+// replica's host is not ready while the replica is behind, and the replica reconnects.
+import { Scope } from "../cleanup.ts";
 import { eventually } from "../eventually.ts";
-import { type ClusterNode, type HostGroup, SETTLE_MS } from "../hosts/host-group.ts";
+import { type Host, SETTLE_MS } from "../hosts/host-group.ts";
 import { parseInfo } from "../info.ts";
 import type { FaultContext } from "./faults.ts";
-import type { Address } from "./routed-client.ts";
+import { type Address, RoutedClient } from "./routed-client.ts";
 
-async function readPosition(group: HostGroup, node: Address): Promise<{ replId: string; offset: number }> {
-  const info = parseInfo(String(await group.must(node, "INFO", "replication")));
-  return { replId: info.get("master_replid")!, offset: Number(info.get("master_repl_offset")) };
+/** The connections are open in advance, because the replica stays behind for only about two seconds. */
+interface SilentLink {
+  readonly master: RoutedClient;
+  readonly replica: RoutedClient;
+  readonly replicaHost: Host;
 }
 
-/** Silences the link of one of the master's replicas. Returns that replica, or undefined if it has no link. */
-async function silenceOneLink({ group, relay, random }: FaultContext): Promise<ClusterNode[] | undefined> {
+function readPosition(node: RoutedClient) {
+  const read = async () => {
+    const info = parseInfo(await node.must<string>("INFO", "replication"));
+    const isLinked = info.get("master_link_status") === "up";
+    return { replId: info.get("master_replid")!, offset: Number(info.get("master_repl_offset")), isLinked };
+  };
+  return eventually(read, SETTLE_MS, "a reply to INFO");
+}
+
+/** Silences a link that has finished its sync. Returns undefined if the chosen link has not. */
+async function trySilence(
+  scope: Scope,
+  { group, relay, random }: FaultContext,
+): Promise<SilentLink | undefined> {
+  const connect = (node: Address): RoutedClient => {
+    const client = new RoutedClient([node], group.access, SETTLE_MS);
+    scope.defer(() => client.close());
+    return client;
+  };
   const nodes = await group.nodes();
-  const master = random.pick(nodes.filter(({ hasSlots }) => hasSlots));
-  // Both replies list the replicas in the order of their connections.
-  const links = String(await group.must(master, "CLIENT", "LIST", "TYPE", "replica"));
-  const [, , replicas] = (await group.must(master, "ROLE")) as [string, number, string[][]];
-  const [, clientPort] = / addr=[\d.]+:(\d+)/.exec(links) ?? [];
-  const replica = nodes.find(
-    ({ host, port }) => host === replicas[0]?.[0] && port === Number(replicas[0][1]),
+  const masterNode = random.pick(nodes.filter(({ hasSlots }) => hasSlots));
+  const master = connect(masterNode);
+  const links = await master.must<string>("CLIENT", "LIST", "TYPE", "replica");
+  const [, clientPort] = random.pick([...links.matchAll(/ addr=[\d.]+:(\d+)/g)]);
+  const link = await relay.find(masterNode, Number(clientPort));
+  const replicaHost = group.hosts.find(({ site }) => site === link?.source);
+  const replicaNode = nodes.find(
+    ({ host, masterId }) => host === replicaHost?.site.address && masterId === masterNode.id,
   );
-  return replica !== undefined && relay.silence(master, Number(clientPort)) ? [master, replica] : undefined;
+  if (link === undefined || replicaHost === undefined || replicaNode === undefined) return undefined;
+  const replica = connect(replicaNode);
+  if (!(await readPosition(replica)).isLinked) return undefined;
+  link.isSilenced = true;
+  return { master, replica, replicaHost };
 }
 
-export async function silenceReplicationLink(context: FaultContext): Promise<void> {
-  const { group, relay } = context;
-  const [master, replica] = (await eventually(() => silenceOneLink(context), SETTLE_MS)) as [
-    ClusterNode,
-    ClusterNode,
-  ];
-  const host = group.hosts.find(({ site }) => site.address === replica.host)!;
-  const name = `the replica ${replica.host}:${replica.port}`;
-  const start = await readPosition(group, master);
+async function checkRecovery({ master, replica, replicaHost }: SilentLink): Promise<void> {
+  const start = await readPosition(master);
   const readNewer = async () => {
-    const position = await readPosition(group, master);
+    const position = await readPosition(master);
     return position.offset !== start.offset && position;
   };
   // The replica cannot receive this offset over the silent connection.
   const target = await eventually(readNewer, SETTLE_MS, "the master has a new write");
-
-  let staleText: string | undefined;
-  const hasCaughtUp = async (): Promise<boolean> => {
-    const { status } = await host.probe("/ready");
-    const { replId, offset } = await readPosition(group, replica);
-    const isBehind = replId === target.replId && offset < target.offset;
-    if (isBehind && status === 200)
-      staleText = `${host.site.name} is ready although ${name} is ${target.offset - offset} bytes behind its master`;
-    return !isBehind || staleText !== undefined;
+  const { name } = replicaHost.site;
+  const readLag = async () => {
+    const isReady = (await replicaHost.probe("/ready")).status === 200;
+    const { replId, offset } = await readPosition(replica);
+    // After a failover, the offsets are not comparable.
+    const lagBytes = replId === target.replId ? Math.max(0, target.offset - offset) : 0;
+    return (lagBytes === 0 || isReady) && lagBytes;
   };
-  await eventually(hasCaughtUp, SETTLE_MS, `${name} replaces its silent link and catches up`);
-  if (staleText !== undefined) throw new Error(staleText);
-  relay.heal();
+  const lagBytes = await eventually(readLag, SETTLE_MS, `the replica on ${name} replaces its silent link`);
+  if (lagBytes > 0) throw new Error(`${name} is ready although its replica is ${lagBytes} bytes behind`);
+}
+
+export async function silenceReplicationLink(context: FaultContext): Promise<void> {
+  const scope = new Scope();
+  scope.defer(() => context.relay.heal());
+  try {
+    await checkRecovery(await eventually(() => trySilence(scope, context), SETTLE_MS, "a replication link"));
+  } finally {
+    await scope.close();
+  }
 }

@@ -10,8 +10,9 @@ import { childrenOf, loopbackSites, type Site, type SiteFactory } from "./sites.
 const IDENTIFY_INTERVAL_MS = 50;
 
 class RelayedConnection {
-  /** The site that opened the connection. Identified only for a partition. */
+  /** The site that opened the connection. Undefined until it is needed. */
   source: Site | "client" | undefined;
+  /** Silences only this connection, until the relay heals. */
   isSilenced = false;
   readonly sourcePort: number;
   #outgoing: Socket | undefined;
@@ -115,16 +116,18 @@ export class Relay {
   }
 
   /**
-   * Silences one connection until `heal`. New connections still work. Returns false if it has already closed.
+   * Finds a connection to a node, and identifies its source. Returns undefined if it has closed.
    * @param clientPort the port in the connection's `addr` in CLIENT LIST
    */
-  silence(target: { host: string; port: number }, clientPort: number): boolean {
-    const found = [...this.#connections].find(
-      (each) =>
-        each.target.address === target.host && each.port === target.port && each.outgoingPort === clientPort,
+  async find(
+    node: { host: string; port: number },
+    clientPort: number,
+  ): Promise<RelayedConnection | undefined> {
+    await this.#identifySources();
+    return [...this.#connections].find(
+      ({ target, port, outgoingPort }) =>
+        target.address === node.host && port === node.port && outgoingPort === clientPort,
     );
-    if (found !== undefined) found.isSilenced = true;
-    return found !== undefined;
   }
 
   heal(): void {
