@@ -1,24 +1,10 @@
 // Copies function libraries (FUNCTION LOAD) to a master that joins a cluster. Masters do not propagate
 // functions to each other.
-import type { Part } from "../resp/encode.ts";
-import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
+import { librariesIn } from "../client/replies.ts";
+import type { Requester } from "../client/info.ts";
 
-interface NodeClient {
-  ask(...request: readonly Part[]): Promise<ReplyValue>;
-}
-
-interface Library {
-  readonly name: string;
-  readonly code: string;
-}
-
-async function librariesOf(node: NodeClient): Promise<readonly Library[]> {
-  const libraries = (await node.ask("FUNCTION", "LIST", "WITHCODE")) as readonly (readonly ReplyValue[])[];
-  return libraries.map(fieldsOf).map((fields) => ({
-    name: String(fields.get("library_name")),
-    code: String(fields.get("library_code")),
-  }));
-}
+const librariesOf = async (node: Requester): Promise<ReadonlyMap<string, string>> =>
+  librariesIn(await node.ask("FUNCTION", "LIST", "WITHCODE"));
 
 /**
  * Loads the libraries of one node into another.
@@ -26,14 +12,14 @@ async function librariesOf(node: NodeClient): Promise<readonly Library[]> {
  * @param existing what to do with a library that the target already has under the same name
  */
 export async function copyFunctions(
-  from: NodeClient,
-  to: NodeClient,
+  from: Requester,
+  to: Requester,
   onSkipped: (message: string) => void,
   existing: "replace" | "keep" = "replace",
 ): Promise<void> {
-  const kept = new Set(existing === "keep" ? (await librariesOf(to)).map(({ name }) => name) : []);
-  for (const { name, code } of await librariesOf(from)) {
-    if (kept.has(name)) continue;
+  const kept = existing === "keep" ? await librariesOf(to) : undefined;
+  for (const [name, code] of await librariesOf(from)) {
+    if (kept?.has(name)) continue;
     // Replies are decoded as UTF-8, so invalid bytes have been replaced and the code would be corrupted.
     if (code.includes("\ufffd"))
       onSkipped(

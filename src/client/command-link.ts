@@ -1,6 +1,7 @@
 // The promise interface to RespClient, for the code that starts, administers, watches or copies a deployment.
 // Requests reject with a NodeReplyError or a ConnectionError (see errors.ts).
-import { nowMs, pause } from "../io/clock.ts";
+import { retryWhile } from "../io/time/polling.ts";
+import { nowMs } from "../io/clock.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { joinBytes } from "../resp/copies.ts";
 import type { Part } from "../resp/encode.ts";
@@ -172,7 +173,7 @@ export class CommandLink {
 
 /** Runs `use` on a link, and closes the link afterwards. */
 export async function withLink<T>(
-  opening: Promise<CommandLink>,
+  opening: CommandLink | Promise<CommandLink>,
   use: (link: CommandLink) => Promise<T>,
 ): Promise<T> {
   const link = await opening;
@@ -181,7 +182,7 @@ export async function withLink<T>(
 
 /** Like `withLink` for several links. If one link fails to open, the other links are closed too. */
 export async function withLinks<T>(
-  openings: readonly Promise<CommandLink>[],
+  openings: readonly (CommandLink | Promise<CommandLink>)[],
   use: (links: readonly CommandLink[]) => Promise<T>,
 ): Promise<T> {
   try {
@@ -199,13 +200,7 @@ export const tryQuery = <T>(
   withLink(CommandLink.open(target, QUERY_TIMEOUT_MS, QUERY_TIMEOUT_MS), query).catch(() => undefined);
 
 /** Repeats a request while the error reply starts with `prefix`, such as "LOADING ", until the deadline. */
-export async function retryOn<T>(prefix: string, deadlineMs: number, ask: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (!isErrorReply(error, prefix) || nowMs() > deadlineMs) throw error;
-      await pause(RETRY_MS);
-    }
-  }
+export function retryOn<T>(prefix: string, deadlineMs: number, ask: () => Promise<T>): Promise<T> {
+  const timing = { intervalMs: RETRY_MS, timeoutMs: deadlineMs - nowMs(), clock: nowMs };
+  return retryWhile((error) => isErrorReply(error, prefix), ask, timing);
 }

@@ -230,3 +230,7 @@ export interface Command {
   /** The command is also available in sentinel mode. */
   readonly sentinel?: true;
 }
+
+/** Returns the value of a command's `request_policy` or `response_policy` tip, such as `all_shards`. */
+export const policyOf = (command: Command | undefined, kind: "request" | "response"): string | undefined =>
+  command?.tips?.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];

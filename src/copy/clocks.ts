@@ -7,7 +7,7 @@ import type { ClockOffset, Deployment, CopiedShard } from "./deployment.ts";
 import { readOptionalInfo } from "../client/info.ts";
 import { createReadingLink } from "./source/live/link.ts";
 import type { CommandLink } from "../client/command-link.ts";
-import { bulkOf, itemsOf, textOf } from "./source/live/replies.ts";
+import { bulkOf, itemsOf, timeMsIn } from "../client/replies.ts";
 
 /** Clocks that differ by less count as equal. Shifts are multiples of it, so that `verify` can measure them again. */
 export const CLOCK_STEP_MS = 1000;
@@ -37,10 +37,7 @@ type ClockReader = (link: CommandLink) => Promise<number>;
 const timeInInfo: ClockReader = async (link) =>
   Number((await readOptionalInfo(link, "server")).get("server_time_usec")) / 1000;
 
-const timeReply: ClockReader = async (link) => {
-  const reply = await link.askRaw("TIME");
-  return Array.isArray(reply) ? Number(textOf(reply[0])) * 1000 + Number(textOf(reply[1])) / 1000 : NaN;
-};
+const timeReply: ClockReader = async (link) => timeMsIn(await link.askRaw("TIME"));
 
 const timeOfExpiringKey: ClockReader = async (link) => {
   const page = await link.askRaw("SCAN", 0, "COUNT", PROBED_KEYS);

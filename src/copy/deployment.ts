@@ -1,4 +1,5 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
+import { slotOf } from "../client/slots.ts";
 import { pollUntil } from "../io/time/polling.ts";
 import { identify } from "../client/identify.ts";
 import { readClusterInfo, readOptionalInfo } from "../client/info.ts";
@@ -10,6 +11,7 @@ import {
   countSlots,
   emptyBitmap,
   firstShared,
+  hasSlot,
   type SlotRange,
 } from "../cluster/bus/slot-bitmap.ts";
 import { type Info, isClusterOk, numberedIn, type Product, releaseIn } from "../resp/info-fields.ts";
@@ -59,6 +61,14 @@ export interface Deployment {
 export interface SurveyOptions {
   /** True to accept a cluster that works with unassigned slots (`cluster-require-full-coverage no`). Default: false. */
   readonly allowsUnassigned?: boolean;
+}
+
+/** Returns a predicate for the keys in the shard's slots. */
+export function ownershipOf({ nodeId, slots }: CopiedShard): (key: Uint8Array) => boolean {
+  if (nodeId === undefined) return () => true;
+  const owned = emptyBitmap();
+  addRanges(owned, slots);
+  return (key) => hasSlot(owned, slotOf(key, 0, key.length));
 }
 
 /** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */

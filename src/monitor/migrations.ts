@@ -1,5 +1,6 @@
 // Finds the slot migrations of which a node is the source. Each migration protocol has its own status command.
-import { NodeReplyError } from "../client/errors.ts";
+import type { Info } from "../resp/info-fields.ts";
+import { ignoreErrorReply } from "../client/errors.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { type NodeLine, parseRange } from "../admin/node-view.ts";
 import { exportsIn, tasksIn } from "../admin/reshard/jobs.ts";
@@ -12,16 +13,14 @@ type Export = readonly [targetId: string, slots: string];
 export async function migrationsFrom(
   link: CommandLink,
   myself: NodeLine,
-  clusterInfo: ReadonlyMap<string, string>,
+  clusterInfo: Info,
   server: string,
 ): Promise<Migration[]> {
   if (myself.slots.length === 0) return [];
-  const atomic = await atomicExports(link, myself.id, clusterInfo, server).catch((error: unknown) => {
-    if (error instanceof NodeReplyError) return []; // the user may lack the permission
-    throw error;
-  });
+  // The user may lack the permission.
+  const atomic = await atomicExports(link, myself.id, clusterInfo, server).catch(ignoreErrorReply);
   const keyByKey = myself.migratingSlots.map(({ slot, targetId }): Export => [targetId, String(slot)]);
-  return [...atomic, ...keyByKey].map(([targetId, slots]) => ({
+  return [...(atomic ?? []), ...keyByKey].map(([targetId, slots]) => ({
     sourceId: myself.id,
     targetId,
     slots: slots.split(" ").map(parseRange),
@@ -31,7 +30,7 @@ export async function migrationsFrom(
 async function atomicExports(
   link: CommandLink,
   ownId: string,
-  clusterInfo: ReadonlyMap<string, string>,
+  clusterInfo: Info,
   server: string,
 ): Promise<Export[]> {
   if (Number(/^Valkey (\d+)/.exec(server)?.[1]) >= 9) {

@@ -1,6 +1,7 @@
 // Finds the requests that see one shard although they need all: a script without keys that visibly covers the whole
 // keyspace, and SORT with patterns that may name keys of other shards. Earlier releases ran them, so the proxy only
 // logs a warning, unless `refuse_partial` is set.
+import { policyOf } from "../commands/row.ts";
 import type { CommandTable, Row } from "../commands/table.ts";
 import { digest } from "../io/hash.ts";
 import type { Log } from "../io/serving/log.ts";
@@ -19,9 +20,9 @@ function keyspaceCallOf(source: string, table: CommandTable): string | undefined
   for (const [, , name] of source.matchAll(TOKEN)) {
     const row = name === undefined ? undefined : table.named(name);
     if (row === undefined) continue;
-    const { keys = [], tips = [], flags } = row.command;
+    const { keys = [], flags } = row.command;
     const usesData = flags.includes("readonly") || flags.includes("write");
-    if (usesData && keys.length === 0 && tips.some((tip) => tip.startsWith("request_policy:")))
+    if (usesData && keys.length === 0 && policyOf(row.command, "request") !== undefined)
       return row.fullName.toUpperCase();
   }
   return undefined;

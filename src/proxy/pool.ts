@@ -1,8 +1,9 @@
 // A pool is one listening address, its clients, and the shards behind it.
+import { pollUntil } from "../io/time/polling.ts";
 import { Users } from "../acl/users.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
-import { after, monotonicMs, nowMs, pause } from "../io/clock.ts";
+import { after, nowMs, pause } from "../io/clock.ts";
 import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
 import type { StatsTree } from "./stats-tree.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -276,6 +277,5 @@ function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
 
 /** Waits for the shards' addresses, but with a timeout, because discovery may never succeed. */
 export async function waitUntilLocated(set: ShardSet): Promise<void> {
-  for (const endMs = monotonicMs() + LOCATE_TIMEOUT_MS; !set.isLocated && monotonicMs() < endMs;)
-    await pause(POLL_INTERVAL_MS);
+  await pollUntil(() => set.isLocated, { intervalMs: POLL_INTERVAL_MS, timeoutMs: LOCATE_TIMEOUT_MS });
 }

@@ -1,4 +1,5 @@
 // Reads the facts of one node. No request changes anything.
+import { isErrorReply, isRefused } from "../../client/errors.ts";
 import { connectTo } from "../../client/address.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import { isSecretDirective } from "../../config/config.ts";
@@ -7,7 +8,6 @@ import { daysUntil } from "../../io/tls/expiry.ts";
 import type { TlsSession } from "../../io/transport/connection.ts";
 import { infoFields } from "../../resp/info-fields.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
-import { errorReplyOf } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import type { Fields, OptionalRequest, Readings } from "./facts.ts";
 
@@ -19,8 +19,6 @@ const HIDDEN_DIRECTIVES = ["memory-ceiling", "cluster-manual-failover-timeout", 
 /** ACL rules that give no access to data. */
 const HEALTH_CHECK_RULES = new Set(["+ping", "+auth", "+hello"]);
 
-export type AskingLink = Pick<CommandLink, "ask" | "target">;
-
 export class NodeReader {
   /** The readings share this list, so they also include the requests that are rejected after `read`. */
   readonly #rejected: OptionalRequest[] = [];
@@ -29,7 +27,7 @@ export class NodeReader {
 
   /** @param denied the requests that the node has denied. They are not sent again, because ACL LOG records each. */
   constructor(
-    private readonly link: AskingLink,
+    private readonly link: CommandLink,
     private readonly denied: Set<OptionalRequest>,
   ) {}
 
@@ -70,9 +68,8 @@ export class NodeReader {
     try {
       if (!this.denied.has(request)) return await this.link.ask(...request.split(" "), ...args);
     } catch (error) {
-      const reply = errorReplyOf(error) ?? "";
-      if (!/^(NOPERM|ERR) /.test(reply)) throw error;
-      if (reply.startsWith("NOPERM")) this.denied.add(request);
+      if (!isRefused(error)) throw error;
+      if (isErrorReply(error, "NOPERM")) this.denied.add(request);
     }
     this.#rejected.push(request);
     return undefined;

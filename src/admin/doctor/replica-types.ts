@@ -5,12 +5,12 @@ import type { Target } from "../../client/resp-client.ts";
 import { UNCONFIRMED_REPLICAS_FIELD } from "../../replication/rdb-support.ts";
 import { missingTypes, typesInUse } from "../type-support.ts";
 import type { Fields, TypeGap } from "./facts.ts";
-import { type AskingLink, TIMEOUT_MS } from "./node-reader.ts";
+import { TIMEOUT_MS } from "./node-reader.ts";
 
 /** Returns no gap if the connection fails, because other checks report a node that is down. */
 export async function askMember(
   address: string,
-  replica: AskingLink | undefined,
+  replica: CommandLink | undefined,
   masterInfo: Fields | undefined,
 ): Promise<TypeGap[]> {
   if (replica === undefined) return [];

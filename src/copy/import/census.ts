@@ -1,4 +1,6 @@
 // Counts the keys of a live deployment with INFO or DBSIZE.
+import { withLink } from "../../client/command-link.ts";
+import { numberIn } from "../../resp/info-fields.ts";
 import { addCount, sum } from "../../admin/counts.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
@@ -30,26 +32,25 @@ const CHANGES = "rdb_changes_since_last_save";
 
 export async function takeCensus({ shards }: Deployment): Promise<Census> {
   const parts = await Promise.all(
-    shards.map(({ target }) => {
-      const link = createReadingLink(target);
-      return Promise.all([readDatabases(link), readOptionalInfo(link, "default")]).finally(() =>
-        link.close(),
-      );
-    }),
+    shards.map(({ target }) =>
+      withLink(createReadingLink(target), (link) =>
+        Promise.all([readDatabases(link), readOptionalInfo(link, "default")]),
+      ),
+    ),
   );
   const keys = new Map<number, number>();
   const sizes = parts.flatMap(([databases]) => [...databases.keys]);
   for (const [database, size = 0] of sizes) addCount(keys, database, size);
   const infos = parts.map(([, info]) => info);
   const revision: Revision = {
-    changes: infos.map((info) => Number(info.get(CHANGES)) + Number(info.get("evicted_keys") ?? 0)),
+    changes: infos.map((info) => Number(info.get(CHANGES)) + numberIn(info, "evicted_keys")),
     saves: infos.flatMap((info) => [info.get("rdb_saves"), info.get("rdb_last_save_time")]).join(),
   };
   return {
     keys,
     isCounted: sizes.every(([, size]) => size !== undefined),
     hasAllDatabases: parts.every(([{ isComplete }]) => isComplete),
-    datasetBytes: sum(infos.map((info) => Number(info.get("used_memory_dataset") ?? 0))),
+    datasetBytes: sum(infos.map((info) => numberIn(info, "used_memory_dataset"))),
     revision: infos.every((info) => info.has(CHANGES)) ? revision : undefined,
   };
 }

@@ -1,6 +1,6 @@
 // Refuses an import in which `--map-db` merges databases that share a key. A live source can look keys up, so unlike
 // restore/collisions.ts, the search needs no table of names.
-import { NodeReplyError } from "../../admin/live-cluster.ts";
+import { isErrorReply } from "../../client/errors.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { collisionError, Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
@@ -40,8 +40,7 @@ export async function refuseSharedKeys({ source, selection, decoder }: Sides, ce
       for await (const pages of listing.rounds()) await Promise.all(pages.map(check));
     });
   } catch (error) {
-    const isDenied = error instanceof NodeReplyError && error.reply.startsWith("NOPERM ");
-    throw isDenied ? new OperatorError(SEARCH_DENIED) : error;
+    throw isErrorReply(error, "NOPERM ") ? new OperatorError(SEARCH_DENIED) : error;
   } finally {
     reader.close();
   }

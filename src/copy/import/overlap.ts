@@ -1,4 +1,6 @@
 // Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
+import { fieldsOf } from "../../resp/reply-reader.ts";
+import { ignoreErrorReply, ignoreNodeFailure } from "../../client/errors.ts";
 import { addressText } from "../../client/address.ts";
 import { pause } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
@@ -9,8 +11,8 @@ import { NO_VALUES } from "../sinks.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { readOptionalInfo } from "../../client/info.ts";
 import { createReadingLink } from "../source/live/link.ts";
-import type { CommandLink } from "../../client/command-link.ts";
-import { textOf } from "../source/live/replies.ts";
+import { type CommandLink, withLink, withLinks } from "../../client/command-link.ts";
+import { textOf } from "../../client/replies.ts";
 import type { Destination } from "../target/destination.ts";
 import { MARKER_KEY } from "../target/marker.ts";
 import type { Sides } from "./model.ts";
@@ -26,21 +28,14 @@ interface Identity {
 }
 
 export async function refuseOverlap(source: Deployment, target: Deployment): Promise<void> {
-  const links: CommandLink[] = [];
-  const identify = (shard: CopiedShard): Promise<Identity> => {
-    links.push(createReadingLink(shard.target));
-    return identityOf(shard, links.at(-1)!);
-  };
-  try {
-    const [sources, targets] = await Promise.all([
-      Promise.all(source.shards.map(identify)),
-      Promise.all(target.shards.map(identify)),
-    ]);
+  const shards = [...source.shards, ...target.shards];
+  const openings = shards.map((shard) => createReadingLink(shard.target));
+  await withLinks(openings, async (links) => {
+    const sources = await Promise.all(links.map((link, i) => identityOf(shards[i]!, link)));
+    const targets = sources.splice(source.shards.length);
     for (const from of sources)
       for (const to of targets) if (await isSameData(from, to)) throw overlapError(source, target);
-  } finally {
-    for (const link of links) link.close();
-  }
+  });
 }
 
 function overlapError(source: Deployment, target: Deployment): OperatorError {
@@ -67,10 +62,8 @@ export async function refuseVisibleMarker(
       wants: () => true,
       string: (_, value) => (found = byteText(value)),
     })
-    .catch((error: unknown) => {
-      // The user may lack access to that key. Any other failure recurs when the source is read.
-      if (!(error instanceof OperatorError)) throw error;
-    })
+    // The user may lack access to that key. Any other failure recurs when the source is read.
+    .catch(ignoreNodeFailure)
     .finally(() => reader.close());
   if (found !== destination.markerText) return;
   await destination.release();
@@ -82,11 +75,10 @@ export async function refuseVisibleMarker(
 /** Without INFO, a replica does not name its master, which may be the target. */
 async function isAnonymousReplica({ entry, isCluster, shards }: Deployment): Promise<boolean> {
   if (isCluster || shards[0]!.product !== undefined) return false;
-  const link = createReadingLink(entry);
-  const hello = await link.askRaw("HELLO", 2).finally(() => link.close());
-  return (
-    Array.isArray(hello) && hello.some((item) => item instanceof Uint8Array && byteText(item) === "replica")
+  const hello = await withLink(createReadingLink(entry), (link) =>
+    link.ask("HELLO", 2).catch(ignoreErrorReply),
   );
+  return fieldsOf(hello).get("role") === "replica";
 }
 
 async function identityOf({ nodeId, address }: CopiedShard, link: CommandLink): Promise<Identity> {

@@ -1,5 +1,5 @@
 // Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
-import { byteText } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { addCount, count, sum } from "../../admin/counts.ts";
 import { NodeReplyError } from "../../admin/live-cluster.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
@@ -179,10 +179,10 @@ async function estimateNeeds(
   // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
   const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
   const [allLibraries, allIndexes] = [await readLibraries(masters.all), await readIndexNames(masters.all)];
-  const found = selection.includesLibraries ? allLibraries : [];
+  const found = selection.includesLibraries ? allLibraries : new Map<string, string>();
   const indexNames = selection.includesIndexes ? allIndexes : [];
   const libraries = new Libraries();
-  for (const { code } of found?.values() ?? []) libraries.add(code);
+  for (const code of found?.keys() ?? []) libraries.add(bytesOf(code));
   return {
     needs: { keysByDatabase, bytes, libraries },
     isDenied: found === undefined,

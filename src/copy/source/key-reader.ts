@@ -14,7 +14,7 @@ import { KeyRoutes } from "./live/key-routes.ts";
 import { type Dialect, expireAtOf, isSameExpiry, KeyServer, NO_KEY } from "./live/key-server.ts";
 import { isSplittable, LargeValue } from "./live/large-value.ts";
 import type { Request } from "../../client/command-link.ts";
-import { bulkOf, isError } from "./live/replies.ts";
+import { bulkOf, isError } from "../../client/replies.ts";
 import type { ValueDecoder } from "./values.ts";
 
 const LARGE_VALUE_BYTES = 4_194_304;

@@ -2,10 +2,11 @@
 //
 // The link must not pass for a replica that stores data. It announces no port and no node ID, so no failover
 // can promote it. It acknowledges only offset 0, so it never satisfies WAIT or `cluster-write-acks`.
+import { retryWhile } from "../../io/time/polling.ts";
 import { requestName } from "../../client/command-link.ts";
 import { addressText, connectTo } from "../../client/address.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { every, monotonicMs, pause, Sequence, type Timer } from "../../io/clock.ts";
+import { every, Sequence, type Timer } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { PayloadReader } from "../../replication/payload.ts";
@@ -138,16 +139,12 @@ export class ReplicaLink {
   }
 
   /** Like `psync`, but repeats the request for up to a minute while the master postpones it. */
-  async psyncWhenReady(from?: StreamPosition): Promise<SyncStart> {
-    const deadlineMs = monotonicMs() + READY_TIMEOUT_MS;
-    for (;;) {
-      try {
-        return await this.psync(from);
-      } catch (error) {
-        if (!(error instanceof PsyncPostponed) || monotonicMs() > deadlineMs) throw error;
-        await pause(RETRY_MS);
-      }
-    }
+  psyncWhenReady(from?: StreamPosition): Promise<SyncStart> {
+    const isPostponed = (error: unknown): boolean => error instanceof PsyncPostponed;
+    return retryWhile(isPostponed, () => this.psync(from), {
+      intervalMs: RETRY_MS,
+      timeoutMs: READY_TIMEOUT_MS,
+    });
   }
 
   /** Passes the RDB of a full resync to `consume`, which may keep the bytes. Waits for each call's promise. */

@@ -1,4 +1,5 @@
 // Reads a live deployment with SCAN and DUMP, which need no privileges of a replica.
+import { bytesOf } from "../../resp/byte-text.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, KeySource } from "../model.ts";
 import { Selection } from "../selection.ts";
@@ -41,9 +42,11 @@ export function scanSource(
   let reader: KeyReader | undefined;
 
   async function readAll(masters: LiveMasters, keyReader: KeyReader, sink: KeySink): Promise<void> {
-    const libraries = selection.includesLibraries ? await readLibraries(masters.all) : [];
+    const libraries = selection.includesLibraries
+      ? await readLibraries(masters.all)
+      : new Map<string, string>();
     if (libraries === undefined) warnings.add(LIBRARIES_DENIED);
-    for (const { code } of libraries?.values() ?? []) sink.library(code);
+    for (const code of libraries?.keys() ?? []) sink.library(bytesOf(code));
     listing = new KeyListing(masters, selection);
     listing.onHiddenKey = () => sink.skipped?.("hiddenKeys");
     for await (const pages of listing.rounds())

@@ -2,12 +2,10 @@
 //
 // The snapshots of a cluster have each key once if every master owned its slots at the moment of its snapshot.
 // The slots are therefore checked right before and after that moment. Later migrations do not matter.
-import { addRanges, emptyBitmap, hasSlot } from "../../cluster/bus/slot-bitmap.ts";
-import { slotOf } from "../../client/slots.ts";
 import { sum } from "../../admin/counts.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { readKeyCount } from "../connected-masters.ts";
-import type { CopiedShard } from "../deployment.ts";
+import { type CopiedShard, ownershipOf } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { overrideSink } from "../sinks.ts";
 import { MasterChanged, SourceMaster, migrationError } from "./source-master.ts";
@@ -16,14 +14,6 @@ import { type LinkOptions, ReplicaLink, type StreamPosition } from "./replica-li
 import type { ValueDecoder } from "./values.ts";
 
 const MAX_ATTEMPTS = 3;
-
-/** Returns a predicate for the keys in the shard's slots. */
-export function ownershipOf({ nodeId, slots }: CopiedShard): (key: Uint8Array) => boolean {
-  if (nodeId === undefined) return () => true;
-  const owned = emptyBitmap();
-  addRanges(owned, slots);
-  return (key) => hasSlot(owned, slotOf(key, 0, key.length));
-}
 
 /** The completed part of several snapshots, from 0 to 1. */
 export function fractionOf(snapshots: readonly ShardSnapshot[]): number {

@@ -1,4 +1,5 @@
 // Bounds the time on the target's masters, whose clocks decide when a key expires.
+import { timeMsIn } from "../../client/replies.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { CopiedShard } from "../deployment.ts";
 import type { TargetLink } from "./routing/target-link.ts";
@@ -33,8 +34,7 @@ async function offsetRange(
   shard: CopiedShard | undefined,
 ): Promise<readonly [number, number]> {
   const sentAtMs = nowMs();
-  const reply = await link.ask("TIME");
-  const timeMs = Array.isArray(reply) ? Number(reply[0]) * 1000 + Number(reply[1]) / 1000 : NaN;
+  const timeMs = timeMsIn(await link.ask("TIME"));
   const { ms, errorMs } = shard?.clock ?? { ms: 0, errorMs: UNKNOWN_SKEW_MS };
   if (Number.isNaN(timeMs)) return [ms - errorMs - 2, ms + errorMs + 2];
   // `nowMs` rounds down to whole milliseconds.

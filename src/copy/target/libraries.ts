@@ -24,6 +24,10 @@ export class Libraries extends Map<string, string> {
   }
 }
 
+/** Unlike `parseLibraryHeader`, also reads the first line of a library that slotmesh cannot load. */
+export const libraryNameIn = (code: Uint8Array): string | undefined =>
+  /^#!.*\s["']?name=["']?(\w+)/i.exec(byteText(code))?.[1];
+
 function nameOf(code: Uint8Array): string {
   try {
     return parseLibraryHeader(code).name;

@@ -1,17 +1,14 @@
 // Compares the function libraries of the two sides by name and code.
+import { libraryNameIn } from "../target/libraries.ts";
 import { digest } from "../../io/hash.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import type { LibraryDifference, SideName } from "./model.ts";
-
-/** Matches the name in a library's first line, such as `#!lua name=mylib`. */
-const NAME = /^[^\n]*?name=["']?(\w+)/i;
 
 export class LibraryVersions {
   /** The digests of each library's code, by name. The files of a backup can have different versions. */
   readonly #versions: Record<SideName, Map<string, Set<string>>> = { A: new Map(), B: new Map() };
 
   add(side: SideName, code: Uint8Array): void {
-    const name = NAME.exec(byteText(code))?.[1] ?? "";
+    const name = libraryNameIn(code) ?? "";
     const versions = this.#versions[side].get(name) ?? new Set();
     this.#versions[side].set(name, versions.add(digest("sha256", code)));
   }

@@ -1,6 +1,5 @@
 // Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
 import type { Target } from "../../client/resp-client.ts";
-import { byteText } from "../../resp/byte-text.ts";
 import { withClocks } from "../clocks.ts";
 import { readDatasetBytes } from "../connected-masters.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
@@ -61,7 +60,7 @@ async function unevenLibraries(deployment: Deployment): Promise<string[]> {
   return lists
     .flatMap((list) => Array.from(list ?? []))
     .filter(([code]) => lists.some((list) => !list?.has(code)))
-    .map(([, { name }]) => byteText(name));
+    .map(([, name]) => name);
 }
 
 /** Side B keeps its database numbers. A skipped database counts there if side A maps another database to it. */

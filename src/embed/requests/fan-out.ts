@@ -1,5 +1,6 @@
 // Runs a request without keys on a cluster. The command's tips decide whether it runs on all nodes, on all masters
 // or on one master.
+import { policyOf } from "../../commands/row.ts";
 import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../../cluster/node.ts";
 import type { Row } from "../../commands/table.ts";
@@ -15,12 +16,12 @@ import type { Request } from "./request.ts";
 /** How the replies are merged. "least" is the smallest count, and "found" is the first reply that is not null. */
 type Combination = Merge | "least" | "found";
 
-const BY_TIP: Readonly<Record<string, Combination>> = {
-  "response_policy:agg_sum": "sum",
-  "response_policy:agg_min": "least",
-  "response_policy:agg_logical_and": "every",
-  "response_policy:all_succeeded": "any",
-  "response_policy:one_succeeded": "first success",
+const BY_RESPONSE_POLICY: Readonly<Record<string, Combination>> = {
+  agg_sum: "sum",
+  agg_min: "least",
+  agg_logical_and: "every",
+  all_succeeded: "any",
+  one_succeeded: "first success",
 };
 const BY_NAME: Readonly<Record<string, Combination>> = {
   keys: "joined",
@@ -53,10 +54,9 @@ export async function runWithoutKeys(
 
 function planOf({ command, fullName }: Row): { combination: Combination; hasReplicas: boolean } | undefined {
   if (ON_ALL_NODES.test(fullName)) return { combination: "any", hasReplicas: true };
-  const { tips = [] } = command;
-  const combination = BY_NAME[fullName] ?? tips.map((tip) => BY_TIP[tip]).find((each) => each !== undefined);
+  const combination = BY_NAME[fullName] ?? BY_RESPONSE_POLICY[policyOf(command, "response") ?? ""];
   if (combination === undefined || command.keys?.length) return undefined;
-  return { combination, hasReplicas: tips.includes("request_policy:all_nodes") };
+  return { combination, hasReplicas: policyOf(command, "request") === "all_nodes" };
 }
 
 const least = (a: CommandReply, b: CommandReply): CommandReply =>

@@ -1,4 +1,5 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
+import { infoFields, releaseIn } from "../../resp/info-fields.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { withLink } from "../../client/command-link.ts";
 import { isErrorReply, NodeReplyError } from "../../client/errors.ts";
@@ -161,7 +162,7 @@ export class Backend {
   isSlotmesh(): Promise<boolean> {
     return (this.#isSlotmesh ??= Promise.all(
       this.pool.set.shards.map((shard) => this.probe(shard.link(DEFAULT_PROFILE, 0), ["INFO", "server"])),
-    ).then((infos) => infos.every((info) => info.includes("\nslotmesh_version:"))));
+    ).then((infos) => infos.every((info) => releaseIn(infoFields(info)).product === "slotmesh")));
   }
 
   /** Tries a harmless administrative command in a script. Other servers and slotmesh before 0.3.0 run it. */

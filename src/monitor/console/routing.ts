@@ -1,4 +1,5 @@
 // Chooses the nodes that receive a console command.
+import { policyOf } from "../../commands/row.ts";
 import { isSameAddress } from "../../client/address.ts";
 import type { Redirect } from "../../client/redirect.ts";
 import { slotOf } from "../../client/slots.ts";
@@ -41,9 +42,9 @@ function clusterNodes({ row, keys, words }: CommandLine, nodes: Nodes): Nodes {
     const owner = masters.find(({ slots }) => slots.some(({ start, end }) => start <= slot && slot <= end));
     if (owner !== undefined) return [owner];
   }
-  const tips = row?.command.tips ?? [];
-  if (tips.includes("request_policy:all_nodes")) return nodes;
-  if (tips.includes("request_policy:all_shards") && masters.length > 0) return masters;
+  const policy = policyOf(row?.command, "request");
+  if (policy === "all_nodes") return nodes;
+  if (policy === "all_shards" && masters.length > 0) return masters;
   return anyOf([...masters, ...nodes]);
 }
 

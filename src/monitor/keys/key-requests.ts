@@ -1,12 +1,11 @@
 // Sends requests about a key whose slot may be migrating, and checks the form of the replies.
-import { NodeReplyError } from "../../client/errors.ts";
+import { errorReplyOf, NodeReplyError } from "../../client/errors.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import { parseRedirect, type Redirect } from "../../client/redirect.ts";
 import type { Part } from "../../resp/encode.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 
-export const redirectOf = (error: unknown): Redirect | undefined =>
-  error instanceof NodeReplyError ? parseRedirect(error.reply) : undefined;
+export const redirectOf = (error: unknown): Redirect | undefined => parseRedirect(errorReplyOf(error) ?? "");
 
 /** Like `askBytes`, but also reaches a key in a slot that the node is still importing. */
 export async function askAboutKey(link: CommandLink, ...request: readonly Part[]): Promise<ReplyValue> {

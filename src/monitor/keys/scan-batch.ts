@@ -1,5 +1,5 @@
 // Runs one bounded step of a SCAN across masters.
-import { NodeReplyError } from "../../client/errors.ts";
+import { ignoreErrorReply } from "../../client/errors.ts";
 import type { CommandLink } from "../../client/command-link.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -93,9 +93,6 @@ export async function typedKey(
   key: string,
   node: string,
 ): Promise<KeyPage["items"][number]> {
-  const type = await askAboutKey(link, "TYPE", bytesOf(key)).catch((error: unknown) => {
-    if (error instanceof NodeReplyError) return "unknown";
-    throw error;
-  });
-  return { ...keyRef(key, node), type: escapeBytes(String(type)) };
+  const type = await askAboutKey(link, "TYPE", bytesOf(key)).catch(ignoreErrorReply);
+  return { ...keyRef(key, node), type: escapeBytes(String(type ?? "unknown")) };
 }

@@ -1,6 +1,6 @@
 // Decides how the proxy routes a command to its shards. The route is derived from the command's key specs and
 // from its `request_policy` and `response_policy` tips, which Redis defines for this purpose.
-import type { Command } from "../../commands/row.ts";
+import { type Command, policyOf } from "../../commands/row.ts";
 import type { Merge } from "./merge.ts";
 
 export type Route =
@@ -24,11 +24,10 @@ const POLICIES: Readonly<Record<string, Merge>> = {
   agg_logical_and: "every",
 };
 
-export function routeOf({ tips = [], keys = [], flags, coversCluster }: Command): Route {
+export function routeOf(command: Command): Route {
+  const { tips = [], keys = [], flags, coversCluster } = command;
   if (coversCluster === true) return { type: "anyNode" };
-  const policy = (kind: string): string | undefined =>
-    tips.find((tip) => tip.startsWith(`${kind}_policy:`))?.split(":")[1];
-  const [request, response] = [policy("request"), policy("response")];
+  const [request, response] = [policyOf(command, "request"), policyOf(command, "response")];
   const merge = response === undefined ? undefined : POLICIES[response];
   // A `special` command needs its own routing. For example, the "key" of CLUSTERSCAN is a cursor.
   if (request === "special") return { type: "refused" };

@@ -1,5 +1,5 @@
 // Checks how close the nodes and their hosts are to their limits of memory and connections.
-import { numberIn } from "../../../resp/info-fields.ts";
+import { attributesIn, numberIn } from "../../../resp/info-fields.ts";
 import { groupBy } from "../../placement/model.ts";
 import { percent } from "../../reshard/texts.ts";
 import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
@@ -33,7 +33,7 @@ const evictsAnyKey = ({ info }: NodeFacts): boolean =>
 
 const evictsSomeKeys = ({ info }: NodeFacts): boolean =>
   info?.get("maxmemory_policy")?.startsWith("volatile-") === true &&
-  /,expires=[1-9]/.test(info.get("db0") ?? "");
+  numberIn(attributesIn(info, "db0"), "expires") > 0;
 
 interface Use {
   readonly node: NodeFacts;

@@ -2,7 +2,7 @@
 //
 // slotmesh and Redis 7.0 propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
 // ahead of the stream. That is harmless, because the later XCLAIM commands cause another copy.
-import { bulkOf, fieldOf, itemsOf } from "../../source/live/replies.ts";
+import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { NodeReplyError } from "../../../admin/live-cluster.ts";

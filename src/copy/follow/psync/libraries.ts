@@ -2,9 +2,10 @@
 //
 // Each shard propagates its own copy of a FUNCTION command, and FLUSH or RESTORE would affect the target's other
 // libraries. The follower therefore reads the master's libraries instead of repeating the command.
+import { libraryNameIn } from "../../target/libraries.ts";
+import { librariesIn } from "../../../client/replies.ts";
 import { Sequence } from "../../../io/clock.ts";
-import { bytesOf, byteText } from "../../../resp/byte-text.ts";
-import { fieldsOf, type ReplyValue } from "../../../resp/reply-reader.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 
@@ -19,7 +20,7 @@ export class LibraryFollower {
 
   /** Records a library of the master's snapshot. */
   add(master: SourceMaster, code: Uint8Array): void {
-    const name = /^#!.*\sname=["']?(\w+)/i.exec(byteText(code))?.[1];
+    const name = libraryNameIn(code);
     if (name === undefined) return;
     this.#byShard.set(idOf(master), new Set(this.#byShard.get(idOf(master))).add(name));
     this.#copied.add(name);
@@ -27,12 +28,7 @@ export class LibraryFollower {
 
   update(master: SourceMaster): Promise<void> {
     return this.#updates.run(async () => {
-      const listed = (await master.ask("FUNCTION", "LIST", "WITHCODE")) as readonly ReplyValue[];
-      const libraries = new Map(
-        listed
-          .map(fieldsOf)
-          .map((fields) => [String(fields.get("library_name")), String(fields.get("library_code"))]),
-      );
+      const libraries = librariesIn(await master.askIn(0, "FUNCTION", "LIST", "WITHCODE"));
       // Delete first, because a function may have moved to another library.
       for (const name of this.#byShard.get(idOf(master)) ?? [])
         if (!libraries.has(name) && this.#copied.delete(name))

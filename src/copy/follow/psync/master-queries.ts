@@ -1,5 +1,5 @@
 // The reads that a follower sends to a master.
-import { bulkOf, itemsOf, textOf } from "../../source/live/replies.ts";
+import { bulkOf, itemsOf, textOf, timeMsIn } from "../../../client/replies.ts";
 import { requestName } from "../../../client/command-link.ts";
 import { readInfo } from "../../../client/info.ts";
 import { type Info, infoFields } from "../../../resp/info-fields.ts";
@@ -22,10 +22,8 @@ export interface KeyState {
 
 /** Estimates the time if TIME is denied. */
 export async function readTimeMs(master: SourceMaster): Promise<number> {
-  const reply = await master.ask("TIME").catch(ignoreErrorReply);
-  return Array.isArray(reply)
-    ? Number(reply[0]) * 1000 + Math.floor(Number(reply[1]) / 1000)
-    : nowMs() + (master.shard.clock?.ms ?? 0);
+  const timeMs = timeMsIn(await master.ask("TIME").catch(ignoreErrorReply));
+  return Number.isNaN(timeMs) ? nowMs() + (master.shard.clock?.ms ?? 0) : Math.floor(timeMs);
 }
 
 export const readOffset = async (master: SourceMaster, replId: string): Promise<number> =>

@@ -1,4 +1,5 @@
 // Translates the commands of one shard's replication stream into changes. It performs no I/O.
+import { policyOf } from "../../../commands/row.ts";
 import { commandTable } from "../../../commands/families.ts";
 import { findKeysBySpecs, KeyPositions } from "../../../commands/getkeys.ts";
 import { type Row, UNKNOWN } from "../../../commands/table.ts";
@@ -10,10 +11,9 @@ import { keyText } from "../../../rdb/errors.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import { ExpiryShift } from "../../clocks.ts";
-import type { CopiedShard } from "../../deployment.ts";
+import { type CopiedShard, ownershipOf } from "../../deployment.ts";
 import type { Selection } from "../../selection.ts";
 import { migrationError } from "../../source/source-master.ts";
-import { ownershipOf } from "../../source/shard-snapshot.ts";
 import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
@@ -101,7 +101,7 @@ export class Translator {
       );
     if (row === undefined || !findKeysBySpecs(commandTable, id, args, this.#found))
       return this.#isSkipped(database) ? [] : [{ type: "unknown", database, args }];
-    const isSplittable = row.command.tips?.includes("request_policy:multi_shard") === true;
+    const isSplittable = policyOf(row.command, "request") === "multi_shard";
     return isSplittable ? this.#split(args, database) : this.#keyed(row, args, encoded, database);
   }
 

@@ -1,4 +1,5 @@
 // Detects in INFO the writes that CLIENT TRACKING does not report. Detects nothing if the source denies INFO.
+import { attributesIn, numberIn } from "../../../resp/info-fields.ts";
 import { readOptionalInfo } from "../../../client/info.ts";
 import type { Master } from "../../source/live/masters.ts";
 
@@ -36,13 +37,10 @@ export class ActivityProbe {
 }
 
 async function readCounters({ link }: Master): Promise<Counters> {
-  const [persistence, commands] = await Promise.all([
-    readOptionalInfo(link, "persistence"),
-    readOptionalInfo(link, "commandstats"),
-  ]);
+  const info = await readOptionalInfo(link, "persistence", "commandstats");
   return {
-    changes: Number(persistence.get("rdb_changes_since_last_save") ?? 0),
-    saves: [persistence.get("rdb_saves"), persistence.get("rdb_last_save_time")].join(),
-    swaps: Number(/^calls=(\d+)/.exec(commands.get("cmdstat_swapdb") ?? "")?.[1] ?? 0),
+    changes: numberIn(info, "rdb_changes_since_last_save"),
+    saves: [info.get("rdb_saves"), info.get("rdb_last_save_time")].join(),
+    swaps: numberIn(attributesIn(info, "cmdstat_swapdb"), "calls"),
   };
 }

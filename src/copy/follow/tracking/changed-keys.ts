@@ -5,7 +5,7 @@ import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import { createReadingLink } from "../../source/live/link.ts";
 import type { CommandLink } from "../../../client/command-link.ts";
-import { isError } from "../../source/live/replies.ts";
+import { isError } from "../../../client/replies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The memory for the names that wait to be copied. About 300 000 short names fit. */

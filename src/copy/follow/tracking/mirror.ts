@@ -9,7 +9,7 @@ import type { KeySink } from "../../model.ts";
 import type { KeyReader } from "../../source/key-reader.ts";
 import { readDatabases } from "../../source/live/databases.ts";
 import type { Page } from "../../source/live/key-listing.ts";
-import { type Library, readLibraries } from "../../source/live/libraries.ts";
+import { readLibraries } from "../../source/live/libraries.ts";
 import type { LiveMasters } from "../../source/live/masters.ts";
 import { overrideSink } from "../../sinks.ts";
 import { Databases } from "../databases.ts";
@@ -36,7 +36,7 @@ export class Mirror {
   /** The source databases that have had keys. */
   readonly #databases: Databases;
   #hasSkippedDatabase = false;
-  #libraries: ReadonlyMap<string, Library> = new Map();
+  #libraries: ReadonlyMap<string, string> = new Map();
 
   constructor(
     private readonly options: MirrorOptions,
@@ -88,9 +88,9 @@ export class Mirror {
     const { selection, sink, writer } = this.options;
     const libraries = selection.includesLibraries ? await readLibraries(this.masters.all) : undefined;
     if (libraries === undefined) return;
-    for (const [text, { name }] of this.#libraries)
-      if (!libraries.has(text)) await writer.sendToAll(0, ["FUNCTION", "DELETE", name]);
-    for (const { code } of libraries.values()) sink.library(code);
+    for (const [code, name] of this.#libraries)
+      if (!libraries.has(code)) await writer.sendToAll(0, ["FUNCTION", "DELETE", name]);
+    for (const code of libraries.keys()) sink.library(bytesOf(code));
     this.#libraries = libraries;
   }
 

@@ -2,7 +2,7 @@
 import { ignoreRefused } from "../../../client/errors.ts";
 import { readKeyCounts } from "../../../client/info.ts";
 import type { CommandLink } from "../../../client/command-link.ts";
-import { isError, isRefusal } from "./replies.ts";
+import { isError, isRefusal } from "../../../client/replies.ts";
 
 /** The number of databases that one pipeline probes. It covers the default of 16, and the first invalid index. */
 const PROBED_DATABASES = 17;

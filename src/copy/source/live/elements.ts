@@ -3,7 +3,7 @@ import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { SplittableType } from "../../model.ts";
 import type { Request } from "../../../client/command-link.ts";
-import { bulkOf, itemsOf, textOf } from "./replies.ts";
+import { bulkOf, itemsOf, textOf } from "../../../client/replies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The size that one step aims at. */

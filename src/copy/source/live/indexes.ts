@@ -2,7 +2,7 @@
 import { indexesText } from "../../../rdb/indexes/stored-index.ts";
 import { readOptionalInfo } from "../../../client/info.ts";
 import type { Master } from "./masters.ts";
-import { isError, isUnknownCommand, itemsOf, textOf } from "./replies.ts";
+import { isError, isUnknownCommand, itemsOf, textOf } from "../../../client/replies.ts";
 
 /** Returns the sorted names on the first master, as byte strings, or undefined if the master denies FT._LIST. */
 export async function readIndexNames([master]: readonly Master[]): Promise<string[] | undefined> {

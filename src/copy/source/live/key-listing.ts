@@ -1,12 +1,11 @@
 // Lists the key names of all masters and databases with SCAN.
-import { hasSlot } from "../../../cluster/bus/slot-bitmap.ts";
-import { slotOf } from "../../../client/slots.ts";
+import { ownershipOf } from "../../deployment.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import { Selection } from "../../selection.ts";
 import { readDatabases } from "./databases.ts";
 import type { Request } from "../../../client/command-link.ts";
 import type { LiveMasters, Master } from "./masters.ts";
-import { bulkOf, itemsOf, textOf } from "./replies.ts";
+import { bulkOf, itemsOf, textOf } from "../../../client/replies.ts";
 
 const PAGE_KEYS = 1000;
 /** The size of one generation of `RecentKeys`. */
@@ -86,16 +85,17 @@ export class KeyListing {
     for (const [database] of selected) yield* this.#pagesOf(master, database);
   }
 
-  async *#pagesOf({ link, shard, slots }: Master, database: number): AsyncGenerator<Page, undefined> {
+  async *#pagesOf({ link, shard }: Master, database: number): AsyncGenerator<Page, undefined> {
     const recent = new RecentKeys();
     const { pattern } = this.selection;
     const filters: Request = [
       ...(pattern ? ["MATCH", pattern] : []),
       ...(this.type ? ["TYPE", this.type] : []),
     ];
+    const owns = ownershipOf(shard);
     // A node can keep the keys of a slot that it has lost.
     const isOwned = (key: Uint8Array): boolean => {
-      if (shard.nodeId === undefined || hasSlot(slots, slotOf(key, 0, key.length))) return true;
+      if (owns(key)) return true;
       this.onHiddenKey?.();
       return false;
     };

@@ -1,7 +1,7 @@
 // Asks one server about the size and the expiry of keys, with the commands that the server allows.
 import { nowMs } from "../../../io/clock.ts";
 import type { Request, CommandLink } from "../../../client/command-link.ts";
-import { isError, isRefusal } from "./replies.ts";
+import { isError, isRefusal } from "../../../client/replies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The reply of PEXPIRETIME and PTTL for a key that does not exist. */

@@ -6,7 +6,7 @@ import type { KeySink, SplittableType } from "../../model.ts";
 import { stepsOf, type ValueQueries } from "./elements.ts";
 import { expireAtOf, isSameExpiry, type KeyServer, LENGTH_COMMANDS, NO_KEY } from "./key-server.ts";
 import type { Request } from "../../../client/command-link.ts";
-import { isUnknownCommand, itemsOf, textOf } from "./replies.ts";
+import { isUnknownCommand, itemsOf, textOf } from "../../../client/replies.ts";
 
 /**
  * `changed`: the elements were written meanwhile. `replaced`: the key was deleted or moved, or has another type

@@ -1,7 +1,5 @@
 // Keeps a connection to each master of a live deployment, and detects a slot migration, a failover or a restart.
 // Each of these moves keys to a server that a scan may have passed already.
-import { addRanges, emptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
-import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { every, type Timer } from "../../../io/clock.ts";
 import { viewOf } from "../../../admin/node-view.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
@@ -16,7 +14,6 @@ const CHECK_INTERVAL_MS = 1000;
 
 export interface Master {
   readonly shard: CopiedShard;
-  readonly slots: SlotBitmap;
   readonly link: CommandLink;
 }
 
@@ -28,11 +25,7 @@ export class LiveMasters {
   #failure: unknown;
 
   private constructor(deployment: Deployment) {
-    this.all = deployment.shards.map((shard) => {
-      const slots = emptyBitmap();
-      addRanges(slots, shard.slots);
-      return { shard, slots, link: createReadingLink(shard.target) };
-    });
+    this.all = deployment.shards.map((shard) => ({ shard, link: createReadingLink(shard.target) }));
     this.#timer = every(CHECK_INTERVAL_MS, () => void this.check().catch(() => {}));
   }
 

@@ -19,12 +19,11 @@ import { quoteIfNeeded } from "../../../resp/words.ts";
 import { count, grouped, sum } from "../../../admin/counts.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import { sizeText } from "../../../admin/reshard/texts.ts";
-import { type KeySink, qualifiedName, type SourceKey } from "../../model.ts";
+import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
 import { AOF_ADVICE } from "../rdb-keys.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
 import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
-import type { StoredSource } from "./open.ts";
 import type { ValueDecoder } from "../values.ts";
 import { readRdbFile } from "./rdb-file.ts";
 

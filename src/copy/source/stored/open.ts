@@ -13,7 +13,7 @@ import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import { sizeText } from "../../../admin/reshard/texts.ts";
-import type { KeySink, KeySource } from "../../model.ts";
+import type { KeySink, StoredSource } from "../../model.ts";
 import { AOF_ADVICE } from "../rdb-keys.ts";
 import type { ValueDecoder } from "../values.ts";
 import { StoredBackup } from "./backup.ts";
@@ -25,18 +25,6 @@ const CHECKSUM_VERSION = 5;
 const CHECKSUM_BYTES = 8;
 /** A command, a timestamp annotation, or a line of a manifest. */
 const AOF_START = /^(\*\d+\r\n|#TS:|(\xef\xbb\xbf)?file \S.* seq \d)/;
-
-/**
- * Every `read` checks sizes, checksums and counts, but it may yield keys before it finds a mismatch. To check the
- * files before the first write, read them twice. A failure of the disk is a DiskError.
- */
-export interface StoredSource extends KeySource {
-  /** The path and a summary, such as `dump.rdb (RDB version 10, 1.2 GiB)`. */
-  readonly description: string;
-  readonly sizeBytes: number;
-  /** Identifies the content, wherever it is stored. Valid after a read. */
-  readonly fingerprint: string;
-}
 
 /** Throws an OperatorError if the path is neither an RDB file nor a complete backup. */
 export function openStored(path: string, decoder: ValueDecoder): StoredSource {

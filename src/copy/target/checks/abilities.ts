@@ -1,5 +1,7 @@
 // Refuses, before the first write, a target that cannot take the source. The probes have no effect: each either
 // reads, or has invalid arguments.
+import { readInfo } from "../../../client/info.ts";
+import { librariesIn } from "../../../client/replies.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
@@ -13,7 +15,7 @@ import { rdbVersionOf } from "../../rdb-versions.ts";
 import { WITHOUT_LIBRARIES } from "../libraries.ts";
 import { MARKER_KEY, MARKER_NAME } from "../marker.ts";
 import type { Needs } from "../needs.ts";
-import { readSection, readSetting } from "./contents.ts";
+import { readSetting } from "./contents.ts";
 
 /** Returns the error reply to a request, or "" if it succeeds. */
 async function errorOf(master: ConnectedMaster, ...request: readonly Part[]): Promise<string> {
@@ -30,10 +32,10 @@ const isDenial = (error: string): boolean => /^(NOPERM|ERR unknown (sub)?command
 
 export async function requireMaster(master: ConnectedMaster): Promise<void> {
   const hello = fieldsOf(await master.ask("HELLO", 2).catch(ignoreErrorReply));
-  const replication = await readSection(master, "replication");
-  if (hello.get("role") !== "replica" && replication.get("role") !== "slave") return;
-  const host = replication.get("master_host");
-  const named = host === undefined ? "" : ` (${host}:${replication.get("master_port")})`;
+  const replication = await readInfo(master, "replication").catch(ignoreErrorReply);
+  if (hello.get("role") !== "replica" && replication?.get("role") !== "slave") return;
+  const host = replication?.get("master_host");
+  const named = host === undefined ? "" : ` (${host}:${replication?.get("master_port")})`;
   throw new OperatorError(`${master.address} is a replica. Name its master${named} as the target.`);
 }
 
@@ -110,8 +112,8 @@ export async function differingLibraries(master: ConnectedMaster, { libraries }:
       error.message += `. The command shows whether a library would be overwritten. Grant it, pass --replace, or ${WITHOUT_LIBRARIES}.`;
     throw error;
   });
-  return (Array.isArray(reply) ? reply : []).map(fieldsOf).flatMap((fields) => {
-    const name = String(fields.get("library_name"));
-    return libraries.has(name) && libraries.get(name) !== fields.get("library_code") ? name : [];
-  });
+  const present = librariesIn(reply);
+  return [...present.keys()].filter(
+    (name) => libraries.has(name) && libraries.get(name) !== present.get(name),
+  );
 }

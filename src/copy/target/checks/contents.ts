@@ -1,5 +1,6 @@
 // Reads how many keys the masters of a target have.
-import { infoFields } from "../../../resp/info-fields.ts";
+import { readInfo } from "../../../client/info.ts";
+import { numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import { sum } from "../../../admin/counts.ts";
 import { ignoreErrorReply } from "../../../admin/live-cluster.ts";
@@ -7,13 +8,6 @@ import { type ConnectedMaster, readKeyCount } from "../../connected-masters.ts";
 
 /** Without INFO, only this many databases are counted. */
 const MAX_PROBED_DATABASES = 1024;
-
-/** Returns no fields if the master denies INFO. */
-export const readSection = async (
-  master: ConnectedMaster,
-  section: string,
-): Promise<ReadonlyMap<string, string>> =>
-  infoFields(String((await master.ask("INFO", section).catch(ignoreErrorReply)) ?? ""));
 
 /** Returns a numeric setting, or NaN if the master denies CONFIG. */
 export const readSetting = async (master: ConnectedMaster, name: string): Promise<number> =>
@@ -42,7 +36,7 @@ export async function readEvictions(
 ): Promise<ReadonlyMap<string, number>> {
   const read = async (master: ConnectedMaster): Promise<[string, number]> => [
     master.address,
-    Number((await readSection(master, "stats")).get("evicted_keys") ?? 0),
+    numberIn(await readInfo(master, "stats").catch(ignoreErrorReply), "evicted_keys"),
   ];
   return new Map(await Promise.all(masters.map(read)));
 }

@@ -1,9 +1,9 @@
 // The masters of the target and their links. Distinguishes a new master, to which slots may move during a copy, from
 // a promoted replica, which may lack writes that its master has acknowledged.
+import { readInfo } from "../../../client/info.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { infoFields } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import { isAlive } from "../../../admin/live-cluster.ts";
 import { type NodeView, parseView } from "../../../admin/node-view.ts";
@@ -124,7 +124,7 @@ async function viewOf(link: TargetLink): Promise<NodeView> {
 
 /** Returns undefined if the node has never been promoted, or if it denies INFO. */
 async function historyOf(link: TargetLink): Promise<string | undefined> {
-  const id = infoFields(String(await link.ask("INFO", "replication"))).get("master_replid2");
+  const id = (await readInfo(link, "replication")).get("master_replid2");
   return id === undefined || /^0+$/.test(id) ? undefined : id;
 }
 

@@ -1,8 +1,8 @@
-// Checks the form of the replies to a pipeline.
-import type { RawReply } from "../../../resp/reply-reader.ts";
-import { byteText } from "../../../resp/byte-text.ts";
-import { ReplyError } from "../../../resp/errors.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
+// Checks the form of replies, and reads the replies that several tools request.
+import type { RawReply } from "../resp/reply-reader.ts";
+import { byteText } from "../resp/byte-text.ts";
+import { ReplyError } from "../resp/errors.ts";
+import { OperatorError } from "./errors.ts";
 
 export const isError = (reply: RawReply | undefined): reply is ReplyError => reply instanceof ReplyError;
 
@@ -30,3 +30,13 @@ export const textOf = (reply: RawReply | undefined): string =>
 /** Returns the value of a field in a flat array of names and values. */
 export const fieldOf = (map: RawReply, name: string): RawReply | undefined =>
   itemsOf(map).find((_, i, items) => i % 2 === 1 && textOf(items[i - 1]) === name);
+
+/** Returns the code of each library by name, from a reply to FUNCTION LIST WITHCODE. */
+export function librariesIn(reply: RawReply): ReadonlyMap<string, string> {
+  const text = (library: RawReply, name: string): string => textOf(fieldOf(library, name));
+  return new Map(itemsOf(reply).map((each) => [text(each, "library_name"), text(each, "library_code")]));
+}
+
+/** Returns the Unix milliseconds in a reply to TIME, or NaN for any other reply. */
+export const timeMsIn = (reply: RawReply | undefined): number =>
+  Array.isArray(reply) ? Number(textOf(reply[0])) * 1000 + Number(textOf(reply[1])) / 1000 : NaN;
