@@ -1,6 +1,6 @@
-// Watches a follower after the first copy, and decides when it is safe to switch the clients to the target.
+// Watches a replicator after the first copy, and decides when it is safe to switch the clients to the target.
 import { after, monotonicMs, pause } from "../../io/clock.ts";
-import type { Follower, Lag } from "./model.ts";
+import type { Replicator, Lag } from "./model.ts";
 
 const POLL_MS = 250;
 /** The source counts as idle after this time without a write. */
@@ -26,7 +26,7 @@ export interface LoopOptions {
  * @param beforeSafe runs before each `safe` status. It rejects if the target may have lost writes.
  */
 export async function followUntilStopped(
-  follower: Pick<Follower, "lag" | "catchUp">,
+  replicator: Pick<Replicator, "lag" | "catchUp">,
   { onStatus, stopped, quietMs = QUIET_MS }: LoopOptions,
   beforeSafe: () => Promise<void>,
 ): Promise<FollowStatus["state"]> {
@@ -38,7 +38,7 @@ export async function followUntilStopped(
   let status: FollowStatus | undefined;
   const distrust = (): void => void ([quietSinceMs, hasCaughtUp] = [monotonicMs(), false]);
   const poll = async (): Promise<void> => {
-    const { behind, unit, writes, isStalled } = await follower.lag();
+    const { behind, unit, writes, isStalled } = await replicator.lag();
     if (writes !== lastWrites || isStalled) distrust();
     lastWrites = writes;
     if (hasCaughtUp) await beforeSafe();
@@ -51,10 +51,10 @@ export async function followUntilStopped(
   for (;;) {
     const timer = after(SLOW_POLL_MS, retract);
     await poll().finally(() => timer.stop());
-    if (isStopped) return await follower.catchUp().then(() => status!.state);
+    if (isStopped) return await replicator.catchUp().then(() => status!.state);
     // The next poll shows whether the source stayed idle during the catch-up.
     if (!hasCaughtUp && monotonicMs() - quietSinceMs >= quietMs) {
-      await follower.catchUp();
+      await replicator.catchUp();
       hasCaughtUp = true;
     } else await pause(POLL_MS);
   }
@@ -62,11 +62,11 @@ export async function followUntilStopped(
 
 /** Decides whether it is safe to switch after all, if the operator has stopped the loop in another state. */
 export async function staysIdle(
-  follower: Pick<Follower, "lag" | "catchUp">,
+  replicator: Pick<Replicator, "lag" | "catchUp">,
   { quietMs = QUIET_MS }: Pick<LoopOptions, "quietMs">,
 ): Promise<boolean> {
-  const { writes } = await follower.lag();
+  const { writes } = await replicator.lag();
   await pause(Math.min(quietMs, QUIET_MS));
-  await follower.catchUp();
-  return (await follower.lag()).writes === writes;
+  await replicator.catchUp();
+  return (await replicator.lag()).writes === writes;
 }

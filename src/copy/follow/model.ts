@@ -1,4 +1,4 @@
-// The interface of a follower, which copies a live source and then applies the source's further writes.
+// The interface of a replicator, which copies a live source and then applies the source's further writes.
 import type { ExpiryShift } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink } from "../model.ts";
@@ -24,20 +24,20 @@ export interface Lag {
   readonly unit: "bytes" | "keys";
   /** A counter that grows with the source's writes. It stays constant on an idle source, so PINGs do not count. */
   readonly writes: number;
-  /** True if the follower is not receiving or applying the source's writes, so that `writes` may be too low. */
+  /** True if the replicator is not receiving or applying the source's writes, so that `writes` may be too low. */
   readonly isStalled?: boolean;
 }
 
-export interface Follower {
+export interface Replicator {
   /** The completed part of the first copy, from 0 to 1. */
   readonly fraction: number;
   /** Resolves when the sink has received the first copy. */
   readonly copied: Promise<void>;
-  /** Rejects with an OperatorError when the follower cannot continue. */
+  /** Rejects with an OperatorError when the replicator cannot continue. */
   readonly failure: Promise<never>;
   lag(): Promise<Lag>;
   /** Resolves when the target has all writes that the source acknowledged before the call. */
   catchUp(): Promise<void>;
-  /** Closes the connections to the source. The follower then sends nothing more to the writer. */
+  /** Closes the connections to the source. The replicator then sends nothing more to the writer. */
   close(): void;
 }

@@ -3,7 +3,7 @@ import { count } from "../../admin/counts.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { Selection } from "../selection.ts";
 import { findAbsentKey } from "./absent-keys.ts";
-import { takeCensus, totalKeys } from "./census.ts";
+import { readKeyStats, totalKeys } from "./key-stats.ts";
 import type { ImportCounts, Sides } from "./model.ts";
 import type { ImportPlan } from "./plan.ts";
 
@@ -24,7 +24,7 @@ const VERIFY = "Stop the writers, then compare both sides with slotmesh verify."
 /** Call it before `Destination.finish`. Rejects with an OperatorError if a key is lost or left over. */
 export async function compareCounts(sides: ImportPlan, watch: SourceWatch): Promise<CountComparison> {
   const { source, target, selection, wasEmpty, destination } = sides;
-  const [from, to] = await Promise.all([takeCensus(source), takeCensus(target)]);
+  const [from, to] = await Promise.all([readKeyStats(source), readKeyStats(target)]);
   const sourceKeys = from.isCounted ? totalKeys(from, selection) : null;
   const targetKeys = to.isCounted ? Math.max(0, totalKeys(to) - Number(!destination.isReleased)) : null;
   const counts = `The source has ${keysText(sourceKeys)}, and the target has ${keysText(targetKeys)}.`;

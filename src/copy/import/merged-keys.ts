@@ -6,17 +6,20 @@ import { collisionError, Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { KeyListing, type Page } from "../source/live/key-listing.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
-import type { Census } from "./census.ts";
+import type { KeyStats } from "./key-stats.ts";
 import type { Sides } from "./model.ts";
 
 const SEARCH_DENIED =
   "--map-db may merge databases, and the source's user may not search them for a shared key. Allow ~* +@read +select, or pass --skip-db for one of the databases.";
 
 /** Rejects with an OperatorError if there is a shared key, or if the source does not allow the search. */
-export async function refuseSharedKeys({ source, selection, decoder }: Sides, census: Census): Promise<void> {
+export async function refuseSharedKeys(
+  { source, selection, decoder }: Sides,
+  keyStats: KeyStats,
+): Promise<void> {
   // If the source hides its databases, any database of a mapping may have keys.
-  const hidden = census.hasAllDatabases ? [] : [...(selection.options.mappedDatabases ?? [])].flat();
-  const databases = [...new Set([...census.keys.keys(), ...hidden])];
+  const hidden = keyStats.hasAllDatabases ? [] : [...(selection.options.mappedDatabases ?? [])].flat();
+  const databases = [...new Set([...keyStats.keys.keys(), ...hidden])];
   const lowerMergedWith = (database: number): number[] => {
     const target = selection.targetDatabase(database);
     return databases.filter(
@@ -25,7 +28,7 @@ export async function refuseSharedKeys({ source, selection, decoder }: Sides, ce
   };
   const skippedDatabases = new Set(databases.filter((database) => lowerMergedWith(database).length === 0));
   if (skippedDatabases.size === databases.length) return;
-  if (!census.hasAllDatabases) throw new OperatorError(SEARCH_DENIED);
+  if (!keyStats.hasAllDatabases) throw new OperatorError(SEARCH_DENIED);
   const reader = new KeyReader(source, decoder);
   const check = async ({ database, keys }: Page): Promise<void> => {
     for (const other of lowerMergedWith(database)) {

@@ -5,8 +5,8 @@ import type { Dialogue } from "../../admin/dialogue.ts";
 import { OperatorError } from "../../admin/operator-error.ts";
 import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
 import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
-import { followWithPsync } from "../follow/psync/follower.ts";
-import { followWithTracking } from "../follow/tracking/follower.ts";
+import { followWithPsync } from "../follow/psync/replicator.ts";
+import { followWithTracking } from "../follow/tracking/replicator.ts";
 import { type KeySource, warningLine } from "../model.ts";
 import { nonZero, type Skipped, skippedLines } from "../omissions.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
@@ -19,7 +19,7 @@ import { scanSource } from "../source/scan.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
 import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import type { TargetWriter } from "../target/writer.ts";
-import { hasChangedBetween, takeCensus } from "./census.ts";
+import { hasChangedBetween, readKeyStats } from "./key-stats.ts";
 import { compareCounts, type CountComparison, keysText } from "./count-check.ts";
 import type { ImportOptions, ImportReport, PlanReport } from "./model.ts";
 import { refuseVisibleMarker } from "./overlap.ts";
@@ -161,10 +161,10 @@ class ImportRun {
   async #copyOnce(): Promise<CountComparison> {
     const { plan, writer } = this;
     const { source } = plan;
-    const before = await takeCensus(source);
+    const before = await readKeyStats(source);
     const supersededValues = await (plan.method === "psync" ? this.#readSnapshots() : this.#scan());
     const comparison = await compareCounts(plan, {
-      hasChanged: async () => hasChangedBetween(before, await takeCensus(source)),
+      hasChanged: async () => hasChangedBetween(before, await readKeyStats(source)),
     });
     const check = await this.#finish({ least: writer.keys - supersededValues, most: writer.keys });
     return { ...comparison, text: `${check.text}\n${comparison.text}` };
@@ -202,25 +202,25 @@ class ImportRun {
       hasOtherKeys: !destination.wasEmpty,
       mayPrune: () => plan.prunes && !destination.isReleased,
     };
-    const follower = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
+    const replicator = plan.method === "psync" ? followWithPsync(options) : followWithTracking(options);
     let wasEarly = false;
     const follow = async (): Promise<CountComparison> => {
-      await this.#showCopy(follower, follower.copied);
+      await this.#showCopy(replicator, replicator.copied);
       dialogue.interruptMessage = () =>
         `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : START_OVER}`;
       const loop = startLoop();
       const release = (): Promise<void> => writer.confirm().then(() => destination.release());
-      wasEarly = (await followUntilStopped(follower, loop, release)) !== "safe";
-      if (wasEarly && !(await staysIdle(follower, loop)))
+      wasEarly = (await followUntilStopped(replicator, loop, release)) !== "safe";
+      if (wasEarly && !(await staysIdle(replicator, loop)))
         throw new OperatorError(destination.isReleased ? STOPPED_EARLY : `${STOPPED_EARLY} ${START_OVER}`);
-      const { writes } = await follower.lag();
+      const { writes } = await replicator.lag();
       return await compareCounts(plan, {
-        hasChanged: async () => (await follower.lag()).writes !== writes,
-        catchUp: () => follower.catchUp(),
+        hasChanged: async () => (await replicator.lag()).writes !== writes,
+        catchUp: () => replicator.catchUp(),
       });
     };
-    const comparison = await Promise.race([follow(), follower.failure, writer.failure]).finally(() =>
-      follower.close(),
+    const comparison = await Promise.race([follow(), replicator.failure, writer.failure]).finally(() =>
+      replicator.close(),
     );
     // The number of written keys means nothing after following, so the destination checks only for evictions.
     await this.#finish({ least: 0, most: Infinity });

@@ -7,7 +7,7 @@ import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
-import { TRACKING_LIMITS } from "../follow/tracking/follower.ts";
+import { TRACKING_LIMITS } from "../follow/tracking/replicator.ts";
 import { SEVERAL_DATABASES } from "../follow/tracking/mirror.ts";
 import { warningLine } from "../model.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
@@ -21,7 +21,7 @@ import { ValueDecoder } from "../source/values.ts";
 import { type Destination, prepareDestination } from "../target/destination.ts";
 import { Libraries } from "../target/libraries.ts";
 import type { Needs } from "../target/needs.ts";
-import { type Census, takeCensus, totalKeys } from "./census.ts";
+import { type KeyStats, readKeyStats, totalKeys } from "./key-stats.ts";
 import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
@@ -57,10 +57,10 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const tracks = options.follow !== undefined && method === "scan";
   if (tracks) await requireTracking(source);
   else if (options.follow !== undefined) await requireFollowable(source);
-  const census = await takeCensus(source);
+  const keyStats = await readKeyStats(source);
   const { needs, isDenied, isListed, indexNames, isSearchDenied, unselected } = await withLiveMasters(
     source,
-    (masters) => estimateNeeds(masters, census, selection, method),
+    (masters) => estimateNeeds(masters, keyStats, selection, method),
   );
   const fingerprint = fingerprintOf(options.source, selection);
   const destination = await prepareDestination(
@@ -80,23 +80,23 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   if (prunes && !wasEmpty)
     throw new OperatorError("--prune needs a target that was empty before the import.");
   // All skipped databases count as one.
-  const targetDatabases = new Set(Array.from(census.keys.keys(), (each) => selection.targetDatabase(each)));
+  const targetDatabases = new Set(Array.from(keyStats.keys.keys(), (each) => selection.targetDatabase(each)));
   if (tracks && !wasEmpty && targetDatabases.size > 1) throw new OperatorError(SEVERAL_DATABASES);
-  if (tracks && !wasEmpty && !census.hasAllDatabases && !source.isCluster)
+  if (tracks && !wasEmpty && !keyStats.hasAllDatabases && !source.isCluster)
     throw new OperatorError(
       `the source denies INFO and SELECT, so it may have several databases, and ${SEVERAL_DATABASES}`,
     );
   const decoder = new ValueDecoder();
   await decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
-  await refuseSharedKeys(sides, census);
+  await refuseSharedKeys(sides, keyStats);
   const emptiesTarget = wasEmpty && destination.isRerun;
   if (emptiesTarget) await checkRerun(sides);
 
   const denials = [
     ...(isDenied ? [LIBRARIES_DENIED] : []),
     ...(isSearchDenied ? [INDEXES_DENIED] : []),
-    ...(census.hasAllDatabases ? [] : [DATABASES_DENIED]),
+    ...(keyStats.hasAllDatabases ? [] : [DATABASES_DENIED]),
   ];
   const keys = sum(needs.keysByDatabase.values());
   const warnings = [
@@ -108,7 +108,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     ...(isListed ? selection.matchWarnings(keys) : []),
   ];
   const lines = [
-    `Import ${census.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
+    `Import ${keyStats.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
     ...(copiesIndexes ? await indexPlanLines(target, indexNames, replaces) : []),
     ...selection.databaseLines(),
@@ -160,12 +160,12 @@ interface Estimate extends Pick<ImportPlan, "unselected"> {
 
 async function estimateNeeds(
   masters: LiveMasters,
-  census: Census,
+  keyStats: KeyStats,
   selection: Selection,
   method: Method,
 ): Promise<Estimate> {
   const keysByDatabase = new Map<number, number>();
-  const counts = await countSelected(masters, census, selection).catch((error: unknown) => {
+  const counts = await countSelected(masters, keyStats, selection).catch((error: unknown) => {
     // The user of a replica may run nothing but PSYNC. The target then refuses a database when its first key arrives.
     if (method === "psync" && error instanceof NodeReplyError && error.reply.startsWith("NOPERM "))
       return undefined;
@@ -177,7 +177,7 @@ async function estimateNeeds(
   }
   const selectedKeys = sum(keysByDatabase.values());
   // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
-  const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(census) ? census.datasetBytes : 0;
+  const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(keyStats) ? keyStats.datasetBytes : 0;
   const [allLibraries, allIndexes] = [await readLibraries(masters.all), await readIndexNames(masters.all)];
   const found = selection.includesLibraries ? allLibraries : new Map<string, string>();
   const indexNames = selection.includesIndexes ? allIndexes : [];
@@ -191,20 +191,22 @@ async function estimateNeeds(
     indexNames: indexNames ?? [],
     unselected: {
       unselectedKeys:
-        counts === undefined || selection.includesAllKeys ? 0 : Math.max(0, totalKeys(census) - selectedKeys),
+        counts === undefined || selection.includesAllKeys
+          ? 0
+          : Math.max(0, totalKeys(keyStats) - selectedKeys),
       unselectedLibraries: selection.includesLibraries ? 0 : (allLibraries?.size ?? 0),
       unselectedIndexes: selection.includesIndexes ? 0 : (allIndexes?.length ?? 0),
     },
   };
 }
 
-/** Lists the keys if the census does not show which databases have selected keys. */
+/** Lists the keys if the keyStats does not show which databases have selected keys. */
 async function countSelected(
   masters: LiveMasters,
-  census: Census,
+  keyStats: KeyStats,
   selection: Selection,
 ): Promise<ReadonlyMap<number, number>> {
-  if (census.isCounted && selection.options.match === undefined) return census.keys;
+  if (keyStats.isCounted && selection.options.match === undefined) return keyStats.keys;
   const counts = new Map<number, number>();
   for await (const pages of new KeyListing(masters, selection).rounds())
     for (const { database, keys } of pages) if (keys.length > 0) addCount(counts, database, keys.length);

@@ -2,7 +2,7 @@
 import { OperatorError } from "../../admin/operator-error.ts";
 import { extraKeyText, sweepTarget, type TargetPage } from "../follow/extra-keys.ts";
 import type { TargetWriter } from "../target/writer.ts";
-import { takeCensus } from "./census.ts";
+import { readKeyStats } from "./key-stats.ts";
 import type { Sides } from "./model.ts";
 
 /** Rejects with an OperatorError if the target has a key that only `--prune` may delete. Writes nothing. */
@@ -24,7 +24,7 @@ export async function emptyTarget(sides: Sides, writer: TargetWriter): Promise<v
 
 async function sweep(sides: Sides, onPage: (page: TargetPage) => Promise<void> | void): Promise<void> {
   // With --prune, the source need not be asked.
-  const databases = sides.prunes ? [] : [...(await takeCensus(sides.source)).keys.keys()];
+  const databases = sides.prunes ? [] : [...(await readKeyStats(sides.source)).keys.keys()];
   await sweepTarget(sides, databases, (page) => {
     if (!sides.prunes && page.extraKeys[0] !== undefined)
       throw new OperatorError(

@@ -3,7 +3,7 @@ import type { Target } from "../../client/resp-client.ts";
 import { withClocks } from "../clocks.ts";
 import { readDatasetBytes } from "../connected-masters.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
-import { takeCensus, totalKeys } from "../import/census.ts";
+import { readKeyStats, totalKeys } from "../import/key-stats.ts";
 import { Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { readLibraries } from "../source/live/libraries.ts";
@@ -37,7 +37,7 @@ export async function openSide(place: Place, selection: Selection, decoder: Valu
     source: scanSource(deployment, decoder, selection),
     selection,
     datasetBytes: selection.includesAllKeys ? await readDatasetBytes(deployment) : 0,
-    totalKeys: selection.includesAllKeys ? undefined : totalKeys(await takeCensus(deployment)),
+    totalKeys: selection.includesAllKeys ? undefined : totalKeys(await readKeyStats(deployment)),
     unevenLibraries: () => unevenLibraries(deployment),
     async readKeys(database, keys, sink) {
       const reader = new KeyReader(deployment, decoder);

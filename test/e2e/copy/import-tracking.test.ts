@@ -1,8 +1,8 @@
 // `slotmesh import --follow` for a user denied PSYNC, and the command's status lines and signals.
 import { beforeAll, beforeEach, expect, test } from "bun:test";
 import { surveyDeployment } from "../../../src/copy/deployment.ts";
-import type { Follower } from "../../../src/copy/follow/model.ts";
-import { followWithTracking } from "../../../src/copy/follow/tracking/follower.ts";
+import type { Replicator } from "../../../src/copy/follow/model.ts";
+import { followWithTracking } from "../../../src/copy/follow/tracking/replicator.ts";
 import type { ImportOptions } from "../../../src/copy/import/model.ts";
 import { SelectingSink, Selection } from "../../../src/copy/selection.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
@@ -131,7 +131,7 @@ test("a write that would merge two databases stops the import, and overwrites no
 });
 
 /** Calls `use` after the first copy from `redis` to `single`, without the plan and the checks of an import. */
-async function withFollower(use: (follower: Follower) => Promise<void>): Promise<void> {
+async function withReplicator(use: (replicator: Replicator) => Promise<void>): Promise<void> {
   const [source, target] = await Promise.all([
     surveyDeployment(redis.target),
     surveyDeployment(single.target),
@@ -139,40 +139,40 @@ async function withFollower(use: (follower: Follower) => Promise<void>): Promise
   const [selection, writer] = [new Selection(), await TargetWriter.open(target)];
   const sink = new SelectingSink(selection, writer);
   const parts = { source, target, selection, writer, sink, decoder: new ValueDecoder() };
-  const follower = followWithTracking({
+  const replicator = followWithTracking({
     ...parts,
     wasEmpty: true,
     mayPrune: () => true,
     maxChangedBytes: 100,
   });
   try {
-    await follower.copied;
-    await use(follower);
+    await replicator.copied;
+    await use(replicator);
   } finally {
-    follower.close();
+    replicator.close();
     writer.close();
   }
 }
 
 test("an overflow of the changed keys leads to a new scan", async () => {
   await redis.client.must("MSET", "a", 1, "b", 2, "c", 3, "d", 4);
-  await withFollower(async (follower) => {
+  await withReplicator(async (replicator) => {
     await redis.client.must("DEL", "a", "b", "c");
     await redis.client.must("MSET", "d", 5, "e", 6, "f", 7);
-    await follower.catchUp();
+    await replicator.catchUp();
     expect(await differences(redis, single)).toEqual([]);
   });
 });
 
 test("an expiration is not a write, even if the target still has the key", () =>
-  withFollower(async (follower) => {
+  withReplicator(async (replicator) => {
     await redis.client.must("SET", "a", 1, "PX", 300);
-    await follower.catchUp();
-    const { writes } = await follower.lag();
+    await replicator.catchUp();
+    const { writes } = await replicator.lag();
     await single.client.must("PERSIST", "a");
     await eventually(async () => (await redis.client.must("EXISTS", "a")) === 0);
-    await follower.catchUp();
-    expect([await single.keyCount(), (await follower.lag()).writes]).toEqual([0, writes]);
+    await replicator.catchUp();
+    expect([await single.keyCount(), (await replicator.lag()).writes]).toEqual([0, writes]);
   }));
 
 test.each([

@@ -1,7 +1,7 @@
-// Runs a PSYNC follower in the test's process, without the plan and the checks of an import.
+// Runs a PSYNC replicator in the test's process, without the plan and the checks of an import.
 import { surveyDeployment } from "../../../src/copy/deployment.ts";
-import type { Follower } from "../../../src/copy/follow/model.ts";
-import { followWithPsync } from "../../../src/copy/follow/psync/follower.ts";
+import type { Replicator } from "../../../src/copy/follow/model.ts";
+import { followWithPsync } from "../../../src/copy/follow/psync/replicator.ts";
 import { SelectingSink, Selection, type SelectionOptions } from "../../../src/copy/selection.ts";
 import { overrideSink } from "../../../src/copy/sinks.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
@@ -23,11 +23,11 @@ export interface TestFollowOptions extends SelectionOptions {
 }
 
 /** Empties the target, and calls `use` once the first copy has started. */
-export async function withFollower(
+export async function withReplicator(
   source: TestDeployment,
   target: TestDeployment,
   options: TestFollowOptions,
-  use: (follower: Follower) => Promise<void>,
+  use: (replicator: Replicator) => Promise<void>,
 ): Promise<void> {
   const { targetWrites = [], largeValueBytes } = options;
   await target.empty();
@@ -42,7 +42,7 @@ export async function withFollower(
   const sink = overrideSink(new SelectingSink(selection, writer), {
     ready: () => writer.ready().then(options.afterChunk),
   });
-  const follower = followWithPsync({
+  const replicator = followWithPsync({
     source: from,
     decoder,
     selection,
@@ -52,15 +52,15 @@ export async function withFollower(
     hasOtherKeys: targetWrites.length > 0,
   });
   try {
-    await use(follower);
+    await use(replicator);
   } finally {
-    follower.close();
-    await writer.flushed().catch(() => {}); // the next test must not receive this follower's writes
+    replicator.close();
+    await writer.flushed().catch(() => {}); // the next test must not receive this replicator's writes
     writer.close();
   }
 }
 
-/** Calls `during` while the target postpones all writes, so that the follower lags. */
+/** Calls `during` while the target postpones all writes, so that the replicator lags. */
 export async function whileStalled(target: TestDeployment, during: () => Promise<unknown>): Promise<void> {
   await target.onMasters("CLIENT", "PAUSE", 600_000, "WRITE");
   await during().finally(() => target.onMasters("CLIENT", "UNPAUSE"));

@@ -7,7 +7,7 @@ import type { Lag } from "../../../src/copy/follow/model.ts";
 async function eventsOf(counters: number[], quietMs: number, isStalled = false): Promise<string[]> {
   const events: string[] = [];
   const stop = Promise.withResolvers<void>();
-  const follower = {
+  const replicator = {
     async lag(): Promise<Lag> {
       if (counters.length === 1) stop.resolve();
       await Promise.resolve();
@@ -20,7 +20,7 @@ async function eventsOf(counters: number[], quietMs: number, isStalled = false):
     stopped: stop.promise,
     quietMs,
   };
-  await followUntilStopped(follower, options, async () => void events.push("confirm"));
+  await followUntilStopped(replicator, options, async () => void events.push("confirm"));
   return events;
 }
 
@@ -34,7 +34,7 @@ test("no lag is not enough before the quiet time has passed", async () => {
   expect(await eventsOf([0, 0], Infinity)).toEqual(["following", "following", "catch-up"]);
 });
 
-test("a stalled follower cannot know that the source is idle", async () => {
+test("a stalled replicator cannot know that the source is idle", async () => {
   expect(await eventsOf([0, 0], 0)).toContain("safe");
   expect(await eventsOf([0, 0], 0, true)).not.toContain("safe");
 });
@@ -42,14 +42,14 @@ test("a stalled follower cannot know that the source is idle", async () => {
 test("a target that stops answering retracts the go-ahead", async () => {
   const states: string[] = [];
   const retracted = Promise.withResolvers<void>();
-  const follower = {
+  const replicator = {
     lag: async (): Promise<Lag> => ({ behind: 0, unit: "keys", writes: 0, isStalled: false }),
     catchUp: async () => {},
   };
   const onStatus: LoopOptions["onStatus"] = ({ state }) => {
     if (states.push(state) === 3) retracted.resolve();
   };
-  await followUntilStopped(follower, { onStatus, stopped: retracted.promise, quietMs: 0 }, async () => {
+  await followUntilStopped(replicator, { onStatus, stopped: retracted.promise, quietMs: 0 }, async () => {
     if (states.includes("safe")) await retracted.promise;
   });
   expect(states).toEqual(["following", "safe", "following", "following"]);

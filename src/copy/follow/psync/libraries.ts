@@ -1,7 +1,7 @@
 // Applies the changes of the source's function libraries to every master of the target.
 //
 // Each shard propagates its own copy of a FUNCTION command, and FLUSH or RESTORE would affect the target's other
-// libraries. The follower therefore reads the master's libraries instead of repeating the command.
+// libraries. The replicator therefore reads the master's libraries instead of repeating the command.
 import { libraryNameIn } from "../../target/libraries.ts";
 import { librariesIn } from "../../../client/replies.ts";
 import { Sequence } from "../../../io/clock.ts";
@@ -9,7 +9,7 @@ import { bytesOf } from "../../../resp/byte-text.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
 import type { TargetWriter } from "../../target/writer.ts";
 
-export class LibraryFollower {
+export class LibraryReplicator {
   /** By the first slot of a shard: the names of the libraries that it had when it was last read. */
   readonly #byShard = new Map<number, ReadonlySet<string>>();
   /** The source's libraries that are on the target. */

@@ -1,4 +1,4 @@
-// The reads that a follower sends to a master.
+// The reads that a replicator sends to a master.
 import { bulkOf, itemsOf, textOf, timeMsIn } from "../../../client/replies.ts";
 import { requestName } from "../../../client/command-link.ts";
 import { readInfo } from "../../../client/info.ts";
@@ -29,7 +29,7 @@ export async function readTimeMs(master: SourceMaster): Promise<number> {
 export const readOffset = async (master: SourceMaster, replId: string): Promise<number> =>
   offsetIn(await readInfo(master, "replication"), master, replId);
 
-/** An offset is meaningful only in the history that the follower reads. */
+/** An offset is meaningful only in the history that the replicator reads. */
 function offsetIn(fields: Info, { shard }: SourceMaster, replId: string): number {
   if (fields.get("master_replid") !== replId)
     throw new MasterChanged(`the replication ID of ${shard.address} has changed`);

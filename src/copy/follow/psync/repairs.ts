@@ -5,12 +5,12 @@ import type { StreamPosition } from "../../source/replica-link.ts";
 import type { Change, Unit } from "./changes.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
 import { GroupCounters } from "./group-counters.ts";
-import type { LibraryFollower } from "./libraries.ts";
+import type { LibraryReplicator } from "./libraries.ts";
 import { Recopier, type RecopyParts } from "./recopy.ts";
 import type { TargetIndexes } from "../../target/indexes.ts";
 
 export interface RepairParts extends RecopyParts {
-  readonly libraries: LibraryFollower;
+  readonly libraries: LibraryReplicator;
   readonly indexes?: Pick<TargetIndexes, "source" | "update"> | undefined;
 }
 

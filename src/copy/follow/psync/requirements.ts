@@ -43,7 +43,7 @@ async function requirePermissions(master: SourceMaster): Promise<void> {
   );
 }
 
-/** The lag of a replica is invisible to the follower, which could neither date expiries nor say when to switch. */
+/** The lag of a replica is invisible to the replicator, which could neither date expiries nor say when to switch. */
 export async function requireMasterRole(master: SourceMaster): Promise<void> {
   const info = await readInfo(master, "replication");
   if (info.get("role") !== "slave") return;

@@ -6,7 +6,7 @@ import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import type { Batch, Request } from "./batch.ts";
-import { complete, Detour, type DetourOwner, refusalOf } from "./detour.ts";
+import { complete, RedirectQueue, type RedirectQueueOwner, refusalOf } from "./redirect-queue.ts";
 import { BATCH_BYTES, type LinkOwner, type TargetLink } from "./target-link.ts";
 import { TargetMasters } from "./target-masters.ts";
 
@@ -14,7 +14,7 @@ import { TargetMasters } from "./target-masters.ts";
 const WINDOW_BYTES = 2 ** 21;
 const READY = Promise.resolve();
 
-export class Router implements LinkOwner, DetourOwner {
+export class Router implements LinkOwner, RedirectQueueOwner {
   readonly masters: TargetMasters;
   readonly owners: TargetLink[];
   readonly spareBatches: Batch[] = [];
@@ -22,7 +22,7 @@ export class Router implements LinkOwner, DetourOwner {
   readonly failure: Promise<never>;
   #rejectFailure!: (error: unknown) => void;
   #stopped: { readonly error: unknown } | undefined;
-  readonly #detours = new Map<number, Detour>();
+  readonly #redirectQueues = new Map<number, RedirectQueue>();
   #pendingBytes = 0;
   readonly #onReady: (() => void)[] = [];
   /** The rejection callbacks of the pending `wait` calls. */
@@ -51,7 +51,7 @@ export class Router implements LinkOwner, DetourOwner {
    * @param tailBytes the size of the tail that the caller will attach
    */
   reserve(database: number, slot: number, size: number, tailBytes = 0): Batch {
-    if (this.isWatched(slot)) return this.#detours.get(slot)!.reserve(size, tailBytes);
+    if (this.isWatched(slot)) return this.#redirectQueues.get(slot)!.reserve(size, tailBytes);
     return this.owners[slot]!.reserve(database, size);
   }
 
@@ -68,7 +68,7 @@ export class Router implements LinkOwner, DetourOwner {
   /** Resolves when all requests so far have been applied. Later requests do not delay it. */
   async flushed(): Promise<void> {
     await Promise.all(this.masters.links.map((link) => link.settled()));
-    await Promise.all(Array.from(this.#detours.values(), (detour) => detour.settled()));
+    await Promise.all(Array.from(this.#redirectQueues.values(), (queue) => queue.settled()));
   }
 
   close(error: unknown = new OperatorError("the connections to the target are closed")): void {
@@ -106,24 +106,26 @@ export class Router implements LinkOwner, DetourOwner {
   }
 
   isWatched(slot: number): boolean {
-    return this.#detours.size > 0 && this.#detours.has(slot);
+    return this.#redirectQueues.size > 0 && this.#redirectQueues.has(slot);
   }
 
   inspect(link: TargetLink, request: Request, replies: readonly ReplyValue[]): void {
     if (this.deployment.isCluster && refusalOf(replies) !== undefined)
-      return (this.#detours.get(request.slot) ?? this.#startDetour(link, request.slot)).addRefused(request);
+      return (this.#redirectQueues.get(request.slot) ?? this.#startQueue(link, request.slot)).addRefused(
+        request,
+      );
     complete(link, request, replies);
-    this.#detours.get(request.slot)?.checkApplied(link, request);
+    this.#redirectQueues.get(request.slot)?.checkApplied(link, request);
   }
 
   get #hasRoom(): boolean {
     return this.#pendingBytes < WINDOW_BYTES + 2 * BATCH_BYTES * this.masters.links.length;
   }
 
-  #startDetour(link: TargetLink, slot: number): Detour {
-    const detour = new Detour(this);
-    this.#detours.set(slot, detour);
-    detour.run(link, () => this.#detours.delete(slot)).catch((error: unknown) => this.fail(error));
-    return detour;
+  #startQueue(link: TargetLink, slot: number): RedirectQueue {
+    const queue = new RedirectQueue(this);
+    this.#redirectQueues.set(slot, queue);
+    queue.run(link, () => this.#redirectQueues.delete(slot)).catch((error: unknown) => this.fail(error));
+    return queue;
   }
 }

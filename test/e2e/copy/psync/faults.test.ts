@@ -1,9 +1,9 @@
-// Follows under random writes while the target stalls and the source drops the follower's connections.
+// Follows under random writes while the target stalls and the source drops the replicator's connections.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { differences } from "../../../support/copy/compare.ts";
 import { hasProduct, type ProductName, startDeployment } from "../../../support/copy/deployments.ts";
-import { whileStalled, withFollower } from "../../../support/copy/psync-follow.ts";
+import { whileStalled, withReplicator } from "../../../support/copy/psync-follow.ts";
 import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { pickSeeds, seeded } from "../../../support/random.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
@@ -24,23 +24,23 @@ for (const [from, to] of variants(PAIRS, 0))
       startDeployment(scope, { product: from, flags: { "repl-backlog-size": "200mb" } }),
       startDeployment(scope, { product: to, masters: 2 }),
     ]);
-    const entry = { ...source.target, ...(await source.addUser("follower", "~* &* +@all")) };
-    const dropConnections = (): Promise<unknown> => source.onMasters("CLIENT", "KILL", "USER", "follower");
+    const entry = { ...source.target, ...(await source.addUser("replicator", "~* &* +@all")) };
+    const dropConnections = (): Promise<unknown> => source.onMasters("CLIENT", "KILL", "USER", "replicator");
     for (const seed of pickSeeds(repetitions(1, 10)))
       await seeded(async (random) => {
         await source.empty();
         const writes = new RandomWrites(source, seed, { hasShortExpiries: random.chance(0.5) });
-        await withFollower(source, target, { entry }, async (follower) => {
-          await follower.catchUp();
+        await withReplicator(source, target, { entry }, async (replicator) => {
+          await replicator.catchUp();
           writes.start();
           for (let round = 0; round < repetitions(2, 3); round++) {
             await whileStalled(target, () => writes.untilMore(random.below(200)));
             await writes.untilMore(random.below(50));
             await dropConnections();
-            if (random.chance(0.5)) await follower.catchUp();
+            if (random.chance(0.5)) await replicator.catchUp();
           }
           await writes.stop();
-          await follower.catchUp();
+          await replicator.catchUp();
           expect(await differences(source, target)).toEqual([]);
         });
       }, seed);

@@ -9,7 +9,7 @@ import {
   startDeployment,
   type TestDeployment,
 } from "../../../support/copy/deployments.ts";
-import { withFollower } from "../../../support/copy/psync-follow.ts";
+import { withReplicator } from "../../../support/copy/psync-follow.ts";
 import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { pickSeed, pickSeeds, seeded } from "../../../support/random.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
@@ -45,15 +45,15 @@ async function followRandomWrites(
       const expiringWrites = new RandomWrites(source, seed + 1e6, { databases });
       await writes.run(200);
       writes.start();
-      await withFollower(source, target, {}, async (follower) => {
-        await follower.copied;
+      await withReplicator(source, target, {}, async (replicator) => {
+        await replicator.copied;
         await writes.untilMore(repetitions(300, 500));
         await writes.stop();
-        await follower.catchUp();
+        await replicator.catchUp();
         expect(await differences(source, target)).toEqual([]);
         await expiringWrites.run(repetitions(300, 500));
         await expiringWrites.stop();
-        await follower.catchUp();
+        await replicator.catchUp();
         expect(await differences(source, target)).toEqual([]);
       });
     }, seed);

@@ -17,7 +17,7 @@ import {
   type TestDeployment,
 } from "../../../support/copy/deployments.ts";
 import { asUser, Following, runImport } from "../../../support/copy/imports.ts";
-import { withFollower } from "../../../support/copy/psync-follow.ts";
+import { withReplicator } from "../../../support/copy/psync-follow.ts";
 import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { pickSeed } from "../../../support/random.ts";
 import { variants } from "../../../support/repetitions.ts";
@@ -94,15 +94,15 @@ test("refuses to follow a replica", async () => {
 
 test("follows as a user with only the documented permissions, after a disk-based snapshot", async () => {
   const rules = "%R~* +psync +replconf +info +time +select +multi +exec +dump +pexpiretime +xinfo|groups";
-  const entry = { ...redis.target, ...(await redis.addUser("follower", rules)) };
+  const entry = { ...redis.target, ...(await redis.addUser("replicator", rules)) };
   await redis.onMasters("CONFIG", "SET", "repl-diskless-sync", "no");
   await requireFollowable(await surveyDeployment(entry));
   const writes = new RandomWrites(redis, pickSeed(), { databases: [0, 1] });
-  await withFollower(redis, target, { entry }, async (follower) => {
-    await follower.copied;
+  await withReplicator(redis, target, { entry }, async (replicator) => {
+    await replicator.copied;
     await writes.run(300);
     await writes.stop();
-    await follower.catchUp();
+    await replicator.catchUp();
     expect(await differences(redis, target)).toEqual([]);
   });
 });

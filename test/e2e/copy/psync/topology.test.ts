@@ -14,7 +14,7 @@ import {
   startDeployment,
   type TestDeployment,
 } from "../../../support/copy/deployments.ts";
-import { withFollower } from "../../../support/copy/psync-follow.ts";
+import { withReplicator } from "../../../support/copy/psync-follow.ts";
 import { RandomWrites } from "../../../support/copy/random-writes.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { pickSeed } from "../../../support/random.ts";
@@ -43,15 +43,15 @@ async function migrateKeyByKey(source: TestDeployment): Promise<void> {
 const products = (index: number): ProductName[] => variants(PRODUCTS, index).filter(hasProduct);
 
 test.each(products(0))(
-  "a migration stops a follower of %s, and a snapshot that was planned before",
+  "a migration stops a replicator of %s, and a snapshot that was planned before",
   async (product) => {
     const source = await startDeployment(scope, { product, masters: 2 });
     await source.client.must("SET", "b", 1);
     const outdated = await surveyDeployment(source.target);
-    await withFollower(source, target, {}, async (follower) => {
-      await follower.catchUp();
+    await withReplicator(source, target, {}, async (replicator) => {
+      await replicator.catchUp();
       await migrateKeyByKey(source);
-      await expect(follower.catchUp()).rejects.toThrow(MIGRATION);
+      await expect(replicator.catchUp()).rejects.toThrow(MIGRATION);
     });
     const writer = await TargetWriter.open(await surveyDeployment(target.target));
     scope.defer(() => writer.close());
@@ -61,13 +61,13 @@ test.each(products(0))(
 );
 
 test.each(products(0))("follows the promoted replica after a failover of %s", async (product) => {
-  // After a stalled failover, a PING or an expiry of the old master would put the follower ahead of the new master.
+  // After a stalled failover, a PING or an expiry of the old master would put the replicator ahead of the new master.
   const flags = { "repl-ping-replica-period": 3600, "repl-timeout": 7200 };
   const source = await startDeployment(scope, { product, masters: 1, replicas: 1, flags });
   const writes = new RandomWrites(source, pickSeed(), { hasShortExpiries: false });
   const replica = await source.replicas[0]!.connect();
-  await withFollower(source, target, {}, async (follower) => {
-    await follower.copied;
+  await withReplicator(source, target, {}, async (replicator) => {
+    await replicator.copied;
     await writes.run(200);
     // A manual failover expires after 5 s, so a stalled attempt is repeated.
     let nextAttemptAtMs = 0;
@@ -83,7 +83,7 @@ test.each(products(0))("follows the promoted replica after a failover of %s", as
     );
     await writes.run(200);
     await writes.stop();
-    await follower.catchUp();
+    await replicator.catchUp();
     // These servers do not replicate `entries-read`, so the promoted replica lacks counters that the target has.
     const ignoredFacts = product === "slotmesh" || product === "redis-7.0" ? ["entries read"] : [];
     expect(await differences(source, target, { ignoredFacts })).toEqual([]);

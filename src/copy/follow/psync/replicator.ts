@@ -2,12 +2,12 @@
 import { sum } from "../../../admin/counts.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
 import { fractionOf } from "../../source/shard-snapshot.ts";
-import type { Follower, FollowOptions } from "../model.ts";
+import type { Replicator, FollowOptions } from "../model.ts";
 import { Databases } from "../databases.ts";
 import { ExpiryFilter } from "./expiry-filter.ts";
-import { LibraryFollower } from "./libraries.ts";
+import { LibraryReplicator } from "./libraries.ts";
 import { OverwrittenKeys } from "./overwritten-keys.ts";
-import { ShardFollower, type ShardParts } from "./shard-follower.ts";
+import { ShardReplicator, type ShardParts } from "./shard-replicator.ts";
 import type { TargetIndexes } from "../../target/indexes.ts";
 
 export interface PsyncFollowOptions extends FollowOptions {
@@ -20,16 +20,16 @@ export interface PsyncFollowOptions extends FollowOptions {
 }
 
 /** Starts at once. A shard's stream is applied as soon as its own snapshot is complete. */
-export function followWithPsync(options: PsyncFollowOptions): Follower {
+export function followWithPsync(options: PsyncFollowOptions): Replicator {
   const { source, selection, writer } = options;
   const parts: ShardParts = {
     ...options,
     databases: new Databases(selection),
     expiries: new ExpiryFilter(),
     overwritten: new OverwrittenKeys(options.hasOtherKeys),
-    libraries: new LibraryFollower(writer),
+    libraries: new LibraryReplicator(writer),
   };
-  const shards = shardsWithSlots(source).map((shard) => new ShardFollower(shard, parts));
+  const shards = shardsWithSlots(source).map((shard) => new ShardReplicator(shard, parts));
   let isClosed = false;
   const close = (): void => {
     isClosed = true;

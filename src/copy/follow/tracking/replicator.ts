@@ -6,13 +6,13 @@ import { KeyReader, type ReaderOptions } from "../../source/key-reader.ts";
 import { KeyListing } from "../../source/live/key-listing.ts";
 import { LiveMasters } from "../../source/live/masters.ts";
 import { extraKeyText } from "../extra-keys.ts";
-import type { Follower, Lag } from "../model.ts";
+import type { Replicator, Lag } from "../model.ts";
 import { ActivityProbe } from "./activity.ts";
 import { ChangedKeys, type Gap } from "./changed-keys.ts";
 import { Mirror, type MirrorOptions } from "./mirror.ts";
 
 const HEALTH_CHECK_MS = 1000;
-/** The follower fails if the set of changed keys overflows in more than this number of consecutive scans. */
+/** The replicator fails if the set of changed keys overflows in more than this number of consecutive scans. */
 const MAX_OVERFLOWS = 3;
 
 /** The limits that the plan states. */
@@ -30,15 +30,15 @@ const GAP_TEXTS: Readonly<Record<Gap, string>> = {
 };
 
 export interface TrackingOptions extends MirrorOptions, Pick<ReaderOptions, "largeValueBytes"> {
-  /** Returns true if a new scan may delete the keys that the source lacks. Otherwise such a key stops the follower. */
+  /** Returns true if a new scan may delete the keys that the source lacks. Otherwise such a key stops the replicator. */
   mayPrune(): boolean;
   /** The memory for the names of changed keys. Beyond it, the whole source is read again. Default: 32 MiB. */
   readonly maxChangedBytes?: number;
 }
 
-export const followWithTracking = (options: TrackingOptions): Follower => new TrackingFollower(options);
+export const followWithTracking = (options: TrackingOptions): Replicator => new TrackingReplicator(options);
 
-class TrackingFollower implements Follower {
+class TrackingReplicator implements Replicator {
   readonly copied: Promise<void>;
   readonly failure: Promise<never>;
   readonly #changes: ChangedKeys;
@@ -63,7 +63,7 @@ class TrackingFollower implements Follower {
   constructor(private readonly options: TrackingOptions) {
     const { source, decoder, largeValueBytes, maxChangedBytes } = options;
     this.failure = new Promise((_, reject) => (this.#reject = reject));
-    this.failure.catch(() => {}); // the caller may close the follower without having awaited it
+    this.failure.catch(() => {}); // the caller may close the replicator without having awaited it
     this.#reader = new KeyReader(source, decoder, { largeValueBytes, toleratesChanges: true });
     this.#changes = new ChangedKeys(source, maxChangedBytes);
     this.#changes.onChange = () => this.#queueDrain();
@@ -193,7 +193,7 @@ class TrackingFollower implements Follower {
     return this.#lastTask;
   }
 
-  /** Fails the follower if `work` rejects. The result rejects with the follower's first error, and may be ignored. */
+  /** Fails the replicator if `work` rejects. The result rejects with the replicator's first error, and may be ignored. */
   #guarded(work: Promise<void>): Promise<void> {
     const result = work.catch((error: unknown) => {
       this.#reject(error);

@@ -25,7 +25,7 @@ import { asOperatorError } from "../../source/values.ts";
 const SAMPLE_MS = 1000;
 const POLL_MS = 5;
 const RETRY_MS = 100;
-/** A parsed command takes many times its size. A much smaller batch shows that the follower has caught up. */
+/** A parsed command takes many times its size. A much smaller batch shows that the replicator has caught up. */
 const BATCH_BYTES = 1 << 16;
 const MAX_REST_MS = 500;
 /** An idle source also sends PINGs and expirations, but they are applied within this time. */
@@ -39,7 +39,7 @@ interface Stream {
   readonly replId: string;
 }
 
-export class ShardFollower {
+export class ShardReplicator {
   readonly snapshot: ShardSnapshot;
   readonly #translator: Translator;
   readonly #applier: Applier;

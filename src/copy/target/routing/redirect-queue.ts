@@ -1,7 +1,7 @@
 // Keeps the order of a slot's requests through a redirect.
 //
 // When a node refuses a pipelined request with MOVED, ASK or TRYAGAIN, later requests of the slot are already on
-// their way. The slot then takes a detour: new requests wait until that node has answered everything. The refused
+// their way. New requests of the slot then wait in a queue until that node has answered everything. The refused
 // requests and the waiting requests are sent one at a time, until none is left and pipelining resumes. A refused
 // request had no effect, so nothing is applied twice. If the node has meanwhile applied a later request to one of the
 // same keys, the order is broken, and the copy stops.
@@ -27,20 +27,20 @@ const RETRY_MS = 20;
 /** The approximate memory of a queued request, in addition to its bytes. */
 const ENTRY_BYTES = 512;
 
-export interface DetourOwner extends Pick<LinkOwner, "addPending" | "wait"> {
+export interface RedirectQueueOwner extends Pick<LinkOwner, "addPending" | "wait"> {
   readonly masters: TargetMasters;
   /** The link of each slot's master. */
   readonly owners: TargetLink[];
   readonly timeoutMs: number;
 }
 
-export class Detour {
+export class RedirectQueue {
   readonly #refused: Request[] = [];
   readonly #refusedKeys = new Set<string>();
   /** Batches of one request each, and the callbacks of `settled`. */
   readonly #waiting: (Batch | (() => void))[] = [];
 
-  constructor(private readonly router: DetourOwner) {}
+  constructor(private readonly router: RedirectQueueOwner) {}
 
   /** Like `TargetLink.reserve`, for a request that waits. */
   reserve(size: number, tailBytes: number): Batch {

@@ -8,7 +8,7 @@ import { readDatabases } from "../source/live/databases.ts";
 import { readOptionalInfo } from "../../client/info.ts";
 import { createReadingLink } from "../source/live/link.ts";
 
-export interface Census {
+export interface KeyStats {
   /** The keys by database, including expired keys that the server has not deleted yet. */
   readonly keys: ReadonlyMap<number, number>;
   /** False if the user may not count the keys. */
@@ -30,7 +30,7 @@ interface Revision {
 
 const CHANGES = "rdb_changes_since_last_save";
 
-export async function takeCensus({ shards }: Deployment): Promise<Census> {
+export async function readKeyStats({ shards }: Deployment): Promise<KeyStats> {
   const parts = await Promise.all(
     shards.map(({ target }) =>
       withLink(createReadingLink(target), (link) =>
@@ -57,8 +57,8 @@ export async function takeCensus({ shards }: Deployment): Promise<Census> {
 
 /** Returns undefined if unknown. A snapshot, such as that of the import's own PSYNC, can hide writes. */
 export function hasChangedBetween(
-  { revision: first }: Census,
-  { revision: last }: Census,
+  { revision: first }: KeyStats,
+  { revision: last }: KeyStats,
 ): boolean | undefined {
   if (first === undefined || last === undefined) return undefined;
   if (last.changes.some((changes, i) => changes > first.changes[i]!)) return true;
@@ -66,7 +66,7 @@ export function hasChangedBetween(
 }
 
 /** Returns the keys of the databases that the selection does not skip. */
-export function totalKeys({ keys }: Census, selection = new Selection()): number {
+export function totalKeys({ keys }: KeyStats, selection = new Selection()): number {
   const selected = [...keys].filter(([database]) => selection.targetDatabase(database) !== undefined);
   return sum(selected.map(([, size]) => size));
 }
