@@ -200,7 +200,7 @@ async function estimateNeeds(
   };
 }
 
-/** Lists the keys if the keyStats does not show which databases have selected keys. */
+/** Lists the keys if the key counts do not show which databases have selected keys. */
 async function countSelected(
   masters: LiveMasters,
   keyStats: KeyStats,

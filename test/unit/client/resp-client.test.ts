@@ -1,5 +1,5 @@
 // Tests the outbound RESP client and its promise interface against a scripted server.
-import { ConnectionError } from "../../../src/client/errors.ts";
+import { ConnectionError, errorReplyOf, ignoreErrorReply } from "../../../src/client/errors.ts";
 import { expect, test } from "bun:test";
 import { CommandLink, withLinks } from "../../../src/client/command-link.ts";
 import {
@@ -126,4 +126,33 @@ test("a peer link sends the bytes of a masterauth that is not ASCII", async () =
   expect(await promise).toBe("authentication with masterauth failed: WRONGPASS no");
   expect(link.isClosed).toBe(true);
   expect(server.received).toBe("*2\r\n$4\r\nAUTH\r\n$5\r\ngr\xc3\xbcn\r\n");
+});
+
+test("a pipeline returns bytes and error values, and passes push messages on", async () => {
+  const replies = "$2\r\n\r\n\r\n>1\r\n+push\r\n-ERR a\x1b\r\n%1\r\n:1\r\n_\r\n";
+  const server = startScriptedServer(scope, () => replies);
+  const link = new CommandLink(server, 5000);
+  scope.defer(() => link.close());
+  const pushes: unknown[] = [];
+  link.onPush = (message) => pushes.push(message);
+  const [bytes, error, map] = await link.pipeline([["GET", "a"], ["X"], ["Y"]]);
+  expect([bytes, map, pushes]).toEqual([Uint8Array.of(13, 10), [1, null], [["push"]]]);
+  expect(() => link.checked("X", error)).toThrow(`${link.address} rejected X: ERR a\\x1b`);
+});
+
+test("a rejected login is an error reply to `opened`, but not to the requests that waited", async () => {
+  const server = startScriptedServer(scope, () => "-WRONGPASS no\r\n");
+  const link = new CommandLink({ ...server, password: "secret" }, 5000);
+  await expect(link.ask("INFO").catch(ignoreErrorReply)).rejects.toBeInstanceOf(ConnectionError);
+  expect(await link.opened.catch(errorReplyOf)).toBe("WRONGPASS no");
+});
+
+test("an error names the request, but not the argument of AUTH", async () => {
+  const link = new CommandLink(
+    startScriptedServer(scope, () => "-ERR no\r\n"),
+    5000,
+  );
+  scope.defer(() => link.close());
+  await expect(link.ask("CONFIG", "GET", "x")).rejects.toThrow("rejected CONFIG GET: ERR no");
+  await expect(link.ask("AUTH", "secret")).rejects.toThrow("rejected AUTH: ERR no");
 });
