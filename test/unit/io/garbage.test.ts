@@ -41,11 +41,20 @@ test("blocks that grow to over 12 MiB beyond the objects request a minor collect
   expect(requestTimes(() => ({ blockBytes: blockBytes + 1 }))).toEqual({ minor, full: [] });
 });
 
-test("Bun frees old objects after a request for a full collection", async () => {
+test.each([
+  ["auto", "1.4.5", "concurrent"],
+  ["auto", "1.4.6", "blocking"],
+  ["off", "1.4.5", "blocking"],
+])("with runtime tricks %s, Bun %s frees old objects in a %s collection", async (setting, version, kind) => {
   const program = `
+    Object.defineProperty(process.versions, "bun", { value: "${version}" });
+    const jsc = require("bun:jsc");
+    const { edenGC } = jsc;
+    let kind = "blocking";
+    jsc.edenGC = () => ((kind = "concurrent"), edenGC());
     const { bunHeap } = await import(${JSON.stringify(`${ROOT}src/io/memory/garbage.ts`)});
     const memory = new WebAssembly.Memory({ initial: 1000 });
-    const registry = new FinalizationRegistry(() => process.exit(0));
+    const registry = new FinalizationRegistry(() => (console.log(kind), process.exit(0)));
     // Bun runs a full collection after the main module, so the objects are created later.
     setTimeout(() => {
       const objects = Array.from({ length: 1000 }, () => ({}));
@@ -55,6 +64,13 @@ test("Bun frees old objects after a request for a full collection", async () => 
       setInterval(() => memory && registry && bunHeap.requestFullCollection(bunHeap.usage()), 100);
     }, 10);`;
   // Without these variables, the runtime's timers would start a full collection eventually.
-  const env = { BUN_GC_TIMER_DISABLE: "1", BUN_JSC_percentCPUPerMBForFullTimer: "0" };
-  expect(await run([process.execPath, "-e", program], { env })).toMatchObject({ code: 0, output: "" });
+  const env = {
+    SLOTMESH_RUNTIME_TRICKS: setting,
+    BUN_GC_TIMER_DISABLE: "1",
+    BUN_JSC_percentCPUPerMBForFullTimer: "0",
+  };
+  expect(await run([process.execPath, "-e", program], { env })).toMatchObject({
+    code: 0,
+    output: `${kind}\n`,
+  });
 });
