@@ -50,6 +50,11 @@ export default {
     forbid("page-runs-in-browser", { pathNot: "^src/http/page/" }, { path: "^src/http/page/" }),
     // $1 is the importer's folder.
     forbid("cycle-across-folders", { path: "^(src.*)/[^/]+$" }, { circular: true, pathNot: "^$1/[^/]+$" }),
+    forbid(
+      "import-cycle",
+      { path: "^src/(admin|cli|client|copy|embed|launch|monitor)/" },
+      { circular: true },
+    ),
     forbid("unresolved-import", {}, { couldNotResolve: true, path: "^\\." }),
   ],
   options: { parser: "swc", doNotFollow: { path: "^(node_modules|build)/" }, skipAnalysisNotInRules: true },

@@ -1,14 +1,14 @@
 // Manual failovers, in a cluster (`slotmesh failover`) and in a Sentinel set.
 import type { CommandLink } from "../client/command-link.ts";
+import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
 import { pollUntil } from "../io/time/polling.ts";
 import type { Info } from "../resp/info-fields.ts";
-import { count } from "./counts.ts";
-import type { Dialogue } from "./dialogue.ts";
+import { count } from "./text/numbers.ts";
+import type { OperatorUi } from "./operator-ui.ts";
 import type { Health, Problem } from "./health/health.ts";
 import { measureHealth } from "./health/measure.ts";
-import { findNode, ignoreErrorReply, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
+import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
-import { OperatorError } from "./operator-error.ts";
 import { healthInfoOf } from "./placement/sync.ts";
 import { requireTypesOf } from "./type-support.ts";
 
@@ -30,7 +30,7 @@ export async function promote(replica: Pick<CommandLink, "text">): Promise<boole
 export async function failover(
   cluster: LiveCluster,
   options: { readonly node: string },
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
   const nodes = (await cluster.untilAgreed()).nodes;
   const nameOf = namesOf(nodes);
@@ -54,16 +54,16 @@ export async function failover(
     `${masterName} becomes a replica of ${name}`,
     ...(problem === undefined || isIndexing ? [] : [`Warning: ${name} ${problem.text}.`]),
   ];
-  if (!(await dialogue.confirm(plan.join("\n"), `Promote ${name}?`))) return;
+  if (!(await ui.confirm(plan.join("\n"), `Promote ${name}?`))) return;
   while ((await readProblem())?.kind === "indexing") await cluster.pause(INDEX_POLL_INTERVAL_MS);
-  dialogue.interruptMessage = interruptMessage;
+  ui.interruptMessage = interruptMessage;
   if (!(await promote(await cluster.connectTo(replica)))) {
     const cause = problem === undefined || isIndexing ? `see the log of ${name}` : `${name} ${problem.text}`;
     throw new OperatorError(`${name} was not promoted, and ${masterName} is still the master: ${cause}`);
   }
   if ((await findNode((await cluster.untilAgreed()).nodes, replica.id)).masterId !== undefined)
     throw new OperatorError(`${name} was promoted, but is a replica again: see its log`);
-  dialogue.printLine(`${name} was promoted to master.`);
+  ui.printLine(`${name} was promoted to master.`);
 }
 
 function masterToReplace(replica: NodeLine, nodes: readonly NodeLine[]): NodeLine {
@@ -90,7 +90,7 @@ function masterToReplace(replica: NodeLine, nodes: readonly NodeLine[]): NodeLin
 export async function sentinelFailover(
   sentinel: CommandLink,
   masterName: string,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
   const masterAddress = async (): Promise<string> =>
     [await sentinel.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", masterName)].flat().join(":");
@@ -99,12 +99,12 @@ export async function sentinelFailover(
     `A sentinel promotes the best replica of ${masterName}`,
     `${old} becomes a replica, and loses the writes that it accepts in the meantime`,
   ];
-  if (!(await dialogue.confirm(plan.join("\n"), `Fail over ${masterName}?`))) return;
-  dialogue.interruptMessage = interruptMessage;
+  if (!(await ui.confirm(plan.join("\n"), `Fail over ${masterName}?`))) return;
+  ui.interruptMessage = interruptMessage;
   await sentinel.ask("SENTINEL", "FAILOVER", masterName);
   if (!(await pollUntil(async () => (await masterAddress()) !== old, SENTINEL_WAIT)))
     throw new OperatorError(
       `no replica has been promoted yet: see the log of sentinel ${sentinel.target.port}`,
     );
-  dialogue.printLine(`${await masterAddress()} was promoted to master.`);
+  ui.printLine(`${await masterAddress()} was promoted to master.`);
 }

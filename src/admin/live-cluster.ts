@@ -5,7 +5,7 @@ import { CLUSTER_DISABLED } from "../resp/errors.ts";
 import { retryWhile } from "../io/time/polling.ts";
 import { addressText } from "../client/address.ts";
 import { identify } from "../client/identify.ts";
-import { isErrorReply, isRefused } from "../client/errors.ts";
+import { isErrorReply, isRefused, OperatorError } from "../client/errors.ts";
 import { resolveHost } from "../io/dns.ts";
 import { monotonicMs, nowMs, pause } from "../io/clock.ts";
 import type { Part } from "../resp/encode.ts";
@@ -13,9 +13,8 @@ import type { ReplyValue } from "../resp/reply-reader.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
 import { isUnjoined, type NodeLine, type NodeView, signatureOf, viewOf } from "./node-view.ts";
-import { OperatorError } from "./operator-error.ts";
-import { withHint } from "./connection-hints.ts";
-import { redisCliFor } from "./redis-cli.ts";
+import { withHint } from "./text/connection-hints.ts";
+import { redisCliFor } from "./text/redis-cli.ts";
 
 const CONNECT_TIMEOUT_MS = 5000;
 /** Default request timeout. A node that takes longer is considered stalled. */
@@ -24,8 +23,6 @@ const REPLY_TIMEOUT_MS = 30_000;
 const AGREEMENT_TIMEOUT_MS = 30_000;
 const ASK_ONCE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 50;
-
-export { errorReplyOf, ignoreErrorReply, ignoreNodeFailure, NodeReplyError } from "../client/errors.ts";
 
 export const isLoadingError = (error: unknown): boolean => isErrorReply(error, "LOADING ");
 

@@ -2,10 +2,10 @@
 // and compares views.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Address } from "../client/address.ts";
+import { OperatorError } from "../client/errors.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { printableLine } from "../resp/printable.ts";
-import { OperatorError } from "./operator-error.ts";
 
 export const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
@@ -96,6 +96,16 @@ export function parseRange(text: string): SlotRange {
 
 export function countSlots(ranges: readonly SlotRange[]): number {
   return ranges.reduce((sum, { start, end }) => sum + end - start + 1, 0);
+}
+
+const MAX_RANGES_SHOWN = 6;
+
+/** Formats slot ranges as `4096-5460 7000`. A long list is truncated. */
+export function rangesText(ranges: readonly SlotRange[], separator = " "): string {
+  const shown = ranges.slice(0, MAX_RANGES_SHOWN).map(rangeText).join(separator);
+  return ranges.length > MAX_RANGES_SHOWN
+    ? `${shown} and ${ranges.length - MAX_RANGES_SHOWN} more ranges`
+    : shown;
 }
 
 /**

@@ -3,7 +3,7 @@
 import { readClusterInfo } from "../client/info.ts";
 import { reasonOf } from "../io/reason.ts";
 import { type Info, isClusterOk, keyCountsIn, numberIn } from "../resp/info-fields.ts";
-import { sum } from "./counts.ts";
+import { sum } from "./text/numbers.ts";
 import { type Health, refusesWrites } from "./health/health.ts";
 import { measureHealth, readHealthInfo } from "./health/measure.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";

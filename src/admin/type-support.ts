@@ -1,10 +1,10 @@
 // Finds out which module types a server stores, and which it cannot store.
+import { errorReplyOf, ignoreErrorReply, OperatorError } from "../client/errors.ts";
 import { readInfo } from "../client/info.ts";
 import { type ModuleType, MODULE_TYPES, modulesText, typesText } from "../rdb/module-types.ts";
 import { TYPES_IN_USE_FIELD } from "../replication/rdb-support.ts";
 import type { CommandLink } from "../client/command-link.ts";
-import { errorReplyOf, ignoreErrorReply, type LiveNode } from "./live-cluster.ts";
-import { OperatorError } from "./operator-error.ts";
+import type { LiveNode } from "./live-cluster.ts";
 
 /** Returns the types of which a server has values. Only slotmesh reports them, in INFO replication. */
 export function typesInUse(info: ReadonlyMap<string, string> | undefined): ModuleType[] {

@@ -1,6 +1,6 @@
 // Implements `slotmesh check-config`: validates a configuration without starting anything, and reports all
 // errors at once, each with its location.
-import { columns } from "../admin/table.ts";
+import { columns } from "../admin/text/table.ts";
 import { commandTable } from "../commands/families.ts";
 import {
   absolute,

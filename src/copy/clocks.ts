@@ -1,8 +1,8 @@
 // Compares the clocks of servers. An expiry time is absolute, so it means another remaining time on another clock.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { duration } from "../admin/text/numbers.ts";
 import { nowMs } from "../io/clock.ts";
 import { slotOf } from "../client/slots.ts";
-import { duration } from "../admin/reshard/texts.ts";
 import type { ClockOffset, Deployment, CopiedShard } from "./deployment.ts";
 import { readOptionalInfo } from "../client/info.ts";
 import { createReadingLink } from "./source/live/link.ts";

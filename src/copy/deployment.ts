@@ -1,4 +1,5 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
+import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
 import { slotOf } from "../client/slots.ts";
 import { pollUntil } from "../io/time/polling.ts";
 import { identify } from "../client/identify.ts";
@@ -16,11 +17,10 @@ import {
 } from "../cluster/bus/slot-bitmap.ts";
 import { type Info, isClusterOk, numberedIn, type Product, releaseIn } from "../resp/info-fields.ts";
 import { printableLine } from "../resp/printable.ts";
-import { withHint } from "../admin/connection-hints.ts";
-import { count } from "../admin/counts.ts";
-import { ignoreErrorReply, isAlive, LiveCluster } from "../admin/live-cluster.ts";
+import { withHint } from "../admin/text/connection-hints.ts";
+import { count } from "../admin/text/numbers.ts";
+import { isAlive, LiveCluster } from "../admin/live-cluster.ts";
 import { ALL_SLOTS, countSlots as countRanges, type NodeLine, viewOf } from "../admin/node-view.ts";
-import { OperatorError } from "../admin/operator-error.ts";
 
 /** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
 const AGREEMENT_TIMEOUT_MS = 10_000;

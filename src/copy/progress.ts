@@ -1,8 +1,7 @@
 // Shows the progress of a copy, with its rates and the remaining time.
 import { every, monotonicMs } from "../io/clock.ts";
-import { count, grouped } from "../admin/counts.ts";
-import type { Dialogue, Progress } from "../admin/dialogue.ts";
-import { duration, sizeText } from "../admin/reshard/texts.ts";
+import { count, duration, grouped, sizeText } from "../admin/text/numbers.ts";
+import type { OperatorUi, Progress } from "../admin/operator-ui.ts";
 
 const REFRESH_MS = 250;
 /** The remaining time follows from the advance in this period, because a large key changes the pace. */
@@ -89,7 +88,7 @@ export class ProgressEstimator {
  * @param activity such as "restoring"
  */
 export async function withProgress<T>(
-  dialogue: Pick<Dialogue, "showProgress">,
+  ui: Pick<OperatorUi, "showProgress">,
   activity: string,
   position: () => Position,
   work: () => Promise<T>,
@@ -97,7 +96,7 @@ export async function withProgress<T>(
   const startedAtMs = monotonicMs();
   const estimator = new ProgressEstimator(activity);
   const timer = every(REFRESH_MS, () =>
-    dialogue.showProgress(estimator.next(position(), monotonicMs() - startedAtMs)),
+    ui.showProgress(estimator.next(position(), monotonicMs() - startedAtMs)),
   );
   try {
     return await work();

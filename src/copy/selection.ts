@@ -1,9 +1,9 @@
 // Decides which keys of a source are copied or compared, and the target database of each key.
+import { OperatorError } from "../client/errors.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { Glob } from "../resp/glob.ts";
 import { keyText } from "../rdb/errors.ts";
-import { addCount, count } from "../admin/counts.ts";
-import { OperatorError } from "../admin/operator-error.ts";
+import { addCount, count } from "../admin/text/numbers.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
 import { type Omission, Omissions } from "./omissions.ts";
 import { isMarkerKey } from "./target/marker.ts";

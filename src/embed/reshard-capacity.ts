@@ -1,8 +1,8 @@
 // Applies the capacity check of the resharding commands to `cluster.reshard()`.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { LiveCluster } from "../admin/live-cluster.ts";
-import { OperatorError } from "../admin/operator-error.ts";
 import { Capacity, CapacityError } from "../admin/reshard/memory/capacity.ts";
+import { OperatorError } from "../client/errors.ts";
 import { MemorySum } from "../server/base/memory-sum.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 

@@ -1,9 +1,9 @@
 // The dashboard's HTTP server. It serves the page, a stream of events and the page's calls, on loopback only.
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { OperatorError } from "../client/errors.ts";
 import { Monitor } from "../monitor/monitor.ts";
 import type { MonitorTarget } from "../monitor/source.ts";
-import { OperatorError } from "../admin/operator-error.ts";
 import { randomHex } from "../io/random.ts";
 import { reasonOf } from "../io/reason.ts";
 import { builtin } from "../io/runtime.ts";

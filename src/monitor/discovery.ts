@@ -4,10 +4,9 @@ import { readClusterInfo, readInfo } from "../client/info.ts";
 import { addressText } from "../client/address.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";
-import { NodeReplyError, shortReasonOf } from "../client/errors.ts";
-import { connectionHint } from "../admin/connection-hints.ts";
+import { NodeReplyError, OperatorError, shortReasonOf } from "../client/errors.ts";
+import { connectionHint } from "../admin/text/connection-hints.ts";
 import { viewOf } from "../admin/node-view.ts";
-import { OperatorError } from "../admin/operator-error.ts";
 import { listInstances } from "../admin/sentinel-queries.ts";
 import type { MonitorTarget } from "./source.ts";
 

@@ -2,7 +2,7 @@
 import { readInfo, type Requester } from "../client/info.ts";
 import { processMs } from "../io/clock.ts";
 import { attributesIn, type Info, keyCountsIn, numberIn } from "../resp/info-fields.ts";
-import { sum } from "../admin/counts.ts";
+import { sum } from "../admin/text/numbers.ts";
 import type { NodeMetrics } from "./model.ts";
 
 const SECTIONS = ["clients", "memory", "replication", "keyspace", "commandstats"] as const;

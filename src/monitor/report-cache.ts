@@ -1,10 +1,10 @@
 // Keeps a recent report about a monitored cluster or server, for the dashboard. All pages share one survey, and a
 // survey starts only when a page asks for the report.
+import { OperatorError } from "../client/errors.ts";
 import { processMs } from "../io/clock.ts";
 import { ignoreStandalone, isLoadingError, LiveCluster } from "../admin/live-cluster.ts";
 import type { ConnectableNode, Monitor } from "./monitor.ts";
 import { isHealthy, servesKeys } from "./snapshot.ts";
-import { OperatorError } from "../admin/operator-error.ts";
 import { diagnose } from "../admin/doctor/diagnosis.ts";
 import type { FindingId, Report } from "../admin/doctor/model.ts";
 import { TIMEOUT_MS } from "../admin/doctor/node-reader.ts";

@@ -5,7 +5,7 @@ import type { CommandLink } from "../client/command-link.ts";
 import { slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { pause, processMs, Sequence } from "../io/clock.ts";
 import { shortReasonOf } from "../client/errors.ts";
-import { count } from "../admin/counts.ts";
+import { count } from "../admin/text/numbers.ts";
 import { countKeys, readSlotMetric, SLOT_STATS_DIRECTIVE, type SlotReading } from "../admin/slot-stats.ts";
 import type { SlotValues } from "./model.ts";
 import type { ConnectableNode, Monitor } from "./monitor.ts";

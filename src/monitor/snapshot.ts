@@ -1,6 +1,6 @@
 // Combines a topology with the nodes' metrics into a snapshot, and sums a snapshot into a point of the charts.
+import { byNumber } from "../admin/text/numbers.ts";
 import { addressText } from "../client/address.ts";
-import { byNumber } from "../admin/reshard/texts.ts";
 import type { NodeMetrics, NodeState, Point, Reading, Snapshot } from "./model.ts";
 import { lagBetween } from "./node-metrics.ts";
 import type { ProbeResult } from "./probe.ts";

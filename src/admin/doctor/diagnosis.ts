@@ -1,7 +1,7 @@
 // Runs all checks on a survey. The checks are pure functions.
 import { printableLine } from "../../resp/printable.ts";
+import { byNumber } from "../text/numbers.ts";
 import { groupBy } from "../placement/model.ts";
-import { byNumber } from "../reshard/texts.ts";
 import { checkCapacity } from "./checks/capacity.ts";
 import { checkCoverage } from "./checks/coverage.ts";
 import { checkDrift } from "./checks/drift.ts";

@@ -1,11 +1,10 @@
 // Reads the state of the nodes that are about to form a cluster, and sends them the planned requests.
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { shortReasonOf } from "../../client/errors.ts";
+import { OperatorError, shortReasonOf } from "../../client/errors.ts";
 import type { Part } from "../../resp/encode.ts";
 import { type Info, infoFields, keyCountsIn } from "../../resp/info-fields.ts";
 import { type NodeView, parseView } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import type { Candidate, Request } from "./plan.ts";
 
 /** Returns the reply as text. Rejects with an OperatorError that names the node. */

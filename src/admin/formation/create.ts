@@ -1,4 +1,5 @@
 // Implements `slotmesh create`: forms a cluster from running, empty nodes of slotmesh, Redis or Valkey.
+import { OperatorError } from "../../client/errors.ts";
 import { rangeText } from "../../cluster/bus/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
@@ -6,9 +7,8 @@ import { resolveHost } from "../../io/dns.ts";
 import { pollUntilMet } from "../../io/time/polling.ts";
 import { isClusterOk } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
-import { count } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
-import { OperatorError } from "../operator-error.ts";
+import { count } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { findViolations } from "../placement/violations.ts";
 import { infoAt, readCandidates, sendAll } from "./candidates.ts";
@@ -25,7 +25,7 @@ export interface CreateOptions {
   readonly replicas: number;
 }
 
-export async function createCluster(ask: Ask, options: CreateOptions, dialogue: Dialogue): Promise<void> {
+export async function createCluster(ask: Ask, options: CreateOptions, ui: OperatorUi): Promise<void> {
   const addresses = await Promise.all(options.nodes.map(resolved));
   const candidates = await readCandidates(ask, addresses);
   const shards = planShards(candidates, options.replicas);
@@ -34,14 +34,14 @@ export async function createCluster(ask: Ask, options: CreateOptions, dialogue: 
       `a master with ${count(options.replicas, "replica")} needs ${options.replicas + 1} nodes: name more nodes, or lower --replicas`,
     );
   const first = nextStage(candidates, shards);
-  if (first.kind === "done") return dialogue.printLine("The nodes already form this cluster.");
+  if (first.kind === "done") return ui.printLine("The nodes already form this cluster.");
   if (first.kind === "conflict")
     throw new OperatorError(`${first.reason}: check the address, or start a new node in an empty directory`);
-  if (!(await dialogue.confirm(planText(candidates, shards), "Create this cluster?"))) return;
-  dialogue.interruptMessage = () => `Interrupted. ${RESUME}`;
+  if (!(await ui.confirm(planText(candidates, shards), "Create this cluster?"))) return;
+  ui.interruptMessage = () => `Interrupted. ${RESUME}`;
   const timeoutError = (reason: string): Error => new OperatorError(`${reason}. ${RESUME}`);
   await pollUntilMet(() => advance(ask, addresses, options.replicas), FORMATION_WAIT, timeoutError);
-  dialogue.printLine(`The cluster serves all slots with ${count(shards.length, "master")}.`);
+  ui.printLine(`The cluster serves all slots with ${count(shards.length, "master")}.`);
 }
 
 async function resolved({ host, port }: Address): Promise<Address> {

@@ -1,11 +1,11 @@
 // Measures the health of a running node. No answer is remembered.
 import type { Address } from "../../client/address.ts";
+import { errorReplyOf } from "../../client/errors.ts";
 import { readInfo, type Requester } from "../../client/info.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import { pause, processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Info } from "../../resp/info-fields.ts";
-import { errorReplyOf } from "../live-cluster.ts";
 import { type Health, healthOf, isInSync, STOPPED_BY_SAVE } from "./health.ts";
 
 /** A replica lags if it needs longer than this to reach the offset that its master had. */

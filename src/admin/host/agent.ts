@@ -6,7 +6,7 @@ import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
 import { idOf, type NodeReport } from "../node-view.ts";
-import { handOverFailing } from "./handover.ts";
+import { failOverUnhealthy } from "./planned-failover.ts";
 import { addressesOf, type HostLog, type HostSettings, type RecordStore } from "./host.ts";
 import { Membership } from "./membership.ts";
 import { checkNode, type NodeCheck } from "./node-check.ts";
@@ -121,7 +121,7 @@ export class HostAgent {
     if (failing.length === 0 || this.#isStopped) return;
     onChange();
     this.#schedule.isDue = true; // the masters return when the disk works again
-    await handOverFailing(pool, settings, failing, log);
+    await failOverUnhealthy(pool, settings, failing, log);
   }
 
   async #step(): Promise<void> {

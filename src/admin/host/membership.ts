@@ -8,7 +8,7 @@ import { sendAll } from "../formation/candidates.ts";
 import { coversAllSlots } from "../formation/plan.ts";
 import { idOf, isUnreachable, knows, type NodeLine, type NodeReport, type NodeView } from "../node-view.ts";
 import { canAnnounce, meetingOf, planAddressRepair } from "./addresses.ts";
-import { advanceFounding, initialReplicas, MEETING } from "./founding.ts";
+import { advanceFormation, initialReplicas, MEETING } from "./formation.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
 import { findPredecessors, findUnlistedLostHost, planForgetting } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
@@ -51,7 +51,7 @@ export class Membership {
     await this.#announceOwnName(found);
     if (!record.current.hasSeenCluster) {
       if (!hasCluster(found))
-        return waiting(await advanceFounding({ ...this.parts, ask: network.ask }, found, state.current));
+        return waiting(await advanceFormation({ ...this.parts, ask: network.ask }, found, state.current));
       record.update({ hasSeenCluster: true, replicas: replicasOfCluster(settings, found) });
     }
     this.#findRemoved(found);

@@ -5,8 +5,8 @@ import { type Ask, LinkPool } from "../../client/link-pool.ts";
 import { randomFraction } from "../../io/random.ts";
 import { numberIn } from "../../resp/info-fields.ts";
 import { OPERATION_CHANNEL, OPERATIONS_FIELD } from "../../resp/operation-channel.ts";
-import { sum } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
+import { sum } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { infoAt } from "../formation/candidates.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, viewOf } from "../node-view.ts";
@@ -26,7 +26,7 @@ export async function countOperations(ask: Ask, nodes: readonly Address[]): Prom
 /** Waits until no other operation runs, and then runs `work`. A cluster without hosts has no lock. */
 export async function exclusively(
   cluster: LiveCluster,
-  dialogue: Dialogue,
+  ui: OperatorUi,
   work: () => Promise<void>,
 ): Promise<void> {
   const { target } = cluster.entry;
@@ -38,7 +38,7 @@ export async function exclusively(
     try {
       const rival = await findRival(cluster, queries.ask, announcement.ask).finally(() => queries.close());
       if (rival === undefined) return await work();
-      if (rival !== printed) dialogue.printLine(`waiting for ${(printed = rival)}`);
+      if (rival !== printed) ui.printLine(`waiting for ${(printed = rival)}`);
     } finally {
       announcement.close();
     }

@@ -1,14 +1,14 @@
 // Runs a placement repair on behalf of a host. A joining host also turns its spare nodes into new shards, and
 // gives those their share of the slots.
 import type { Address } from "../../client/address.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { Ask } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { pause } from "../../io/clock.ts";
 import { randomFraction } from "../../io/random.ts";
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, type NodeView } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import { repairPlacement } from "../placement/repair.ts";
 import { giveShareOfSlots } from "../placement/new-masters.ts";
 import type { HostLog, RecordStore } from "./host.ts";
@@ -73,15 +73,15 @@ export class HostRepair {
       if (state.current.activity === "stop" || (await this.#isAny(others, "stop")))
         throw new OperatorError("a host is stopping");
     };
-    const dialogue = logDialogue(log);
+    const ui = logUi(log);
     const { replicas } = state.current;
-    const emptyMasters = await repairPlacement(cluster, { replicas, addShards, beforeStep }, dialogue);
+    const emptyMasters = await repairPlacement(cluster, { replicas, addShards, beforeStep }, ui);
     if (!addShards) return;
     const newMasterIds = [...new Set([...(record.current.newMasterIds ?? []), ...emptyMasters])];
     if (newMasterIds.length === 0) return;
     record.update({ newMasterIds });
-    await giveShareOfSlots(cluster, newMasterIds, dialogue, beforeStep);
-    await repairPlacement(cluster, { replicas, beforeStep }, dialogue); // only a master with slots can fail over
+    await giveShareOfSlots(cluster, newMasterIds, ui, beforeStep);
+    await repairPlacement(cluster, { replicas, beforeStep }, ui); // only a master with slots can fail over
   }
 
   #isOwn({ host }: Address, { ip, port }: { ip: string; port: number }): boolean {
@@ -98,7 +98,7 @@ export class HostRepair {
 }
 
 /** Confirms every plan, and writes it to the log. */
-function logDialogue(log: HostLog): Dialogue {
+function logUi(log: HostLog): OperatorUi {
   const printLine = (text: string): void => text.split("\n").forEach((line) => log.notice(line));
   return {
     interruptMessage: undefined,

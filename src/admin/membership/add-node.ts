@@ -2,6 +2,7 @@
 // slots or as a replica. If the node is already a member, for example after an interrupted run, only the
 // remaining steps are performed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
 import { otherDatabasesText } from "../../cluster/solo.ts";
 import { resolveHost } from "../../io/dns.ts";
@@ -9,7 +10,6 @@ import { pollUntil } from "../../io/time/polling.ts";
 import { copyFunctions } from "../functions.ts";
 import { healthOf, isInSync } from "../health/health.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import {
   findNode,
   isAlive,
@@ -18,7 +18,7 @@ import {
   namesOf,
   parseAddress,
 } from "../live-cluster.ts";
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import type { Options } from "../reshard/operation.ts";
 import { Capacity } from "../reshard/memory/capacity.ts";
 import { makePlan } from "../reshard/planning.ts";
@@ -35,11 +35,11 @@ import { printableLine } from "../../resp/printable.ts";
 
 const POLL_INTERVAL_MS = 50;
 
-export async function addNode(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
+export async function addNode(cluster: LiveCluster, options: Options, ui: OperatorUi): Promise<void> {
   const { replicaOf } = options;
   const entry = cluster.entry.target;
   const node = await openNewNode({ ...entry, ...parseAddress(options.node, entry.host) });
-  const before = await surveyCluster(cluster, dialogue);
+  const before = await surveyCluster(cluster, ui);
   const isNew = !before.nodes.some(({ id }) => id === node.id);
   if (isNew) await requireEmpty(node);
   if (cluster.isAlone) await requireOnlyDatabaseZero(cluster.entry);
@@ -69,10 +69,10 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
       ...(await capacity.checkReplica(node, survey.nameOf(node.id), master)),
       ...warningsFor({ masterId: master }),
     ];
-    if (!(await dialogue.confirm([...users.plan, plan, ...warnings].join("\n"), "Add it?"))) return;
-    await users.run(dialogue);
-    if (isNew) await meet(cluster, before, node, dialogue);
-    await replicate(node, master, survey, dialogue);
+    if (!(await ui.confirm([...users.plan, plan, ...warnings].join("\n"), "Add it?"))) return;
+    await users.run(ui);
+    if (isNew) await meet(cluster, before, node, ui);
+    await replicate(node, master, survey, ui);
     // Redis does not broadcast its new role, and a master ignores the failover request of an unknown replica.
     await cluster.untilAgreed();
     return;
@@ -80,18 +80,18 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   if (line.masterId !== undefined)
     throw new OperatorError(`${node.address} is already a replica of ${survey.nameOf(line.masterId)}`);
   const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
-  const slotPlan = await makePlan(cluster, survey, masters, options, dialogue);
-  const moves = new SlotMoves(cluster, survey, masters, dialogue, slotPlan);
+  const slotPlan = await makePlan(cluster, survey, masters, options, ui);
+  const moves = new SlotMoves(cluster, survey, masters, ui, slotPlan);
   await moves.check();
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
   if (!isNew && moves.isEmpty)
-    return dialogue.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
+    return ui.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
   const plan = [...users.plan, moves.text, ...warningsFor({ hasSlots: true })];
-  if (!(await dialogue.confirm(plan.join("\n"), question))) return;
-  await users.run(dialogue);
+  if (!(await ui.confirm(plan.join("\n"), question))) return;
+  await users.run(ui);
   if (isNew) {
-    await copyFunctions(cluster.entry, node, (why) => dialogue.printLine(why));
-    await meet(cluster, before, node, dialogue);
+    await copyFunctions(cluster.entry, node, (why) => ui.printLine(why));
+    await meet(cluster, before, node, ui);
   }
   await moves.run();
 }
@@ -156,9 +156,9 @@ async function meet(
   cluster: LiveCluster,
   { nodes }: SlotSurvey,
   node: LiveNode,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
-  dialogue.interruptMessage = () =>
+  ui.interruptMessage = () =>
     `Interrupted: ${node.address} may have joined the cluster. Run the same command again to resume.`;
   const { entry, isAlone } = cluster;
   if (isAlone) await entry.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT_COUNT - 1);
@@ -174,17 +174,17 @@ async function meet(
   const isKnown = ({ nodes: seen }: NodeView): boolean =>
     seen.some(({ id }) => id === node.id) && seen.filter(isAlive).every(({ connected }) => connected);
   await cluster.untilAgreed({ isSatisfied: isKnown });
-  dialogue.printLine(`${node.address} has joined, and every other node knows it.`);
+  ui.printLine(`${node.address} has joined, and every other node knows it.`);
 }
 
 async function replicate(
   node: LiveNode,
   master: string,
   { nameOf }: SlotSurvey,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
   await node.ask("CLUSTER", "REPLICATE", master);
-  dialogue.interruptMessage = () =>
+  ui.interruptMessage = () =>
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
   const hasSynced = async (): Promise<boolean> => {
     const info = await readInfo(node, "replication");
@@ -195,5 +195,5 @@ async function replicate(
     );
   };
   await pollUntil(hasSynced, { intervalMs: POLL_INTERVAL_MS });
-  dialogue.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
+  ui.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
 }

@@ -1,12 +1,12 @@
 // Implements `slotmesh drain HOST`: empties the shards that the remaining nodes cannot sustain, replaces the host's
 // masters and replicas, and removes its nodes. Each phase is planned from the cluster's state, so a second run
 // finishes an interrupted one.
+import { OperatorError } from "../../client/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
-import { count } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
+import { count } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { isAlive, type LiveCluster, namesOf } from "../live-cluster.ts";
 import { countSlots, type NodeLine } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import { forgetNodes } from "../placement/forget.ts";
 import { Repair, type RepairOptions } from "../placement/repair.ts";
 import { withoutReplicaMigration } from "../placement/replica-migration.ts";
@@ -18,8 +18,7 @@ import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
 import { requireNoOpenSlots, type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { missingReplicas } from "../reshard/transfer/obstacles.ts";
-import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
-import { rejoinWarnings } from "./rejoining.ts";
+import { areEmptied, planEmptying, rejoinWarnings, requireAllAlive } from "./emptying.ts";
 
 /**
  * Returns the nodes that have `text` as their IP address or announced hostname, or undefined if `text` has the form
@@ -43,7 +42,7 @@ export async function drainHost(
   survey: SlotSurvey,
   lines: readonly NodeLine[],
   options: Options,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
   const { node: host, allowEviction } = options;
   const leaving = new Set(lines.map(({ id }) => id));
@@ -58,7 +57,7 @@ export async function drainHost(
   // An interrupted migration is finished first, unless it would add a shard that the plan does not count.
   if (survey.unfinished.some(({ target }) => slotCounts.get(target) === 0)) requireNoOpenSlots(survey);
   const excluded = dissolved.length === 0 ? [] : await findRefusingMasters(cluster, serving, dissolved);
-  const { moves, slotMoves } = await planEmptying(cluster, serving, dissolved, options, dialogue, excluded);
+  const { moves, slotMoves } = await planEmptying(cluster, serving, dissolved, options, ui, excluded);
   const repairOptions: RepairOptions = { replicas, leaving, removeEmptyShards: true, allowEviction };
   const emptied = Array.from(nodes, (node) =>
     dissolved.includes(node.id) ? { ...node, hasSlots: false } : node,
@@ -82,23 +81,23 @@ export async function drainHost(
   ];
   const removal = `the ${count(lines.length, "node")} of ${host}`;
   const question = moves.isEmpty ? `Remove ${removal}?` : `Move ${moves.size} and remove ${removal}?`;
-  if (!(await dialogue.confirm(plan.join("\n"), question))) return;
+  if (!(await ui.confirm(plan.join("\n"), question))) return;
 
   for (const line of staying.filter(isAlive))
     await requireCommand(await cluster.connectTo(line), "FORGET", "none");
   const inDissolved = survey.nodes.filter(
     (line) => isAlive(line) && dissolved.includes(line.masterId ?? line.id),
   );
-  await withoutReplicaMigration(cluster, inDissolved, dialogue, async () => {
+  await withoutReplicaMigration(cluster, inDissolved, ui, async () => {
     await moves.run();
     await cluster.untilAgreed({ isSatisfied: (view) => areEmptied(view, dissolved) });
-    const now = await surveyCluster(cluster, dialogue);
-    await new Repair(cluster, now, await readPlacement(cluster, now.nodes), repairOptions).run(dialogue);
+    const now = await surveyCluster(cluster, ui);
+    await new Repair(cluster, now, await readPlacement(cluster, now.nodes), repairOptions).run(ui);
   });
   await untilStayingInSync(cluster, leaving);
-  dialogue.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
+  ui.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
   await forgetNodes(cluster, leaving);
-  dialogue.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
+  ui.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
 }
 
 /**

@@ -2,7 +2,7 @@
 // CLUSTER FORGET, so that the node can be stopped. The drained node keeps its own view of the cluster. As
 // long as it runs, it can therefore still redirect clients that have outdated slot maps. drain-host.ts handles
 // a whole host.
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { findNode, isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import { placeReplicas } from "../placement/fewest.ts";
@@ -16,21 +16,20 @@ import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
 import { surveyCluster } from "../reshard/survey.ts";
 import { drainHost, findHost } from "./drain-host.ts";
-import { areEmptied, planEmptying, requireAllAlive } from "./emptying.ts";
-import { rejoinWarnings } from "./rejoining.ts";
+import { areEmptied, planEmptying, rejoinWarnings, requireAllAlive } from "./emptying.ts";
 
-export async function drain(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
-  const survey = await surveyCluster(cluster, dialogue);
+export async function drain(cluster: LiveCluster, options: Options, ui: OperatorUi): Promise<void> {
+  const survey = await surveyCluster(cluster, ui);
   const { nodes, nameOf } = survey;
   const host = findHost(nodes, options.node);
-  if (host !== undefined) return await drainHost(cluster, survey, host, options, dialogue);
+  if (host !== undefined) return await drainHost(cluster, survey, host, options, ui);
   const line = await findNode(nodes, options.node);
   const name = nameOf(line.id);
   const others = nodes.filter((each) => each !== line);
   if (isAlive(line)) requireAllAlive(others, survey, name);
   await cluster.untilAgreed({ without: line.id, includeLoading: true }); // a node that is loading cannot run CLUSTER FORGET
 
-  const { moves, slotMoves } = await planEmptying(cluster, survey, [line.id], options, dialogue);
+  const { moves, slotMoves } = await planEmptying(cluster, survey, [line.id], options, ui);
   const placed = await readPlacement(cluster, nodes);
   const staying = placed.filter(({ id }) => id !== line.id);
   const newMasters = placeReplicas(
@@ -47,16 +46,16 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
     ...(await rejoinWarnings(cluster, [line], nameOf)),
   ];
   const question = moves.isEmpty ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
-  if (!(await dialogue.confirm(plan.filter(Boolean).join("\n"), question))) return;
+  if (!(await ui.confirm(plan.filter(Boolean).join("\n"), question))) return;
 
   for (const { id } of moves.isEmpty ? [] : others) await requireCommand(cluster.node(id), "FORGET", "none");
   const shard = moves.isEmpty ? [] : nodes.filter((each) => each === line || newMasters.has(each.id));
-  await withoutReplicaMigration(cluster, shard, dialogue, async () => {
+  await withoutReplicaMigration(cluster, shard, ui, async () => {
     await moves.run();
-    dialogue.interruptMessage = undefined; // ignore Ctrl-C: if only some nodes ran FORGET, gossip would soon add the node back
+    ui.interruptMessage = undefined; // ignore Ctrl-C: if only some nodes ran FORGET, gossip would soon add the node back
     await removeNode(cluster, line.id, others, newMasters);
   });
-  dialogue.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
+  ui.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
 }
 
 /** Assigns the drained node's replicas to other masters, and makes all other nodes forget it. */

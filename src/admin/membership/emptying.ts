@@ -1,14 +1,15 @@
 // The parts that draining a node and draining a host have in common.
-import type { Dialogue } from "../dialogue.ts";
+import { ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import type { Options } from "../reshard/operation.ts";
 import { makePlan } from "../reshard/planning.ts";
 import { mastersOf } from "../reshard/rebalance.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import type { SlotSurvey } from "../reshard/survey.ts";
+import { isValkey } from "../reshard/transfer/dialect.ts";
 
 /**
  * Plans to move all slots of these nodes to the other masters of the survey.
@@ -19,7 +20,7 @@ export async function planEmptying(
   survey: SlotSurvey,
   ids: readonly string[],
   options: Options,
-  dialogue: Dialogue,
+  ui: OperatorUi,
   excluded: readonly string[] = [],
 ): Promise<{ readonly moves: SlotMoves; readonly slotMoves: readonly SlotMove[] }> {
   const weights = new Map([...options.weights, ...ids.map((id) => [id, 0] as const)]);
@@ -28,8 +29,8 @@ export async function planEmptying(
   );
   const plan = areEmptied(survey, ids)
     ? { moves: [], notes: [] }
-    : await makePlan(cluster, survey, masters, options, dialogue);
-  const moves = new SlotMoves(cluster, survey, masters, dialogue, plan);
+    : await makePlan(cluster, survey, masters, options, ui);
+  const moves = new SlotMoves(cluster, survey, masters, ui, plan);
   await moves.check();
   return { moves, slotMoves: plan.moves };
 }
@@ -44,4 +45,26 @@ export function requireAllAlive(others: readonly NodeLine[], { nameOf }: SlotSur
   throw new OperatorError(
     `${nameOf(absent.id)} is down and would add ${name} back when it restarts: start it, or drain it first`,
   );
+}
+
+/**
+ * Returns a warning for each leaving node that runs Valkey. Once per node timeout, Valkey 8.1 and later send MEET to
+ * each Valkey node that has forgotten them. CLUSTER RESET would prevent that, but it also ends the redirects that
+ * clients may still need. A longer timeout would be dangerous if the node later joins a cluster.
+ */
+export async function rejoinWarnings(
+  cluster: LiveCluster,
+  leaving: readonly NodeLine[],
+  nameOf: (id: string) => string,
+): Promise<string[]> {
+  const live = leaving.filter(isAlive);
+  const mayRejoin = await Promise.all(
+    live.map((line) => cluster.connectTo(line).then(isValkey).catch(ignoreNodeFailure)),
+  );
+  return live
+    .filter((_, i) => mayRejoin[i] === true)
+    .map(
+      ({ id }) =>
+        `${nameOf(id)} is Valkey and may rejoin, unless you stop it within its cluster-node-timeout`,
+    );
 }

@@ -1,9 +1,8 @@
 // Removes nodes from a cluster with CLUSTER FORGET.
-import { ignoreReply } from "../../client/errors.ts";
+import { ignoreReply, OperatorError } from "../../client/errors.ts";
 import { retryWhile } from "../../io/time/polling.ts";
 import { isAlive, isLoadingError, type LiveCluster, type LiveNode, namesOf } from "../live-cluster.ts";
 import { type NodeLine, viewOf } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 
 const POLL_INTERVAL_MS = 100;
 

@@ -1,7 +1,7 @@
 // Chooses the host of each shard's master, as a minimum-cost flow: shard -> host -> domain.
 import { FlowNetwork } from "./flow.ts";
 import { groupBy, hostKeyOf, maxMastersPerDomain, type PlacedNode, type Shard, Tally } from "./model.ts";
-import type { Roster } from "./roster.ts";
+import type { Inventory } from "./inventory.ts";
 
 /** Each cost outweighs those below it. A full sync is therefore spent on safety, but never on evenness. */
 const COST = {
@@ -23,17 +23,17 @@ export interface MasterChoice {
   readonly isSafe: boolean;
 }
 
-export function chooseMasters(roster: Roster): MasterChoice {
-  const byFailover = solve(roster, false);
+export function chooseMasters(inventory: Inventory): MasterChoice {
+  const byFailover = solve(inventory, false);
   if (byFailover.isSafe) return byFailover;
-  const bySync = solve(roster, true);
+  const bySync = solve(inventory, true);
   return bySync.isSafe ? bySync : byFailover;
 }
 
 /** @param maySync if false, only a shard whose nodes are all leaving gets a master from outside */
-function solve(roster: Roster, maySync: boolean): MasterChoice {
-  const { fixedMasters, spares, displaced, leaving, wantedDomains } = roster;
-  const shards = roster.shards.filter(({ master }) => master.hasSlots);
+function solve(inventory: Inventory, maySync: boolean): MasterChoice {
+  const { fixedMasters, spares, displaced, leaving, wantedDomains } = inventory;
+  const shards = inventory.shards.filter(({ master }) => master.hasSlots);
   const copiesOf = ({ master, replicas }: Shard): readonly PlacedNode[] => [
     ...(leaving.has(master.id) ? [] : [master]),
     ...replicas.filter(({ isBarred }) => !isBarred),

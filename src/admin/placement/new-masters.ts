@@ -1,5 +1,5 @@
 // Gives new masters their share of the slots.
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { makePlan } from "../reshard/planning.ts";
 import { SlotMoves } from "../reshard/slot-moves.ts";
@@ -14,11 +14,11 @@ import { surveyCluster } from "../reshard/survey.ts";
 export async function giveShareOfSlots(
   cluster: LiveCluster,
   ids: readonly string[],
-  dialogue: Dialogue,
+  ui: OperatorUi,
   beforeBatch?: () => Promise<void>,
 ): Promise<void> {
   if (ids.length === 0) return;
-  const survey = await surveyCluster(cluster, dialogue);
+  const survey = await surveyCluster(cluster, ui);
   const masters = survey.masters
     .filter(({ id, slots }) => slots.length > 0 || ids.includes(id))
     .map(({ id, slots }): Master => ({ id, slots, weight: 1, role: ids.includes(id) ? "take" : "give" }));
@@ -28,9 +28,9 @@ export async function giveShareOfSlots(
     weights: new Map<string, number>(),
     replicaOf: undefined,
   } as const;
-  const plan = await makePlan(cluster, survey, masters, options, dialogue);
-  const moves = new SlotMoves(cluster, survey, masters, dialogue, plan);
+  const plan = await makePlan(cluster, survey, masters, options, ui);
+  const moves = new SlotMoves(cluster, survey, masters, ui, plan);
   if (moves.isEmpty) return;
   await moves.check();
-  if (await dialogue.confirm(moves.text, `Move ${moves.size}?`)) await moves.run(beforeBatch);
+  if (await ui.confirm(moves.text, `Move ${moves.size}?`)) await moves.run(beforeBatch);
 }

@@ -6,7 +6,7 @@
 import { chooseMasters } from "./masters.ts";
 import { applySteps, firstBy, hostKeyOf, type PlacedNode, type Step } from "./model.ts";
 import { assignReplicas, type Move } from "./replicas.ts";
-import { type PlacementOptions, type Roster, rosterOf } from "./roster.ts";
+import { type PlacementOptions, type Inventory, inventoryOf } from "./inventory.ts";
 import { orderMoves } from "./sequence.ts";
 
 /**
@@ -16,9 +16,9 @@ import { orderMoves } from "./sequence.ts";
 export function planPlacement(nodes: readonly PlacedNode[], options: PlacementOptions = {}): Step[] {
   const plan: Step[] = [];
   for (let current = nodes; ;) {
-    const roster = rosterOf(current, options);
-    let steps = masterSteps(roster);
-    if (steps.length === 0) steps = replicaSteps(roster);
+    const inventory = inventoryOf(current, options);
+    let steps = masterSteps(inventory);
+    if (steps.length === 0) steps = replicaSteps(inventory);
     if (steps.length === 0) return plan;
     plan.push(...steps);
     current = applySteps(current, steps);
@@ -27,15 +27,15 @@ export function planPlacement(nodes: readonly PlacedNode[], options: PlacementOp
 
 /** Returns the IDs of the empty masters that wait for slots, once the plan for these options is complete. */
 export function findNewMasters(nodes: readonly PlacedNode[], options: PlacementOptions = {}): string[] {
-  return rosterOf(nodes, options).shards.flatMap(({ master }) => (master.hasSlots ? [] : master.id));
+  return inventoryOf(nodes, options).shards.flatMap(({ master }) => (master.hasSlots ? [] : master.id));
 }
 
-function masterSteps(roster: Roster): Step[] {
-  const { promoted, imported } = chooseMasters(roster);
+function masterSteps(inventory: Inventory): Step[] {
+  const { promoted, imported } = chooseMasters(inventory);
   if (promoted.length > 0)
     return promoted.map(({ id, masterId }) => ({ kind: "failover", node: id, master: masterId! }));
   // The next round promotes the nodes that join their shards here.
-  const { shards, spares, displaced } = roster;
+  const { shards, spares, displaced } = inventory;
   const sizes = new Map<string | undefined, number>(
     shards.map(({ master, replicas }) => [master.id, replicas.length]),
   );
@@ -54,11 +54,11 @@ function masterSteps(roster: Roster): Step[] {
     if (sizes.has(node.masterId)) sizes.set(node.masterId, sizes.get(node.masterId)! - 1);
     return [{ node, masterId: shard.master.id }];
   });
-  return orderMoves(roster, moves);
+  return orderMoves(inventory, moves);
 }
 
-function replicaSteps(roster: Roster): Step[] {
-  // A master that is still leaving here has no node to hand over to.
-  const shards = roster.shards.filter(({ master }) => !roster.leaving.has(master.id));
-  return orderMoves(roster, assignReplicas({ ...roster, shards }));
+function replicaSteps(inventory: Inventory): Step[] {
+  // A master that is still leaving here has no node that can replace it.
+  const shards = inventory.shards.filter(({ master }) => !inventory.leaving.has(master.id));
+  return orderMoves(inventory, assignReplicas({ ...inventory, shards }));
 }

@@ -1,7 +1,7 @@
 // Repairs the placement of a running cluster: survey, plan, confirm, apply. Running it again finishes an
 // interrupted repair.
-import { count } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
+import { count } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import { requireNoOpenSlots, type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
@@ -9,7 +9,7 @@ import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { findNewMasters, planPlacement } from "./planner.ts";
 import { checkReplicaMemory } from "./replica-memory.ts";
 import { withoutReplicaMigration } from "./replica-migration.ts";
-import type { PlacementOptions } from "./roster.ts";
+import type { PlacementOptions } from "./inventory.ts";
 import { withSparesFirst } from "./sequence.ts";
 import { type RunOptions, StepRunner } from "./step-runner.ts";
 import { readPlacement } from "./survey.ts";
@@ -68,11 +68,11 @@ export class Repair {
     ];
   }
 
-  async run(dialogue: Dialogue): Promise<void> {
+  async run(ui: OperatorUi): Promise<void> {
     const { cluster, survey, nodes, options } = this;
     const mayMigrate = this.#exposed.size === 0 ? [] : survey.nodes.filter(isAlive);
-    await withoutReplicaMigration(cluster, mayMigrate, dialogue, () =>
-      new StepRunner(cluster, nodes, options, dialogue).run(this.steps),
+    await withoutReplicaMigration(cluster, mayMigrate, ui, () =>
+      new StepRunner(cluster, nodes, options, ui).run(this.steps),
     );
   }
 }
@@ -85,13 +85,13 @@ export class Repair {
 export async function repairPlacement(
   cluster: LiveCluster,
   options: RepairOptions,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<string[]> {
-  const survey = await surveyCluster(cluster, dialogue);
+  const survey = await surveyCluster(cluster, ui);
   requireNoOpenSlots(survey);
   const nodes = await readPlacement(cluster, survey.nodes);
   const repair = new Repair(cluster, survey, nodes, options);
-  if (repair.steps.length > 0 && !(await confirmAndRun(repair, [], dialogue))) return [];
+  if (repair.steps.length > 0 && !(await confirmAndRun(repair, [], ui))) return [];
   return findNewMasters(repair.result, options);
 }
 
@@ -99,25 +99,25 @@ export async function repairPlacement(
 export async function rebalancePlacement(
   cluster: LiveCluster,
   { allowEviction }: Pick<RepairOptions, "allowEviction">,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
-  const survey = await surveyCluster(cluster, dialogue);
+  const survey = await surveyCluster(cluster, ui);
   requireNoOpenSlots(survey);
   const repair = new Repair(cluster, survey, await readPlacement(cluster, survey.nodes), { allowEviction });
   const problems = remainingProblems(repair.result, survey);
   if (repair.steps.length === 0)
-    return dialogue.printLine(problems.length === 0 ? "The placement is already safe." : problems.join("\n"));
-  if (!(await confirmAndRun(repair, problems, dialogue))) return;
-  dialogue.printLine(
+    return ui.printLine(problems.length === 0 ? "The placement is already safe." : problems.join("\n"));
+  if (!(await confirmAndRun(repair, problems, ui))) return;
+  ui.printLine(
     problems.length === 0 ? "The placement is safe." : "The placement is as safe as these nodes allow.",
   );
 }
 
 /** Returns false for a dry run. */
-async function confirmAndRun(repair: Repair, notes: readonly string[], dialogue: Dialogue): Promise<boolean> {
+async function confirmAndRun(repair: Repair, notes: readonly string[], ui: OperatorUi): Promise<boolean> {
   const failovers = repair.steps.filter(({ kind }) => kind === "failover").length;
   const question = `Run ${count(failovers, "failover")} and ${count(repair.steps.length - failovers, "full sync")}?`;
-  if (!(await dialogue.confirm([...(await repair.describe()), ...notes].join("\n"), question))) return false;
-  await repair.run(dialogue);
+  if (!(await ui.confirm([...(await repair.describe()), ...notes].join("\n"), question))) return false;
+  await repair.run(ui);
   return true;
 }

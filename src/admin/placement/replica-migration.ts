@@ -1,7 +1,8 @@
 // Suspends automatic replica migration while an operation moves replicas itself.
+import { NodeReplyError } from "../../client/errors.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
-import type { Dialogue } from "../dialogue.ts";
-import { type LiveCluster, NodeReplyError } from "../live-cluster.ts";
+import type { OperatorUi } from "../operator-ui.ts";
+import type { LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 
 const DIRECTIVE = "cluster-allow-replica-migration";
@@ -14,7 +15,7 @@ const DIRECTIVE = "cluster-allow-replica-migration";
 export async function withoutReplicaMigration(
   cluster: LiveCluster,
   nodes: readonly NodeLine[],
-  dialogue: Dialogue,
+  ui: OperatorUi,
   work: () => Promise<void>,
 ): Promise<void> {
   // A connection of its own restores the directive even after the cluster's connections were closed.
@@ -30,13 +31,13 @@ export async function withoutReplicaMigration(
   const changed = nodes.filter((_, i) => fieldsOf(replies[i]).get(DIRECTIVE) === "yes");
   const set = async (value: string): Promise<void> =>
     void (await Promise.all(changed.map((line) => ask(line, "SET", DIRECTIVE, value))));
-  const { cleanUp } = dialogue;
-  dialogue.cleanUp = () => set("yes").then(cleanUp);
+  const { cleanUp } = ui;
+  ui.cleanUp = () => set("yes").then(cleanUp);
   try {
     await set("no");
     await work();
   } finally {
     await set("yes");
-    dialogue.cleanUp = cleanUp;
+    ui.cleanUp = cleanUp;
   }
 }

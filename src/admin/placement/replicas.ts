@@ -2,7 +2,7 @@
 // host -> the shard's part of a domain -> shard.
 import { FlowNetwork, type UnitCost } from "./flow.ts";
 import { groupBy, hostKeyOf, type PlacedNode, type Shard } from "./model.ts";
-import type { Roster } from "./roster.ts";
+import type { Inventory } from "./inventory.ts";
 
 /** Each cost outweighs those below it. */
 const COST = {
@@ -35,8 +35,8 @@ interface Host {
 }
 
 /** Returns the fewest moves that give the best spread of copies. */
-export function assignReplicas(roster: Roster): Move[] {
-  const { shards, spares, displaced } = roster;
+export function assignReplicas(inventory: Inventory): Move[] {
+  const { shards, spares, displaced } = inventory;
   if (shards.length === 0) return [];
   const network = new FlowNetwork();
   const movable = [...displaced, ...spares, ...shards.flatMap(({ replicas }) => replicas)];
@@ -48,7 +48,7 @@ export function assignReplicas(roster: Roster): Move[] {
     return { vertex, key, nodes, assignments: [] };
   });
   const domains = groupBy(hosts, ({ nodes }) => nodes[0]!.domain);
-  for (const shard of shards) addShard(network, shard, domains, roster);
+  for (const shard of shards) addShard(network, shard, domains, inventory);
   network.solve();
   return hosts.flatMap((host) => movesFrom(host, network));
 }
@@ -70,7 +70,7 @@ function addShard(
   network: FlowNetwork,
   { master, replicas }: Shard,
   domains: ReadonlyMap<string, readonly Host[]>,
-  { wantedCopies, wantedDomains }: Roster,
+  { wantedCopies, wantedDomains }: Inventory,
 ): void {
   const [shard, newDomains] = [network.addVertex(), network.addVertex()];
   const discount = master.hasSlots ? 0 : COST.missingCopy / 2; // in a shortage, shards with data come first

@@ -1,7 +1,7 @@
 // Orders replica moves so that a shard receives a node before it gives one away.
 import { firstBy, isSpare, type PlacedNode, shardsOf, type Step, Tally } from "./model.ts";
 import type { Move } from "./replicas.ts";
-import type { Roster } from "./roster.ts";
+import type { Inventory } from "./inventory.ts";
 
 interface ShardState {
   readonly copies: Set<PlacedNode>;
@@ -11,17 +11,19 @@ interface ShardState {
   incoming: number;
 }
 
-export function orderMoves(roster: Roster, moves: readonly Move[]): Step[] {
+export function orderMoves(inventory: Inventory, moves: readonly Move[]): Step[] {
   const shards = new Map<string | undefined, ShardState>();
-  for (const { master, replicas } of roster.shards) {
+  for (const { master, replicas } of inventory.shards) {
     const copies = new Set([master, ...replicas]);
-    const minCopies = master.hasSlots ? Math.min(copies.size, Math.max(2, roster.wantedCopies)) : 0;
+    const minCopies = master.hasSlots ? Math.min(copies.size, Math.max(2, inventory.wantedCopies)) : 0;
     shards.set(master.id, { copies, minCopies, incoming: 0 });
   }
   for (const { masterId } of moves) shards.get(masterId)!.incoming++;
   const moving = new Set(moves.map(({ node }) => node));
-  const displacedFrom = new Set(roster.displaced.map(({ masterId }) => masterId));
-  const spares = new Set(roster.spares.filter((spare) => !moving.has(spare) && !displacedFrom.has(spare.id)));
+  const displacedFrom = new Set(inventory.displaced.map(({ masterId }) => masterId));
+  const spares = new Set(
+    inventory.spares.filter((spare) => !moving.has(spare) && !displacedFrom.has(spare.id)),
+  );
   const steps: Step[] = [];
   const attach = (node: PlacedNode, master: string): void => {
     shards.get(node.masterId)?.copies.delete(node);

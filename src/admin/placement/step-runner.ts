@@ -1,11 +1,11 @@
 // Carries out the steps of a placement plan. Every step leaves a working cluster, so a run may stop at any point.
+import { errorReplyOf, OperatorError } from "../../client/errors.ts";
 import { retryWhile } from "../../io/time/polling.ts";
-import { countOf } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
+import { countOf } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { promote } from "../failover.ts";
-import { errorReplyOf, isAlive, isLoadingError, type LiveCluster, namesOf } from "../live-cluster.ts";
+import { isAlive, isLoadingError, type LiveCluster, namesOf } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import { requireTypesOf } from "../type-support.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { untilInSync } from "./sync.ts";
@@ -35,13 +35,13 @@ export class StepRunner {
     private readonly cluster: LiveCluster,
     private expected: readonly PlacedNode[],
     private readonly options: RunOptions,
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
   ) {}
 
   async run(steps: readonly Step[]): Promise<void> {
     let done = 0;
     const progress = (): string => countOf(done, steps.length, "step");
-    this.dialogue.interruptMessage = () => `Interrupted after ${progress()}. ${RESUME}`;
+    this.ui.interruptMessage = () => `Interrupted after ${progress()}. ${RESUME}`;
     while (done < steps.length) {
       await this.options.beforeStep?.();
       const group = this.#independentPrefix(steps.slice(done));
@@ -50,7 +50,7 @@ export class StepRunner {
         throw new OperatorError(`${error.message}\nStopped after ${progress()}. ${RESUME}`, { cause: error });
       });
       done += group.length;
-      this.dialogue.showProgress({ fraction: done / steps.length, text: progress() });
+      this.ui.showProgress({ fraction: done / steps.length, text: progress() });
     }
   }
 
@@ -86,7 +86,7 @@ export class StepRunner {
       steps.map(async ({ kind, node, master }) => {
         const [name, masterName] = [this.#nameOf(node), this.#nameOf(master)];
         await this.#untilShardInSync(kind === "failover" ? node : master);
-        this.dialogue.printLine(
+        this.ui.printLine(
           kind === "failover"
             ? `${name} has replaced ${masterName} as master.`
             : `${name} is in sync with ${masterName}.`,

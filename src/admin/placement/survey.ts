@@ -1,8 +1,9 @@
 // Reads the failure domains of a running cluster.
+import { ignoreNodeFailure } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
-import { ignoreNodeFailure, isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
+import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import type { PlacedNode } from "./model.ts";
 

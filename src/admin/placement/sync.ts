@@ -1,12 +1,11 @@
 // Waits until replicas are healthy, and gives up on a replica that makes no progress.
-import { ignoreLoading } from "../../client/errors.ts";
+import { ignoreLoading, OperatorError } from "../../client/errors.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Info } from "../../resp/info-fields.ts";
 import { countOnline, type Health, healthOf, isInSync, isLasting } from "../health/health.ts";
 import { readHealthInfo } from "../health/measure.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 
 const POLL_INTERVAL_MS = 50;
 /** The total time that a replica may spend neither loading, indexing, nor advancing its offset. */

@@ -1,7 +1,7 @@
 // Finds missing permissions before the first slot moves, so that an operation does not stop halfway.
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { ACCESS_DENIED } from "../../migration/slot-export.ts";
-import { type LiveNode, NodeReplyError } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
+import type { LiveNode } from "../live-cluster.ts";
 import type { Method, Pair } from "./transfer/dialect.ts";
 
 /** Returns the error reply to a request, or "" if it succeeds. */

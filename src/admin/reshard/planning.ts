@@ -1,8 +1,8 @@
 // Measures a cluster and plans a resharding operation with the planner that `--by` selects.
-import { count, grouped, sum } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { count, grouped, sum } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import type { LiveCluster } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
 import { planByLoad } from "./load/plan.ts";
 import { isConclusive, MIN_REQUESTS_PER_MASTER } from "./load/sample.ts";
 import { LoadSampler } from "./load/sampler.ts";
@@ -23,12 +23,12 @@ export async function makePlan(
   survey: SlotSurvey,
   current: readonly Master[],
   { by, windowMs = DEFAULT_WINDOW_MS, allowEviction }: Options,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<Plan> {
   const masters = applyMoves(current, survey.unfinished);
   if (by !== "load") return await planBySize(cluster, survey, masters, by, allowEviction);
-  dialogue.printLine(`Measuring the load for ${windowMs / 1000} s.`);
-  const sample = await LoadSampler.use(cluster, dialogue, (sampler) => sampler.sample(survey, windowMs));
+  ui.printLine(`Measuring the load for ${windowMs / 1000} s.`);
+  const sample = await LoadSampler.use(cluster, ui, (sampler) => sampler.sample(survey, windowMs));
   if (isConclusive(sample, masters.length))
     return await planByLoad(cluster, survey, masters, sample, { allowEviction });
   const received = Math.min(sum(sample.ranking), sum(sample.requests));

@@ -1,8 +1,8 @@
 // Implements `slotmesh rebalance`: migrates slots until each master's load is proportional to its weight.
 // Depending on `--by`, load is measured in slots, keys, memory or requests.
-import { OperatorError } from "../operator-error.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { findNode, type LiveCluster } from "../live-cluster.ts";
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import type { NodeLine } from "../node-view.ts";
 import type { Options } from "./operation.ts";
 import { IdleClusterError, makePlan } from "./planning.ts";
@@ -10,19 +10,19 @@ import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
 import { type SlotSurvey, surveyCluster } from "./survey.ts";
 
-export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
-  const survey = await surveyCluster(cluster, dialogue);
+export async function rebalance(cluster: LiveCluster, options: Options, ui: OperatorUi): Promise<void> {
+  const survey = await surveyCluster(cluster, ui);
   const masters = await mastersOf(survey, options);
-  const plan = await makePlan(cluster, survey, masters, options, dialogue).catch((error: unknown) => {
+  const plan = await makePlan(cluster, survey, masters, options, ui).catch((error: unknown) => {
     if (!(error instanceof IdleClusterError)) throw error;
-    dialogue.printLine(`No slots were moved: ${error.message}`);
+    ui.printLine(`No slots were moved: ${error.message}`);
   });
   if (plan === undefined) return;
-  const moves = new SlotMoves(cluster, survey, masters, dialogue, plan);
-  if (moves.isEmpty && plan.load?.isUneven) return dialogue.printLine(moves.text);
-  if (moves.isEmpty) return dialogue.printLine(`${moves.text}\nThe cluster is already balanced.`);
+  const moves = new SlotMoves(cluster, survey, masters, ui, plan);
+  if (moves.isEmpty && plan.load?.isUneven) return ui.printLine(moves.text);
+  if (moves.isEmpty) return ui.printLine(`${moves.text}\nThe cluster is already balanced.`);
   await moves.check();
-  if (await dialogue.confirm(moves.text, `Move ${moves.size}?`)) await moves.run();
+  if (await ui.confirm(moves.text, `Move ${moves.size}?`)) await moves.run();
 }
 
 /**

@@ -1,20 +1,21 @@
 // Executes a resharding plan, one batch of slots at a time, with the method that each pair of masters supports
 // (transfer/). The command can be interrupted at any time. An atomic batch finishes by itself, a key-by-key batch
 // is finished before the command ends, and the next run plans from the resulting state.
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs, waitAtMost } from "../../io/clock.ts";
 import { MODULE_TYPES } from "../../rdb/module-types.ts";
-import { OperatorError } from "../operator-error.ts";
 import { copyFunctions } from "../functions.ts";
-import { CLEANUP_TIMEOUT_MS, type Dialogue } from "../dialogue.ts";
+import { rangesText } from "../node-view.ts";
+import { CLEANUP_TIMEOUT_MS, type OperatorUi, progressOf } from "../operator-ui.ts";
 import type { Capacity } from "./memory/capacity.ts";
 import { requireMoveAccess } from "./permissions.ts";
-import { isAlive, type LiveCluster, NodeReplyError } from "../live-cluster.ts";
+import { isAlive, type LiveCluster } from "../live-cluster.ts";
 import { ONE_PER_SLOT } from "./size/planner.ts";
 import { applyMoves, splitIntoBatches, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 import type { SlotSurvey } from "./survey.ts";
-import { count, countOf } from "../counts.ts";
-import { duration, moveText, planTable, progressOf, rangesText } from "./texts.ts";
+import { count, countOf, duration } from "../text/numbers.ts";
+import { moveText, planTable } from "./texts.ts";
 import { exportSlots, importSlots, IncompleteMigration, type OnProgress } from "./transfer/atomic.ts";
 import {
   type Dialect,
@@ -71,7 +72,7 @@ export class SlotMoves {
     private readonly cluster: LiveCluster,
     private readonly survey: SlotSurvey,
     private readonly masters: readonly Master[],
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
     private readonly plan: Plan,
   ) {
     this.#planned = [...plan.moves, ...returnMoves(survey.unfinished, masters, plan.moves)];
@@ -150,11 +151,11 @@ export class SlotMoves {
   /** @param beforeBatch can delay the next batch, or end the run by rejecting */
   async run(beforeBatch?: () => Promise<unknown>): Promise<void> {
     if (this.isEmpty) return;
-    const { dialogue } = this;
+    const { ui } = this;
     const startedAtMs = nowMs();
-    dialogue.interruptMessage = () => this.#interruptMessage();
-    const { cleanUp } = dialogue;
-    dialogue.cleanUp = () => this.#interrupt().then(cleanUp);
+    ui.interruptMessage = () => this.#interruptMessage();
+    const { cleanUp } = ui;
+    ui.cleanUp = () => this.#interrupt().then(cleanUp);
     try {
       if (this.#dialects.size === 0) await this.check();
       await this.#requireReplicas();
@@ -163,9 +164,9 @@ export class SlotMoves {
       for (const move of this.#moves) await this.#runMove(move, startedAtMs, beforeBatch);
       await this.#stopIfInterrupted();
     } finally {
-      dialogue.cleanUp = cleanUp;
+      ui.cleanUp = cleanUp;
     }
-    dialogue.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+    ui.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
   }
 
   #pairOf({ source, target }: SlotMove): Pair {
@@ -234,22 +235,17 @@ export class SlotMoves {
    * before clients reach it.
    */
   async #provideFunctions(): Promise<void> {
-    const { cluster, dialogue, survey } = this;
+    const { cluster, ui, survey } = this;
     for (const { id, slots } of this.masters) {
       const source = this.#moves.find(({ target }) => target === id)?.source;
       if (slots.length > 0 || source === undefined) continue;
       try {
-        await copyFunctions(
-          cluster.node(source),
-          cluster.node(id),
-          (reason) => dialogue.printLine(reason),
-          "keep",
-        );
+        await copyFunctions(cluster.node(source), cluster.node(id), (reason) => ui.printLine(reason), "keep");
       } catch (error) {
         // The FUNCTION command may be renamed or forbidden. The slots can still be moved, so only print a
         // message.
         if (!(error instanceof NodeReplyError)) throw error;
-        dialogue.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
+        ui.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
       }
     }
   }
@@ -269,7 +265,7 @@ export class SlotMoves {
       this.#keys === 0
         ? progressOf(this.#movedSlots, this.#slots, "slot", elapsedMs)
         : progressOf(Math.min(this.#keys, this.#movedKeys + keysSent), this.#keys, "key", elapsedMs);
-    this.dialogue.showProgress(progress);
+    this.ui.showProgress(progress);
   }
 
   /** Prevents further batches, and waits for the open slots of a key-by-key batch. */
@@ -278,10 +274,10 @@ export class SlotMoves {
     if (this.#current?.method !== "key by key") return;
     await waitAtMost(FINISH_TIMEOUT_MS, this.#current.ended);
     if (this.#current !== undefined)
-      this.dialogue.printLine("These slots are still open. The next run finishes their migration.");
+      this.ui.printLine("These slots are still open. The next run finishes their migration.");
   }
 
-  /** After an interruption, waits for the dialogue to end the operation, which would otherwise report a failure. */
+  /** After an interruption, waits for the UI to end the operation, which would otherwise report a failure. */
   async #stopIfInterrupted(): Promise<void> {
     if (!this.#isInterrupted) return;
     await this.cluster.pause(2 * CLEANUP_TIMEOUT_MS);

@@ -1,11 +1,11 @@
 // Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and size
 // of each slot.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { ALL_SLOTS, countSlots, type NodeLine, type NodeView } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import { isAlive, type LiveCluster, namesOf } from "../live-cluster.ts";
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { readSlotBytes } from "./memory/slot-bytes.ts";
 import { countKeys } from "../slot-stats.ts";
 import type { SlotMove } from "./slot-plan.ts";
@@ -28,8 +28,8 @@ export interface SlotSurvey {
  * Waits for running migrations, then queries all masters. Rejects if the cluster needs repair first. The slots
  * count as empty until they are measured.
  */
-export async function surveyCluster(cluster: LiveCluster, dialogue: Dialogue): Promise<SlotSurvey> {
-  const { view, unfinished } = await untilNoMigrations(cluster, dialogue);
+export async function surveyCluster(cluster: LiveCluster, ui: OperatorUi): Promise<SlotSurvey> {
+  const { view, unfinished } = await untilNoMigrations(cluster, ui);
   const nodes = view.nodes.length === 1 ? [onlyNode(cluster, view)] : view.nodes;
   const nameOf = namesOf(nodes);
   const masters = nodes.filter((line) => line.masterId === undefined && isAlive(line));

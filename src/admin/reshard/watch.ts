@@ -1,10 +1,10 @@
 // Implements `slotmesh rebalance --watch`: samples the load window after window, and rebalances when the policy
 // decides to. Once the watch has started, a failure only makes it wait.
+import { OperatorError } from "../../client/errors.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
-import type { Dialogue } from "../dialogue.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { isUnreachable, type NodeLine } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 import { planByLoad } from "./load/plan.ts";
 import { LOAD_TOLERANCE } from "./load/sample.ts";
 import { LoadSampler } from "./load/sampler.ts";
@@ -42,7 +42,7 @@ const stoppedMessage = (): string => "Stopped watching.";
 export async function watchLoad(
   cluster: LiveCluster,
   options: Options,
-  dialogue: Dialogue,
+  ui: OperatorUi,
   withLock: WithLock,
 ): Promise<void> {
   const { windowMs = DEFAULT_WINDOW_MS, allowEviction } = options;
@@ -51,9 +51,9 @@ export async function watchLoad(
   const rule =
     `Slots move when a master is more than ${LOAD_TOLERANCE * 100}% off its share of the requests ` +
     `for ${LASTING_WINDOWS} windows of ${windowMs / 1000} s.`;
-  const isDryRun = !(await dialogue.confirm(rule, "Keep rebalancing until Ctrl-C?"));
-  await LoadSampler.use(cluster, dialogue, (sampler) =>
-    new Watcher(cluster, dialogue, sampler, { windowMs, weights, isDryRun, allowEviction, withLock }).run(),
+  const isDryRun = !(await ui.confirm(rule, "Keep rebalancing until Ctrl-C?"));
+  await LoadSampler.use(cluster, ui, (sampler) =>
+    new Watcher(cluster, ui, sampler, { windowMs, weights, isDryRun, allowEviction, withLock }).run(),
   );
 }
 
@@ -73,7 +73,7 @@ class Watcher {
 
   constructor(
     private readonly cluster: LiveCluster,
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
     private readonly sampler: LoadSampler,
     private readonly settings: Settings,
   ) {
@@ -82,7 +82,7 @@ class Watcher {
 
   async run(): Promise<never> {
     for (;;) {
-      this.dialogue.interruptMessage = stoppedMessage;
+      this.ui.interruptMessage = stoppedMessage;
       await this.#watchWindow().catch((error: unknown) => this.#recover(error));
     }
   }
@@ -112,9 +112,9 @@ class Watcher {
   }
 
   async #execute(survey: SlotSurvey, masters: readonly Master[], plan: Plan): Promise<void> {
-    const moves = new SlotMoves(this.cluster, survey, masters, this.dialogue, plan);
+    const moves = new SlotMoves(this.cluster, survey, masters, this.ui, plan);
     await moves.check();
-    this.dialogue.printLine(moves.text);
+    this.ui.printLine(moves.text);
     if (this.settings.isDryRun) return;
     if (plan.moves.length > 0) this.#ownMoves = plan.moves;
     this.#policy.onMovesStarted(
@@ -125,7 +125,7 @@ class Watcher {
 
   /** Waits for running migrations, including those of other operators. Rejects if any node is unreachable. */
   async #surveyIfHealthy(): Promise<SlotSurvey> {
-    const survey = await surveyCluster(this.cluster, this.dialogue);
+    const survey = await surveyCluster(this.cluster, this.ui);
     if (survey.nodes.length === 1) throw new OperatorError("the cluster has only one node");
     this.#members = survey.nodes;
     const absent = survey.nodes.find(isUnreachable);
@@ -152,7 +152,7 @@ class Watcher {
   }
 
   #report(status: string): void {
-    if (status !== this.#status) this.dialogue.printLine(`${new Date(nowMs()).toISOString()} ${status}`);
+    if (status !== this.#status) this.ui.printLine(`${new Date(nowMs()).toISOString()} ${status}`);
     this.#status = status;
   }
 }

@@ -1,9 +1,8 @@
 // Keeps a change of the credentials that nodes present to each other from breaking replication or the bus.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
-import { ignoreErrorReply, NodeReplyError } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
 import type { Server, Settings } from "./node-settings.ts";
 import { type Credentials, isLoginFailure, openServer } from "./servers.ts";
 

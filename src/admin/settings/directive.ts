@@ -1,9 +1,9 @@
 // What `slotmesh config set` knows about a directive. The servers decide whether a name and a value are valid,
 // because Redis and Valkey have directives that slotmesh lacks.
+import { OperatorError } from "../../client/errors.ts";
 import { Config, isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
-import { escapeBytes } from "../key-text.ts";
-import { OperatorError } from "../operator-error.ts";
+import { escapeBytes } from "../text/key-text.ts";
 
 /** The directives that identify a node, or that name its addresses, ports or files. */
 const PER_NODE = [

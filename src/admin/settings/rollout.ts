@@ -1,9 +1,9 @@
 // The steps that `slotmesh config set` and `slotmesh acl apply` share. Both change every node of a cluster,
 // continue if a node fails, and name the failed nodes at the end.
-import { countOf } from "../counts.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { countOf } from "../text/numbers.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
-import { OperatorError } from "../operator-error.ts";
 
 /** Request timeout. A node that takes longer is reported as failed. */
 export const ROLLOUT_TIMEOUT_MS = 10_000;

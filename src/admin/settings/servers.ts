@@ -1,7 +1,8 @@
 // Connects `slotmesh config set` to every node of a cluster, or to one standalone server.
 import { CommandLink } from "../../client/command-link.ts";
+import { NodeReplyError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { ignoreStandalone, LiveCluster, LiveNode, NodeReplyError } from "../live-cluster.ts";
+import { ignoreStandalone, LiveCluster, LiveNode } from "../live-cluster.ts";
 import type { Server } from "./node-settings.ts";
 import { membersOf, Rollout, ROLLOUT_TIMEOUT_MS } from "./rollout.ts";
 

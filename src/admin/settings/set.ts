@@ -1,11 +1,10 @@
 // Implements `slotmesh config set`: changes one setting on every node of a cluster, and saves it. Every node
 // validates the value before any node applies it, and every node applies it before any node saves it.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { count, countOf } from "../counts.ts";
-import type { Dialogue } from "../dialogue.ts";
-import { NodeReplyError } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
+import { count, countOf } from "../text/numbers.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import {
   ADMISSION_DIRECTIVE,
   credentialsFor,
@@ -49,16 +48,12 @@ const isRejection = (error: unknown): error is NodeReplyError =>
   error instanceof NodeReplyError && /^ERR (CONFIG SET failed|Unknown option)/.test(error.reply);
 
 /** Continues with the other nodes if a node is unreachable, and then rejects with an OperatorError that names it. */
-export async function setEverywhere(
-  entry: Target,
-  request: SettingRequest,
-  dialogue: Dialogue,
-): Promise<void> {
+export async function setEverywhere(entry: Target, request: SettingRequest, ui: OperatorUi): Promise<void> {
   const name = sharedDirective(request.name);
   // After an earlier run, nodes accept only the new password.
   const fallback = name === "requirepass" ? credentialsFor(request.value) : undefined;
   const servers = await openServers(entry, fallback);
-  await new SettingChange(servers, { ...request, name }, dialogue).run().finally(servers.close);
+  await new SettingChange(servers, { ...request, name }, ui).run().finally(servers.close);
 }
 
 class SettingChange {
@@ -69,24 +64,23 @@ class SettingChange {
   constructor(
     private readonly servers: Servers,
     private readonly request: SettingRequest,
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
   ) {
     this.#rollout = servers.rollout;
     this.#needsAllNodes = servers.isCluster && SHARED_CREDENTIALS.has(request.name);
   }
 
   async run(): Promise<void> {
-    const { dialogue, request } = this;
+    const { ui, request } = this;
     const { failures, nodeCount } = this.#rollout;
     const changes = await this.#plan();
     const lines = describeChanges(new Map(changes.map((each) => [each.server.address, describe(each)])));
     if (lines.length > 0) {
       const warnings = await this.#checkPeerLogins(changes);
       const plan = [...lines, ...failures, ...this.#notes(changes), ...warnings].join("\n");
-      if (await dialogue.confirm(plan, `Change ${count(changes.length, "node")}?`))
-        await this.#execute(changes);
+      if (await ui.confirm(plan, `Change ${count(changes.length, "node")}?`)) await this.#execute(changes);
     } else if (changes.length > 0) {
-      dialogue.printLine(
+      ui.printLine(
         `${request.name} already has this value on ${countOf(changes.length, nodeCount, "node")}.`,
       );
       if (request.alwaysSaves) await this.#execute(changes);
@@ -171,22 +165,22 @@ class SettingChange {
   }
 
   async #execute(changes: readonly NodeChange[]): Promise<void> {
-    const { dialogue } = this;
+    const { ui } = this;
     const { name } = this.request;
-    dialogue.interruptMessage = undefined; // ignore Ctrl-C: the few remaining requests have a timeout
+    ui.interruptMessage = undefined; // ignore Ctrl-C: the few remaining requests have a timeout
     const changed = await this.#apply(changes);
-    dialogue.printLine(`${name} is set on ${count(changed.length, "node")}.`);
+    ui.printLine(`${name} is set on ${count(changed.length, "node")}.`);
     const unsaved: string[] = [];
     const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server }) => {
       if (await rewriteConfiguration(server)) return server;
       return void unsaved.push(server.address);
     });
     if (saved.length > 0)
-      dialogue.printLine(
+      ui.printLine(
         `Saved on ${count(saved.length, "node")}. If the command that starts a node has --${name}, that flag wins at a restart.`,
       );
     if (unsaved.length > 0)
-      dialogue.printLine(
+      ui.printLine(
         `Warning: a restart loses the value on ${unsaved.toSorted().join(", ")}: there is no configuration file to save it in.`,
       );
   }

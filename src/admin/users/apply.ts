@@ -1,8 +1,8 @@
 // Implements `slotmesh acl apply`: gives every node of a cluster the users of an ACL file.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { LiveCluster } from "../live-cluster.ts";
-import type { Dialogue } from "../dialogue.ts";
-import { count, countOf } from "../counts.ts";
+import type { OperatorUi } from "../operator-ui.ts";
+import { count, countOf } from "../text/numbers.ts";
 import { describeChanges, membersOf, Rollout } from "../settings/rollout.ts";
 import type { Definitions } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
@@ -18,7 +18,7 @@ type Plan = ReadonlyMap<NodeUsers, readonly UserChange[]>;
 export async function applyUsers(
   cluster: LiveCluster,
   wanted: Definitions,
-  dialogue: Dialogue,
+  ui: OperatorUi,
   alwaysSaves: boolean,
 ): Promise<void> {
   const lines = membersOf(cluster);
@@ -33,15 +33,15 @@ export async function applyUsers(
     const notes = await checkPeerAccess(nodes, wanted, hasReplicas);
     if (!wanted.has(DEFAULT_USER)) notes.push("The default user is not in the file, and stays as it is.");
     if (
-      await dialogue.confirm(
+      await ui.confirm(
         [...describePlan(plan), ...rollout.failures, ...notes].join("\n"),
         "Apply these changes?",
       )
     )
-      await execute(plan, rollout, dialogue);
+      await execute(plan, rollout, ui);
   } else if (nodes.length > 0) {
-    dialogue.printLine(`The users already match the file on ${countOf(nodes.length, lines.length, "node")}.`);
-    if (alwaysSaves) await save(nodes, rollout, dialogue);
+    ui.printLine(`The users already match the file on ${countOf(nodes.length, lines.length, "node")}.`);
+    if (alwaysSaves) await save(nodes, rollout, ui);
   }
   rollout.finish();
 }
@@ -51,20 +51,20 @@ const describePlan = (plan: Plan): string[] =>
     new Map(Array.from(plan, ([{ node }, changes]) => [node.address, changes.map(({ text }) => text)])),
   );
 
-async function execute(plan: Plan, rollout: Rollout, dialogue: Dialogue): Promise<void> {
-  dialogue.interruptMessage = () =>
+async function execute(plan: Plan, rollout: Rollout, ui: OperatorUi): Promise<void> {
+  ui.interruptMessage = () =>
     "Interrupted: some nodes may have the new users. Run the same command again with --yes.";
   const updated = await rollout.tryEach([...plan], "incomplete", async ([node, changes]) => {
     for (const change of changes) await node.apply(change);
     return node;
   });
-  dialogue.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
-  await save(updated, rollout, dialogue);
+  ui.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
+  await save(updated, rollout, ui);
 }
 
-async function save(nodes: readonly NodeUsers[], rollout: Rollout, dialogue: Dialogue): Promise<void> {
+async function save(nodes: readonly NodeUsers[], rollout: Rollout, ui: OperatorUi): Promise<void> {
   const unsaved = await rollout.tryEach(nodes, "not saved", async (each) =>
     (await each.save()) ? undefined : each.node.address,
   );
-  if (unsaved.length > 0) dialogue.printLine(unsavedWarning(unsaved));
+  if (unsaved.length > 0) ui.printLine(unsavedWarning(unsaved));
 }

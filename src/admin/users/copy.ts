@@ -1,9 +1,9 @@
 // Copies a cluster's users to a node that joins it. Neither the cluster bus nor replication propagates users.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { ignoreErrorReply, LiveNode, NodeReplyError } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
-import type { Dialogue } from "../dialogue.ts";
+import { LiveNode } from "../live-cluster.ts";
+import type { OperatorUi } from "../operator-ui.ts";
 import { displayed } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { canRun, isCertified, REPLICATION_COMMANDS, userOf } from "./login.ts";
@@ -13,7 +13,7 @@ import { NodeUsers, unsavedWarning } from "./node-users.ts";
 export interface UserCopy {
   /** Lines for the plan that the operator confirms. */
   readonly plan: readonly string[];
-  run(dialogue: Dialogue): Promise<void>;
+  run(ui: OperatorUi): Promise<void>;
 }
 
 export const NO_COPY: UserCopy = { plan: [], run: async () => {} };
@@ -55,7 +55,7 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
       ...changes.map(({ text }) => `  ${text}`),
       ...warnings,
     ],
-    run: (dialogue) => copy(target, changes, entry.target, dialogue),
+    run: (ui) => copy(target, changes, entry.target, ui),
   };
 }
 
@@ -88,10 +88,10 @@ async function copy(
   target: NodeUsers,
   changes: readonly UserChange[],
   { username, password, tls }: Target,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
   const { node } = target;
-  dialogue.interruptMessage = () =>
+  ui.interruptMessage = () =>
     `Interrupted: ${node.address} may have some of the users. Run the same command again to resume.`;
   // The connection may use the default user, so switch to the operator's user before the default user changes.
   for (const change of changes) if (change.name !== DEFAULT_USER) await target.apply(change);
@@ -99,9 +99,9 @@ async function copy(
   else if (password === undefined && tls?.commonName !== undefined) await node.reconnect();
   for (const change of changes) if (change.name === DEFAULT_USER) await target.apply(change);
   try {
-    if (!(await target.save())) dialogue.printLine(unsavedWarning([node.address]));
+    if (!(await target.save())) ui.printLine(unsavedWarning([node.address]));
   } catch (error) {
     if (!(error instanceof NodeReplyError)) throw error;
-    dialogue.printLine(`Warning: the users were not saved: ${error.message}`);
+    ui.printLine(`Warning: the users were not saved: ${error.message}`);
   }
 }

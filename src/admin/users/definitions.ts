@@ -4,11 +4,11 @@ import { parseAclFile, parseUser, splitUserLine } from "../../acl/acl-file.ts";
 import { isModuleRule, isPeerOnlyRule } from "../../acl/peer-names.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import { aclEnvironment } from "../../config/users.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { printableLine } from "../../resp/printable.ts";
-import { OperatorError } from "../operator-error.ts";
 
 export interface Definition {
   readonly rules: UserRules;

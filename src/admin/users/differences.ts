@@ -3,7 +3,7 @@
 import type { Selector } from "../../acl/selector.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { count } from "../counts.ts";
+import { count } from "../text/numbers.ts";
 import {
   type Definition,
   type Definitions,

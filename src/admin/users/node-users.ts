@@ -1,8 +1,8 @@
 // Reads, changes and saves the users of one running node.
+import { ignoreErrorReply, OperatorError } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
-import { ignoreErrorReply, type LiveNode } from "../live-cluster.ts";
-import { OperatorError } from "../operator-error.ts";
+import type { LiveNode } from "../live-cluster.ts";
 import { rewriteConfiguration, trySave } from "../settings/node-settings.ts";
 import {
   type Definitions,

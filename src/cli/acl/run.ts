@@ -1,16 +1,16 @@
 // The entry point of `slotmesh acl apply`.
 import { LiveCluster } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { ROLLOUT_TIMEOUT_MS } from "../../admin/settings/rollout.ts";
 import { applyUsers } from "../../admin/users/apply.ts";
 import { parseUsersFile } from "../../admin/users/definitions.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
 import { DiskError, pathAndReasonOf, readByteText } from "../../io/disk.ts";
 import { exit, printError } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
-import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
+import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 
 /** @param args the arguments after `acl`, as byte strings (one character per byte) */
 export async function runAcl(args: readonly string[]): Promise<void> {
@@ -25,9 +25,9 @@ export async function runAcl(args: readonly string[]): Promise<void> {
       printError(`Warning: ${text}\n`),
     );
     const options = readConfirmation(flags);
-    const dialogue = new TerminalDialogue(options);
+    const ui = new TerminalUi(options);
     const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
-    await applyUsers(cluster, users, dialogue, options.skipsConfirmation && !options.isDryRun);
+    await applyUsers(cluster, users, ui, options.skipsConfirmation && !options.isDryRun);
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError || error instanceof DiskError)) throw error;

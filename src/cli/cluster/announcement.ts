@@ -1,10 +1,10 @@
 // Formats what `slotmesh cluster` prints when all nodes are ready: a table, or one line of JSON with
 // `--json`.
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { type CliAccess, redisCliWith } from "../../admin/redis-cli.ts";
+import { type CliAccess, redisCliWith } from "../../admin/text/redis-cli.ts";
 import type { Login } from "../../admin/users/login.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
-import { columns } from "../../admin/table.ts";
+import { columns } from "../../admin/text/table.ts";
 import { inColour } from "../../io/terminal.ts";
 import { type RestAccess, environmentLines } from "../rest/endpoint.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";

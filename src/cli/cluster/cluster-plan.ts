@@ -1,6 +1,6 @@
 // Parses and validates the command line of `slotmesh cluster`: the command's own flags, and the directives
 // that every node is started with.
-import { reachableHost } from "../../admin/node-address.ts";
+import { reachableHost } from "../../launch/node-address.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute } from "../../io/disk.ts";

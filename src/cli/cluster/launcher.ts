@@ -1,7 +1,7 @@
 // Builds the command lines of a supervisor's processes, and the supervisor's connection settings.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { certificateDirectives, listenerDirectives, type LocalCertificates } from "../../launch/local-tls.ts";
-import type { CliAccess } from "../../admin/redis-cli.ts";
+import type { CliAccess } from "../../admin/text/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import type { Config } from "../../config/config.ts";
 import { configure, withStartError } from "../../config/start.ts";

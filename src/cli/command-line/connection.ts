@@ -1,6 +1,6 @@
 // Reads the flags that specify how to connect to a running cluster.
-import { LiveCluster, NodeReplyError, parseAddress } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { LiveCluster, parseAddress } from "../../admin/live-cluster.ts";
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { environment, environmentBytes, printWarning } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";

@@ -1,9 +1,9 @@
 // Parses the flags of subcommands that take no directives. The other subcommands use redis-server's argument
 // syntax (config/arguments.ts).
 import { parseArgs } from "node:util";
+import { OperatorError } from "../../client/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { suggestion } from "../../config/nearest.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { type Command, type CommandName, commandEntries, COMMANDS } from "./commands.ts";
 
 export const usageError = (command: CommandName, reason: string): OperatorError =>

@@ -1,6 +1,6 @@
 // Parses the URL of a server: `redis[s]://[[user]:password@]host[:port][/0][?query]`.
 import { parseAddress } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { printWarning } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 

@@ -1,11 +1,11 @@
 // The entry point of `slotmesh config set`.
-import { OperatorError } from "../../admin/operator-error.ts";
 import { isSecret } from "../../admin/settings/directive.ts";
 import { setEverywhere } from "../../admin/settings/set.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { canSetProcessTitle, exit, printError, setProcessTitle } from "../../io/process.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
-import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
+import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 
 /** Precedes a value such as `-1`, which would otherwise be parsed as a flag. No argument can contain it. */
 const VALUE_MARK = "\0";
@@ -28,11 +28,7 @@ export async function runConfig(args: readonly string[]): Promise<void> {
       throw usageError("config", "the word after the value is not an address: quote a value that has spaces");
     const options = readConfirmation(flags);
     const alwaysSaves = options.skipsConfirmation && !options.isDryRun;
-    await setEverywhere(
-      readEntry(flags, address),
-      { name, value, alwaysSaves },
-      new TerminalDialogue(options),
-    );
+    await setEverywhere(readEntry(flags, address), { name, value, alwaysSaves }, new TerminalUi(options));
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

@@ -7,13 +7,13 @@ import { runCopyCommand } from "./command.ts";
 
 /** @param args the arguments after `backup`, as byte strings (one character per byte) */
 export function runBackup(args: readonly string[]): Promise<void> {
-  return runCopyCommand("backup", args, ({ flags, words: [address, directory], dialogue }) => {
+  return runCopyCommand("backup", args, ({ flags, words: [address, directory], ui }) => {
     const options = {
       entry: readServer(flags, address),
       directory: toUnicode(directory),
       decoder: new ValueDecoder(),
       isDryRun: flags.has("dry-run"),
     };
-    return backUp(options, dialogue);
+    return backUp(options, ui);
   });
 }

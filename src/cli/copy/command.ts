@@ -1,6 +1,6 @@
 // What `slotmesh backup`, `restore`, `import` and `verify` share: flags, output, errors and the exit status.
+import { OperatorError } from "../../client/errors.ts";
 import { Selection } from "../../copy/selection.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { every } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { exit, exitWhenFlushed, print, printError } from "../../io/process.ts";
@@ -8,7 +8,7 @@ import { toolGarbageLimiter } from "../../io/memory/garbage.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
-import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
+import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 import { provideEngine } from "../engine-build.ts";
 import { type CopyCommand, mixUpOf } from "./arguments.ts";
 
@@ -20,8 +20,8 @@ export interface CopyContext {
   readonly flags: Flags;
   /** The two positional arguments, as byte strings. */
   readonly words: readonly [string, string];
-  /** With `--json`, the dialogue uses standard error. */
-  readonly dialogue: TerminalDialogue;
+  /** With `--json`, the UI uses standard error. */
+  readonly ui: TerminalUi;
 }
 
 /** The result of a command, which `--json` prints. The exit status is 1 unless `ok` is true. */
@@ -59,19 +59,19 @@ async function start(
   const mixUp = mixUpOf(command, first, second);
   if (mixUp !== undefined) throw usageError(command, mixUp);
   provideEngine("release");
-  const dialogue = new TerminalDialogue(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
+  const ui = new TerminalUi(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
   if (flags.has("json"))
-    dialogue.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
+    ui.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
   const limiter = every(GARBAGE_CHECK_MS, toolGarbageLimiter(GARBAGE_SLACK_BYTES));
   try {
-    const report = await run({ flags, words: [first, second], dialogue });
-    if (flags.has("dry-run")) dialogue.printLine("Dry run: nothing was changed.");
+    const report = await run({ flags, words: [first, second], ui });
+    if (flags.has("dry-run")) ui.printLine("Dry run: nothing was changed.");
     return report;
   } finally {
     limiter.stop();
-    dialogue.endProgress();
+    ui.endProgress();
     // The result is final, but a reader that has stalled must not keep the process alive.
-    dialogue.onStopSignal = () => exit(INTERRUPTED);
+    ui.onStopSignal = () => exit(INTERRUPTED);
   }
 }
 

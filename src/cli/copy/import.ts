@@ -7,7 +7,7 @@ import { startFollowing } from "./following.ts";
 
 /** @param args the arguments after `import`, as byte strings (one character per byte) */
 export function runImport(args: readonly string[]): Promise<void> {
-  return runCopyCommand("import", args, ({ flags, words, dialogue }) =>
+  return runCopyCommand("import", args, ({ flags, words, ui }) =>
     importData(
       {
         source: readServer(flags, words[0], "source-"),
@@ -17,9 +17,9 @@ export function runImport(args: readonly string[]): Promise<void> {
         skipsMemoryCheck: flags.has("skip-memory-check"),
         prunes: flags.has("prune"),
         method: flags.value("method") as Method | undefined,
-        follow: flags.has("follow") ? () => startFollowing(dialogue, flags.has("json")) : undefined,
+        follow: flags.has("follow") ? () => startFollowing(ui, flags.has("json")) : undefined,
       },
-      dialogue,
+      ui,
     ),
   );
 }

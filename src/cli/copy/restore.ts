@@ -7,7 +7,7 @@ import { readSelection, runCopyCommand } from "./command.ts";
 
 /** @param args the arguments after `restore`, as byte strings (one character per byte) */
 export function runRestore(args: readonly string[]): Promise<void> {
-  return runCopyCommand("restore", args, ({ flags, words: [path, address], dialogue }) => {
+  return runCopyCommand("restore", args, ({ flags, words: [path, address], ui }) => {
     if (flags.has("replace") && flags.has("keep-existing"))
       throw usageError("restore", "--replace and --keep-existing exclude each other");
     const options = {
@@ -18,6 +18,6 @@ export function runRestore(args: readonly string[]): Promise<void> {
       keepsExisting: flags.has("keep-existing"),
       skipsMemoryCheck: flags.has("skip-memory-check"),
     };
-    return restore(options, dialogue);
+    return restore(options, ui);
   });
 }

@@ -1,7 +1,7 @@
 // Implements `slotmesh verify`.
+import { OperatorError } from "../../client/errors.ts";
 import type { Place } from "../../copy/verify/sides.ts";
 import { DEFAULT_LIMIT, MAX_LIMIT, verify } from "../../copy/verify/verify.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { exists } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { hasSourceLogin, readServer } from "../command-line/connection.ts";
@@ -12,9 +12,9 @@ import { readSelection, runCopyCommand } from "./command.ts";
 
 /** @param args the arguments after `verify`, as byte strings (one character per byte) */
 export function runVerify(args: readonly string[]): Promise<void> {
-  return runCopyCommand("verify", args, ({ flags, words: [first, second], dialogue }) => {
+  return runCopyCommand("verify", args, ({ flags, words: [first, second], ui }) => {
     const [a, b] = readPlaces(flags, first, second);
-    return verify(a, b, { selection: readSelection(flags), limit: readLimit(flags) }, dialogue);
+    return verify(a, b, { selection: readSelection(flags), limit: readLimit(flags) }, ui);
   });
 }
 

@@ -1,13 +1,13 @@
 // The entry point of `slotmesh create`.
-import { connectionHint } from "../../admin/connection-hints.ts";
+import { connectionHint } from "../../admin/text/connection-hints.ts";
 import { createCluster } from "../../admin/formation/create.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { exit, printError } from "../../io/process.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
-import { readConfirmation, TerminalDialogue } from "../dialogue.ts";
+import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 
 const REPLY_TIMEOUT_MS = 10_000;
 
@@ -22,8 +22,8 @@ export async function runCreate(args: readonly string[]): Promise<void> {
       throw usageError("create", `--replicas must be a count, not ${replicas}`);
     nodes = flags.words.map((address) => readEntry(flags, address));
     const { ask } = new LinkPool(() => nodes[0]!, REPLY_TIMEOUT_MS);
-    const dialogue = new TerminalDialogue(readConfirmation(flags));
-    await createCluster(ask, { nodes, replicas: Number(replicas) }, dialogue);
+    const ui = new TerminalUi(readConfirmation(flags));
+    await createCluster(ask, { nodes, replicas: Number(replicas) }, ui);
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

@@ -1,6 +1,6 @@
 // Implements `slotmesh dashboard`: serves the dashboard for a running server, cluster or Sentinel set until Ctrl-C.
+import { OperatorError } from "../../client/errors.ts";
 import { type Credentials, discover } from "../../monitor/discovery.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { Dashboard } from "../../http/dashboard.ts";
 import { environmentBytes, exit, onSignal, print, printError } from "../../io/process.ts";
 import { textOrBytes } from "../../resp/byte-text.ts";

@@ -4,7 +4,7 @@ import type { DoctorSurvey } from "../../admin/doctor/facts.ts";
 import { TIMEOUT_MS } from "../../admin/doctor/node-reader.ts";
 import { ClusterSurveyor, surveyServer } from "../../admin/doctor/survey.ts";
 import { ignoreStandalone } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
 import { onOutputClosed } from "../../io/terminal.ts";

@@ -1,5 +1,5 @@
 // Formats the report of `slotmesh doctor` for a terminal.
-import { count } from "../../admin/counts.ts";
+import { count } from "../../admin/text/numbers.ts";
 import type { Finding, Report, Severity } from "../../admin/doctor/model.ts";
 import { inColour } from "../../io/terminal.ts";
 

@@ -1,10 +1,10 @@
 // Parses and validates the command line of `slotmesh host`, and completes it from the machine's resources.
-import { count } from "../../admin/counts.ts";
-import { initialReplicas } from "../../admin/host/founding.ts";
+import { count } from "../../admin/text/numbers.ts";
+import { initialReplicas } from "../../admin/host/formation.ts";
 import type { HostSettings } from "../../admin/host/host.ts";
 import { parseAddress } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { type Address, addressText } from "../../client/address.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { Config } from "../../config/config.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import type { EngineBuild } from "../../engine/binary.ts";

@@ -1,6 +1,6 @@
 // Prepares the nodes of a host: their files, their command lines and the supervisor's credentials.
 import type { HostRecord } from "../../admin/host/host.ts";
-import { initialReplicas } from "../../admin/host/founding.ts";
+import { initialReplicas } from "../../admin/host/formation.ts";
 import { STATE_DIRECTIVE } from "../../admin/host/shared-state.ts";
 import { userOf } from "../../admin/users/login.ts";
 import { commandTable } from "../../commands/families.ts";

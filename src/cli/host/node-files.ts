@@ -7,9 +7,9 @@
 // So a start removes the copies of the settings that have changed in common.conf: the latest change wins.
 import { memoryDirectives } from "../../admin/host/sizing.ts";
 import type { StoppedNode } from "../../admin/host/safe-start.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { makeNodeConfiguration, nodeDirectory } from "../../launch/node-directories.ts";
 import { parseView } from "../../admin/node-view.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { Config } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";

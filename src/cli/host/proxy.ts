@@ -5,7 +5,7 @@ import type { LinkPool } from "../../client/link-pool.ts";
 import { pause } from "../../io/clock.ts";
 import { absolute, versionOf } from "../../io/disk.ts";
 import type { Member } from "../cluster/formation.ts";
-import { KeptProcess } from "./kept-process.ts";
+import { SupervisedProcess } from "./supervised-process.ts";
 import { configOf } from "./members.ts";
 import { proxyFileIn, type ProxySource, writeProxyFiles } from "./proxy-files.ts";
 
@@ -24,7 +24,7 @@ interface ProxyParts {
 }
 
 export class HostProxy {
-  readonly #process: KeptProcess;
+  readonly #process: SupervisedProcess;
   /** The node's settings, as of one version of its file. */
   #node: (Pick<ProxySource, "config" | "login"> & { readonly version: string }) | undefined;
   #isListening = false;
@@ -38,7 +38,7 @@ export class HostProxy {
       onChange: parts.onChange,
       onRestart: () => (this.#isListening = false),
     };
-    this.#process = new KeptProcess(options, parts.log);
+    this.#process = new SupervisedProcess(options, parts.log);
   }
 
   get problem(): string | undefined {

@@ -1,5 +1,5 @@
 // The entry point of `slotmesh host`.
-import { count } from "../../admin/counts.ts";
+import { count } from "../../admin/text/numbers.ts";
 import { FatalConfigError } from "../../config/lines.ts";
 import { VERSION } from "../../config/version.ts";
 import { nowMs } from "../../io/clock.ts";

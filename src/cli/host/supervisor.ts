@@ -1,11 +1,11 @@
 // The process of `slotmesh host`. It keeps the nodes and the proxy running, and leaves the cluster's topology to
-// the agent (admin/host/). On SIGTERM or SIGINT, it hands its masters over and then stops the nodes.
+// the agent (admin/host/). On SIGTERM or SIGINT, it fails its masters over and then stops the nodes.
 import { HostAgent } from "../../admin/host/agent.ts";
-import { handOver } from "../../admin/host/handover.ts";
+import { failOverAll } from "../../admin/host/planned-failover.ts";
 import { addressesOf, type HostSettings } from "../../admin/host/host.ts";
 import { prepareStart } from "../../admin/host/safe-start.ts";
 import { SharedState } from "../../admin/host/shared-state.ts";
-import { count } from "../../admin/counts.ts";
+import { count } from "../../admin/text/numbers.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -17,7 +17,7 @@ import type { Member } from "../cluster/formation.ts";
 import type { Launcher } from "../cluster/launcher.ts";
 import { describeExit } from "../describe-exit.ts";
 import type { HostPlan } from "./host-plan.ts";
-import { KeptProcess } from "./kept-process.ts";
+import { SupervisedProcess } from "./supervised-process.ts";
 import { configOf, prepareMembers } from "./members.ts";
 import { readStoppedNode } from "./node-files.ts";
 import { type OwnAddress, resolvePeer } from "./own-address.ts";
@@ -36,7 +36,7 @@ export class HostSupervisor {
   readonly #state: SharedState;
   readonly #agent: HostAgent;
   readonly #readiness: Readiness;
-  readonly #nodes: readonly KeptProcess[];
+  readonly #nodes: readonly SupervisedProcess[];
   readonly #proxy: HostProxy | undefined;
   #stopRequestedAtMs: number | undefined;
   #requestStop: () => void = () => {};
@@ -69,7 +69,7 @@ export class HostSupervisor {
       log,
       onChange,
     });
-    this.#nodes = members.map((member) => this.#keep(member));
+    this.#nodes = members.map((member) => this.#supervise(member));
     const nodes = addressesOf(settings);
     if (plan.proxyPort !== undefined) {
       const listen = { host: address.listenIp, port: plan.proxyPort };
@@ -108,7 +108,7 @@ export class HostSupervisor {
     for (const child of [...this.#nodes, this.#proxy]) void child?.stop("SIGKILL");
   }
 
-  #keep(member: Member): KeptProcess {
+  #supervise(member: Member): SupervisedProcess {
     const network = { ask: this.#pool.ask, resolve: this.#resolve };
     const options = {
       name: `node ${member.port}`,
@@ -120,7 +120,7 @@ export class HostSupervisor {
       onChange: () => this.#reportReadiness(),
       onRestart: () => this.#agent.onNodeRestart(),
     };
-    return new KeptProcess(options, this.log);
+    return new SupervisedProcess(options, this.log);
   }
 
   #reportReadiness(): void {
@@ -136,7 +136,7 @@ export class HostSupervisor {
     for (const node of this.#nodes) node.freeze();
     this.#agent.stop();
     await this.#state.change({ activity: "stop" });
-    await handOver(this.#pool, this.#settings, log).catch((error: unknown) =>
+    await failOverAll(this.#pool, this.#settings, log).catch((error: unknown) =>
       log.warn(`Cannot hand the masters over: ${reasonOf(error)}`),
     );
     await this.#proxy?.stop("SIGTERM");

@@ -1,8 +1,8 @@
 // Formats the result of `slotmesh hotkeys`.
-import { grouped } from "../../admin/counts.ts";
-import { unescapeBytes } from "../../admin/key-text.ts";
+import { grouped } from "../../admin/text/numbers.ts";
+import { unescapeBytes } from "../../admin/text/key-text.ts";
 import type { HotKey, Merged } from "../../monitor/keys/model.ts";
-import { columns } from "../../admin/table.ts";
+import { columns } from "../../admin/text/table.ts";
 import { slotOf } from "../../client/slots.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 

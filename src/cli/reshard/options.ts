@@ -1,12 +1,12 @@
 // Parses the command lines of `slotmesh rebalance`, `add-node`, `drain` and `failover`.
+import { OperatorError } from "../../client/errors.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { MEASURES, type Options } from "../../admin/reshard/operation.ts";
 import type { Operation } from "../command-line/commands.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { readEntry } from "../command-line/connection.ts";
-import { type Confirmation, readConfirmation } from "../dialogue.ts";
+import { type Confirmation, readConfirmation } from "../terminal-ui.ts";
 
 const MIN_WINDOW_SECONDS = 0.1;
 const MAX_WINDOW_SECONDS = 3600;

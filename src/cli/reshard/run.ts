@@ -1,9 +1,9 @@
 // The entry point of `slotmesh rebalance`, `add-node`, `drain` and `failover`, which act on a running cluster.
+import { OperatorError } from "../../client/errors.ts";
 import { exit, printError } from "../../io/process.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { addNode } from "../../admin/membership/add-node.ts";
-import { TerminalDialogue } from "../dialogue.ts";
+import { TerminalUi } from "../terminal-ui.ts";
 import { drain } from "../../admin/membership/drain.ts";
 import { failover } from "../../admin/failover.ts";
 import { exclusively } from "../../admin/host/operation-lock.ts";
@@ -20,16 +20,15 @@ const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfi
 export async function runOperation(operation: Operation, args: readonly string[]): Promise<void> {
   try {
     const options = readOptions(operation, args);
-    const dialogue = new TerminalDialogue(options);
-    if (options.isWatching) onOutputClosed(() => dialogue.interrupt());
+    const ui = new TerminalUi(options);
+    if (options.isWatching) onOutputClosed(() => ui.interrupt());
     const cluster = await connectCluster(options.entry);
     const run = (): Promise<void> =>
-      (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, dialogue);
-    if (options.isWatching)
-      await watchLoad(cluster, options, dialogue, (work) => exclusively(cluster, dialogue, work));
+      (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, ui);
+    if (options.isWatching) await watchLoad(cluster, options, ui, (work) => exclusively(cluster, ui, work));
     else if (operation === "failover" || options.isDryRun)
       await run(); // a failover may be urgent
-    else await exclusively(cluster, dialogue, run);
+    else await exclusively(cluster, ui, run);
     exit(0); // standard input may still be open
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;

@@ -1,6 +1,6 @@
 // Parses and validates the command line of `slotmesh rest`.
-import { OperatorError } from "../../admin/operator-error.ts";
 import { parseAddress } from "../../admin/live-cluster.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { parseMemory } from "../../config/kinds.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
 import { accessOf } from "../../http/rest/target-access.ts";

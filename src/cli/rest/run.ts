@@ -1,8 +1,8 @@
 // Implements `slotmesh rest`: serves Upstash's HTTP API in front of running servers until Ctrl-C. Standard output
 // has only the clients' settings, so that it can be redirected to an `.env` file.
-import { connectionHint, endsInLineBreak } from "../../admin/connection-hints.ts";
-import { count } from "../../admin/counts.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { connectionHint, endsInLineBreak } from "../../admin/text/connection-hints.ts";
+import { count } from "../../admin/text/numbers.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { LogLevel } from "../../cluster/events.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
 import { every, nowMs, Sequence } from "../../io/clock.ts";

@@ -1,9 +1,9 @@
 // Implements `slotmesh status`: prints the state of a running cluster, once or every second.
+import { OperatorError } from "../../client/errors.ts";
 import { pause } from "../../io/clock.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
 import { onOutputClosed, replaceScreen } from "../../io/terminal.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { connectCluster, readEntry } from "../command-line/connection.ts";
 import { StatusCollector } from "../../admin/status.ts";
 import { statusJson, statusTable } from "./texts.ts";

@@ -2,11 +2,10 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { inColour } from "../../io/terminal.ts";
 import { ROLE_COLOURS } from "../cluster/announcement.ts";
-import { countSlots, type NodeLine } from "../../admin/node-view.ts";
+import { countSlots, type NodeLine, rangesText } from "../../admin/node-view.ts";
 import { namesOf } from "../../admin/live-cluster.ts";
-import { columns } from "../../admin/table.ts";
-import { count, countOf, grouped } from "../../admin/counts.ts";
-import { rangesText, sizeText } from "../../admin/reshard/texts.ts";
+import { columns } from "../../admin/text/table.ts";
+import { count, countOf, grouped, sizeText } from "../../admin/text/numbers.ts";
 import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
 
 const MEGABYTE = 2 ** 20;

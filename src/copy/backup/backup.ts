@@ -1,13 +1,13 @@
 // `slotmesh backup`: saves one RDB file per master and a manifest, and repeats an attempt that a failover or a slot
 // migration has invalidated.
+import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, nowMs, pause } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { randomFraction } from "../../io/random.ts";
-import { count, sum } from "../../admin/counts.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
+import { count, sum } from "../../admin/text/numbers.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { isLoadingError } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
 import { type Deployment, surveyDeployment } from "../deployment.ts";
 import { warningLine } from "../model.ts";
@@ -54,19 +54,19 @@ export interface BackupReport {
 }
 
 /** Rejects with an OperatorError or a DiskError, and then leaves no file behind. */
-export async function backUp(options: BackupOptions, dialogue: Dialogue): Promise<BackupReport> {
+export async function backUp(options: BackupOptions, ui: OperatorUi): Promise<BackupReport> {
   try {
     requireUnused(options.directory);
     const deployment = await survey(options);
     const plan = await planBackup(deployment, options.directory);
-    dialogue.printLine(plan.text);
+    ui.printLine(plan.text);
     const warnings = localClockWarnings(
       await withClocks(deployment),
       "The backup's expiry times refer to the server's clock, so a restore elsewhere changes the remaining times.",
     );
-    for (const warning of warnings) dialogue.printLine(warningLine(warning));
+    for (const warning of warnings) ui.printLine(warningLine(warning));
     if (options.isDryRun !== true) {
-      const report = await new Backup(options, plan, dialogue).run(deployment);
+      const report = await new Backup(options, plan, ui).run(deployment);
       return { ...report, warnings: [...warnings, ...report.warnings] };
     }
     const nothing = { sizeBytes: 0, files: [], pauseMs: 0, attempts: 0, warnings, elapsedMs: 0 };
@@ -99,17 +99,17 @@ class Backup {
   constructor(
     private readonly options: BackupOptions,
     private readonly plan: BackupPlan,
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
   ) {
     this.#directory = new BackupDirectory(options.directory);
     this.#downloader = new Downloader(this.#directory, options.decoder);
   }
 
   async run(deployment: Deployment): Promise<BackupReport> {
-    const { dialogue } = this;
+    const { ui } = this;
     const startedAtMs = monotonicMs();
-    dialogue.interruptMessage = () => "The backup was interrupted, and its files are removed.";
-    dialogue.cleanUp = async () => this.#directory.discard();
+    ui.interruptMessage = () => "The backup was interrupted, and its files are removed.";
+    ui.cleanUp = async () => this.#directory.discard();
     const position = (): Position => {
       const { keys, bytes } = this.#downloader;
       const { expectedKeys, datasetBytes } = this.plan;
@@ -117,9 +117,9 @@ class Backup {
       return { keys, bytes, fraction, obstacle: bytes === 0 ? AWAITING_SNAPSHOT : undefined };
     };
     try {
-      const manifest = await withProgress(dialogue, "backing up", position, () => this.#retry(deployment));
+      const manifest = await withProgress(ui, "backing up", position, () => this.#retry(deployment));
       await this.#directory.commit(manifest);
-      dialogue.interruptMessage = undefined;
+      ui.interruptMessage = undefined;
       return this.#report(manifest, monotonicMs() - startedAtMs);
     } catch (error) {
       this.#directory.discard();
@@ -142,7 +142,7 @@ class Backup {
           throw new OperatorError(
             `no backup after ${count(this.#attempts, "attempt")}. The last one failed: ${error.message}`,
           );
-        this.dialogue.printLine(`Trying again: ${withoutAdvice(error.message)}`);
+        this.ui.printLine(`Trying again: ${withoutAdvice(error.message)}`);
       }
       // Random delays separate two backups that have each held some of the masters.
       await pause(Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 1.5 ** this.#attempts) * (0.5 + randomFraction()));
@@ -181,7 +181,7 @@ class Backup {
         : [`The guarantee has changed: ${guaranteeText(guarantee, files.length)}.`]),
       ...warnings.map(warningLine),
     ];
-    for (const line of lines) this.dialogue.printLine(line);
+    for (const line of lines) this.ui.printLine(line);
     const effort = { pauseMs, attempts: this.#attempts, elapsedMs: Math.round(elapsedMs) };
     const names = files.map(({ name }) => name);
     return {

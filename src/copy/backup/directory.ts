@@ -1,5 +1,6 @@
 // The directory that a backup writes. It gets its manifest last, so an unfinished backup never looks complete.
 import { join } from "node:path";
+import { OperatorError } from "../../client/errors.ts";
 import { listDirectory, problemOf, remove } from "../../io/disk.ts";
 import {
   makePrivateDirectory,
@@ -7,7 +8,6 @@ import {
   removeEmptyDirectory,
   renameDurably,
 } from "../../io/files/private-output.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { DRAFT_NAME, formatManifest, type Manifest, MANIFEST_NAME } from "../source/stored/manifest.ts";
 
 /** The root of a file system has this entry. */

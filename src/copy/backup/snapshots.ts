@@ -1,10 +1,9 @@
 // Starts one snapshot per master. With slotmesh's write hold (server/replication/write-hold.ts), the snapshots are one
 // consistent cut. Other servers receive PSYNC at the same time, but each chooses when its snapshot starts.
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { HOLD_LEASE_EXPIRED, MAX_HOLD_LEASE_MS } from "../../replication/psync.ts";
-import { NodeReplyError } from "../../admin/live-cluster.ts";
 import { type NodeLine, parseView } from "../../admin/node-view.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { Deployment } from "../deployment.ts";
 import { isTemporary, PsyncPostponed, PsyncRefused, ReplicaLink } from "../source/replica-link.ts";
 import type { Guarantee } from "../source/stored/manifest.ts";

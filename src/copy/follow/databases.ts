@@ -1,5 +1,5 @@
 // Maps the source's databases to the target's while following.
-import { OperatorError } from "../../admin/operator-error.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { Selection } from "../selection.ts";
 
 export class Databases {

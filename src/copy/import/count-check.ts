@@ -1,6 +1,6 @@
 // The last step of an import: compares the number of keys of the source and the target.
-import { count } from "../../admin/counts.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { count } from "../../admin/text/numbers.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { Selection } from "../selection.ts";
 import { findAbsentKey } from "./absent-keys.ts";
 import { readKeyStats, totalKeys } from "./key-stats.ts";

@@ -1,7 +1,7 @@
 // Counts the keys of a live deployment with INFO or DBSIZE.
 import { withLink } from "../../client/command-link.ts";
 import { numberIn } from "../../resp/info-fields.ts";
-import { addCount, sum } from "../../admin/counts.ts";
+import { addCount, sum } from "../../admin/text/numbers.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
 import { readDatabases } from "../source/live/databases.ts";

@@ -1,7 +1,6 @@
 // Refuses an import in which `--map-db` merges databases that share a key. A live source can look keys up, so unlike
 // restore/collisions.ts, the search needs no table of names.
-import { isErrorReply } from "../../client/errors.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { isErrorReply, OperatorError } from "../../client/errors.ts";
 import { collisionError, Selection } from "../selection.ts";
 import { KeyReader } from "../source/key-reader.ts";
 import { KeyListing, type Page } from "../source/live/key-listing.ts";

@@ -1,8 +1,8 @@
 // Imports a live deployment into another: plan, first copy, optional following, and count check.
+import { OperatorError } from "../../client/errors.ts";
 import { monotonicMs } from "../../io/clock.ts";
-import { indexCountText, sum } from "../../admin/counts.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { indexCountText, sum } from "../../admin/text/numbers.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
 import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
 import { followWithPsync } from "../follow/psync/replicator.ts";
@@ -39,12 +39,9 @@ const AFTER_RELEASE =
   "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
 
 /** Returns only the plan for a dry run. Rejects with an OperatorError, also if the count check fails. */
-export async function importData(
-  options: ImportOptions,
-  dialogue: Dialogue,
-): Promise<PlanReport | ImportReport> {
+export async function importData(options: ImportOptions, ui: OperatorUi): Promise<PlanReport | ImportReport> {
   const plan = await planImport(options);
-  const isConfirmed = await dialogue.confirm(plan.text, "Import?");
+  const isConfirmed = await ui.confirm(plan.text, "Import?");
   const report: PlanReport = {
     ok: true,
     dryRun: !isConfirmed,
@@ -55,24 +52,24 @@ export async function importData(
     warnings: plan.warnings,
   };
   if (!isConfirmed) return report;
-  dialogue.interruptMessage = () => "The import is incomplete. Run the same command again to start it over.";
+  ui.interruptMessage = () => "The import is incomplete. Run the same command again to start it over.";
   const writer = await plan.destination.begin();
   await refuseVisibleMarker(plan, plan.destination).catch((error: unknown) => {
     writer.close();
     throw error;
   });
   try {
-    return { ...report, ...(await new ImportRun(plan, options, writer, dialogue).run()) };
+    return { ...report, ...(await new ImportRun(plan, options, writer, ui).run()) };
   } catch (error) {
     if (error instanceof OperatorError && plan.destination.isReleased)
       throw new OperatorError(`${error.message}\n${AFTER_RELEASE}`);
     if (!(error instanceof PsyncRefused) || options.method !== undefined) throw error;
-    dialogue.printLine(`Starting over without PSYNC: ${error.message}`);
+    ui.printLine(`Starting over without PSYNC: ${error.message}`);
     await writer.flushed();
   } finally {
     writer.close();
   }
-  return await importData({ ...options, method: "scan" }, dialogue);
+  return await importData({ ...options, method: "scan" }, ui);
 }
 
 class ImportRun {
@@ -86,7 +83,7 @@ class ImportRun {
     private readonly plan: ImportPlan,
     private readonly options: ImportOptions,
     private readonly writer: TargetWriter,
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
   ) {
     this.#sink = new SelectingSink(plan.selection, writer);
     this.#meter = new Meter(shiftedSink(this.#sink, plan.shift));
@@ -94,7 +91,7 @@ class ImportRun {
   }
 
   async run(): Promise<Omit<ImportReport, Exclude<keyof PlanReport, "warnings">>> {
-    const { plan, options, dialogue } = this;
+    const { plan, options, ui } = this;
     if (plan.emptiesTarget) await emptyTarget(plan, this.writer);
     const { text, ...countCheck } = options.follow
       ? await this.#copyAndFollow(options.follow)
@@ -104,7 +101,7 @@ class ImportRun {
     const { unselectedKeys = 0, ...skipped } = this.#skipped();
     const omitted = skippedLines({ expiredKeys, unselectedKeys, ...skipped });
     for (const line of [text, ...omitted, ...this.#sink.skippedLines(), ...warnings.map(warningLine)])
-      dialogue.printLine(line);
+      ui.printLine(line);
     return {
       ...this.#firstCopy,
       unsupportedKeys: Object.fromEntries(this.#sink.skippedTypes),
@@ -153,7 +150,7 @@ class ImportRun {
     if (!this.options.follow) return;
     // The final report may be days away.
     for (const warning of this.#sourceWarnings) {
-      if (!this.#printedWarnings.has(warning)) this.dialogue.printLine(warningLine(warning));
+      if (!this.#printedWarnings.has(warning)) this.ui.printLine(warningLine(warning));
       this.#printedWarnings.add(warning);
     }
   }
@@ -190,7 +187,7 @@ class ImportRun {
   }
 
   async #copyAndFollow(startLoop: () => LoopOptions): Promise<CountComparison> {
-    const { plan, writer, dialogue } = this;
+    const { plan, writer, ui } = this;
     const { destination } = plan;
     writer.hasAppended = true;
     const options = {
@@ -206,7 +203,7 @@ class ImportRun {
     let wasEarly = false;
     const follow = async (): Promise<CountComparison> => {
       await this.#showCopy(replicator, replicator.copied);
-      dialogue.interruptMessage = () =>
+      ui.interruptMessage = () =>
         `The target may lack the last writes. ${destination.isReleased ? AFTER_RELEASE : START_OVER}`;
       const loop = startLoop();
       const release = (): Promise<void> => writer.confirm().then(() => destination.release());
@@ -225,7 +222,7 @@ class ImportRun {
     // The number of written keys means nothing after following, so the destination checks only for evictions.
     await this.#finish({ least: 0, most: Infinity });
     const isConclusive = comparison.result === "equal" || comparison.result === "complete";
-    if (wasEarly && comparison.result !== "source-changed") dialogue.printLine(STAYED_IDLE);
+    if (wasEarly && comparison.result !== "source-changed") ui.printLine(STAYED_IDLE);
     const verdict = isConclusive ? "passed" : "inconclusive: it does not prove that the target is complete";
     return {
       ...comparison,
@@ -235,7 +232,7 @@ class ImportRun {
 
   /** Shows the progress of the first copy until the target has acknowledged it. */
   async #showCopy(source: Pick<KeySource, "fraction">, copied: Promise<void>): Promise<void> {
-    const { plan, writer, dialogue } = this;
+    const { plan, writer, ui } = this;
     const meter = this.#meter;
     const startedAtMs = monotonicMs();
     const position = (): Position => ({
@@ -244,13 +241,13 @@ class ImportRun {
       fraction: blendedFraction(source.fraction, meter, plan.datasetBytes),
       obstacle: plan.method === "psync" && meter.keys === 0 ? AWAITING_SNAPSHOT : undefined,
     });
-    await withProgress(dialogue, "importing", position, () => copied.then(() => writer.flushed()));
+    await withProgress(ui, "importing", position, () => copied.then(() => writer.flushed()));
     await this.#updateIndexes();
     const indexes = this.#indexes.count;
     const elapsedMs = Math.round(monotonicMs() - startedAtMs);
     this.#firstCopy = { keys: writer.keys, libraries: writer.libraries, indexes, elapsedMs };
-    dialogue.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
-    if (indexes > 0) dialogue.printLine(`Created ${indexCountText(indexes)}.`);
+    ui.printLine(`Imported ${rateText(position(), elapsedMs)}.`);
+    if (indexes > 0) ui.printLine(`Created ${indexCountText(indexes)}.`);
   }
 
   async #finish(expected: ExpectedKeys): Promise<CountCheck> {

@@ -1,11 +1,10 @@
 // Refuses an import whose source and target share data. Addresses prove nothing, because a server can have several.
 import { fieldsOf } from "../../resp/reply-reader.ts";
-import { ignoreErrorReply, ignoreNodeFailure } from "../../client/errors.ts";
+import { ignoreErrorReply, ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
 import { addressText } from "../../client/address.ts";
 import { pause } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { Deployment, CopiedShard } from "../deployment.ts";
 import { NO_VALUES } from "../sinks.ts";
 import { KeyReader } from "../source/key-reader.ts";

@@ -1,8 +1,7 @@
 // Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
-import { addCount, count, sum } from "../../admin/counts.ts";
-import { NodeReplyError } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { addCount, count, sum } from "../../admin/text/numbers.ts";
 import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";

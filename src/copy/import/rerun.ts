@@ -1,5 +1,5 @@
 // Removes what an interrupted import has left on a target that was empty before it.
-import { OperatorError } from "../../admin/operator-error.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { extraKeyText, sweepTarget, type TargetPage } from "../follow/extra-keys.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { readKeyStats } from "./key-stats.ts";

@@ -1,6 +1,5 @@
 // Formats the plan of a restore.
-import { count, librariesText } from "../../admin/counts.ts";
-import { sizeText } from "../../admin/reshard/texts.ts";
+import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
 import { skippedLines } from "../omissions.ts";
 import type { Selection } from "../selection.ts";

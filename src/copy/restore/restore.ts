@@ -1,11 +1,11 @@
 // Loads a backup or an RDB file into a deployment. The source is read twice: the first pass checks and measures it,
 // so that damaged files and an unsuitable target are refused before the first write.
+import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { indexCountText, librariesText } from "../../admin/counts.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { indexCountText, librariesText } from "../../admin/text/numbers.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
 import { surveyDeployment } from "../deployment.ts";
 import { type KeySink, type KeySource, warningLine } from "../model.ts";
@@ -65,7 +65,7 @@ export interface RestoreReport {
 const PARTIAL = `The target may have a part of the keys. To complete the restore, ${RERUN}.`;
 
 /** Rejects with an OperatorError or a DiskError. */
-export async function restore(options: RestoreOptions, dialogue: Dialogue): Promise<RestoreReport> {
+export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<RestoreReport> {
   const { path, entry, selection, replaces, keepsExisting = false } = options;
   const startedAtMs = monotonicMs();
   const splitter = new StreamSplitter(options.largeStreamBytes);
@@ -73,7 +73,7 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
   const source = openStored(path, decoder);
   const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
-  const check = await checkSource(source, selection, deployment, dialogue);
+  const check = await checkSource(source, selection, deployment, ui);
   splitter.isFirstRead = false;
   const { needs } = check;
   const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
@@ -109,29 +109,29 @@ export async function restore(options: RestoreOptions, dialogue: Dialogue): Prom
     ...destination.planLines,
     ...warnings.map(warningLine),
   ];
-  if (!(await dialogue.confirm(plan.join("\n"), "Restore these keys?"))) return planned;
+  if (!(await ui.confirm(plan.join("\n"), "Restore these keys?"))) return planned;
 
   const confirmedAtMs = monotonicMs();
-  dialogue.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
+  ui.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
   const writer = await destination.begin();
   const indexes = new TargetIndexes(deployment, check.indexes, replaces);
   const sink = new SelectingSink(selection, keepsExisting ? new KeepingSink(writer) : writer);
-  await load(source, needs.bytes, sink, { writer, indexes }, dialogue);
+  await load(source, needs.bytes, sink, { writer, indexes }, ui);
   const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
   warnings.push(...indexes.warnings);
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
   const countCheck = await destination.finish(needs.keys - writer.expiredKeys - (skipped.existingKeys ?? 0));
-  dialogue.interruptMessage = undefined;
+  ui.interruptMessage = undefined;
 
   const { keys, libraries, expiredKeys } = writer;
   const elapsedMs = planned.elapsedMs + Math.round(monotonicMs() - confirmedAtMs);
-  dialogue.printLine(
+  ui.printLine(
     `Restored ${rateText({ keys, bytes: needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
   );
-  if (indexes.count > 0) dialogue.printLine(`Created ${indexCountText(indexes.count)}.`);
+  if (indexes.count > 0) ui.printLine(`Created ${indexCountText(indexes.count)}.`);
   const omitted = skippedLines({ expiredKeys, unselectedKeys: check.unselectedKeys, ...skipped });
   for (const line of [...omitted, ...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
-    dialogue.printLine(line);
+    ui.printLine(line);
   return {
     ...planned,
     ok: countCheck.ok,
@@ -152,7 +152,7 @@ async function load(
   plannedBytes: number,
   sink: KeySink,
   { writer, indexes }: { readonly writer: TargetWriter; readonly indexes: TargetIndexes },
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<void> {
   const position = () => ({
     keys: writer.keys,
@@ -160,7 +160,7 @@ async function load(
     fraction: source.fraction,
   });
   try {
-    await withProgress(dialogue, "restoring", position, async () => {
+    await withProgress(ui, "restoring", position, async () => {
       await source.read(sink);
       await writer.flushed();
       await indexes.update();

@@ -1,7 +1,7 @@
 // The first pass of a restore, which reads the whole source and writes nothing.
 import { nowMs } from "../../io/clock.ts";
-import { addCount, sum } from "../../admin/counts.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
+import { addCount, sum } from "../../admin/text/numbers.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { earliestClock } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
 import type { SourceKey, StoredSource } from "../model.ts";
@@ -45,7 +45,7 @@ export async function checkSource(
   source: StoredSource,
   selection: Selection,
   target: Deployment,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<SourceCheck> {
   const check = new SourceCheck(selection, new NeedsSink(nowMs() + (earliestClock(target.shards)?.ms ?? 0)));
   const position = () => ({
@@ -53,10 +53,10 @@ export async function checkSource(
     bytes: source.fraction * source.sizeBytes,
     fraction: source.fraction,
   });
-  await withProgress(dialogue, "checking", position, () => source.read(check));
+  await withProgress(ui, "checking", position, () => source.read(check));
   const search = new CollisionSearch(source, selection, check.keysByDatabase);
   await withProgress(
-    dialogue,
+    ui,
     "comparing merged databases",
     () => search,
     () => search.run(),

@@ -1,4 +1,5 @@
 // Collects the search indexes of a source. Every shard of a cluster reports its own copy, and the newest version wins.
+import { OperatorError } from "../../client/errors.ts";
 import {
   type IndexChange,
   type StoredIndex,
@@ -8,7 +9,6 @@ import type { RdbCodec } from "../../rdb/sink.ts";
 import { Catalog, supersedes } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { changesOfRediSearch, fromStored } from "../../search/stored.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 
 /** The methods throw an OperatorError for unsupported data, unless it is skipped. */
 export class SourceIndexes {

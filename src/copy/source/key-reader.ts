@@ -1,12 +1,12 @@
 // Reads given keys of a live deployment: each value with its absolute expiry. The reader asks for the sizes first.
 // It then reads small values with pipelined DUMPs of a bounded total size, and large values in pieces.
 import { addressText } from "../../client/address.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { parseRedirect } from "../../client/redirect.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, SplittableType } from "../model.ts";
 import { NO_VALUES } from "../sinks.ts";

@@ -1,7 +1,7 @@
 // Lets asynchronous code read a connection at its own pace. The socket is paused while unread input piles up.
+import { OperatorError } from "../../client/errors.ts";
 import { after } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 
 const MAX_UNREAD_BYTES = 1 << 20;
 const CHUNK_BYTES = 1 << 16;

@@ -1,5 +1,5 @@
 // A source that reads a snapshot of every master with PSYNC, as a replica does.
-import { NodeReplyError } from "../../admin/live-cluster.ts";
+import { NodeReplyError } from "../../client/errors.ts";
 import type { Deployment, CopiedShard } from "../deployment.ts";
 import type { KeySource } from "../model.ts";
 import { LinkLost } from "./link-input.ts";

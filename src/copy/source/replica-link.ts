@@ -2,6 +2,7 @@
 //
 // The link must not pass for a replica that stores data. It announces no port and no node ID, so no failover
 // can promote it. It acknowledges only offset 0, so it never satisfies WAIT or `cluster-write-acks`.
+import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { retryWhile } from "../../io/time/polling.ts";
 import { requestName } from "../../client/command-link.ts";
 import { addressText, connectTo } from "../../client/address.ts";
@@ -16,9 +17,7 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
-import { withHint } from "../../admin/connection-hints.ts";
-import { ignoreErrorReply, NodeReplyError } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { withHint } from "../../admin/text/connection-hints.ts";
 import { REPLY_TIMEOUT_MS } from "../deployment.ts";
 import { LinkInput, LinkLost } from "./link-input.ts";
 

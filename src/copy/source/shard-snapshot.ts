@@ -2,8 +2,8 @@
 //
 // The snapshots of a cluster have each key once if every master owned its slots at the moment of its snapshot.
 // The slots are therefore checked right before and after that moment. Later migrations do not matter.
-import { sum } from "../../admin/counts.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { sum } from "../../admin/text/numbers.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { readKeyCount } from "../connected-masters.ts";
 import { type CopiedShard, ownershipOf } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";

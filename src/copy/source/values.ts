@@ -10,6 +10,7 @@ import {
   RDB_TYPE_STRING,
   RDB_VERSION,
 } from "../../../assembly/rdb/format.ts";
+import { OperatorError } from "../../client/errors.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
 import {
   CollectedValue,
@@ -36,7 +37,6 @@ import { type Parse, ValueParser } from "../../rdb/value-parser.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { joinBytes, plainBytes } from "../../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { missingTypes } from "../../admin/type-support.ts";
 import { connectServer, type Deployment, type CopiedShard } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";

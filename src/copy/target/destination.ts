@@ -1,11 +1,10 @@
 // The target of a restore or an import, from the checks before the first write to the count check after the last.
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { nowMs } from "../../io/clock.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
 import { parseRedirect } from "../../client/redirect.ts";
-import { count } from "../../admin/counts.ts";
-import { NodeReplyError } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
+import { count } from "../../admin/text/numbers.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import {

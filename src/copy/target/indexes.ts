@@ -3,6 +3,7 @@
 //
 // Nothing here may delete keys. A TEMPORARY index deletes its documents when it is dropped, and when it is idle, as
 // it is on a target that no client uses yet.
+import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { Sequence } from "../../io/clock.ts";
 import { indexesText, indexText } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -10,8 +11,6 @@ import { withoutArguments } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { definitionWords } from "../../search/definition/words.ts";
-import { ignoreErrorReply, NodeReplyError } from "../../admin/live-cluster.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
 import type { Deployment } from "../deployment.ts";
 import { Omissions } from "../omissions.ts";

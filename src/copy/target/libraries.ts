@@ -1,9 +1,9 @@
 // Collects the function libraries of a source. Every shard of a cluster reports its own copy of a library.
+import { OperatorError } from "../../client/errors.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { parseLibraryHeader } from "../../scripting/functions/library.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 
 /** Unlike `*`, this pattern counts as a selection, which leaves the libraries out. */
 export const WITHOUT_LIBRARIES = "pass --match '**' to copy the keys without functions";

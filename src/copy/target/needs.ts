@@ -3,7 +3,7 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { nowMs } from "../../io/clock.ts";
 import { slotOf } from "../../client/slots.ts";
 import { joinBytes } from "../../resp/copies.ts";
-import { addCount } from "../../admin/counts.ts";
+import { addCount } from "../../admin/text/numbers.ts";
 import type { CopiedShard } from "../deployment.ts";
 import { CommandCursor } from "../resp-cursor.ts";
 import { Compressibility } from "./compressibility.ts";

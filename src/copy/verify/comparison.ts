@@ -2,7 +2,7 @@
 // sums differ, a further pass reads the keys of as many differing buckets as fit in memory. The keys that differ there
 // are fetched once more from each live side, because the scans have read them at different moments.
 import { bytesOf } from "../../resp/byte-text.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import type { ExpiryShift } from "../clocks.ts";
 import type { KeySink } from "../model.ts";
 import { blendedFraction, type Position, withProgress } from "../progress.ts";
@@ -51,7 +51,7 @@ export class Comparison {
 
   constructor(
     private readonly sides: Record<SideName, Side>,
-    private readonly dialogue: Pick<Dialogue, "showProgress">,
+    private readonly ui: Pick<OperatorUi, "showProgress">,
     private readonly options: ComparisonOptions,
   ) {
     this.#periods = new Periods(options.now);
@@ -187,12 +187,12 @@ export class Comparison {
       const { A, B } = perSide(positionOf);
       return A.fraction < B.fraction ? A : B;
     };
-    await withProgress(this.dialogue, activity, slowerPosition, () =>
-      Promise.all(SIDE_NAMES.map(read)),
-    ).catch((error: unknown) => {
-      for (const side of SIDE_NAMES) digests[side].fail(error);
-      throw error;
-    });
+    await withProgress(this.ui, activity, slowerPosition, () => Promise.all(SIDE_NAMES.map(read))).catch(
+      (error: unknown) => {
+        for (const side of SIDE_NAMES) digests[side].fail(error);
+        throw error;
+      },
+    );
     return sinks;
   }
 

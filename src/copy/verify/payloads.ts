@@ -2,6 +2,7 @@
 // result does not depend on the payload's encoding.
 import * as abi from "../../../assembly/abi.ts";
 import { RDB_PAYLOAD_FOOTER } from "../../../assembly/rdb/format.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { ReplyArena } from "../../engine/arena.ts";
 import { type EngineCommand, engine } from "../../engine/exports.ts";
 import { InnerRequests, type Word } from "../../engine/inner.ts";
@@ -15,7 +16,6 @@ import { payloadVersion } from "../../rdb/payload.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { RespCursor } from "../resp-cursor.ts";
 import { CollectionDigester, type CollectionType } from "./collections.ts";
 import { Digest } from "./digest.ts";

@@ -1,6 +1,6 @@
 // The operation behind `slotmesh verify`: compares two deployments, backups or RDB files, and prints the result.
 import { monotonicMs, nowMs } from "../../io/clock.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, earliestClock, ExpiryShift } from "../clocks.ts";
 import { surveyDeployment } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
@@ -26,10 +26,10 @@ export async function verify(
   a: Place,
   b: Place,
   { selection, limit = DEFAULT_LIMIT }: VerifyOptions,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<report.VerifyReport> {
   const startedAtMs = monotonicMs();
-  dialogue.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
+  ui.interruptMessage = () => "The comparison is incomplete. Nothing was changed.";
   const decoder = new ValueDecoder(new StreamSplitter());
   if (selection.options.skipsUnsupported === true && "server" in b)
     await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));
@@ -37,17 +37,17 @@ export async function verify(
     A: await openSide(a, selection, decoder),
     B: await openSide(b, selectionOfB(selection), decoder),
   };
-  for (const [name, { description }] of Object.entries(sides)) dialogue.printLine(`${name}: ${description}`);
+  for (const [name, { description }] of Object.entries(sides)) ui.printLine(`${name}: ${description}`);
 
   if (!selection.includesIndexes)
-    dialogue.printLine(
+    ui.printLine(
       `The selection skips the search indexes${selection.includesLibraries ? "" : " and function libraries"}.`,
     );
-  const { outcome, clockNotes } = await compareAcrossClocks(sides, dialogue, limit);
+  const { outcome, clockNotes } = await compareAcrossClocks(sides, ui, limit);
   const notes = [...clockNotes, ...report.noteLines(sides, outcome)];
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
-    dialogue.printLine(line);
-  dialogue.printLine(report.verdictLine(sides, outcome));
+    ui.printLine(line);
+  ui.printLine(report.verdictLine(sides, outcome));
   return {
     ok: report.isEqual(outcome),
     a: report.sideReport(sides.A.description, outcome.counts.A),
@@ -69,7 +69,7 @@ export async function verify(
  */
 async function compareAcrossClocks(
   sides: Record<SideName, Side>,
-  dialogue: Dialogue,
+  ui: OperatorUi,
   limit: number,
 ): Promise<{ readonly outcome: Outcome; readonly clockNotes: readonly string[] }> {
   const [a, b] = [sides.A.shards ?? [], sides.B.shards ?? []];
@@ -81,7 +81,7 @@ async function compareAcrossClocks(
     const isShifted = shift.text !== undefined;
     // A key counts as expired only when it has expired on every clock that its time may refer to.
     const offsetMs = earliestClock(isShifted ? b : [...a, ...b])?.ms ?? 0;
-    const outcome = await new Comparison(sides, dialogue, {
+    const outcome = await new Comparison(sides, ui, {
       limit,
       shift,
       now: () => nowMs() + offsetMs,

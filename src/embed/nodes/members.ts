@@ -5,7 +5,7 @@ import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } fro
 import { randomFraction } from "../../io/random.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { dropSpareMemories, prepareMemories } from "../../engine/instances.ts";
-import { reachableHost } from "../../admin/node-address.ts";
+import { reachableHost } from "../../launch/node-address.ts";
 import { newNodesConfs } from "../../launch/new-cluster.ts";
 import { listenOnAll } from "../../io/serving/listen.ts";
 import type { Config } from "../../config/config.ts";

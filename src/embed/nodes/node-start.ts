@@ -9,7 +9,7 @@ import {
 } from "../../io/disk.ts";
 import { expand } from "../../io/glob.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
-import { reachableHost } from "../../admin/node-address.ts";
+import { reachableHost } from "../../launch/node-address.ts";
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
 import { Config } from "../../config/config.ts";
 import { type Line, throwConfigError } from "../../config/lines.ts";

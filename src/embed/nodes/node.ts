@@ -9,7 +9,7 @@ import { formatAddress } from "../../io/serving/addresses.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { socketsReleased } from "../../io/sockets.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
-import { reachableHost } from "../../admin/node-address.ts";
+import { reachableHost } from "../../launch/node-address.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { pollUntil } from "../../io/time/polling.ts";

@@ -7,7 +7,7 @@ import { test as base, type TestAPI, type TestContext, vi } from "vitest";
 import { startCluster, startServer } from "../index.ts";
 import type { Fixtures, TestOptions } from "./api.ts";
 import { clusterFixture, serverFixture } from "./client-options.ts";
-import { endLoan, isClockInUse, type Loan, startLoan, withGuardedClock } from "./loans.ts";
+import { endLease, isClockInUse, type Lease, startLease, withGuardedClock } from "./leases.ts";
 import { readTestOptions } from "./options.ts";
 import { type Handle, Pool } from "./pool.ts";
 
@@ -63,13 +63,13 @@ async function borrow<Fixture extends Handle>(
   pool: Pool<Fixture>,
   { task, signal, onTestFinished }: Pick<TestContext, "task" | "signal" | "onTestFinished">,
 ): Promise<Fixture> {
-  const loan: Loan = { task, fixture: undefined, hasAdvanced: false };
-  const acquiring = startLoan(loan).then(() => pool.acquire());
+  const lease: Lease = { task, fixture: undefined, hasAdvanced: false };
+  const acquiring = startLease(lease).then(() => pool.acquire());
   const wasAborted = signal.aborted; // true in a retry after a timeout
   let isFinished = false;
   onTestFinished(async () => {
     isFinished = true;
-    endLoan(loan);
+    endLease(lease);
     const instance = await acquiring.catch(() => undefined); // the error has already failed the test
     if (instance === undefined) return;
     if (!isClockInUse()) await instance.fixture.clock.reset();
@@ -79,6 +79,6 @@ async function borrow<Fixture extends Handle>(
   // Vitest would still run the body of the test, beside the next test.
   if (isFinished || signal.aborted !== wasAborted)
     throw new Error("the test timed out while its fixture was starting");
-  loan.fixture = fixture;
+  lease.fixture = fixture;
   return fixture;
 }

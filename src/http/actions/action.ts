@@ -1,5 +1,5 @@
 // One run of an operation that was started from the page. It takes the place of the CLI's terminal.
-import { CLEANUP_TIMEOUT_MS, type Dialogue, type Progress } from "../../admin/dialogue.ts";
+import { CLEANUP_TIMEOUT_MS, type OperatorUi, type Progress } from "../../admin/operator-ui.ts";
 import { after, waitAtMost } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { ActionPhase, ActionState } from "../protocol.ts";
@@ -10,16 +10,16 @@ const CONFIRM_TIMEOUT_MINUTES = 5;
 export interface Operation {
   readonly title: string;
   /** @param own registers a connection, which is closed when the action ends or is aborted */
-  run(dialogue: Dialogue, own: (connection: Closable) => void): Promise<void>;
+  run(ui: OperatorUi, own: (connection: Closable) => void): Promise<void>;
 }
 
 interface Closable {
   close(): void;
 }
 
-export class Action implements Dialogue {
-  interruptMessage: Dialogue["interruptMessage"] = () => "Nothing was changed.";
-  cleanUp: Dialogue["cleanUp"] = async () => {};
+export class Action implements OperatorUi {
+  interruptMessage: OperatorUi["interruptMessage"] = () => "Nothing was changed.";
+  cleanUp: OperatorUi["cleanUp"] = async () => {};
   state: ActionState;
   readonly #connections: Closable[] = [];
   #isAborted = false;

@@ -1,6 +1,6 @@
 // Maps the page's requests to the operations in admin/, which the CLI runs too.
-import { count } from "../../admin/counts.ts";
-import type { Dialogue } from "../../admin/dialogue.ts";
+import { count } from "../../admin/text/numbers.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { failover, sentinelFailover } from "../../admin/failover.ts";
 import { exclusively } from "../../admin/host/operation-lock.ts";
 import { queryNodes } from "../../monitor/keys/node-queries.ts";
@@ -30,11 +30,11 @@ export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nod
   const { target } = entryNode(nodes);
   const onCluster = (title: string, operate: typeof drain, options: Partial<Options>): Operation => ({
     title,
-    async run(dialogue, own) {
+    async run(ui, own) {
       const cluster = await LiveCluster.connect(target);
       own(cluster);
-      const run = (): Promise<void> => operate(cluster, { ...DEFAULTS, ...options }, dialogue);
-      await (operate === failover ? run() : exclusively(cluster, dialogue, run));
+      const run = (): Promise<void> => operate(cluster, { ...DEFAULTS, ...options }, ui);
+      await (operate === failover ? run() : exclusively(cluster, ui, run));
     },
   });
   switch (request.kind) {
@@ -55,10 +55,10 @@ export function operationFor(request: ActionRequest, kind: Snapshot["kind"], nod
     case "enable-slot-stats":
       return {
         title: "Enable slot statistics",
-        run: (dialogue) =>
+        run: (ui) =>
           enableSlotStats(
             nodes.filter(({ health }) => health !== "failed"),
-            dialogue,
+            ui,
           ),
       };
     default:
@@ -73,22 +73,22 @@ function sentinelOperation(request: ActionRequest, nodes: Nodes): Operation {
   const { target } = entryNode(nodes.filter((node) => node.role === "sentinel"));
   return {
     title: `Fail over ${masterName}`,
-    async run(dialogue, own) {
+    async run(ui, own) {
       const link = await CommandLink.open(target, TIMEOUT_MS, TIMEOUT_MS);
       own(link);
-      await sentinelFailover(link, masterName, dialogue);
+      await sentinelFailover(link, masterName, ui);
     },
   };
 }
 
-async function enableSlotStats(nodes: Nodes, dialogue: Dialogue): Promise<void> {
+async function enableSlotStats(nodes: Nodes, ui: OperatorUi): Promise<void> {
   const plan =
     `CONFIG SET ${SLOT_STATS_DIRECTIVE} makes each node measure the load of its slots.\n` +
     "This costs some throughput, until you set it back or restart the node.";
-  if (!(await dialogue.confirm(plan, `Enable slot statistics on ${count(nodes.length, "node")}?`))) return;
-  dialogue.interruptMessage = undefined;
+  if (!(await ui.confirm(plan, `Enable slot statistics on ${count(nodes.length, "node")}?`))) return;
+  ui.interruptMessage = undefined;
   const { items, failures } = await queryNodes(nodes, async (link) => [await enableLoadStats(link)]);
-  dialogue.printLine(`Enabled on ${count(items.length, "node")}.`);
+  ui.printLine(`Enabled on ${count(items.length, "node")}.`);
   if (failures.length > 0)
     throw new Error(failures.map(({ node, reason }) => `${node}: ${reason}`).join("\n"));
 }

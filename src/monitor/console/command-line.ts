@@ -1,4 +1,5 @@
 // Parses a line of the console, and looks its command up in the command table.
+import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { KeyFlag } from "../../commands/row.ts";
@@ -10,7 +11,6 @@ import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { splitWords } from "../../resp/words.ts";
 import { sentinelTable } from "../../sentinel/commands/rows.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { CommandHelp } from "./model.ts";
 
 export interface CommandLine {

@@ -1,17 +1,17 @@
 // Runs a line of the dashboard's console. This file enforces read-only mode and confirmations, so neither depends
 // on the page.
+import { escapeStart } from "../../admin/text/key-text.ts";
 import { tryQuery } from "../../client/command-link.ts";
+import { OperatorError } from "../../client/errors.ts";
 import { parseRedirect, withoutSecret } from "../../client/redirect.ts";
 import { displayNameOf } from "../../commands/table.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
-import { count } from "../../admin/counts.ts";
-import { escapeStart } from "../../admin/key-text.ts";
+import { count } from "../../admin/text/numbers.ts";
 import { hasCredentials } from "../keys/redaction.ts";
 import type { ConnectableNode, Monitor } from "../monitor.ts";
 import { listsSecret } from "../../admin/node-view.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import { type CommandLine, parseCommandLine } from "./command-line.ts";
 import { type Effect, effectOf } from "./effects.ts";
 import { type Exchange, exchange } from "./exchange.ts";

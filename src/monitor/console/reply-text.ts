@@ -3,7 +3,7 @@
 import { isUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { quote } from "../../resp/words.ts";
-import { escapeBytes } from "../../admin/key-text.ts";
+import { escapeBytes } from "../../admin/text/key-text.ts";
 import { formatJson } from "../keys/json-text.ts";
 
 /** Indentation makes the text of a deeply nested reply much longer than the reply. */

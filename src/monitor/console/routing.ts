@@ -1,4 +1,5 @@
 // Chooses the nodes that receive a console command.
+import { OperatorError } from "../../client/errors.ts";
 import { policyOf } from "../../commands/row.ts";
 import { isSameAddress } from "../../client/address.ts";
 import type { Redirect } from "../../client/redirect.ts";
@@ -7,7 +8,6 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import type { Snapshot } from "../model.ts";
 import type { ConnectableNode } from "../monitor.ts";
 import { isHealthy, servesKeys } from "../snapshot.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { CommandLine } from "./command-line.ts";
 
 type Nodes = readonly ConnectableNode[];

@@ -7,7 +7,7 @@ import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { slotOf } from "../../client/slots.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { redirectOf } from "./key-requests.ts";
-import { escapeBytes, unescapeBytes } from "../../admin/key-text.ts";
+import { escapeBytes, unescapeBytes } from "../../admin/text/key-text.ts";
 import type { KeyDetails } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";
 import { readPreview } from "./preview.ts";

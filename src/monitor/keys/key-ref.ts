@@ -1,5 +1,5 @@
 // Names a key in a list that the dashboard or the command line shows.
-import { escapeBytes } from "../../admin/key-text.ts";
+import { escapeBytes } from "../../admin/text/key-text.ts";
 import type { KeyRef } from "./model.ts";
 
 /** Longer names are truncated in lists. */

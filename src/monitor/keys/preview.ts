@@ -6,9 +6,9 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import { formatJson } from "./json-text.ts";
-import { count, grouped } from "../../admin/counts.ts";
+import { count, grouped } from "../../admin/text/numbers.ts";
 import { arrayOf, askAboutKey, ignoreRefusal, redirectOf, stringsOf } from "./key-requests.ts";
-import { escapeBytes, escapeStart } from "../../admin/key-text.ts";
+import { escapeBytes, escapeStart } from "../../admin/text/key-text.ts";
 import type { ValuePreview } from "./model.ts";
 import { BLOOM_TYPE, JSON_TYPE } from "../../rdb/module-types.ts";
 

@@ -4,7 +4,7 @@ import type { CommandLink } from "../../client/command-link.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { arrayOf, askAboutKey, stringsOf } from "./key-requests.ts";
-import { escapeBytes } from "../../admin/key-text.ts";
+import { escapeBytes } from "../../admin/text/key-text.ts";
 import { keyRef } from "./key-ref.ts";
 import type { KeyPage, Merged, NodeFailure } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";

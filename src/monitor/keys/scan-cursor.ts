@@ -1,7 +1,7 @@
 // The position of a scan across masters. As text, it is a fingerprint of the masters' names, followed by each
 // master's SCAN cursor in the order of the names. A finished master has an empty cursor.
+import { OperatorError } from "../../client/errors.ts";
 import { digest } from "../../io/hash.ts";
-import { OperatorError } from "../../admin/operator-error.ts";
 import type { NamedNode } from "./node-queries.ts";
 
 /** The SCAN cursor of each unfinished master, by name. */

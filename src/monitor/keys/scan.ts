@@ -1,5 +1,5 @@
 // Lists the keys that match a pattern on all masters, one page at a time.
-import { unescapeBytes } from "../../admin/key-text.ts";
+import { unescapeBytes } from "../../admin/text/key-text.ts";
 import type { KeyPage } from "./model.ts";
 import type { NamedNode } from "./node-queries.ts";
 import { scanBatch, typedKey } from "./scan-batch.ts";

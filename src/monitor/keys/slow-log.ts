@@ -1,7 +1,7 @@
 // Merges the slow logs of several nodes, without credentials.
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { arrayOf, stringsOf } from "./key-requests.ts";
-import { escapeStart } from "../../admin/key-text.ts";
+import { escapeStart } from "../../admin/text/key-text.ts";
 import type { Merged, SlowCommand } from "./model.ts";
 import { type NamedNode, queryNodes } from "./node-queries.ts";
 import { redact } from "./redaction.ts";

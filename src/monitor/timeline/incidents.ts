@@ -1,6 +1,6 @@
 // Records outages and failovers. An incident is one entry: it starts with a node's first symptom or with the
 // promotion of its replica, and ends when the node works again.
-import { count } from "../../admin/counts.ts";
+import { count } from "../../admin/text/numbers.ts";
 import { countSlots } from "../../admin/node-view.ts";
 import type { Health, NodeState, TimelineEntry, TimelineStep } from "../model.ts";
 import { servesKeys } from "../snapshot.ts";

@@ -1,7 +1,6 @@
 // Records slot migrations. Migrations that follow each other closely form one entry.
-import { count } from "../../admin/counts.ts";
-import { countSlots } from "../../admin/node-view.ts";
-import { rangesText } from "../../admin/reshard/texts.ts";
+import { count } from "../../admin/text/numbers.ts";
+import { countSlots, rangesText } from "../../admin/node-view.ts";
 import type { Migration } from "../model.ts";
 import { ownersOf, rangesByLabel } from "../../admin/slot-owners.ts";
 import type { EntryLog } from "./entry-log.ts";

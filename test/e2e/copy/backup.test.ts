@@ -25,7 +25,7 @@ import { decoder, failureOf, readStrings, takeBackup } from "../../support/copy/
 import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { eventually } from "../../support/eventually.ts";
 import { canMount, smallDisk } from "../../support/persistence/disks.ts";
 import { systemError } from "../../support/persistence/file-systems.ts";
@@ -294,10 +294,10 @@ for (const product of variants(["redis-7.0", "redis", "valkey"] as const, 0)) {
   test.skipIf(!hasProduct(product))(`a ${product} cluster gives one snapshot per shard`, async () => {
     const source = await startDeployment(scope, { product, masters: 2 });
     const { length } = await fillDeployment(source, { hasLargeValues: false });
-    const [directory, dialogue] = [newPath(), new RecordingDialogue()];
-    const report = await takeBackup(source.target, directory, dialogue);
+    const [directory, ui] = [newPath(), new RecordingUi()];
+    const report = await takeBackup(source.target, directory, ui);
     expect(report).toMatchObject({ guarantee: "per-shard", keys: length, pauseMs: 0 });
-    expect(dialogue.text).toContain("not a consistent cut");
+    expect(ui.text).toContain("not a consistent cut");
     expect(openStored(directory, decoder).description).toContain("one point in time per shard");
     expect((await readStrings(directory)).size).toBe(length);
 
@@ -312,8 +312,8 @@ for (const product of variants(["redis-7.0", "redis", "valkey"] as const, 0)) {
       return readRdb.call(this, consume);
     });
     const spoiled = newPath();
-    expect(await failureOf(takeBackup(source.target, spoiled, dialogue))).toMatch("slot 7 is being migrated");
-    expect(dialogue.text).toContain("changed during the backup");
+    expect(await failureOf(takeBackup(source.target, spoiled, ui))).toMatch("slot 7 is being migrated");
+    expect(ui.text).toContain("changed during the backup");
     expect(existsSync(spoiled)).toBe(false);
   });
 }

@@ -7,7 +7,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { takeBackup } from "../../support/copy/backups.ts";
 import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { asUser, Following, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { wrongClock } from "../../support/copy/wrong-clock.ts";
@@ -24,7 +24,7 @@ const [late, exact, redis] = await Promise.all([
 beforeEach(() => Promise.all([late, exact, redis].map((side) => side.empty())));
 
 const compare = (a: TestDeployment, b: TestDeployment): ReturnType<typeof verify> =>
-  verify({ server: a.target }, { server: b.target }, { selection: new Selection() }, new RecordingDialogue());
+  verify({ server: a.target }, { server: b.target }, { selection: new Selection() }, new RecordingUi());
 
 /** Gives each key, and the field f of one hash, an hour to live. */
 const write = ({ client }: TestDeployment, prefix: string): Promise<unknown> =>
@@ -98,10 +98,10 @@ test("keys that are dropped while a clock is hidden are counted, with a warning"
 test("verify warns if it skips keys of a side that hides its clock", async () => {
   await late.clientOf(1).must("SET", "k", 1, "EX", HOUR_S);
   const server = { ...late.target, ...(await late.addUser("verifier", "~* +@all -info -time")) };
-  const [options, dialogue] = [{ selection: new Selection() }, new RecordingDialogue()];
-  const { notes } = await verify({ server }, { server: exact.target }, options, dialogue);
+  const [options, ui] = [{ selection: new Selection() }, new RecordingUi()];
+  const { notes } = await verify({ server }, { server: exact.target }, options, ui);
   expect(notes).toContainEqual(expect.stringContaining("A: The clock could not be read"));
-  expect(dialogue.lines.at(-1)).not.toBe("A and B are equal.");
+  expect(ui.lines.at(-1)).not.toBe("A and B are equal.");
 });
 
 test("the clock of the machine that runs the commands does not matter", async () => {

@@ -13,7 +13,7 @@ import {
   startDeployment,
   type TestDeployment,
 } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { asUser, MANAGED_RULES, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
 import { IS_LONG_RUN } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -34,10 +34,10 @@ beforeAll(async () => {
 beforeEach(() => Promise.all([cluster, single, redis].map((each) => each.empty())));
 
 /** Runs `action` once the first copy is complete, and before the count check. */
-function afterCopy(action: () => void): RecordingDialogue {
-  const dialogue = new RecordingDialogue();
-  dialogue.printLine = (line) => void (line.startsWith("Imported") && action());
-  return dialogue;
+function afterCopy(action: () => void): RecordingUi {
+  const ui = new RecordingUi();
+  ui.printLine = (line) => void (line.startsWith("Imported") && action());
+  return ui;
 }
 
 /** Blocks this process, and so the import, until the server has replied. */
@@ -93,10 +93,10 @@ test("PSYNC is the default, and every database keeps its number", async () => {
 test("a read-only user finds all databases, and is warned about functions", async () => {
   await fillDeployment(redis, { copies: 1, hasLargeValues: false });
   await redis.clientOf(15).must("SET", "in database 15", 1);
-  const dialogue = new RecordingDialogue();
-  await runImport(redis, single, await asUser(redis, READ_ONLY_RULES), dialogue);
-  expect(dialogue.lines[0]).toContain("because the source refuses PSYNC");
-  expect(dialogue.lines[0]).toContain("Function libraries are left out");
+  const ui = new RecordingUi();
+  await runImport(redis, single, await asUser(redis, READ_ONLY_RULES), ui);
+  expect(ui.lines[0]).toContain("because the source refuses PSYNC");
+  expect(ui.lines[0]).toContain("Function libraries are left out");
   expect(await differences(redis, single, { ignoresFunctions: true })).toEqual([]);
 });
 
@@ -123,9 +123,9 @@ test("--match '**' copies the empty key too, and no functions", async () => {
 test("an import falls back to SCAN if PSYNC is refused after the plan", async () => {
   await redis.client.must("SET", "a", 1);
   const user = await asUser(redis, "~* +@all");
-  const dialogue = new RecordingDialogue(() => asUser(redis, MANAGED_RULES).then(() => true));
-  expect((await runImport(redis, single, user, dialogue)).method).toBe("scan");
-  expect(dialogue.text).toContain("Starting over without PSYNC");
+  const ui = new RecordingUi(() => asUser(redis, MANAGED_RULES).then(() => true));
+  expect((await runImport(redis, single, user, ui)).method).toBe("scan");
+  expect(ui.text).toContain("Starting over without PSYNC");
   expect(await differences(redis, single)).toEqual([]);
 });
 
@@ -214,8 +214,8 @@ describe("after the count check has noticed a lost key, a rerun", () => {
 
   test("keeps the key of another client, even one that arrives after the plan", async () => {
     const other = single.clientOf(5);
-    const dialogue = new RecordingDialogue(() => other.must("SET", "a", "own").then(() => true));
-    await expect(runImport(redis, single, {}, dialogue)).rejects.toThrow("which the source lacks");
+    const ui = new RecordingUi(() => other.must("SET", "a", "own").then(() => true));
+    await expect(runImport(redis, single, {}, ui)).rejects.toThrow("which the source lacks");
     expect((await runImport(redis, single, { replaces: true })).countCheck.result).toBe("complete");
     await expect(runImport(redis, single, { replaces: true, prunes: true })).rejects.toThrow("--prune needs");
     expect(await other.must("GET", "a")).toBe("own");
@@ -289,9 +289,9 @@ test("the command uses TLS and another user on each side, and prints JSON", asyn
 
 test("a pattern that selects no key and an unfinished source are warnings", async () => {
   await single.client.must("SET", MARKER_NAME, "any");
-  const dialogue = new RecordingDialogue();
+  const ui = new RecordingUi();
   const selection = new Selection({ match: Buffer.from("nope*"), skippedDatabases: new Set([2]) });
-  const { warnings } = await runImport(single, cluster, { selection }, dialogue);
+  const { warnings } = await runImport(single, cluster, { selection }, ui);
   expect(warnings).toEqual([expect.stringContaining("selects no key"), UNFINISHED_SOURCE]);
-  expect(dialogue.lines[0]).toMatch(/Databases: 2 is skipped.*selects no key/s);
+  expect(ui.lines[0]).toMatch(/Databases: 2 is skipped.*selects no key/s);
 });

@@ -5,7 +5,7 @@ import { runCli } from "../../support/copy/cli.ts";
 import { differences } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { startDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { libraryOf } from "../../support/copy/source-keys.ts";
@@ -44,14 +44,14 @@ test("newer values and libraries stay, also those written after the plan", async
   ]);
   await source.onMasters("FUNCTION", "LOAD", libraryOf("lib", 1));
   const names = ["string", "set", "hash", "{}large"];
-  const dialogue = new RecordingDialogue(async () => {
+  const ui = new RecordingUi(async () => {
     await cluster.client.mustAll(names.map((name) => ["SET", name, "new"]));
     await cluster.onMasters("FUNCTION", "LOAD", libraryOf("lib", 2));
     return true;
   });
-  const report = await restoreFile(await saveRdb(scope, source), cluster, { keepsExisting: true }, dialogue);
+  const report = await restoreFile(await saveRdb(scope, source), cluster, { keepsExisting: true }, ui);
   expect(report).toMatchObject({ ok: true, keys: 1, skipped: { existingKeys: 4, existingLibraries: 1 } });
-  expect(dialogue.text).toContain("Skipped 4 keys that the target already has.");
+  expect(ui.text).toContain("Skipped 4 keys that the target already has.");
   for (const name of names)
     expect(
       await cluster.client.mustAll([
@@ -82,11 +82,11 @@ test("--replace keeps an identical index, and replaces one that differs only in 
   for (const request of [index("same", 10), index("other", 10)]) await source.onMasters(...request);
   for (const request of [index("same", 10), index("other", 20)]) await single.onMasters(...request);
   await single.onMasters("CONFIG", "RESETSTAT");
-  const dialogue = new RecordingDialogue();
-  const report = await restoreFile(await saveRdb(scope, source), single, { replaces: true }, dialogue);
+  const ui = new RecordingUi();
+  const report = await restoreFile(await saveRdb(scope, source), single, { replaces: true }, ui);
   expect(report).toMatchObject({ indexes: 1, skipped: { existingIndexes: 1 }, warnings: [] });
-  expect(dialogue.text).toContain("Keep the target's search indexes");
-  expect(dialogue.text).not.toContain("Create the");
+  expect(ui.text).toContain("Keep the target's search indexes");
+  expect(ui.text).not.toContain("Create the");
   expect(await runImport(source, single, { replaces: true })).toMatchObject({
     indexes: 0,
     skipped: { existingIndexes: 2 },

@@ -8,7 +8,7 @@ import { verify } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { takeBackup } from "../../support/copy/backups.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { Following, runImport } from "../../support/copy/imports.ts";
 import { MODULE_UPDATES, readModuleValues, writeAll } from "../../support/copy/module-values.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
@@ -40,7 +40,7 @@ function verifyFile(
   skipsUnsupported = false,
 ): Promise<VerifyReport> {
   const selection = new Selection({ skipsUnsupported });
-  return verify({ path }, { server: target }, { selection }, new RecordingDialogue());
+  return verify({ path }, { server: target }, { selection }, new RecordingUi());
 }
 
 test("a backup restores the values, and verify finds a changed document and a changed filter", async () => {

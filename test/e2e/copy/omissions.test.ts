@@ -9,7 +9,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { failureOf, takeBackup } from "../../support/copy/backups.ts";
 import { runCli } from "../../support/copy/cli.ts";
 import { hasProduct, startDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { asUser, Following, runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { libraryOf } from "../../support/copy/source-keys.ts";
@@ -36,8 +36,8 @@ const rdbOf = (header: string, ...records: number[][]): Buffer =>
   Buffer.concat([Buffer.from(header), Buffer.from(records.flat()), Buffer.of(255), Buffer.alloc(8)]);
 const aux = (name: string, value: string): number[] => [250, ...text(name), ...text(value)];
 const entry = (type: number, key: string): number[] => [type, ...text(key), ...text("v")];
-const verifyFile = (path: string, dialogue = new RecordingDialogue()): ReturnType<typeof verify> =>
-  verify({ path }, { server: target.target }, { selection: new Selection() }, dialogue);
+const verifyFile = (path: string, ui = new RecordingUi()): ReturnType<typeof verify> =>
+  verify({ path }, { server: target.target }, { selection: new Selection() }, ui);
 
 test("an AOF is recognized by its directory and by each of its files", async () => {
   await redis.client.must("SET", "k", 1);
@@ -61,15 +61,15 @@ test("KeyDB's member expiries, empty collections and foreign AUX fields are coun
   );
   const skipped = { memberExpiries: 1, emptyKeys: 1, auxFields: 2 };
   const warning = expect.stringContaining("EXPIREMEMBER");
-  const dialogue = new RecordingDialogue();
-  expect(await restoreFile(path, target, {}, dialogue)).toMatchObject({
+  const ui = new RecordingUi();
+  expect(await restoreFile(path, target, {}, ui)).toMatchObject({
     keys: 1,
     skipped,
     warnings: [warning],
   });
-  expect(dialogue.text).toContain("Skipped 1 KeyDB expiry time of a field or member.");
-  expect(await verifyFile(path, dialogue)).toMatchObject({ ok: true, a: { skipped }, notes: [warning] });
-  expect(dialogue.lines.at(-1)).toBe("A and B are equal, within the limits above.");
+  expect(ui.text).toContain("Skipped 1 KeyDB expiry time of a field or member.");
+  expect(await verifyFile(path, ui)).toMatchObject({ ok: true, a: { skipped }, notes: [warning] });
+  expect(ui.lines.at(-1)).toBe("A and B are equal, within the limits above.");
 });
 
 test("every command counts what the selection leaves out", async () => {
@@ -81,17 +81,17 @@ test("every command counts what the selection leaves out", async () => {
   const expected = { unselectedKeys: 2, skipped: { unselectedLibraries: 1, unselectedIndexes: 1 } };
   expect(await restoreFile(await saveRdb(scope, source), target, { match })).toMatchObject(expected);
   for (const method of ["psync", "scan"] as const) {
-    const dialogue = new RecordingDialogue();
-    expect(await runImport(source, target, { selection, method, replaces: true }, dialogue)).toMatchObject(
+    const ui = new RecordingUi();
+    expect(await runImport(source, target, { selection, method, replaces: true }, ui)).toMatchObject(
       expected,
     );
-    expect(dialogue.lines).toContain("Skipped 2 keys: not selected.");
+    expect(ui.lines).toContain("Skipped 2 keys: not selected.");
   }
   const { a, b } = await verify(
     { server: source.target },
     { server: target.target },
     { selection },
-    new RecordingDialogue(),
+    new RecordingUi(),
   );
   expect([a.skipped, b.skipped]).toEqual([{ unselectedKeys: 2 }, {}]);
 });
@@ -196,7 +196,7 @@ test("stopping early succeeds if the source is idle, and reports that it is safe
   const following = new Following(source, target, {}, Infinity);
   await following.copied();
   expect(await following.finish()).toMatchObject({ countCheck: { result: "equal" } });
-  expect(following.dialogue.text).toContain("safe to switch if the writers are stopped");
+  expect(following.ui.text).toContain("safe to switch if the writers are stopped");
 });
 
 test("a scan counts the keys that a master keeps in another master's slot", async () => {
@@ -215,7 +215,7 @@ test("a scan counts the keys that a master keeps in another master's slot", asyn
   expect((await runImport(cluster, target, { method: "scan" })).skipped).toEqual(skipped);
   const options = { selection: new Selection({ match: Buffer.from("*") }) };
   const sides = [{ server: cluster.target }, { server: target.target }] as const;
-  expect((await verify(...sides, options, new RecordingDialogue())).a.skipped).toEqual(skipped);
+  expect((await verify(...sides, options, new RecordingUi())).a.skipped).toEqual(skipped);
 });
 
 test("verify counts the hash fields that have expired", async () => {

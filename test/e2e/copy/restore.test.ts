@@ -11,7 +11,7 @@ import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.t
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { startDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
 import { moduleForm, textField } from "../../support/rdb/module-forms.ts";
@@ -64,14 +64,13 @@ test("a backup of an unfinished copy warns, and so does its restore", async () =
   await single.client.must("SET", MARKER_NAME, "any");
   const options = { entry: single.target, directory: tempDir(scope), decoder: new ValueDecoder() };
   const warnings = [UNFINISHED_SOURCE];
-  expect(await backUp(options, new RecordingDialogue())).toMatchObject({ warnings });
+  expect(await backUp(options, new RecordingUi())).toMatchObject({ warnings });
   expect(await restoreFile(options.directory, cluster)).toMatchObject({ warnings, unselectedKeys: 0 });
 });
 
 test("a file that changes after the check fails the restore", async () => {
   const path = rdbWith(stringRecord("k", "1"));
-  const replacedBy = (other: string): RecordingDialogue =>
-    new RecordingDialogue(() => (copyFileSync(other, path), true));
+  const replacedBy = (other: string): RecordingUi => new RecordingUi(() => (copyFileSync(other, path), true));
   const sameSize = replacedBy(rdbWith(stringRecord("k", "2")));
   await expect(restoreFile(path, single, {}, sameSize)).rejects.toThrow("has changed since it was checked");
   // With another size or checksum, the change is found before a key is written.
@@ -97,10 +96,10 @@ test("--match restores some keys and no functions", async () => {
 });
 
 test("expired keys are skipped and reported", async () => {
-  const dialogue = new RecordingDialogue();
+  const ui = new RecordingUi();
   const path = rdbWith([252, 1, ...Buffer.alloc(7)], stringRecord("expired"), stringRecord("k"));
-  expect(await restoreFile(path, cluster, {}, dialogue)).toMatchObject({ ok: true, keys: 1, expiredKeys: 1 });
-  expect(dialogue.text).toContain("Skipped 1 key that had expired.");
+  expect(await restoreFile(path, cluster, {}, ui)).toMatchObject({ ok: true, keys: 1, expiredKeys: 1 });
+  expect(ui.text).toContain("Skipped 1 key that had expired.");
 });
 
 describe("other databases", () => {

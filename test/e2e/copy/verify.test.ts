@@ -13,7 +13,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { mustRunCli, reportOf, runCli, spawnCli } from "../../support/copy/cli.ts";
 import { fillDeployment, type FillOptions, LIBRARIES } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { saveRdb } from "../../support/copy/rdb-files.ts";
 import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -40,7 +40,7 @@ const placeOf = (subject: Subject): Place =>
   typeof subject === "string" ? { path: subject } : { server: subject.target };
 
 const run = (a: Subject, b: Subject, options: SelectionOptions = {}): Promise<VerifyReport> =>
-  verify(placeOf(a), placeOf(b), { selection: new Selection(options) }, new RecordingDialogue());
+  verify(placeOf(a), placeOf(b), { selection: new Selection(options) }, new RecordingUi());
 
 async function differences(a: Subject, b: Subject, options?: SelectionOptions): Promise<string[]> {
   const report = await run(a, b, options);
@@ -158,22 +158,17 @@ test("a key that has expired since the file was saved is no difference", async (
 
 test("a note reveals that two nodes belong to one cluster", async () => {
   const other = { server: { ...cluster.target, port: cluster.masters[1]!.port } };
-  const report = await verify(
-    placeOf(cluster),
-    other,
-    { selection: new Selection() },
-    new RecordingDialogue(),
-  );
+  const report = await verify(placeOf(cluster), other, { selection: new Selection() }, new RecordingUi());
   expect(report).toMatchObject({ ok: true, notes: [expect.stringContaining("the same deployment")] });
 });
 
 test("the verdict is qualified if a side hides its libraries", async () => {
   await redis.onMasters("FUNCTION", "LOAD", LIBRARIES[0]);
   const server = { ...redis.target, ...(await redis.addUser("narrow", "~* +@all -function")) };
-  const dialogue = new RecordingDialogue();
-  await verify({ server }, placeOf(cluster), { selection: new Selection() }, dialogue);
-  expect(dialogue.text).toContain("A has 0 keys.\n");
-  expect(dialogue.text).toContain("A and B are equal, as far as the users may read them.");
+  const ui = new RecordingUi();
+  await verify({ server }, placeOf(cluster), { selection: new Selection() }, ui);
+  expect(ui.text).toContain("A has 0 keys.\n");
+  expect(ui.text).toContain("A and B are equal, as far as the users may read them.");
 });
 
 test("an expiry time above 2^53 ms is equal in a file and on its server", async () => {
@@ -205,19 +200,14 @@ test("a server that denies PEXPIRETIME and FUNCTION is compared as far as possib
   await fillBoth(SMALL_DATA);
   await cluster.client.must("PERSIST", "binary:0");
   const login = await redis.addUser("old", "~* +@all -pexpiretime -function");
-  const dialogue = new RecordingDialogue();
+  const ui = new RecordingUi();
   const selection = new Selection();
-  const report = await verify(
-    { server: { ...redis.target, ...login } },
-    placeOf(cluster),
-    { selection },
-    dialogue,
-  );
+  const report = await verify({ server: { ...redis.target, ...login } }, placeOf(cluster), { selection }, ui);
   // A stall can exceed the tolerance, so further keys may differ.
   expect(report.differences).toContainEqual({ database: 0, key: "binary:0", kind: "expiry" });
   expect(report).toMatchObject({ expiryToleranceMs: 2000, libraryDifferences: [] });
-  expect(dialogue.text).toContain("A: Function libraries are left out");
-  expect(dialogue.text).toContain("expiry times within 2 s count as equal");
+  expect(ui.text).toContain("A: Function libraries are left out");
+  expect(ui.text).toContain("expiry times within 2 s count as equal");
 });
 
 test.skipIf(!hasProduct("redis"))(

@@ -14,7 +14,7 @@ import { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { runCli } from "../../support/copy/cli.ts";
 import { startDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { MODULE_KEYS, MODULE_UPDATES, readModuleValues, writeAll } from "../../support/copy/module-values.ts";
 import { eventually } from "../../support/eventually.ts";
 import { longTest } from "../../support/repetitions.ts";
@@ -172,9 +172,9 @@ test("a Redis cluster node gets neither a failover, also for placement, nor slot
   await untilTypeFindings(() => new ClusterSurveyor().survey(cluster), [`serious ${redisReplica.address}`]);
   const refusal = `${redisReplica.address} cannot store the Bloom filters (MBbloom--) of ${server.address}`;
   const node = await replica.text("CLUSTER", "MYID");
-  const dialogue = new RecordingDialogue();
-  await expect(failover(cluster, { node }, dialogue)).rejects.toThrow(refusal);
-  const placement = new StepRunner(cluster, placeNodes(nodes, new Map()), {}, dialogue);
+  const ui = new RecordingUi();
+  await expect(failover(cluster, { node }, ui)).rejects.toThrow(refusal);
+  const placement = new StepRunner(cluster, placeNodes(nodes, new Map()), {}, ui);
   await expect(placement.run([{ kind: "failover", node, master: masterId }])).rejects.toThrow(refusal);
   const flags = ["--port", String(server.port), "--yes"];
   expect((await runCli(["rebalance", "--weight", `${server.port}=0`, ...flags])).output).toContain(

@@ -1,6 +1,6 @@
 // Balances real clusters by load, once and with --watch, while a cluster client sends skewed traffic.
 import { afterEach, expect, test } from "bun:test";
-import type { Dialogue } from "../../../src/admin/dialogue.ts";
+import type { OperatorUi } from "../../../src/admin/operator-ui.ts";
 import { LiveCluster } from "../../../src/admin/live-cluster.ts";
 import { rebalance } from "../../../src/admin/reshard/rebalance.ts";
 import { enableLoadStats, readSlotMetric, SLOT_STATS_DIRECTIVE } from "../../../src/admin/slot-stats.ts";
@@ -115,7 +115,7 @@ test(
     expect(await current()).toEqual(settings);
 
     const cluster = await connect(servers[0]);
-    const dialogue: Dialogue = {
+    const ui: OperatorUi = {
       interruptMessage: undefined,
       cleanUp: async () => {},
       confirm: async () => false,
@@ -129,7 +129,7 @@ test(
       replicaOf: undefined,
       windowMs: 3_600_000,
     } as const;
-    await expect(rebalance(cluster, options, dialogue)).rejects.toThrow("were closed");
+    await expect(rebalance(cluster, options, ui)).rejects.toThrow("were closed");
     await expect(cluster.untilAgreed()).rejects.toThrow("were closed");
     expect(await current()).toEqual(settings);
   },

@@ -7,7 +7,7 @@ import { Scope } from "../../support/cleanup.ts";
 import { ClusterLoad } from "../../support/clusters/cluster-load.ts";
 import {
   addressOf,
-  agreeingDialogue,
+  agreeingUi,
   NODE_TIMEOUT_MS,
   PlacedCluster,
 } from "../../support/clusters/placed-cluster.ts";
@@ -47,8 +47,8 @@ longTest("a fourth host is added and drained under load, and no acknowledged wri
   const cluster = await PlacedCluster.start(scope, "ABC ABC BCA -D -D -D", { flags: ACKS });
   const load = await startLoad(cluster);
   const live = await connect(cluster);
-  const added = await repairPlacement(live, { replicas: 2, addShards: true }, agreeingDialogue());
-  await giveShareOfSlots(live, added, agreeingDialogue());
+  const added = await repairPlacement(live, { replicas: 2, addShards: true }, agreeingUi());
+  await giveShareOfSlots(live, added, agreeingUi());
   await live.untilAgreed();
   expect(await cluster.placement()).toEqual({ shards: "ABC ABD ACD BCD", masters: "ABCD" });
 
@@ -67,7 +67,7 @@ longTest("an interrupted exchange of the only replicas is finished by the next r
   expect(await succeed(cluster, "rebalance --placement --dry-run")).toContain("has no replica for a time");
   let groups = 0;
   const beforeStep = () => (groups++ === 0 ? Promise.resolve() : Promise.reject(new Error("stopped")));
-  await expect(repairPlacement(await connect(cluster), { beforeStep }, agreeingDialogue())).rejects.toThrow(
+  await expect(repairPlacement(await connect(cluster), { beforeStep }, agreeingUi())).rejects.toThrow(
     "stopped",
   );
   expect((await cluster.placement()).shards).toMatch(/\b\w{3}\b/); // one shard has a replica too many
@@ -144,7 +144,7 @@ test("a Redis cluster is repaired, and a node that dies meanwhile ends the repai
   const spares = [cluster.at("A3"), cluster.at("B3")];
   for (const { client } of cluster.members.values())
     await client.ok("CONFIG", "SET", "repl-diskless-sync-delay", 600);
-  const outcome = repairPlacement(live, { replicas: 2 }, agreeingDialogue()).catch(String);
+  const outcome = repairPlacement(live, { replicas: 2 }, agreeingUi()).catch(String);
   const isReplica = async () =>
     (await cluster.view()).some(
       ({ id, master }) => master !== "-" && spares.some((spare) => spare.id === id),

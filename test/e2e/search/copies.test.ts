@@ -7,7 +7,7 @@ import { verify, type VerifyOptions } from "../../../src/copy/verify/verify.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { failureOf, takeBackup } from "../../support/copy/backups.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
-import { RecordingDialogue } from "../../support/copy/dialogue.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { Following, runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -46,7 +46,7 @@ test("a backup of a cluster restores an index that was dropped since, and verify
   await onFirst(cluster, "FT.DROPINDEX i");
   await untilClusterLists();
   const compare = (): Promise<unknown> =>
-    verify({ path }, { server: cluster.target }, ALL, new RecordingDialogue());
+    verify({ path }, { server: cluster.target }, ALL, new RecordingUi());
   expect(await compare()).toMatchObject({
     ok: false,
     indexDifferences: [{ name: "i", kind: "missing in B" }],
@@ -77,7 +77,7 @@ test("neither the copy of a TEMPORARY index nor the replacement of one deletes k
   const { warnings } = await restoreFile(file, single, { replaces: true });
   expect(warnings).toEqual([expect.stringContaining("index t was created without TEMPORARY 86400")]);
   const sides = [{ path: file }, { path: await saveRdb(scope, single) }] as const;
-  expect(await verify(...sides, ALL, new RecordingDialogue())).toMatchObject({ ok: true });
+  expect(await verify(...sides, ALL, new RecordingUi())).toMatchObject({ ok: true });
   await onFirst(single, "FT.DROPINDEX t"); // would delete the documents of a TEMPORARY index
   expect(await single.keyCount()).toBe(2);
 });
@@ -116,7 +116,7 @@ test("indexes are left out with database 0", async () => {
   const path = await saveRdb(scope, single);
   expect(await restoreFile(path, redis, options)).toMatchObject({ indexes: 0, warnings: [] });
   const selection = new Selection(options);
-  const report = await verify({ path }, { server: redis.target }, { selection }, new RecordingDialogue());
+  const report = await verify({ path }, { server: redis.target }, { selection }, new RecordingUi());
   expect(report).toMatchObject({ ok: true });
 });
 

@@ -1,6 +1,6 @@
 // A cluster of real processes on simulated hosts. Host A announces 127.0.0.11, host B 127.0.0.12, and so on. Every
 // node also listens on 127.0.0.1, where the test's own clients reach it.
-import type { Dialogue } from "../../../src/admin/dialogue.ts";
+import type { OperatorUi } from "../../../src/admin/operator-ui.ts";
 import { splitSlots } from "../../../src/admin/node-view.ts";
 import type { Scope } from "../cleanup.ts";
 import type { Client } from "../client.ts";
@@ -19,7 +19,7 @@ export const addressOf = (host: string): string =>
   `127.0.0.${11 + host.codePointAt(0)! - "A".codePointAt(0)!}`;
 
 /** Confirms every plan and prints nothing. */
-export const agreeingDialogue = (): Dialogue => ({
+export const agreeingUi = (): OperatorUi => ({
   interruptMessage: undefined,
   cleanUp: () => Promise.resolve(),
   confirm: () => Promise.resolve(true),

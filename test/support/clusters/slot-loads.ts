@@ -1,6 +1,6 @@
 // A model of a cluster under load, for the tests of the load planner and the watch policy.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { sum } from "../../../src/admin/counts.ts";
+import { sum } from "../../../src/admin/text/numbers.ts";
 import { splitSlots } from "../../../src/admin/node-view.ts";
 import { type LoadInput, type LoadPlan, planLoadMoves } from "../../../src/admin/reshard/load/planner.ts";
 import type { LoadSample } from "../../../src/admin/reshard/load/sample.ts";

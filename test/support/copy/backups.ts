@@ -5,15 +5,12 @@ import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import { openStored } from "../../../src/copy/source/stored/open.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
 import type { Target } from "../../../src/client/resp-client.ts";
-import { RecordingDialogue } from "./dialogue.ts";
+import { RecordingUi } from "./operator-ui.ts";
 
 export const decoder = new ValueDecoder();
 
-export const takeBackup = (
-  entry: Target,
-  directory: string,
-  dialogue = new RecordingDialogue(),
-): Promise<BackupReport> => backUp({ entry, directory, decoder }, dialogue);
+export const takeBackup = (entry: Target, directory: string, ui = new RecordingUi()): Promise<BackupReport> =>
+  backUp({ entry, directory, decoder }, ui);
 
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 

@@ -4,7 +4,7 @@ import type { ImportOptions, ImportReport } from "../../../src/copy/import/model
 import { importData } from "../../../src/copy/import/operation.ts";
 import { eventually } from "../eventually.ts";
 import type { TestDeployment } from "./deployments.ts";
-import { RecordingDialogue } from "./dialogue.ts";
+import { RecordingUi } from "./operator-ui.ts";
 
 /** The ACL rules of a typical managed server. */
 export const MANAGED_RULES = "~* &* +@all -psync -sync -migrate -config";
@@ -14,12 +14,9 @@ export async function runImport(
   source: TestDeployment,
   target: TestDeployment,
   options: Partial<ImportOptions> = {},
-  dialogue = new RecordingDialogue(),
+  ui = new RecordingUi(),
 ): Promise<ImportReport> {
-  return (await importData(
-    { source: source.target, target: target.target, ...options },
-    dialogue,
-  )) as ImportReport;
+  return (await importData({ source: source.target, target: target.target, ...options }, ui)) as ImportReport;
 }
 
 /** Returns the option with which an import reads the source as a new user. */
@@ -29,7 +26,7 @@ export async function asUser(source: TestDeployment, rules: string): Promise<Pic
 
 /** An `import --follow` that is running. */
 export class Following {
-  readonly dialogue = new RecordingDialogue();
+  readonly ui = new RecordingUi();
   readonly report: Promise<ImportReport>;
   #state: FollowStatus["state"] | undefined;
   readonly #stop = Promise.withResolvers<void>();
@@ -43,7 +40,7 @@ export class Following {
   ) {
     const onStatus = ({ state }: FollowStatus): void => void (this.#state = state);
     const follow = () => ({ onStatus, stopped: this.#stop.promise, quietMs });
-    this.report = runImport(source, target, { follow, ...options }, this.dialogue);
+    this.report = runImport(source, target, { follow, ...options }, this.ui);
     this.report.catch(() => {}); // the test awaits the report later
   }
 

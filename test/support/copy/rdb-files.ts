@@ -6,7 +6,7 @@ import { Selection, type SelectionOptions } from "../../../src/copy/selection.ts
 import type { Scope } from "../cleanup.ts";
 import { tempDir } from "../temp.ts";
 import type { TestDeployment } from "./deployments.ts";
-import { RecordingDialogue } from "./dialogue.ts";
+import { RecordingUi } from "./operator-ui.ts";
 
 /** Returns the path of a new file. */
 export async function saveRdb(scope: Scope, server: TestDeployment): Promise<string> {
@@ -25,10 +25,10 @@ export function restoreFile(
     keepsExisting,
     ...options
   }: SelectionOptions & Partial<Pick<RestoreOptions, "replaces" | "keepsExisting" | "largeStreamBytes">> = {},
-  dialogue = new RecordingDialogue(),
+  ui = new RecordingUi(),
 ): Promise<RestoreReport> {
   return restore(
     { path, entry, selection: new Selection(options), replaces, keepsExisting, largeStreamBytes },
-    dialogue,
+    ui,
   );
 }

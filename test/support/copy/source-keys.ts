@@ -1,6 +1,6 @@
 // Builds what a source passes to a sink.
+import { OperatorError } from "../../../src/client/errors.ts";
 import type { SourceKey } from "../../../src/copy/model.ts";
-import { OperatorError } from "../../../src/admin/operator-error.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 import { joinBytes } from "../../../src/resp/copies.ts";
 import { encodeRequest } from "../../../src/resp/encode.ts";

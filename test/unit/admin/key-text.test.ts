@@ -1,6 +1,6 @@
 // Tests the conversion between binary keys and printable text.
 import { expect, test } from "bun:test";
-import { escapeBytes, escapeStart, unescapeBytes } from "../../../src/admin/key-text.ts";
+import { escapeBytes, escapeStart, unescapeBytes } from "../../../src/admin/text/key-text.ts";
 import { fromUnicode } from "../../../src/resp/byte-text.ts";
 import { printableLine } from "../../../src/resp/printable.ts";
 import { seeded } from "../../support/random.ts";

@@ -1,6 +1,6 @@
 // Tests the planner of `--by load` with examples and with random workloads whose true rates are known.
 import { expect, test } from "bun:test";
-import { sum } from "../../../src/admin/counts.ts";
+import { sum } from "../../../src/admin/text/numbers.ts";
 import { type Counters, requestsBetween } from "../../../src/admin/reshard/load/counters.ts";
 import type { LoadPlan } from "../../../src/admin/reshard/load/planner.ts";
 import { applyMoves, type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";

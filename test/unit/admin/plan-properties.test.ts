@@ -1,7 +1,7 @@
 // Properties of the plans by slots, keys, memory and load, for random clusters and operations.
 import { describe, expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { sum } from "../../../src/admin/counts.ts";
+import { sum } from "../../../src/admin/text/numbers.ts";
 import { LOAD_TOLERANCE } from "../../../src/admin/reshard/load/sample.ts";
 import { fitMoves } from "../../../src/admin/reshard/memory/fitting.ts";
 import { type Measure, MEASURES } from "../../../src/admin/reshard/operation.ts";

@@ -1,9 +1,12 @@
 // Tests the plan and progress output of the resharding commands.
 import { expect, test } from "bun:test";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { rangesText } from "../../../src/admin/node-view.ts";
+import { duration } from "../../../src/admin/text/numbers.ts";
+import { progressOf } from "../../../src/admin/operator-ui.ts";
 import type { Master } from "../../../src/admin/reshard/slot-plan.ts";
-import { duration, moveText, planTable, progressOf, rangesText } from "../../../src/admin/reshard/texts.ts";
-import { progressLine } from "../../../src/cli/dialogue.ts";
+import { moveText, planTable } from "../../../src/admin/reshard/texts.ts";
+import { progressLine } from "../../../src/cli/terminal-ui.ts";
 
 test("a plan shows each master's slots and keys before and after", () => {
   const master = (id: string, start: number, end: number): Master => ({

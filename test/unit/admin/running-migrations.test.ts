@@ -1,5 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { type LiveCluster, type LiveNode, NodeReplyError } from "../../../src/admin/live-cluster.ts";
+import type { LiveCluster, LiveNode } from "../../../src/admin/live-cluster.ts";
 import { parseView } from "../../../src/admin/node-view.ts";
 import { exportSlots } from "../../../src/admin/reshard/transfer/atomic.ts";
 import type { Pair } from "../../../src/admin/reshard/transfer/dialect.ts";
@@ -7,7 +7,8 @@ import { KeyByKeyMigration } from "../../../src/admin/reshard/transfer/key-by-ke
 import { KeySender } from "../../../src/admin/reshard/transfer/key-sender.ts";
 import { isOpenBetween, readSlotStates } from "../../../src/admin/reshard/transfer/open-slots.ts";
 import { untilNoMigrations } from "../../../src/admin/reshard/transfer/running.ts";
-import { agreeingDialogue } from "../../support/clusters/placed-cluster.ts";
+import { NodeReplyError } from "../../../src/client/errors.ts";
+import { agreeingUi } from "../../support/clusters/placed-cluster.ts";
 
 const VIEWS = {
   a: "a 10.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383 [7->-b]\nb 10.0.0.1:3@4 master - 0 0 2 connected",
@@ -28,8 +29,8 @@ test("an open slot counts as interrupted only after another tool has stopped sen
   });
   const cluster = { node, untilAgreed: async () => parseView(VIEWS.a), pause: Bun.sleep };
   const printed: string[] = [];
-  const dialogue = { ...agreeingDialogue(), printLine: (line: string) => void printed.push(line) };
-  const { unfinished } = await untilNoMigrations(cluster as unknown as LiveCluster, dialogue);
+  const ui = { ...agreeingUi(), printLine: (line: string) => void printed.push(line) };
+  const { unfinished } = await untilNoMigrations(cluster as unknown as LiveCluster, ui);
   expect(printed).toEqual(["waiting for a key-by-key migration"]);
   expect(migrateCalls).toBe(15);
   expect(unfinished).toEqual([{ source: "a", target: "b", slots: [7] }]);

@@ -1,6 +1,6 @@
 // The URLs, login flags and selection flags of the commands that copy data.
 import { describe, expect, test } from "bun:test";
-import { connectionHint } from "../../../src/admin/connection-hints.ts";
+import { connectionHint } from "../../../src/admin/text/connection-hints.ts";
 import { readServer } from "../../../src/cli/command-line/connection.ts";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { parseServerUrl } from "../../../src/cli/command-line/server-url.ts";

@@ -1,8 +1,8 @@
 // Tests the command-line parsing of `add-node`, `drain` and `rebalance`.
 import { expect, test } from "bun:test";
-import { OperatorError } from "../../../src/admin/operator-error.ts";
 import type { Operation } from "../../../src/cli/command-line/commands.ts";
 import { readOptions } from "../../../src/cli/reshard/options.ts";
+import { OperatorError } from "../../../src/client/errors.ts";
 
 const read = (operation: Operation, line: string) => readOptions(operation, line.split(" ").filter(Boolean));
 

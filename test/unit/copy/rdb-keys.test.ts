@@ -2,9 +2,9 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { OperatorError } from "../../../src/client/errors.ts";
 import { RdbKeys } from "../../../src/copy/source/rdb-keys.ts";
 import { ValueDecoder } from "../../../src/copy/source/values.ts";
-import { OperatorError } from "../../../src/admin/operator-error.ts";
 import { slotOfKey } from "../../../src/embed/placement.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { ReplayingSink } from "../../support/copy/replaying-sink.ts";

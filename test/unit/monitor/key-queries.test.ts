@@ -1,10 +1,10 @@
 // Tests scan cursors, and the key queries against scripted replies.
 import { expect, test } from "bun:test";
+import { OperatorError } from "../../../src/client/errors.ts";
 import { describeClusterKey, describeStandaloneKey } from "../../../src/monitor/keys/details.ts";
 import { formatCursor, parseCursor } from "../../../src/monitor/keys/scan-cursor.ts";
 import { scanKeys } from "../../../src/monitor/keys/scan.ts";
 import { readSlowLog } from "../../../src/monitor/keys/slow-log.ts";
-import { OperatorError } from "../../../src/admin/operator-error.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { startScriptedServer } from "../../support/connections/scripted-server.ts";
 

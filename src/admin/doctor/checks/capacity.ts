@@ -1,7 +1,7 @@
 // Checks how close the nodes and their hosts are to their limits of memory and connections.
 import { attributesIn, numberIn } from "../../../resp/info-fields.ts";
+import { percent } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
-import { percent } from "../../reshard/texts.ts";
 import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";

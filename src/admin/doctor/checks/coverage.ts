@@ -1,6 +1,6 @@
 // Reports what the survey could not read, so that a missing finding is not mistaken for a passed check.
 import { numberIn } from "../../../resp/info-fields.ts";
-import { count } from "../../counts.ts";
+import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import { type OptionalRequest, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf } from "./draft.ts";

@@ -1,5 +1,5 @@
 // The output of a check, and phrases that several checks use.
-import { count } from "../../counts.ts";
+import { count } from "../../text/numbers.ts";
 import type { NodeFacts } from "../facts.ts";
 import type { Finding } from "../model.ts";
 

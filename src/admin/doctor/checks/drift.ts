@@ -2,7 +2,7 @@
 import { isSecretDirective } from "../../../config/config.ts";
 import type { Name } from "../../../config/directives.ts";
 import { serverIn } from "../../../resp/info-fields.ts";
-import { count } from "../../counts.ts";
+import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";

@@ -1,6 +1,6 @@
 // Explains why no replica replaces a master that is down.
 import { numberIn } from "../../../resp/info-fields.ts";
-import { count } from "../../counts.ts";
+import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";

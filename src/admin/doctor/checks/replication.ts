@@ -1,10 +1,9 @@
 // Checks whether each shard has enough working replicas.
 import { numberIn } from "../../../resp/info-fields.ts";
 import { modulesText, typesText } from "../../../rdb/module-types.ts";
-import { count } from "../../counts.ts";
+import { count, sizeText } from "../../text/numbers.ts";
 import { MAX_LAG_MS } from "../../health/measure.ts";
 import { groupBy } from "../../placement/model.ts";
-import { sizeText } from "../../reshard/texts.ts";
 import {
   isRunning,
   isWorking,

@@ -1,6 +1,6 @@
 // Checks certificates, and the authentication of clients, replicas and the cluster bus.
 import { isLoopbackBind } from "../../../io/serving/addresses.ts";
-import { count } from "../../counts.ts";
+import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";

@@ -1,10 +1,9 @@
 // Checks whether the cluster serves all slots now, and whether its nodes agree.
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
-import { count } from "../../counts.ts";
+import { count } from "../../text/numbers.ts";
 import { ownersOf } from "../../slot-owners.ts";
-import { countSlots } from "../../node-view.ts";
+import { countSlots, rangesText } from "../../node-view.ts";
 import { groupBy } from "../../placement/model.ts";
-import { rangesText } from "../../reshard/texts.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
 

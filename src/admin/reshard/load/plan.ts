@@ -1,13 +1,12 @@
 // Turns a load sample into a plan for the operator: measures the sizes that the planner needs, and explains what
 // limits the result.
-import { count, sum } from "../../counts.ts";
+import { count, percent, sum } from "../../text/numbers.ts";
 import type { LiveCluster } from "../../live-cluster.ts";
 import { Capacity, SAFE_FILL } from "../memory/capacity.ts";
 import { fitMoves } from "../memory/fitting.ts";
 import type { Plan } from "../slot-moves.ts";
 import { isComplete, type Master } from "../slot-plan.ts";
 import { measureBytes, measureKeys, type SlotSurvey } from "../survey.ts";
-import { percent } from "../texts.ts";
 import { planLoadMoves } from "./planner.ts";
 import { imbalancesOf, type LoadSample } from "./sample.ts";
 

@@ -6,7 +6,7 @@
 //
 // If the result fragments the slot map, the planner starts again and ranks blocks of adjacent slots together.
 import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
-import { sum } from "../../counts.ts";
+import { sum } from "../../text/numbers.ts";
 import {
   applyMoves,
   countRanges,

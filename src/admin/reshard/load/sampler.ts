@@ -1,13 +1,13 @@
 // Samples the requests per slot of a running cluster. Slot statistics are off by default, so the sampler enables
 // them while it is in use.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { NodeReplyError, OperatorError } from "../../../client/errors.ts";
 import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
 import { Sequence } from "../../../io/clock.ts";
-import { count } from "../../counts.ts";
-import type { Dialogue } from "../../dialogue.ts";
-import { type LiveCluster, NodeReplyError } from "../../live-cluster.ts";
+import { count } from "../../text/numbers.ts";
+import type { OperatorUi } from "../../operator-ui.ts";
+import type { LiveCluster } from "../../live-cluster.ts";
 import { type NodeLine, viewOf } from "../../node-view.ts";
-import { OperatorError } from "../../operator-error.ts";
 import { enableLoadStats, SLOT_STATS_DIRECTIVE } from "../../slot-stats.ts";
 import type { SlotSurvey } from "../survey.ts";
 import { type Counters, readCounters, requestsBetween } from "./counters.ts";
@@ -26,18 +26,18 @@ export class LoadSampler {
 
   private constructor(
     private readonly cluster: LiveCluster,
-    private readonly dialogue: Dialogue,
+    private readonly ui: OperatorUi,
   ) {}
 
   /** Runs `work`, and restores the nodes' settings when it returns, fails or is interrupted. */
   static async use<T>(
     cluster: LiveCluster,
-    dialogue: Dialogue,
+    ui: OperatorUi,
     work: (sampler: LoadSampler) => Promise<T>,
   ): Promise<T> {
-    const sampler = new LoadSampler(cluster, dialogue);
+    const sampler = new LoadSampler(cluster, ui);
     const restore = (): Promise<void> => sampler.#changes.run(() => sampler.#restore());
-    dialogue.cleanUp = restore;
+    ui.cleanUp = restore;
     return await work(sampler).finally(restore);
   }
 
@@ -53,7 +53,7 @@ export class LoadSampler {
         enabled++;
       }
       if (enabled > 0)
-        this.dialogue.printLine(
+        this.ui.printLine(
           `Turned on ${SLOT_STATS_DIRECTIVE} on ${count(enabled, "master")} until the measurement ends.`,
         );
     });
@@ -68,7 +68,7 @@ export class LoadSampler {
           .askOnce(line, "CONFIG", "SET", SLOT_STATS_DIRECTIVE, previous)
           .catch((error: unknown) => {
             if (!(error instanceof OperatorError)) throw error;
-            this.dialogue.printLine(
+            this.ui.printLine(
               `Could not set ${SLOT_STATS_DIRECTIVE} back to "${previous}": ${error.message}`,
             );
           }),

@@ -1,11 +1,10 @@
 // Checks that the data of a plan fits its targets and their replicas, and explains with figures if it does not.
-import { ignoreErrorReply } from "../../../client/errors.ts";
+import { ignoreErrorReply, OperatorError } from "../../../client/errors.ts";
+import { sizeText } from "../../text/numbers.ts";
 import { isAlive, type LiveCluster, type LiveNode } from "../../live-cluster.ts";
 import type { NodeLine } from "../../node-view.ts";
-import { OperatorError } from "../../operator-error.ts";
 import { receivedBy, type SlotMove } from "../slot-plan.ts";
 import type { SlotSurvey } from "../survey.ts";
-import { sizeText } from "../texts.ts";
 import { appliesMaxmemoryAsReplica, type NodeMemory, readMemory } from "./node-memory.ts";
 
 /** A plan that has a choice fills a node only to this fraction of its limit, because slot sizes are estimates. */

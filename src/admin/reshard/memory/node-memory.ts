@@ -1,8 +1,9 @@
 // Reads how much memory a slotmesh, Redis or Valkey node uses and has left.
+import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo, type Requester } from "../../../client/info.ts";
 import { attributesIn, type Info, numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
-import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
+import type { LiveNode } from "../../live-cluster.ts";
 
 /** The ceiling of a slotmesh release that does not report `memory_headroom`. */
 const ADDRESS_SPACE_BYTES = 2 ** 32;

@@ -1,7 +1,8 @@
 // Measures the memory of each slot of a master: from its slot statistics, or else from a sample of its keys.
+import { ignoreErrorReply } from "../../../client/errors.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
-import { sum } from "../../counts.ts";
-import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
+import { sum } from "../../text/numbers.ts";
+import type { LiveNode } from "../../live-cluster.ts";
 import { readSlotMetric } from "../../slot-stats.ts";
 import { groupBySize, sumOf } from "../slot-plan.ts";
 import { keysInSlot } from "../transfer/key-sender.ts";

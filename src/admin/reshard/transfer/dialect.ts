@@ -1,9 +1,9 @@
 // Determines how two masters can exchange slots. slotmesh, Valkey and Redis each have their own protocol for
 // atomic migration, so unlike servers move slots key by key.
-import { ignoreReply } from "../../../client/errors.ts";
+import { ignoreErrorReply, ignoreReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { releaseIn } from "../../../resp/info-fields.ts";
-import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
+import type { LiveNode } from "../../live-cluster.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 
 /** A node's protocol for atomic migration. Redis before 8.4 and Valkey before 9 have none. */

@@ -6,14 +6,12 @@
 //
 // Each step is pipelined for the whole group. After a failure, only a slot with keys on both nodes stays open.
 // Clients still reach all of its keys, and moving the slot again continues with step 2.
-import { ignoreLoading } from "../../../client/errors.ts";
+import { ignoreLoading, NodeReplyError, OperatorError } from "../../../client/errors.ts";
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { pollUntil } from "../../../io/time/polling.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
-import { type LiveNode, NodeReplyError } from "../../live-cluster.ts";
-import { viewOf } from "../../node-view.ts";
-import { OperatorError } from "../../operator-error.ts";
-import { rangesText } from "../texts.ts";
+import type { LiveNode } from "../../live-cluster.ts";
+import { rangesText, viewOf } from "../../node-view.ts";
 import { IncompleteMigration, type OnProgress } from "./atomic.ts";
 import type { Pair } from "./dialect.ts";
 import { KeySender } from "./key-sender.ts";

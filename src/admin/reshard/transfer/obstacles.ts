@@ -6,14 +6,15 @@ import {
   RDB_VERSION_SHARED,
   RDB_VERSION_VALKEY,
 } from "../../../../assembly/rdb/format.ts";
+import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { type ModuleType, MODULE_TYPES } from "../../../rdb/module-types.ts";
 import { payloadVersion } from "../../../rdb/payload.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { attributesIn, otherDatabasesIn } from "../../../resp/info-fields.ts";
-import { count } from "../../counts.ts";
-import { ignoreErrorReply, type LiveNode } from "../../live-cluster.ts";
+import { count } from "../../text/numbers.ts";
+import type { LiveNode } from "../../live-cluster.ts";
 import { readSettings } from "../../settings/node-settings.ts";
 import { missingTypes, readTypesInUse } from "../../type-support.ts";
 import { groupBySize } from "../slot-plan.ts";

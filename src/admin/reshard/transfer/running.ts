@@ -1,13 +1,13 @@
 // Waits for the migrations that are running in a cluster, and finds the key-by-key migrations that were
 // interrupted.
+import { ignoreErrorReply, OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { attributesIn } from "../../../resp/info-fields.ts";
-import type { Dialogue } from "../../dialogue.ts";
-import { ignoreErrorReply, isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
+import type { OperatorUi } from "../../operator-ui.ts";
+import { isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
 import type { NodeView } from "../../node-view.ts";
-import { OperatorError } from "../../operator-error.ts";
-import { redisCliFor } from "../../redis-cli.ts";
+import { redisCliFor } from "../../text/redis-cli.ts";
 import { activeTasksOf, type Job, jobsIn, MAX_IMPORT_RETRIES } from "../jobs.ts";
 import { MoveList, type SlotMove } from "../slot-plan.ts";
 import { askIfSupported } from "./dialect.ts";
@@ -25,7 +25,7 @@ type NameOf = (id: string) => string;
  */
 export async function untilNoMigrations(
   cluster: LiveCluster,
-  dialogue: Dialogue,
+  ui: OperatorUi,
 ): Promise<{ view: NodeView; unfinished: SlotMove[] }> {
   let printed = "";
   let open = { signature: "", sinceMs: 0 };
@@ -54,7 +54,7 @@ export async function untilNoMigrations(
       return { view: await cluster.untilAgreed(), unfinished }; // a migration may have just finished
     }
     const text = [...new Set(waits)].join("\n");
-    if (text !== "" && text !== printed) dialogue.printLine((printed = text));
+    if (text !== "" && text !== printed) ui.printLine((printed = text));
     await cluster.pause(POLL_INTERVAL_MS);
   }
 }

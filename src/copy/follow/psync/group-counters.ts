@@ -2,10 +2,10 @@
 //
 // slotmesh and Redis 7.0 propagate XREADGROUP as XCLAIM, which leaves the counter unchanged. The copied counter may be
 // ahead of the stream. That is harmless, because the later XCLAIM commands cause another copy.
+import { NodeReplyError } from "../../../client/errors.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
-import { NodeReplyError } from "../../../admin/live-cluster.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
 import type { TargetWriter } from "../../target/writer.ts";

@@ -1,10 +1,10 @@
 // The reads that a replicator sends to a master.
+import { ignoreErrorReply } from "../../../client/errors.ts";
 import { bulkOf, itemsOf, textOf, timeMsIn } from "../../../client/replies.ts";
 import { requestName } from "../../../client/command-link.ts";
 import { readInfo } from "../../../client/info.ts";
 import { type Info, infoFields } from "../../../resp/info-fields.ts";
 import { nowMs } from "../../../io/clock.ts";
-import { ignoreErrorReply } from "../../../admin/live-cluster.ts";
 import { expireAtOf } from "../../source/live/key-server.ts";
 import { MasterChanged, type SourceMaster } from "../../source/source-master.ts";
 import type { KeyName } from "./changes.ts";

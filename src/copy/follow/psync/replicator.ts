@@ -1,5 +1,5 @@
 // Follows a source as a replica does: a snapshot of each master, and then its replication stream.
-import { sum } from "../../../admin/counts.ts";
+import { sum } from "../../../admin/text/numbers.ts";
 import { shardsWithSlots } from "../../source/psync.ts";
 import { fractionOf } from "../../source/shard-snapshot.ts";
 import type { Replicator, FollowOptions } from "../model.ts";

@@ -1,9 +1,8 @@
 // Checks that a source can be followed with PSYNC, so that a refusal comes before the first write.
-import { errorReplyOf } from "../../../client/errors.ts";
+import { errorReplyOf, OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import type { Part } from "../../../resp/encode.ts";
 import { printableLine } from "../../../resp/printable.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import { SourceMaster } from "../../source/source-master.ts";
 import { shardsWithSlots } from "../../source/psync.ts";

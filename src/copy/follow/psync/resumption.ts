@@ -1,9 +1,9 @@
 // Resumes a shard's replication stream with a partial resync, from the same master or from its promoted replica.
 import { tryQuery } from "../../../client/command-link.ts";
+import { OperatorError } from "../../../client/errors.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
 import { type NodeLine, viewOf } from "../../../admin/node-view.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import { LinkLost } from "../../source/link-input.ts";
 import { SourceMaster } from "../../source/source-master.ts";

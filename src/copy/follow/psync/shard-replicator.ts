@@ -1,8 +1,8 @@
 // Copies one shard of the source, and then applies its replication stream.
 //
 //   snapshot -> streaming <-> resuming (partial resync, after a failover with the promoted replica)
+import { OperatorError } from "../../../client/errors.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import type { SourceKey } from "../../model.ts";
 import { LinkLost } from "../../source/link-input.ts";

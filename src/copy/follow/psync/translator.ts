@@ -1,4 +1,5 @@
 // Translates the commands of one shard's replication stream into changes. It performs no I/O.
+import { OperatorError } from "../../../client/errors.ts";
 import { policyOf } from "../../../commands/row.ts";
 import { commandTable } from "../../../commands/families.ts";
 import { findKeysBySpecs, KeyPositions } from "../../../commands/getkeys.ts";
@@ -9,7 +10,6 @@ import { parsePeerRecord } from "../../../migration/peer-records.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import { ExpiryShift } from "../../clocks.ts";
 import { type CopiedShard, ownershipOf } from "../../deployment.ts";
 import type { Selection } from "../../selection.ts";

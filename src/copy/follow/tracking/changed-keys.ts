@@ -1,7 +1,7 @@
 // Collects the names of the keys that a source changes, from CLIENT TRACKING in broadcasting mode. Tracking needs
 // no CONFIG, and over RESP3 no Pub/Sub permission either. An invalidation does not name the key's database.
+import { OperatorError } from "../../../client/errors.ts";
 import { byteText } from "../../../resp/byte-text.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import { createReadingLink } from "../../source/live/link.ts";
 import type { CommandLink } from "../../../client/command-link.ts";

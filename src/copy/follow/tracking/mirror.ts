@@ -1,10 +1,10 @@
 // Makes keys and function libraries of the target equal to the source's current state. The methods must run one
 // at a time, or an older value could overwrite a newer one.
+import { OperatorError } from "../../../client/errors.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { KeySink } from "../../model.ts";
 import type { KeyReader } from "../../source/key-reader.ts";
 import { readDatabases } from "../../source/live/databases.ts";

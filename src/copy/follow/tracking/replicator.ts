@@ -1,7 +1,7 @@
 // Follows a source without PSYNC. Tracking starts before the scan, and each key that it reports is copied again,
 // so the target ends with the last value of every key. All copying runs in one queue of tasks.
+import { OperatorError } from "../../../client/errors.ts";
 import { every, type Timer } from "../../../io/clock.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import { KeyReader, type ReaderOptions } from "../../source/key-reader.ts";
 import { KeyListing } from "../../source/live/key-listing.ts";
 import { LiveMasters } from "../../source/live/masters.ts";

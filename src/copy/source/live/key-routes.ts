@@ -1,9 +1,9 @@
 // Knows which server of a deployment has a key, follows redirects, and owns the connections to those servers.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { OperatorError } from "../../../client/errors.ts";
 import type { Redirect } from "../../../client/redirect.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { slotOf } from "../../../client/slots.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import { createReadingLink } from "./link.ts";
 import type { CommandLink } from "../../../client/command-link.ts";

@@ -1,7 +1,7 @@
 // Passes one large value to a sink in pieces, and detects whether the value changed between the pieces.
+import { NodeReplyError } from "../../../client/errors.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import { monotonicMs } from "../../../io/clock.ts";
-import { NodeReplyError } from "../../../admin/live-cluster.ts";
 import type { KeySink, SplittableType } from "../../model.ts";
 import { stepsOf, type ValueQueries } from "./elements.ts";
 import { expireAtOf, isSameExpiry, type KeyServer, LENGTH_COMMANDS, NO_KEY } from "./key-server.ts";

@@ -1,8 +1,8 @@
 // Keeps a connection to each master of a live deployment, and detects a slot migration, a failover or a restart.
 // Each of these moves keys to a server that a scan may have passed already.
+import { OperatorError } from "../../../client/errors.ts";
 import { every, type Timer } from "../../../io/clock.ts";
 import { viewOf } from "../../../admin/node-view.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment, CopiedShard } from "../../deployment.ts";
 import { slotsText } from "../source-master.ts";
 import { readOptionalInfo } from "../../../client/info.ts";

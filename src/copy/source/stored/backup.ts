@@ -3,6 +3,7 @@
 // A slot that was being migrated key by key has keys in two files. If both have a key, clients saw the owner's
 // copy, because the owner redirects only requests for keys that it lacks.
 import { join, relative, sep } from "node:path";
+import { OperatorError } from "../../../client/errors.ts";
 import {
   exists,
   listDirectory,
@@ -16,9 +17,7 @@ import { crc32a } from "../../../io/hash.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import { bytesOf, fromUnicode } from "../../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../../resp/words.ts";
-import { count, grouped, sum } from "../../../admin/counts.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
-import { sizeText } from "../../../admin/reshard/texts.ts";
+import { count, grouped, sizeText, sum } from "../../../admin/text/numbers.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
 import { AOF_ADVICE } from "../rdb-keys.ts";

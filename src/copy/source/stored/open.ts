@@ -1,5 +1,7 @@
 // Opens stored data as a source of keys: a backup directory or a single RDB file.
 import { basename, dirname } from "node:path";
+import { sizeText } from "../../../admin/text/numbers.ts";
+import { OperatorError } from "../../../client/errors.ts";
 import {
   DiskError,
   exists,
@@ -11,8 +13,6 @@ import {
 import { RdbError } from "../../../rdb/errors.ts";
 import { parseHeader, RDB_HEADER_BYTES } from "../../../rdb/header.ts";
 import { byteText } from "../../../resp/byte-text.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
-import { sizeText } from "../../../admin/reshard/texts.ts";
 import type { KeySink, StoredSource } from "../../model.ts";
 import { AOF_ADVICE } from "../rdb-keys.ts";
 import type { ValueDecoder } from "../values.ts";

@@ -1,9 +1,9 @@
 // Reads how many keys the masters of a target have.
+import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
-import { sum } from "../../../admin/counts.ts";
-import { ignoreErrorReply } from "../../../admin/live-cluster.ts";
+import { sum } from "../../../admin/text/numbers.ts";
 import { type ConnectedMaster, readKeyCount } from "../../connected-masters.ts";
 
 /** Without INFO, only this many databases are counted. */

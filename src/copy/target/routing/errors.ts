@@ -1,12 +1,12 @@
 // The errors with which writing to the target stops. Each names the node, the cause and a next step.
+import { sizeText } from "../../../admin/text/numbers.ts";
+import { OperatorError } from "../../../client/errors.ts";
 import { withoutSecret } from "../../../client/redirect.ts";
 import type { Failure, Target } from "../../../client/resp-client.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
-import { connectionHint } from "../../../admin/connection-hints.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
-import { sizeText } from "../../../admin/reshard/texts.ts";
+import { connectionHint } from "../../../admin/text/connection-hints.ts";
 import { CommandCursor } from "../../resp-cursor.ts";
 import type { Batch } from "./batch.ts";
 

@@ -1,9 +1,9 @@
 // Routes requests to the masters of the target by slot, and limits the memory of the unanswered requests. The first
 // failure closes all links and rejects everything that waits.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { OperatorError } from "../../../client/errors.ts";
 import { every, type Timer } from "../../../io/clock.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
-import { OperatorError } from "../../../admin/operator-error.ts";
 import type { Deployment } from "../../deployment.ts";
 import type { Batch, Request } from "./batch.ts";
 import { complete, RedirectQueue, type RedirectQueueOwner, refusalOf } from "./redirect-queue.ts";

@@ -1,7 +1,7 @@
 // The forms that plan a failover, a rebalance or a drain.
 import type { VNode } from "preact";
 import { useId, useState } from "preact/hooks";
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import type { Snapshot } from "../../../monitor/model.ts";
 import { MEASURES } from "../../../admin/reshard/operation.ts";
 import type { ActionRequest } from "../../protocol.ts";

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { count, sum } from "../../../admin/counts.ts";
+import { count, sum } from "../../../admin/text/numbers.ts";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
 

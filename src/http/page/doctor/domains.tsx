@@ -1,6 +1,6 @@
 // The nodes of each failure domain. The report supplies the domains, and the snapshot the roles and the health.
 import type { VNode } from "preact";
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import type { Domain } from "../../../admin/doctor/model.ts";
 import type { NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import { type Report, SEVERITIES } from "../../../admin/doctor/model.ts";
 import { Status } from "../components/status.tsx";
 import { TONES, useReport } from "./report.ts";

@@ -1,7 +1,7 @@
 // Lists the keys of all masters that match a pattern.
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import type { KeyPage } from "../../../monitor/keys/model.ts";
 import { Button } from "../components/button.tsx";
 import { Card } from "../components/card.tsx";

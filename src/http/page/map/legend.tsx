@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { grouped } from "../../../admin/counts.ts";
+import { grouped } from "../../../admin/text/numbers.ts";
 import { Swatch } from "../components/swatch.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { percent } from "../model/format.ts";

@@ -1,6 +1,6 @@
 // The text alternative of the slot map.
 import type { VNode } from "preact";
-import { grouped } from "../../../admin/counts.ts";
+import { grouped } from "../../../admin/text/numbers.ts";
 import type { NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";

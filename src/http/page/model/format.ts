@@ -1,5 +1,5 @@
 // Formats measurements for display.
-import { grouped } from "../../../admin/counts.ts";
+import { grouped } from "../../../admin/text/numbers.ts";
 import type { Range } from "../../../monitor/model.ts";
 
 export type Format = (value: number) => string;

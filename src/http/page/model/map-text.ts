@@ -1,5 +1,5 @@
 // The readout of the slot map.
-import { count, grouped } from "../../../admin/counts.ts";
+import { count, grouped } from "../../../admin/text/numbers.ts";
 import type { Snapshot } from "../../../monitor/model.ts";
 import { isServing } from "./conditions.ts";
 import { shortList } from "./format.ts";

@@ -1,5 +1,5 @@
 // Summarizes a timeline entry.
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import type { TimelineEntry } from "../../../monitor/model.ts";
 import { milliseconds } from "./format.ts";
 

@@ -1,5 +1,5 @@
 import type { VNode } from "preact";
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import type { NodeState } from "../../../monitor/model.ts";
 import { Card } from "../components/card.tsx";
 import { Status } from "../components/status.tsx";

@@ -1,6 +1,6 @@
 // One master and its replicas.
 import type { VNode } from "preact";
-import { count } from "../../../admin/counts.ts";
+import { count } from "../../../admin/text/numbers.ts";
 import type { NodeMetrics, NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { Swatch } from "../components/swatch.tsx";

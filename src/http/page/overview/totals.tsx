@@ -1,7 +1,7 @@
 // The headline figures of the overview.
 import type { VNode } from "preact";
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
-import { count, grouped } from "../../../admin/counts.ts";
+import { count, grouped } from "../../../admin/text/numbers.ts";
 import type { NodeState } from "../../../monitor/model.ts";
 import { Status } from "../components/status.tsx";
 import { useDashboard } from "../hooks/dashboard.ts";

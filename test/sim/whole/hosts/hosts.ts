@@ -1,7 +1,7 @@
 // Simulated hosts: the production agent of `slotmesh host` and its nodes. Only the supervision of processes and
 // the files of the host itself are replaced.
 import { HostAgent } from "../../../../src/admin/host/agent.ts";
-import { handOver } from "../../../../src/admin/host/handover.ts";
+import { failOverAll } from "../../../../src/admin/host/planned-failover.ts";
 import { type HostRecord, type HostSettings, NEW_RECORD } from "../../../../src/admin/host/host.ts";
 import { SharedState } from "../../../../src/admin/host/shared-state.ts";
 import { LinkPool } from "../../../../src/client/link-pool.ts";
@@ -193,15 +193,15 @@ export class SimHost {
   async stop(): Promise<void> {
     const { sim } = this.group;
     const { process, agent, pool, state, settings } = this.#run!;
-    let isHandedOver = false;
+    let isFailedOver = false;
     sim.note(`* SIGTERM to ${this.name}`);
     this.#isStopping = true;
     process.post(() => {
       agent.stop();
-      const work = state.change({ activity: "stop" }).then(() => handOver(pool, settings, this.#log));
-      void sim.spawn(work).then(() => (isHandedOver = true));
+      const work = state.change({ activity: "stop" }).then(() => failOverAll(pool, settings, this.#log));
+      void sim.spawn(work).then(() => (isFailedOver = true));
     });
-    await sim.until(`${this.name} has handed over`, () => isHandedOver, 60_000);
+    await sim.until(`${this.name} has handed over`, () => isFailedOver, 60_000);
     // A node whose disk is full refuses to stop.
     const hasStopped = async (): Promise<boolean> => {
       await Promise.all(this.servers.map((server, i) => server.isRunning && this.call(i, "SHUTDOWN")));

@@ -107,7 +107,7 @@ underLoad("hosts that are listed by address lose power and return at new address
   for (const host of hosts) host.start();
 });
 
-scenario("a stopping host repeats a handover whose election has timed out", async (sim) => {
+scenario("a stopping host repeats a failover whose election has timed out", async (sim) => {
   const directives = { "cluster-node-timeout": 60_000 };
   const { hosts } = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1, directives });
   const [stopping, ...others] = hosts;

@@ -1,6 +1,6 @@
 // An operator's operations and the repairs of the hosts run one at a time.
 import { expect } from "bun:test";
-import type { Dialogue } from "../../../../src/admin/dialogue.ts";
+import type { OperatorUi } from "../../../../src/admin/operator-ui.ts";
 import { exclusively } from "../../../../src/admin/host/operation-lock.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { drain } from "../../../../src/admin/membership/drain.ts";
@@ -13,18 +13,16 @@ import { type SimHost, SimHosts } from "./hosts.ts";
 const HOSTS = { hosts: 3, nodes: 2, replicas: 1 };
 const OPTIONS = { node: "", by: "slots", weights: new Map<string, number>(), replicaOf: undefined } as const;
 
-async function connect(
-  host: SimHost,
-): Promise<{ cluster: LiveCluster; dialogue: Dialogue; lines: string[] }> {
+async function connect(host: SimHost): Promise<{ cluster: LiveCluster; ui: OperatorUi; lines: string[] }> {
   const lines: string[] = [];
-  const dialogue: Dialogue = {
+  const ui: OperatorUi = {
     interruptMessage: undefined,
     cleanUp: async () => {},
     confirm: async (plan) => lines.push(plan) > 0,
     printLine: (line) => void lines.push(line),
     showProgress: () => {},
   };
-  return { cluster: await LiveCluster.connect({ host: host.ip, port: 7000 }), dialogue, lines };
+  return { cluster: await LiveCluster.connect({ host: host.ip, port: 7000 }), ui, lines };
 }
 
 scenario("a drain waits until a new host has taken its share", async (sim) => {
@@ -35,8 +33,8 @@ scenario("a drain waits until a new host has taken its share", async (sim) => {
       "activity=repair",
     );
   await sim.until("the new host repairs", isRepairing, 60_000, 1);
-  const { cluster, dialogue, lines } = await connect(group.hosts[0]!);
-  await exclusively(cluster, dialogue, () => drain(cluster, { ...OPTIONS, node: added.ip }, dialogue));
+  const { cluster, ui, lines } = await connect(group.hosts[0]!);
+  await exclusively(cluster, ui, () => drain(cluster, { ...OPTIONS, node: added.ip }, ui));
   expect(lines[0]).toBe(`waiting for the host ${added.ip} to repair the placement`);
   added.kill();
   await group.untilSafe();
@@ -46,8 +44,8 @@ scenario("a host and a second operator wait for an operation", async (sim) => {
   const group = await SimHosts.start(sim, HOSTS);
   const [first, second] = [await connect(group.hosts[0]!), await connect(group.hosts[1]!)];
   let hasSecondRun = false;
-  await exclusively(first.cluster, first.dialogue, async () => {
-    void sim.spawn(exclusively(second.cluster, second.dialogue, async () => void (hasSecondRun = true)));
+  await exclusively(first.cluster, first.ui, async () => {
+    void sim.spawn(exclusively(second.cluster, second.ui, async () => void (hasSecondRun = true)));
     const added = group.addHost().start();
     await sim.sleep(15_000);
     expect(added.problem).toBe("taking over replicas and slots");
@@ -85,11 +83,11 @@ for (const [directive, outcome] of [
     for (const host of group.running)
       for (const i of [0, 1])
         await sim.until("the host has failed", async () => (await failures(host, i)) === 2);
-    const { cluster, dialogue, lines } = await connect(first);
+    const { cluster, ui, lines } = await connect(first);
     const { nodes } = cluster.entry.initialView;
     const bare = nodes.find(({ ip }) => ip === last.ip)!.masterId!;
     const weights = new Map([[bare, 1.1]]);
-    const result = await rebalance(cluster, { ...OPTIONS, weights }, dialogue).then(() => "done", String);
+    const result = await rebalance(cluster, { ...OPTIONS, weights }, ui).then(() => "done", String);
     expect(lines[0]).toMatch(
       new RegExp(`Warning: \\S+ refuses writes: it has 0 replicas and ${directive} 1`),
     );

@@ -1,6 +1,6 @@
 // `failover`, `rebalance --placement` and `drain` consult the health of the replica that they promote.
 import { expect } from "bun:test";
-import type { Dialogue } from "../../../../src/admin/dialogue.ts";
+import type { OperatorUi } from "../../../../src/admin/operator-ui.ts";
 import { failover } from "../../../../src/admin/failover.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { drain } from "../../../../src/admin/membership/drain.ts";
@@ -12,7 +12,7 @@ import { slowDownIndexBuilds } from "./faults.ts";
 
 const BUILD_MS = 90_000;
 
-const recordingIn = (lines: string[]): Dialogue => ({
+const recordingIn = (lines: string[]): OperatorUi => ({
   interruptMessage: undefined,
   cleanUp: async () => {},
   confirm: async (plan) => lines.push(plan) > 0,

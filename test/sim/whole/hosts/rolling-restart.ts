@@ -77,7 +77,7 @@ class RollingRestart {
       [1, restart],
       [3, () => this.#silenceReplicaOf(host).then(soon).then(restart)],
       [2, () => together(soon().then(() => this.#silenceReplicaOf(anyHost())), restart())], // prettier-ignore
-      [2, () => this.#fillDiskUntilHandover(anyHost()).then(restart)],
+      [2, () => this.#fillDiskUntilFailover(anyHost()).then(restart)],
       // With one host down and another one unable to write, a shard may be unavailable.
       [1, () => this.searches.duringOutage(together(soon().then(() => this.#fillDiskBriefly(anyHost())), restart()))], // prettier-ignore
     ]);
@@ -125,11 +125,11 @@ class RollingRestart {
       throw new Error(`${host.name} is ready, although the link of its replica is silent`);
   }
 
-  async #fillDiskUntilHandover(host: SimHost): Promise<void> {
+  async #fillDiskUntilFailover(host: SimHost): Promise<void> {
     const sim = this.#sim;
-    const hasHandedOver = (): boolean => host.problem !== undefined && host.masters.length === 0;
+    const hasFailedOver = (): boolean => host.problem !== undefined && host.masters.length === 0;
     const fault = whileDiskIsFull(sim, host, async () => {
-      await sim.until(`${host.name}, whose disk is full, is not ready and has no master`, hasHandedOver);
+      await sim.until(`${host.name}, whose disk is full, is not ready and has no master`, hasFailedOver);
       await this.writes.untilProgress();
     });
     // A node with `appendfsync always` exits, and its shard waits for an automatic failover.

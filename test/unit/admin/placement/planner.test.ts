@@ -1,10 +1,10 @@
 // The plans for the situations that operators meet. See `placed` for the notation.
 import { expect, test } from "bun:test";
-import { planHandover } from "../../../../src/admin/placement/handover.ts";
+import { planFailovers } from "../../../../src/admin/placement/failover-candidates.ts";
 import { layoutCluster } from "../../../../src/admin/placement/layout.ts";
 import { applySteps } from "../../../../src/admin/placement/model.ts";
 import { findNewMasters, planPlacement } from "../../../../src/admin/placement/planner.ts";
-import type { PlacementOptions } from "../../../../src/admin/placement/roster.ts";
+import type { PlacementOptions } from "../../../../src/admin/placement/inventory.ts";
 import { findViolations } from "../../../../src/admin/placement/violations.ts";
 import { copiesOf, placed } from "../../../support/clusters/placements.ts";
 
@@ -90,22 +90,22 @@ test("an empty master with replicas waits for slots, unless empty shards are to 
   expect(result).toEqual({ failovers: 0, syncs: 3, shards: "ABC ABC ABC", violations: 0 });
 });
 
-test("a leaving master without a replica hands over to a spare", () => {
+test("a leaving master without a replica fails over to a spare", () => {
   expect(planPlacement(placed("A B C -D"), { leaving: new Set(["C1"]) })).toEqual([
     { kind: "replicate", node: "D1", master: "C1" },
     { kind: "failover", node: "D1", master: "C1" },
   ]);
 });
 
-test("a handover spreads the masters, and skips leaving and excluded replicas", () => {
+test("a failover plan spreads the masters, and skips leaving and excluded replicas", () => {
   const text = "ABC ABC BAC CAB AA";
   const leaving = hostOf(text, "A");
-  expect(Object.fromEntries(planHandover(placed(text), leaving))).toEqual({
+  expect(Object.fromEntries(planFailovers(placed(text), leaving))).toEqual({
     A1: ["B1", "C1"],
     A2: ["C2", "B2"],
     A5: [],
   });
-  expect(planHandover(placed(text), leaving, new Set(["C2"])).get("A1")).toEqual(["C1", "B1"]);
+  expect(planFailovers(placed(text), leaving, new Set(["C2"])).get("A1")).toEqual(["C1", "B1"]);
 });
 
 test("violations name the domain and the nodes", () => {

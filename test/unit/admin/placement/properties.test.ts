@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { layoutCluster } from "../../../../src/admin/placement/layout.ts";
 import { applySteps, type PlacedNode, type Step } from "../../../../src/admin/placement/model.ts";
 import { planPlacement } from "../../../../src/admin/placement/planner.ts";
-import type { PlacementOptions } from "../../../../src/admin/placement/roster.ts";
+import type { PlacementOptions } from "../../../../src/admin/placement/inventory.ts";
 import { findViolations } from "../../../../src/admin/placement/violations.ts";
 import {
   canBeSafe,

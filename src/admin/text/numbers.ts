@@ -1,4 +1,4 @@
-// Adds up counts, and formats them for command-line output.
+// Adds up counts, and formats counts, sizes and durations for operators. The dashboard's page imports this file.
 
 /** Created on first use, because the first `Intl` object of a process takes tens of milliseconds. */
 let wholeNumbers: Intl.NumberFormat | undefined;
@@ -36,3 +36,27 @@ export const librariesText = (libraries: number): string =>
 
 export const indexCountText = (value: number): string =>
   `${grouped(value)} search ${value === 1 ? "index" : "indexes"}`;
+
+export const percent = (fraction: number): string => `${(fraction * 100).toFixed(1)}%`;
+
+/** Formats a size in the units of redis.conf, where `1mb` is 2²⁰ bytes. */
+export function sizeText(bytes: number): string {
+  const exponent = Math.min(3, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+  return `${(bytes / 1024 ** exponent).toFixed(exponent === 0 ? 0 : 1)} ${["B", "KiB", "MiB", "GiB"][exponent]}`;
+}
+
+/** Formats a duration: `12 s`, `3 min 20 s`, `2 h 5 min`. */
+export function duration(seconds: number): string {
+  const whole = Math.ceil(Math.max(0, seconds));
+  if (whole < 60) return `${whole} s`;
+  if (whole < 3600) return `${Math.floor(whole / 60)} min ${whole % 60} s`;
+  return `${Math.floor(whole / 3600)} h ${Math.floor((whole % 3600) / 60)} min`;
+}
+
+let collator: Intl.Collator | undefined;
+
+/** Compares numerically, so that 9000 sorts before 10000. */
+export const byNumber = {
+  compare: (a: string, b: string): number =>
+    (collator ??= new Intl.Collator("en", { numeric: true })).compare(a, b),
+};

@@ -5,14 +5,14 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import type { Ask } from "../../client/link-pool.ts";
-import { count } from "../counts.ts";
+import { count } from "../text/numbers.ts";
 import { readCandidates, sendAll } from "../formation/candidates.ts";
 import { type Candidate, nextStage, planShards } from "../formation/plan.ts";
 import { addressesOf, type HostLog, type HostSettings } from "./host.ts";
 import type { HostState } from "./shared-state.ts";
 import type { PeerReport, HostSurvey } from "./survey.ts";
 
-interface FoundingParts {
+interface FormationParts {
   readonly settings: HostSettings;
   readonly ask: Ask;
   readonly log: HostLog;
@@ -25,8 +25,8 @@ export const initialReplicas = ({ replicas, peers }: Pick<HostSettings, "replica
   replicas ?? (peers.length > 1 ? 1 : 0);
 
 /** Performs the next stage of the formation, if that is this host's task. Returns what the host waits for. */
-export async function advanceFounding(
-  parts: FoundingParts,
+export async function advanceFormation(
+  parts: FormationParts,
   survey: HostSurvey,
   own: HostState,
 ): Promise<string> {
@@ -80,7 +80,7 @@ const nodesOf = ({ address, view, state }: PeerReport): Address[] =>
  * The nodes are reset, but only if they have no keys and the formation has not assigned all slots.
  */
 async function startOver(
-  { ask, log }: FoundingParts,
+  { ask, log }: FormationParts,
   candidates: readonly Candidate[],
   reason: string,
 ): Promise<string> {

@@ -1,11 +1,11 @@
 // Terminal interaction for commands that change a cluster: the plan and its confirmation prompt, the progress bar,
 // and Ctrl-C handling.
+import { OperatorError } from "../client/errors.ts";
 import { after, nowMs } from "../io/clock.ts";
 import { exit, isIgnored, onSignal, print, printError } from "../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
 import { INTERRUPTED } from "./command-line/commands.ts";
-import { OperatorError } from "../admin/operator-error.ts";
-import { CLEANUP_TIMEOUT_MS, type Dialogue, type Progress } from "../admin/dialogue.ts";
+import { CLEANUP_TIMEOUT_MS, type OperatorUi, type Progress } from "../admin/operator-ui.ts";
 import type { Flags } from "./command-line/flags.ts";
 
 /** Interval between progress lines when the output is not a terminal. */
@@ -31,7 +31,7 @@ export function progressLine({ fraction, text }: Progress): string {
   return `[${bar}] ${percent}  ${text}`;
 }
 
-export class TerminalDialogue implements Dialogue {
+export class TerminalUi implements OperatorUi {
   interruptMessage: (() => string) | undefined = () => "Nothing was changed.";
   cleanUp: () => Promise<void> = async () => {};
   /** Handles SIGINT and SIGTERM. */

@@ -9,11 +9,11 @@ export interface PlacementOptions {
   readonly addShards?: boolean | undefined;
   /** Reassign the nodes of each shard that has no slots. By default, such a shard waits for slots. */
   readonly removeEmptyShards?: boolean | undefined;
-  /** Nodes that are about to be removed. They hand over their slots, and do not count as copies. */
+  /** Nodes that are about to be removed. They are failed over, and do not count as copies. */
   readonly leaving?: ReadonlySet<string> | undefined;
 }
 
-export interface Roster {
+export interface Inventory {
   /** The shards that may change, without their leaving replicas. */
   readonly shards: readonly Shard[];
   /** Masters that count towards the majority but cannot fail over, because they are dead or still empty. */
@@ -29,7 +29,7 @@ export interface Roster {
   readonly wantedDomains: number;
 }
 
-export function rosterOf(nodes: readonly PlacedNode[], options: PlacementOptions): Roster {
+export function inventoryOf(nodes: readonly PlacedNode[], options: PlacementOptions): Inventory {
   const { leaving = new Set<string>(), addShards = false, removeEmptyShards = false } = options;
   const isStaying = ({ id }: PlacedNode): boolean => !leaving.has(id);
   const shards: Shard[] = [];
@@ -93,7 +93,7 @@ function wantedSizes(
   copies: readonly PlacedNode[],
   shards: number,
   { replicas, leaving }: PlacementOptions,
-): Pick<Roster, "wantedCopies" | "wantedDomains"> {
+): Pick<Inventory, "wantedCopies" | "wantedDomains"> {
   const mean = copies.length / Math.max(1, shards);
   if (replicas !== undefined) {
     const wanted = Math.max(1 + replicas, Math.floor(mean));

@@ -9,7 +9,7 @@ import { describeExit } from "../describe-exit.ts";
 const FIRST_DELAY_MS = 100;
 /** A process that has run for this long is restarted after the first delay again. */
 const MAX_DELAY_MS = 30_000;
-const HOLD_POLL_MS = 200;
+const PREPARE_POLL_MS = 200;
 
 export interface ProcessOptions {
   /** Such as `node 7000`. */
@@ -23,7 +23,7 @@ export interface ProcessOptions {
   onRestart?(): void;
 }
 
-export class KeptProcess {
+export class SupervisedProcess {
   /** The reason why the process is not running, or undefined if it is. */
   problem: string | undefined;
   #child: Child | undefined;
@@ -71,7 +71,7 @@ export class KeptProcess {
   /** Returns the arguments, or undefined if the host stops first. */
   async #untilPrepared(): Promise<readonly string[] | undefined> {
     const { options } = this;
-    for (const sinceMs = monotonicMs(); !this.#isStopping; await pause(HOLD_POLL_MS)) {
+    for (const sinceMs = monotonicMs(); !this.#isStopping; await pause(PREPARE_POLL_MS)) {
       try {
         const reason = await options.prepare(monotonicMs() - sinceMs);
         if (reason === undefined) return options.args();

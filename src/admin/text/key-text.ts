@@ -1,7 +1,7 @@
 // Converts binary keys and values to printable text and back. Valid UTF-8 stays as it is. Every other byte, and
 // each byte of an unprintable character, becomes `\xHH`.
-import { fromUnicode, isUnicode, toUnicode } from "../resp/byte-text.ts";
-import { printableLine } from "../resp/printable.ts";
+import { fromUnicode, isUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { printableLine } from "../../resp/printable.ts";
 
 /** Matches what may need escaping: a UTF-8 sequence, or any other byte that is not printable ASCII. */
 const NON_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -~]/g;

@@ -10,14 +10,14 @@ import { infoAt } from "../formation/candidates.ts";
 import { type Health, isInSync, isLasting, type ProblemKind } from "../health/health.ts";
 import { healthAt } from "../health/measure.ts";
 import { idOf, isUnreachable, type NodeLine, type NodeReport, type NodeView } from "../node-view.ts";
-import { planHandover } from "../placement/handover.ts";
+import { planFailovers } from "../placement/failover-candidates.ts";
 import { placeNodes, zonesIn } from "../placement/survey.ts";
 import { addressesOf, type HostLog, type HostSettings } from "./host.ts";
 import { readState } from "./shared-state.ts";
 import { tryReport } from "./survey.ts";
 
 /** No further failover starts after this time. */
-const HANDOVER_TIMEOUT_MS = 20_000;
+const RUN_TIMEOUT_MS = 20_000;
 /** A stopping host waits for healthy replicas for this long in total. */
 const HEALTH_TIMEOUT_MS = 10_000;
 /** The nodes abort a manual failover after five seconds, which a stalled voter or a slow disk can exceed. */
@@ -41,11 +41,11 @@ const TOLERATED: readonly (ProblemKind | undefined)[] = [
 
 const addressOf = ({ ip, port }: NodeLine): Address => ({ host: ip, port });
 
-interface Handover {
+interface FailoverRun {
   readonly pool: LinkPool;
   readonly settings: HostSettings;
   readonly log: HostLog;
-  /** The nodes that hand their slots over. */
+  /** The nodes to replace if they are masters. */
   readonly nodes: readonly Address[];
   /** If false, the masters keep running, so only a healthy replica replaces one. */
   readonly isStopping: boolean;
@@ -54,27 +54,27 @@ interface Handover {
   readonly attemptsLeft: Map<string, number>;
 }
 
-/** Hands over all masters of a stopping host. Logs each master that it cannot hand over. */
-export const handOver = (pool: LinkPool, settings: HostSettings, log: HostLog): Promise<void> =>
-  run({ pool, settings, log, nodes: addressesOf(settings), isStopping: true });
+/** Fails over all masters of a stopping host. Logs each master that remains. */
+export const failOverAll = (pool: LinkPool, settings: HostSettings, log: HostLog): Promise<void> =>
+  runRounds({ pool, settings, log, nodes: addressesOf(settings), isStopping: true });
 
-/** Hands over the masters among the nodes that have a healthy replica. */
-export const handOverFailing = (
+/** Fails over the masters among the nodes that have a healthy replica. */
+export const failOverUnhealthy = (
   pool: LinkPool,
   settings: HostSettings,
   nodes: readonly Address[],
   log: HostLog,
-): Promise<void> => run({ pool, settings, log, nodes, isStopping: false });
+): Promise<void> => runRounds({ pool, settings, log, nodes, isStopping: false });
 
-async function run(parts: Omit<Handover, "startedAtMs" | "attemptsLeft">): Promise<void> {
-  const handover = { ...parts, startedAtMs: monotonicMs(), attemptsLeft: new Map<string, number>() };
+async function runRounds(parts: Omit<FailoverRun, "startedAtMs" | "attemptsLeft">): Promise<void> {
+  const run = { ...parts, startedAtMs: monotonicMs(), attemptsLeft: new Map<string, number>() };
   // A failover can fail, and one that was under way can make a further node a master.
-  while (await runRound(handover));
+  while (await runRound(run));
 }
 
 /** Makes one attempt for each master. Returns false if no master has an attempt left. */
-async function runRound(handover: Handover): Promise<boolean> {
-  const { pool, settings, nodes, isStopping, attemptsLeft, log } = handover;
+async function runRound(run: FailoverRun): Promise<boolean> {
+  const { pool, settings, nodes, isStopping, attemptsLeft, log } = run;
   const attemptsOf = (node: NodeReport): number => attemptsLeft.get(idOf(node)) ?? FAILOVER_ATTEMPTS;
   const reports = await Promise.all(addressesOf(settings).map((address) => tryReport(pool.ask, address)));
   const own = reports.filter((report) => report !== undefined);
@@ -83,18 +83,18 @@ async function runRound(handover: Handover): Promise<boolean> {
     .filter((node) => node.view.myself.slots.length > 0 && attemptsOf(node) > 0);
   if (masters.length === 0) return false;
   const { view, address } = masters[0]!;
-  const isEarly = monotonicMs() - handover.startedAtMs < CATCH_UP_WAIT.timeoutMs;
+  const isEarly = monotonicMs() - run.startedAtMs < CATCH_UP_WAIT.timeoutMs;
   if (isEarly && (await Promise.all(masters.map((each) => lacksReplicas(pool, view, each)))).includes(true))
     return await pause(POLL_INTERVAL_MS).then(() => true);
   const zones = zonesIn(await pool.ask(address, "CLUSTER", "SHARDS").catch(() => undefined));
   const unreachable = new Set(view.nodes.filter(isUnreachable).map(({ id }) => id));
-  const plan = planHandover(placeNodes(view.nodes, zones), new Set(own.map(idOf)), unreachable);
+  const plan = planFailovers(placeNodes(view.nodes, zones), new Set(own.map(idOf)), unreachable);
   const demoted: Address[] = [];
   // One failover at a time, because simultaneous elections wait for the same disks and pause longer.
   for (const master of masters) {
     const ids = plan.get(idOf(master)) ?? [];
     const candidates = ids.map((id) => addressOf(view.nodes.find((line) => line.id === id)!));
-    const promoted = await promoteBest(handover, master, candidates);
+    const promoted = await promoteBest(run, master, candidates);
     const isRetry = attemptsLeft.has(idOf(master));
     const mayRetry = promoted === undefined && candidates.length > 0;
     attemptsLeft.set(idOf(master), mayRetry ? attemptsOf(master) - 1 : 0);
@@ -118,17 +118,17 @@ async function lacksReplicas({ ask }: LinkPool, view: NodeView, master: NodeRepo
 }
 
 async function promoteBest(
-  handover: Handover,
+  run: FailoverRun,
   master: NodeReport,
   candidates: readonly Address[],
 ): Promise<Address | undefined> {
-  const { pool, startedAtMs, log } = handover;
+  const { pool, startedAtMs, log } = run;
   // Without a majority of the masters, the election would only pause the writes.
   const isClusterUp = (): Promise<boolean> =>
     infoAt(pool.ask, master.address, "CLUSTER", "INFO").then(isClusterOk, () => false);
   if (!(await isClusterUp())) return undefined;
-  for (const replica of await rankCandidates(handover, candidates)) {
-    if (monotonicMs() - startedAtMs > HANDOVER_TIMEOUT_MS || !(await isClusterUp())) break;
+  for (const replica of await rankCandidates(run, candidates)) {
+    if (monotonicMs() - startedAtMs > RUN_TIMEOUT_MS || !(await isClusterUp())) break;
     try {
       if (await promote(await pool.linkTo(replica))) return replica;
     } catch (error) {
@@ -139,8 +139,8 @@ async function promoteBest(
 }
 
 /** Returns the candidates that may take over, best first. A stopping host first waits for a healthy one. */
-async function rankCandidates(handover: Handover, candidates: readonly Address[]): Promise<Address[]> {
-  const { pool, isStopping, startedAtMs } = handover;
+async function rankCandidates(run: FailoverRun, candidates: readonly Address[]): Promise<Address[]> {
+  const { pool, isStopping, startedAtMs } = run;
   const measure = async (replica: Address): Promise<{ replica: Address; health: Health }[]> =>
     (await readState(pool.ask, replica))?.activity === "stop"
       ? []

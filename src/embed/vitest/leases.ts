@@ -4,33 +4,33 @@ import { extend } from "./client-options.ts";
 import type { Handle } from "./pool.ts";
 
 /** One test's use of one fixture. */
-export interface Loan {
+export interface Lease {
   readonly task: TestContext["task"];
   /** Undefined while the fixture is starting. */
   fixture: Handle | undefined;
   hasAdvanced: boolean;
 }
 
-const loans = new Set<Loan>();
+const leases = new Set<Lease>();
 let advancing: Promise<unknown> = Promise.resolve();
 
 /** Resolves when no `advance` is in progress, which would expire the test's first keys. */
-export async function startLoan(loan: Loan): Promise<void> {
-  loans.add(loan);
+export async function startLease(lease: Lease): Promise<void> {
+  leases.add(lease);
   await advancing;
 }
 
-export const endLoan = (loan: Loan): void => void loans.delete(loan);
+export const endLease = (lease: Lease): void => void leases.delete(lease);
 
 /** True if a test that has advanced the clock is still running. */
-export const isClockInUse = (): boolean => [...loans].some(({ hasAdvanced }) => hasAdvanced);
+export const isClockInUse = (): boolean => [...leases].some(({ hasAdvanced }) => hasAdvanced);
 
 export function withGuardedClock<Fixture extends Handle>(handle: Fixture): Fixture {
   const advance = async (ms: number): Promise<void> => {
-    const loan = [...loans].find((each) => each.fixture === fixture); // undefined in `seed`
-    if (loan !== undefined) {
-      requireAlone(loan);
-      loan.hasAdvanced = true;
+    const lease = [...leases].find((each) => each.fixture === fixture); // undefined in `seed`
+    if (lease !== undefined) {
+      requireAlone(lease);
+      lease.hasAdvanced = true;
     }
     const done = handle.clock.advance(ms);
     advancing = Promise.allSettled([advancing, done]).then(() => {});
@@ -41,8 +41,8 @@ export function withGuardedClock<Fixture extends Handle>(handle: Fixture): Fixtu
 }
 
 /** A test that is not concurrent itself can still overlap the tests of another concurrent suite. */
-function requireAlone({ task }: Loan): void {
-  const other = [...loans].find((each) => each.task !== task)?.task;
+function requireAlone({ task }: Lease): void {
+  const other = [...leases].find((each) => each.task !== task)?.task;
   if (other === undefined && !task.concurrent) return;
   const cause = other === undefined ? "this test is concurrent" : `the test "${other.name}" has a fixture`;
   throw new Error(

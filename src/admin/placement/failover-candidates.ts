@@ -6,14 +6,14 @@ import { compareRanks, type PlacedNode, shardsOf, Tally } from "./model.ts";
  * every first candidate is promoted, the masters are spread over the domains and hosts. A list may be empty.
  * @param excluded replicas that must not be promoted
  */
-export function planHandover(
+export function planFailovers(
   nodes: readonly PlacedNode[],
   leaving: ReadonlySet<string>,
   excluded: ReadonlySet<string> = new Set(),
 ): Map<string, string[]> {
   const shards = shardsOf(nodes).filter(({ master }) => master.hasSlots);
   const masters = new Tally(shards.map(({ master }) => master).filter(({ id }) => !leaving.has(id)));
-  const handovers = shards
+  const choices = shards
     .filter(({ master }) => master.isAlive && leaving.has(master.id))
     .map(({ master, replicas }) => ({
       master,
@@ -21,7 +21,7 @@ export function planHandover(
     }));
   const plan = new Map<string, string[]>();
   // Shards with fewer candidates choose first.
-  for (const { master, candidates } of handovers.toSorted(
+  for (const { master, candidates } of choices.toSorted(
     (a, b) => a.candidates.length - b.candidates.length,
   )) {
     const ranked = candidates.toSorted((a, b) => compareRanks(masters.rankOf(a), masters.rankOf(b)));

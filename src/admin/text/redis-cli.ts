@@ -1,6 +1,6 @@
 // Formats the redis-cli commands that messages suggest.
-import type { Target } from "../client/resp-client.ts";
-import type { TlsSettings } from "../io/tls/settings.ts";
+import type { Target } from "../../client/resp-client.ts";
+import type { TlsSettings } from "../../io/tls/settings.ts";
 
 export interface CliAccess {
   readonly tls?: TlsSettings | undefined;

@@ -1,7 +1,7 @@
-// A dialogue for operations that run in the test's process. It records the output and confirms every plan.
-import type { Dialogue, Progress } from "../../../src/admin/dialogue.ts";
+// A UI for operations that run in the test's process. It records the output and confirms every plan.
+import type { OperatorUi, Progress } from "../../../src/admin/operator-ui.ts";
 
-export class RecordingDialogue implements Dialogue {
+export class RecordingUi implements OperatorUi {
   interruptMessage: (() => string) | undefined;
   cleanUp = (): Promise<void> => Promise.resolve();
   /** The plans and the printed lines, in order. */

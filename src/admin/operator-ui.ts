@@ -1,4 +1,5 @@
 // The interface between an operation that changes a cluster and its operator.
+import { countOf, duration, grouped } from "./text/numbers.ts";
 
 /** Maximum time that `cleanUp` may delay an interruption. */
 export const CLEANUP_TIMEOUT_MS = 5000;
@@ -10,7 +11,19 @@ export interface Progress {
   readonly text: string;
 }
 
-export interface Dialogue {
+/**
+ * Describes the progress, with the rate and the remaining time once they are known.
+ * @param noun the unit that is counted: "key", or "slot" if there are no keys
+ */
+export function progressOf(done: number, total: number, noun: string, elapsedMs: number): Progress {
+  const fraction = total === 0 ? 1 : Math.min(1, done / total);
+  const text = countOf(done, total, noun);
+  if (done === 0 || elapsedMs === 0) return { fraction, text };
+  const rate = done / (elapsedMs / 1000);
+  return { fraction, text: `${text}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left` };
+}
+
+export interface OperatorUi {
   /** Returns the message for an interruption at this point. While undefined, interruptions are ignored. */
   interruptMessage: (() => string) | undefined;
   /** Runs before an interruption ends the operation. */
