@@ -38,6 +38,8 @@ interface ActiveExpiryParts {
 }
 
 export class ActiveExpiry {
+  /** Upward link. True while another master may already own, and expire, some of this node's keys. */
+  isTransferringSlots!: () => boolean;
   /** Set by DEBUG SET-ACTIVE-EXPIRE. */
   isEnabled = true;
   /** Remaining time of the current cycle. Not positive once the cycle has finished. */
@@ -60,7 +62,12 @@ export class ActiveExpiry {
 
   step(): boolean {
     const { keys, changes, latencyMonitor, pauses, stats } = this.parts;
-    if (this.#budgetUs <= 0 || !this.isEnabled || !pauses.allowsLocalDeletions) {
+    if (
+      this.#budgetUs <= 0 ||
+      !this.isEnabled ||
+      !pauses.allowsLocalDeletions ||
+      this.isTransferringSlots()
+    ) {
       this.#budgetUs = 0;
       return false;
     }

@@ -1,5 +1,7 @@
 // Scenarios for atomic slot migration under load, with concurrent migrations, and with failovers.
 import { describe, expect } from "bun:test";
+import { parseInfo } from "../../../support/info.ts";
+import { tagsFor } from "../../../support/load/slots.ts";
 import { repetitions } from "../../../support/repetitions.ts";
 import { beginAtomicMigration } from "../migrations.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
@@ -32,6 +34,26 @@ describe("without faults", () => {
           expect(bed.ownerOf(SLOTS[0]!)).toBe(to);
         }
       }),
+  );
+
+  bedScenario(
+    "a key that expires during the transfer expires on one master",
+    { replicas: [0, 0, 0] },
+    async (bed) => {
+      const count = 300;
+      const sets = Array.from(
+        { length: count },
+        (_, i) => `SET {${tagsFor([0])[0]}}${i} value PX ${100 + 10 * i}`,
+      );
+      await Promise.all(sets.map((line) => bed.must("m0", line)));
+      bed.sim.network.route(bed.server("m1").host, bed.server("m0").host).extraDelayMs = 300;
+      expect((await (await Export.start(bed, "m0", "m1")).result()).phase).toBe("done");
+      expect(bed.keyCount("m1", 0)).toBeGreaterThan(0);
+      await bed.until(() => bed.keyCount("m1", 0) === 0, 10_000);
+      const expiredOn = async (name: string): Promise<number> =>
+        Number(parseInfo(String(await bed.must(name, "INFO stats"))).get("expired_keys"));
+      expect((await expiredOn("m0")) + (await expiredOn("m1"))).toBe(count);
+    },
   );
 
   bedScenario("two nodes migrate slots to each other concurrently", { replicas: [1, 1, 0] }, (bed) =>
