@@ -23,6 +23,7 @@ const MAX_LINE_BYTES = 65_536;
 
 const CR = 13;
 const LF = 10;
+const DOLLAR = 36;
 const COLON = 58;
 const PUSH = 62;
 /** The RESP2 type that represents each RESP3 type in a RawReply. */
@@ -115,8 +116,11 @@ export class ReplyReader {
    */
   nextRaw(onPush: (message: RawReply) => void): RawReply | undefined {
     for (;;) {
-      const encoded = this.nextInteger() ?? this.nextEncoded();
-      if (!(encoded instanceof Uint8Array)) return encoded;
+      // Nearly all replies about keys are integers or bulk strings, which need no scan.
+      const simple = this.nextInteger() ?? this.#nextBulk();
+      if (simple !== undefined) return simple;
+      const encoded = this.nextEncoded();
+      if (encoded === undefined) return undefined;
       // The bulk strings are views of the copy, so they stay valid when more input arrives.
       const copy = new ReplyReader(encoded);
       if (encoded[0] !== PUSH) return copy.#value();
@@ -136,9 +140,23 @@ export class ReplyReader {
 
   /** Consumes and returns the next reply if it is a complete integer. Unlike `nextEncoded`, this allocates nothing. */
   nextInteger(): number | undefined {
+    return this.#nextNumber(COLON);
+  }
+
+  /** Consumes and returns a copy of the next reply if it is a complete bulk string. */
+  #nextBulk(): Uint8Array | undefined {
+    const start = this.#at;
+    const length = this.#nextNumber(DOLLAR) ?? -1;
+    if (length >= 0 && this.#at + length + 2 <= this.#end) return this.#bulk(length).slice();
+    this.#at = start;
+    return undefined;
+  }
+
+  /** Consumes the next line if it is complete, and consists of the type byte and a number. */
+  #nextNumber(type: number): number | undefined {
     const bytes = this.#bytes;
     const at = this.#at;
-    if (this.#scanned > 0 || at === this.#end || bytes[at] !== COLON) return undefined;
+    if (this.#scanned > 0 || at === this.#end || bytes[at] !== type) return undefined;
     const lastAt = Math.min(this.#end, at + INTEGER_BYTES) - 1;
     let end = at + 1;
     while (end < lastAt && bytes[end] !== CR) end++;

@@ -124,3 +124,27 @@ test("nextInteger consumes only a complete integer", () => {
     expect([reader.nextInteger(), reader.next()]).toEqual([undefined, "1"]);
   }
 });
+
+test("nextRaw returns the same replies for input in pieces of any size", () => {
+  const input = Buffer.from(
+    "$3\r\n\xff\r\n\r\n:-2\r\n$-1\r\n$0\r\n\r\n>1\r\n_\r\n*2\r\n$1\r\na\r\n+OK\r\n",
+    "latin1",
+  );
+  for (let size = 1; size <= input.length; size++) {
+    const reader = new ReplyReader();
+    const found: unknown[] = [];
+    const onPush = (push: unknown): void => void found.push({ push });
+    for (let at = 0; at < input.length; at += size) {
+      reader.feed(input.subarray(at, at + size));
+      for (let reply; (reply = reader.nextRaw(onPush)) !== undefined;) found.push(reply);
+    }
+    expect(found).toEqual([
+      Uint8Array.of(255, 13, 10),
+      -2,
+      null,
+      Uint8Array.of(),
+      { push: [null] },
+      [Uint8Array.of(97), "OK"],
+    ]);
+  }
+});
