@@ -91,7 +91,7 @@ export async function requireAdmission(server: Server, newPassword: string | und
 
 async function ping(server: Server, login: Credentials): Promise<void> {
   const peer = await openServer({ ...server.target, ...login });
-  await peer.ask("PING").finally(peer.close);
+  await peer.ask("PING").finally(() => peer.close());
 }
 
 async function loginProblem(server: Server, login: Credentials): Promise<string | undefined> {
