@@ -1,5 +1,6 @@
 // Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
 // statistics from its INFO. This also works with a cluster of redis-server nodes.
+import { isSolo } from "../client/identify.ts";
 import { readClusterInfo } from "../client/info.ts";
 import { reasonOf } from "../io/reason.ts";
 import { type Info, isClusterOk, keyCountsIn, numberIn } from "../resp/info-fields.ts";
@@ -59,14 +60,14 @@ export class StatusCollector {
 
   async collect(): Promise<ClusterStatus> {
     const source = await this.#refreshView();
-    const isOk = isClusterOk(source && (await readClusterInfo(source).catch(() => undefined)));
+    const clusterInfo = source && (await readClusterInfo(source).catch(() => undefined));
+    const isOk = isClusterOk(clusterInfo);
     // A node that has never met another node does not know its own address. Such a node serves every slot,
     // although CLUSTER NODES lists no slots for it.
-    const isAlone = isOk && this.#view.nodes.length === 1 && this.#view.myself.slots.length === 0;
     const nodes = this.#view.nodes.map((line) => ({
       ...line,
       ip: line.ip || this.cluster.entry.target.host,
-      slots: isAlone ? [ALL_SLOTS] : line.slots,
+      slots: isSolo(clusterInfo) ? [ALL_SLOTS] : line.slots,
     }));
     const infos = new Map(nodes.map((line) => [line.id, this.#infoOf(line)]));
     const stats = await Promise.all(

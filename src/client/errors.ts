@@ -1,4 +1,5 @@
-// The errors of a CommandLink. Their messages name the server, so a tool can print them as they are.
+// The expected failures of the tools, among them the errors of a CommandLink. A link's errors name the server, so a
+// tool can print them as they are.
 import { reasonOf } from "../io/reason.ts";
 import { ReplyError } from "../resp/errors.ts";
 
