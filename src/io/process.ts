@@ -1,7 +1,7 @@
 // Access to the current process and its host: command line, memory and CPU usage, signals, exit and standard
 // output.
 import type { Pointer } from "bun:ffi";
-import { readFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import {
   constants,
   hostname,
@@ -35,7 +35,7 @@ export function ownCommand(): readonly string[] {
 }
 
 /** True if `setProcessTitle` has an effect. */
-export const canSetProcessTitle = runtimeName !== "Bun" || (process.platform === "linux" && areTricksEnabled);
+export const canSetProcessTitle = runtimeName !== "Bun" || process.platform === "linux";
 
 /** Sets the process title that `ps` shows. */
 export function setProcessTitle(title: string): void {
@@ -55,9 +55,15 @@ function overwriteCommandLine(title: Uint8Array): void {
     .map(Number); // the fields from the third on; see proc(5)
   const [start = 0, end = 0] = numbers.slice(45, 47);
   if (start === 0 || end <= start) return;
-  const memory = new Uint8Array(builtin("bun:ffi").toArrayBuffer(start as Pointer, 0, end - start));
-  memory.fill(0);
-  memory.set(title.subarray(0, memory.length - 1));
+  const bytes = new Uint8Array(end - start);
+  bytes.set(title.subarray(0, bytes.length - 1));
+  if (areTricksEnabled)
+    return new Uint8Array(builtin("bun:ffi").toArrayBuffer(start as Pointer, 0, bytes.length)).set(bytes);
+  try {
+    const memory = openSync("/proc/self/mem", "r+");
+    writeSync(memory, bytes, 0, bytes.length, start);
+    closeSync(memory);
+  } catch {} // the kernel denies this file to a process that has changed its user or gained capabilities
 }
 
 /**

@@ -109,6 +109,16 @@ test.each([
   expect(output).toBe('[true,"taken",true]\n');
 });
 
+test.skipIf(process.platform !== "linux")(
+  "with the switch off, the process title hides the password",
+  async () => {
+    const { child, port } = await startSlotmesh(scope, {}, { runtime: "bun", env: OFF, password: "secret" });
+    const title = readFileSync(`/proc/${child.pid}/cmdline`, "latin1");
+    expect(title).toContain(` 127.0.0.1:${port}`);
+    expect(title).not.toContain("secret");
+  },
+);
+
 describe("an embedded node", () => {
   function runEmbedded(runtime: Runtime, env: Variables): ReturnType<typeof run> {
     const script = join(tempDir(scope), "embedded.mjs");
