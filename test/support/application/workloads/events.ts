@@ -1,7 +1,7 @@
 // Keyspace notifications through the proxy of every host. Each acknowledged key causes one `set` and one `expired`
 // event at each subscriber. docs/operators/proxy/README.md allows a loss only while a connection is down or the
 // proxy has not found a new master. An event may therefore be missing only if its key's master has changed, or if
-// the fault has hit that master's or the subscriber's host.
+// the fault has hit that master's or the subscriber's host. Only the first two cases can also repeat an event.
 import { Client } from "../../client.ts";
 import { eventually } from "../../eventually.ts";
 import { type Host, SETTLE_MS } from "../../hosts/host-group.ts";
@@ -25,8 +25,8 @@ interface KeyRecord {
   readonly periodIndex: number;
   /** True if a step wrote the key and the write was acknowledged. */
   isRequired: boolean;
-  /** True until the key is known to have expired on a steady master. Expiry does not wait for the replicas. */
-  mayExpireAgain: boolean;
+  /** True until all its events have come from a steady master. A failover can repeat an event. */
+  mayRepeat: boolean;
   /** Each event that has arrived, as `HOST EVENT`. */
   readonly arrivals: string[];
 }
@@ -128,7 +128,7 @@ class EventWorkload implements Workload {
       key,
       periodIndex: this.#period.index,
       isRequired: false,
-      mayExpireAgain: true,
+      mayRepeat: true,
       arrivals: [],
     };
     this.#records.set(key, record);
@@ -153,7 +153,7 @@ class EventWorkload implements Workload {
       steady = written.filter(({ key }) => isSteady(key));
       return findMissing(steady, proxies);
     });
-    for (const record of steady) record.mayExpireAgain = false;
+    for (const record of steady) record.mayRepeat = false;
     assertNone([...this.#strayEvents, ...records.flatMap(findRepeats)]);
 
     const masters = new Set(steady.map(({ key }) => period.owners.of(key)));
@@ -176,9 +176,9 @@ function findMissing(records: readonly KeyRecord[], proxies: readonly Proxy[]): 
   );
 }
 
-function findRepeats({ key, arrivals, mayExpireAgain }: KeyRecord): string[] {
+function findRepeats({ key, arrivals, mayRepeat }: KeyRecord): string[] {
   return arrivals
-    .filter((arrival, i) => arrivals.indexOf(arrival) < i && !(mayExpireAgain && arrival.endsWith("expired")))
+    .filter((arrival, i) => !mayRepeat && arrivals.indexOf(arrival) < i)
     .map((arrival) => `an event for ${key} arrived twice: ${arrival}`);
 }
 
