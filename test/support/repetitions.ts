@@ -11,6 +11,16 @@ const deadline = process.env["SLOTMESH_SOAK_DEADLINE"];
  * `loops` have a deadline, and only in a soak.
  */
 export const soakDeadlineAtMs: number | undefined = deadline ? Number(deadline) : undefined;
+/** When the whole soak ends, in epoch milliseconds. Infinity if it has no deadline. */
+export const soakEndAtMs = Number(process.env["SLOTMESH_SOAK_END"] ?? Infinity);
+
+/** Yields the items, but only the first once the soak has ended. Use it for a counted loop that can take minutes. */
+export function* untilSoakEnds<T>(items: readonly T[]): Generator<T> {
+  for (const item of items) {
+    yield item;
+    if (Date.now() >= soakEndAtMs) return;
+  }
+}
 
 /**
  * Divides the time until the file's deadline among `loopCount` consecutive loops. Each loop iterates over a call

@@ -1,7 +1,7 @@
 // Steps that many scenarios share: starting servers, attaching replicas, waiting for a state, long scripts.
 import { test } from "bun:test";
 import { pickSeeds } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../support/timeouts.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
 import { luaComputingFor, type Simulation, simulate } from "../io/simulation.ts";
@@ -19,7 +19,7 @@ export const CONFIG_SAVED_MS = 1500;
  */
 export function scenario(name: string, body: (sim: Simulation) => Promise<void>): void {
   const run = (): void => {
-    for (const seed of pickSeeds(repetitions(1, 3))) simulate(seed, body);
+    for (const seed of untilSoakEnds(pickSeeds(repetitions(1, 3)))) simulate(seed, body);
   };
   test(name, run, TEST_TIMEOUT_MS);
 }

@@ -6,7 +6,7 @@ import type { LoadPlan } from "../../../src/admin/reshard/load/planner.ts";
 import { applyMoves, type Master, sumOf } from "../../../src/admin/reshard/slot-plan.ts";
 import { slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
 import {
   bySlot,
   exactSample,
@@ -22,7 +22,7 @@ const skewed = (factor: number): Float64Array => bySlot((slot) => (slot <= 5460 
 
 function property(name: string, check: (random: Random) => void): void {
   test(name, async () => {
-    for (const seed of pickSeeds(repetitions(8, 200))) await seeded(check, seed);
+    for (const seed of untilSoakEnds(pickSeeds(repetitions(8, 200)))) await seeded(check, seed);
   });
 }
 

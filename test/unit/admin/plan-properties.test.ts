@@ -20,7 +20,7 @@ import {
 } from "../../../src/admin/reshard/slot-plan.ts";
 import { rangesOf, slotsIn } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
 import {
   bySlot,
   exactSample,
@@ -41,7 +41,7 @@ interface Case {
 
 function property(name: string, check: (random: Random) => void): void {
   test(name, async () => {
-    for (const seed of pickSeeds(repetitions(3, 100))) await seeded(check, seed);
+    for (const seed of untilSoakEnds(pickSeeds(repetitions(3, 100)))) await seeded(check, seed);
   });
 }
 

@@ -1,7 +1,7 @@
 // Hosts form one cluster, once, whatever their start order and whenever they crash.
 import { expect, test } from "bun:test";
 import { pickSeed, pickSeeds } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { repetitions, untilSoakEnds } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
 import { type Simulation, simulate } from "../../io/simulation.ts";
 import { scenario } from "../steps.ts";
@@ -73,7 +73,7 @@ test(
 test(
   "random hosts form one cluster and keep its writes through random crashes, and a lost disk before the slots",
   () => {
-    for (const seed of pickSeeds(repetitions(1, 12)))
+    for (const seed of untilSoakEnds(pickSeeds(repetitions(1, 12))))
       simulate(seed, async (sim) => {
         const { random } = sim;
         const replicas = random.between(1, 2);

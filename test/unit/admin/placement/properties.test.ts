@@ -14,11 +14,11 @@ import {
   randomRoles,
 } from "../../../support/clusters/placements.ts";
 import { pickSeeds, type Random, seeded } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { repetitions, untilSoakEnds } from "../../../support/repetitions.ts";
 
 function property(name: string, body: (random: Random) => void): void {
   test(name, async () => {
-    for (const seed of pickSeeds(repetitions(200, 5000))) await seeded(body, seed);
+    for (const seed of untilSoakEnds(pickSeeds(repetitions(200, 5000)))) await seeded(body, seed);
   });
 }
 
