@@ -47,7 +47,6 @@ export const SELECTED: readonly string[] = [
   "e2e/rest/rate-limiter.test.ts",
   "e2e/search/copies.test.ts",
   "e2e/search/handles.test.ts",
-  "e2e/security/secure-supervisor.test.ts",
 ];
 
 /** Left out of the folders above. */

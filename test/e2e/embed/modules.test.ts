@@ -12,6 +12,7 @@ import { eventually } from "../../support/eventually.ts";
 import { run } from "../../support/process.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { loopback, startRest } from "../../support/rest-client.ts";
+import { hasRedisCli } from "../../support/tools.ts";
 
 const scope = fileScope();
 /** `a` and `b` are on different masters. */
@@ -178,7 +179,7 @@ test("the dashboard shows a bounded part of a document, and the properties of a 
   });
 });
 
-test("redis-cli --memkeys measures both types", async () => {
+test.skipIf(!hasRedisCli)("redis-cli --memkeys measures both types", async () => {
   const { stdout } = await run(["redis-cli", "-p", String(cluster.ownerOf("a").port), "--memkeys"]);
   expect(stdout).toMatch(/^2 ReJSON-RLs with \d+ bytes/m);
   expect(stdout).toMatch(/^1 MBbloom--s with \d+ bytes/m);

@@ -1,5 +1,5 @@
 // Three `slotmesh host` processes on 127.0.0.11 to .13, with TLS and ACL users. The tests run in order.
-import { beforeAll, expect, test } from "bun:test";
+import { beforeAll, expect, test as anyTest } from "bun:test";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope, Scope } from "../../support/cleanup.ts";
@@ -11,6 +11,8 @@ import { childrenOf, loopbackSites } from "../../support/hosts/sites.ts";
 import { NotifySocket } from "../../support/system/notify-socket.ts";
 import { tempDir } from "../../support/temp.ts";
 
+/** Other systems have only 127.0.0.1 on the loopback interface. */
+const test = anyTest.skipIf(process.platform !== "linux");
 const scope = fileScope();
 let group: HostGroup;
 let first: Host, second: Host, third: Host;

@@ -12,6 +12,8 @@ import { tempDir } from "../../support/temp.ts";
 /** The story calls the nodes 8001 to 8008. They listen on consecutive free ports. */
 const FIRST_NAME = 8001;
 export const SIX = [8001, 8002, 8003, 8004, 8005, 8006];
+/** The script starts the daemons one after another, which takes minutes on an overloaded machine. */
+export const START_TIMEOUT_MS = 600_000;
 
 export class NodeDirectories {
   private constructor(
@@ -61,7 +63,11 @@ export class NodeDirectories {
     }
     const script = names.map((name) => `cd ${name}; ./redis-server redis.conf; cd ..\n`);
     writeFileSync(join(this.home, "cluster.sh"), script.join(""));
-    const started = await run(["sh", "cluster.sh", "start"], { cwd: this.home, env: this.env });
+    const started = await run(
+      ["sh", "cluster.sh", "start"],
+      { cwd: this.home, env: this.env },
+      START_TIMEOUT_MS,
+    );
     expect(started).toMatchObject({ code: 0, output: "" });
   }
 

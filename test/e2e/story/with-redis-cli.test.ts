@@ -9,7 +9,7 @@ import { run } from "../../support/process.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { hasRedisCli } from "../../support/tools.ts";
-import { canListDaemons, expectDaemons, NodeDirectories, SIX } from "./directories.ts";
+import { canListDaemons, expectDaemons, NodeDirectories, SIX, START_TIMEOUT_MS } from "./directories.ts";
 import { expectKeys, expectSixNodes, KEY_SLOT, untilHealthy, writeKeys } from "./steps.ts";
 
 const SEVEN = [...SIX, 8007];
@@ -46,7 +46,7 @@ describe.skipIf(!hasRedisCli)("redis-cli", () => {
     const built = await run([process.execPath, `${ROOT}src/tooling/bundle.ts`, "--executable", program]);
     if (built.code !== 0) throw new Error(built.output);
     nodes = await NodeDirectories.start(scope, program);
-  });
+  }, START_TIMEOUT_MS);
 
   test.skipIf(!canListDaemons)("5. ps shows six daemons", () => expectDaemons(nodes.ports(SIX)));
 

@@ -4,7 +4,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import type { NodeLine } from "../../support/cluster.ts";
 import { ROOT } from "../../support/servers.ts";
-import { canListDaemons, expectDaemons, NodeDirectories, SIX } from "./directories.ts";
+import { canListDaemons, expectDaemons, NodeDirectories, SIX, START_TIMEOUT_MS } from "./directories.ts";
 import { expectKeys, expectSixNodes, KEY_SLOT, runSlotmesh, untilHealthy, writeKeys } from "./steps.ts";
 
 const scope = fileScope();
@@ -12,7 +12,7 @@ let nodes: NodeDirectories;
 
 beforeAll(async () => {
   nodes = await NodeDirectories.start(scope, `${ROOT}dist/main.js`);
-});
+}, START_TIMEOUT_MS);
 
 /** Returns the number of slots of each master, in ascending order. */
 function slotCounts(lines: readonly NodeLine[]): number[] {

@@ -24,6 +24,8 @@ function selectionRequirements(): Requirement[] {
     ["redis-server 7.0", hasReferenceServer(), "apt-get install redis-server (Debian 12, Ubuntu 24.04)"],
     ["redis-cli", hasRedisCli, "apt-get install redis-tools"],
     ["ip and ss", Bun.which("ip") !== null, "apt-get install iproute2"],
+    ["flock", Bun.which("flock") !== null, "apt-get install util-linux"],
+    ["ps", Bun.which("ps") !== null, "apt-get install procps"],
     ["Linux", process.platform === "linux", "run on Linux"],
   ];
 }

@@ -78,7 +78,9 @@ describe("the example scripts", () => {
     return output;
   };
 
-  test("dnsmasq-hosts.sh updates the master's entry and keeps the others", async () => {
+  const testWithFlock = test.skipIf(Bun.which("flock") === null);
+
+  testWithFlock("dnsmasq-hosts.sh updates the master's entry and keeps the others", async () => {
     const HOSTS = join(tempDir(scope), "hosts");
     writeFileSync(HOSTS, "10.0.0.1 mymaster.x.example\n10.0.0.9 other.x.example\n");
     expect(await printed("dnsmasq-hosts.sh", call, { HOSTS, DOMAIN: "x.example" })).toBe(
@@ -86,7 +88,7 @@ describe("the example scripts", () => {
     );
   });
 
-  test("concurrent failovers of several masters lose no update in either file", async () => {
+  testWithFlock("concurrent failovers of several masters lose no update in either file", async () => {
     const dir = tempDir(scope);
     const HOSTS = join(dir, "hosts");
     const CONFIGURATION = join(dir, "nutcracker.yml");
@@ -124,7 +126,7 @@ describe("the example scripts", () => {
     expect(update.split("\n")).toContain("update add mymaster.x.example. 2 A 10.0.0.2");
   });
 
-  test("nutcracker.sh updates only the named server in Twemproxy's configuration", async () => {
+  testWithFlock("nutcracker.sh updates only the named server in Twemproxy's configuration", async () => {
     const CONFIGURATION = join(tempDir(scope), "nutcracker.yml");
     const pool = (address: string): string =>
       `alpha:\n  servers:\n   - ${address}:1 mymaster\n   - 10.0.0.1:6379:1 mymaster2\n`;
