@@ -45,7 +45,6 @@ export const SELECTED: readonly string[] = [
   "e2e/replication/broken-stream.test.ts",
   "e2e/rest/handles.test.ts",
   "e2e/rest/rate-limiter.test.ts",
-  "e2e/search/copies.test.ts",
   "e2e/search/handles.test.ts",
 ];
 

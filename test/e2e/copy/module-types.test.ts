@@ -1,5 +1,5 @@
 // JSON documents and Bloom filters in backup, restore, import and verify.
-import { beforeEach, describe, expect, test } from "bun:test";
+import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Selection } from "../../../src/copy/selection.ts";
@@ -16,17 +16,14 @@ import { moduleForm, textField } from "../../support/rdb/module-forms.ts";
 import { text } from "../../support/rdb/rdbforms.ts";
 import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
+import { hasReferenceServer } from "../../support/tools.ts";
 
 const scope = fileScope();
-const [source, cluster, redis] = await Promise.all([
-  startDeployment(scope),
-  startDeployment(scope, { masters: 2 }),
-  startDeployment(scope, { product: "redis-7.0" }),
-]);
+const [source, cluster] = await Promise.all([startDeployment(scope), startDeployment(scope, { masters: 2 })]);
 const METHODS = ["psync", "scan"] as const;
 
 beforeEach(async () => {
-  await Promise.all([source, cluster, redis].map((each) => each.empty()));
+  await Promise.all([source, cluster].map((each) => each.empty()));
   await writeAll(source.client);
 });
 
@@ -81,13 +78,20 @@ test.each([...METHODS])("import with %s copies the values and follows their writ
   await expectCopied();
 });
 
-describe("a target without the types", () => {
-  const REFUSAL = new RegExp(`is a (JSON document|Bloom filter) .*which ${redis.address} does not support`);
+describe.skipIf(!hasReferenceServer())("a target without the types", () => {
   const SKIPPED = { "a JSON document (type ReJSON-RL)": 3, "a Bloom filter (type MBbloom--)": 2 };
+  let redis: TestDeployment;
+  let refusal: RegExp;
+
+  beforeAll(async () => {
+    redis = await startDeployment(scope, { product: "redis-7.0" });
+    refusal = new RegExp(`is a (JSON document|Bloom filter) .*which ${redis.address} does not support`);
+  });
+  beforeEach(() => redis.empty());
 
   test("stops a restore before its first write, unless the keys are skipped", async () => {
     const path = await saveRdb(scope, source);
-    await expect(restoreFile(path, redis)).rejects.toThrow(REFUSAL);
+    await expect(restoreFile(path, redis)).rejects.toThrow(refusal);
     expect(await redis.keyCount()).toBe(0);
     const report = await restoreFile(path, redis, { skipsUnsupported: true });
     expect(report).toMatchObject({ ok: true, keys: 1, unsupportedKeys: SKIPPED });
@@ -96,7 +100,7 @@ describe("a target without the types", () => {
   });
 
   test.each(variants(METHODS, 0))("stops an import with %s, unless the keys are skipped", async (method) => {
-    await expect(runImport(source, redis, { method })).rejects.toThrow(REFUSAL);
+    await expect(runImport(source, redis, { method })).rejects.toThrow(refusal);
     await redis.empty();
     const selection = new Selection({ skipsUnsupported: true });
     const following = new Following(source, redis, { method, selection });
@@ -113,6 +117,6 @@ describe("a target without the types", () => {
     const following = new Following(source, redis);
     await following.copied();
     await source.client.must("JSON.SET", "doc", "$", 1);
-    await expect(following.report).rejects.toThrow(REFUSAL);
+    await expect(following.report).rejects.toThrow(refusal);
   });
 });
