@@ -1,7 +1,18 @@
 // Dispatches every subcommand except `server` and `sentinel`, which main.ts handles directly to keep their
 // startup fast. Each subcommand's code is imported on demand.
-import { exists } from "../io/disk.ts";
-import { canSetProcessTitle, exit, exitAtEnd, print, printError, setProcessTitle } from "../io/process.ts";
+import { OperatorError } from "../client/errors.ts";
+import { FatalConfigError } from "../config/lines.ts";
+import { DiskError, exists, pathAndReasonOf } from "../io/disk.ts";
+import { StartError } from "../io/serving/start-error.ts";
+import {
+  canSetProcessTitle,
+  exit,
+  exitAtEnd,
+  exitWhenFlushed,
+  print,
+  printError,
+  setProcessTitle,
+} from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import { suggestion } from "../config/nearest.ts";
@@ -64,7 +75,17 @@ export async function runCommand(args: readonly string[]): Promise<void> {
     rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
   if (canSetProcessTitle && rest.some((arg) => /^--(source-)?pass(=|$)|:\/\/.*@/s.test(arg)))
     setProcessTitle(`slotmesh ${command}`); // hides the password from ps
-  return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
+  return asksForHelp
+    ? print(helpOf(command))
+    : await RUN[command](rest).catch((error) => fail(command, error));
+}
+
+/** Prints an expected error, and exits with status 1. Rethrows any other error, which indicates a bug. */
+function fail(command: CommandName, error: unknown): void {
+  if (![OperatorError, StartError, DiskError, FatalConfigError].some((type) => error instanceof type))
+    throw error;
+  printError(`slotmesh ${command}: ${pathAndReasonOf(error).trimEnd()}\n`);
+  exitWhenFlushed(1);
 }
 
 /** Treats `slotmesh cluster drain` as `slotmesh drain`, for every command that acts on a running cluster. */

@@ -3,9 +3,8 @@ import { LiveCluster } from "../../admin/live-cluster.ts";
 import { ROLLOUT_TIMEOUT_MS } from "../../admin/settings/rollout.ts";
 import { applyUsers } from "../../admin/users/apply.ts";
 import { parseUsersFile } from "../../admin/users/definitions.ts";
-import { OperatorError } from "../../client/errors.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
-import { DiskError, pathAndReasonOf, readByteText } from "../../io/disk.ts";
+import { readByteText } from "../../io/disk.ts";
 import { exit, printError } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readEntry } from "../command-line/connection.ts";
@@ -14,24 +13,18 @@ import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 
 /** @param args the arguments after `acl`, as byte strings (one character per byte) */
 export async function runAcl(args: readonly string[]): Promise<void> {
-  try {
-    const flags = new Flags("acl", args);
-    const [action, file, address, ...more] = flags.words;
-    if (action !== "apply" || file === undefined || more.length > 0)
-      throw usageError("acl", "expected apply, an ACL file and at most one address");
-    const entry = readEntry(flags, address);
-    const path = toUnicode(file);
-    const users = parseUsersFile(decodeFile(readByteText(path)), path, (text) =>
-      printError(`Warning: ${text}\n`),
-    );
-    const options = readConfirmation(flags);
-    const ui = new TerminalUi(options);
-    const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
-    await applyUsers(cluster, users, ui, options.skipsConfirmation && !options.isDryRun);
-    exit(0); // standard input may still be open
-  } catch (error) {
-    if (!(error instanceof OperatorError || error instanceof DiskError)) throw error;
-    printError(`slotmesh acl: ${pathAndReasonOf(error)}\n`);
-    exit(1);
-  }
+  const flags = new Flags("acl", args);
+  const [action, file, address, ...more] = flags.words;
+  if (action !== "apply" || file === undefined || more.length > 0)
+    throw usageError("acl", "expected apply, an ACL file and at most one address");
+  const entry = readEntry(flags, address);
+  const path = toUnicode(file);
+  const users = parseUsersFile(decodeFile(readByteText(path)), path, (text) =>
+    printError(`Warning: ${text}\n`),
+  );
+  const options = readConfirmation(flags);
+  const ui = new TerminalUi(options);
+  const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
+  await applyUsers(cluster, users, ui, options.skipsConfirmation && !options.isDryRun);
+  exit(0); // standard input may still be open
 }

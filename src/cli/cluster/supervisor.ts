@@ -11,7 +11,6 @@ import {
   absolute,
   bytesInDirectory,
   directoryOf,
-  DiskError,
   makeTemporaryDirectory,
   pathAndReasonOf,
   readText,
@@ -79,16 +78,10 @@ const RETRY_EVERY_MS = 1000;
 
 /** Runs a cluster until a signal stops it or all nodes have exited, then exits the process. */
 export async function runCluster(args: readonly string[]): Promise<never> {
-  try {
-    const plan = planCluster(args);
-    if (canSetProcessTitle && plan.directives.some(isSecretFlag))
-      setProcessTitle(`slotmesh cluster --port ${plan.ports[0]}`); // hides the passwords from ps
-    await new Supervisor(plan).run();
-  } catch (error) {
-    if (!(error instanceof StartError || error instanceof DiskError)) throw error;
-    printError(`slotmesh cluster: ${pathAndReasonOf(error)}\n`);
-    exit(1);
-  }
+  const plan = planCluster(args);
+  if (canSetProcessTitle && plan.directives.some(isSecretFlag))
+    setProcessTitle(`slotmesh cluster --port ${plan.ports[0]}`); // hides the passwords from ps
+  await new Supervisor(plan).run();
   return exit(0);
 }
 

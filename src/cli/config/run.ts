@@ -1,8 +1,7 @@
 // The entry point of `slotmesh config set`.
 import { isSecret } from "../../admin/settings/directive.ts";
 import { setEverywhere } from "../../admin/settings/set.ts";
-import { OperatorError } from "../../client/errors.ts";
-import { canSetProcessTitle, exit, printError, setProcessTitle } from "../../io/process.ts";
+import { canSetProcessTitle, exit, setProcessTitle } from "../../io/process.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
@@ -12,27 +11,21 @@ const VALUE_MARK = "\0";
 
 /** @param args the arguments after `config`, as byte strings (one character per byte) */
 export async function runConfig(args: readonly string[]): Promise<void> {
-  try {
-    const flags = new Flags(
+  const flags = new Flags(
+    "config",
+    args.map((arg, i) => (args[i - 2] === "set" && /^-[^-]/.test(arg) ? VALUE_MARK + arg : arg)),
+  );
+  const [action, name, value, address, ...more] = flags.words.map((word) => word.replace(VALUE_MARK, ""));
+  if (action !== "set" || name === undefined || value === undefined || more.length > 0)
+    throw usageError(
       "config",
-      args.map((arg, i) => (args[i - 2] === "set" && /^-[^-]/.test(arg) ? VALUE_MARK + arg : arg)),
+      "expected set, a name, one value (quoted if it has spaces) and at most one address",
     );
-    const [action, name, value, address, ...more] = flags.words.map((word) => word.replace(VALUE_MARK, ""));
-    if (action !== "set" || name === undefined || value === undefined || more.length > 0)
-      throw usageError(
-        "config",
-        "expected set, a name, one value (quoted if it has spaces) and at most one address",
-      );
-    if (isSecret(name.toLowerCase()) && canSetProcessTitle) setProcessTitle("slotmesh config"); // hides the value from ps
-    if (address !== undefined && !/(^|:)\d+$/.test(address))
-      throw usageError("config", "the word after the value is not an address: quote a value that has spaces");
-    const options = readConfirmation(flags);
-    const alwaysSaves = options.skipsConfirmation && !options.isDryRun;
-    await setEverywhere(readEntry(flags, address), { name, value, alwaysSaves }, new TerminalUi(options));
-    exit(0); // standard input may still be open
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    printError(`slotmesh config: ${error.message}\n`);
-    exit(1);
-  }
+  if (isSecret(name.toLowerCase()) && canSetProcessTitle) setProcessTitle("slotmesh config"); // hides the value from ps
+  if (address !== undefined && !/(^|:)\d+$/.test(address))
+    throw usageError("config", "the word after the value is not an address: quote a value that has spaces");
+  const options = readConfirmation(flags);
+  const alwaysSaves = options.skipsConfirmation && !options.isDryRun;
+  await setEverywhere(readEntry(flags, address), { name, value, alwaysSaves }, new TerminalUi(options));
+  exit(0); // standard input may still be open
 }

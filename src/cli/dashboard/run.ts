@@ -1,33 +1,25 @@
 // Implements `slotmesh dashboard`: serves the dashboard for a running server, cluster or Sentinel set until Ctrl-C.
-import { OperatorError } from "../../client/errors.ts";
 import { type Credentials, discover } from "../../monitor/discovery.ts";
 import { Dashboard } from "../../http/dashboard.ts";
-import { environmentBytes, exit, onSignal, print, printError } from "../../io/process.ts";
+import { environmentBytes, exit, onSignal, print } from "../../io/process.ts";
 import { textOrBytes } from "../../resp/byte-text.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 import { readEntry } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 
 /** @param args the arguments after `dashboard`, as byte strings (one character per byte) */
 export async function runDashboard(args: readonly string[]): Promise<void> {
-  try {
-    const flags = new Flags("dashboard", args);
-    const [address, ...more] = flags.words;
-    if (more.length > 0) throw usageError("dashboard", "expected at most one address");
-    const options = { port: readHttpPort(flags), canChange: flags.has("allow-changes") };
-    const deployment = await discover(readEntry(flags, address), readSentinelCredentials(flags));
-    const dashboard = await Dashboard.start(deployment, options);
-    for (const signal of ["SIGINT", "SIGTERM"] as const)
-      onSignal(signal, () => void dashboard.stop().then(() => exit(0)));
-    const mode = options.canChange
-      ? "changes are allowed"
-      : "read-only; --allow-changes enables actions and writes";
-    print(`dashboard: ${dashboard.url}\n${mode}   (Ctrl-C stops the dashboard)\n`);
-  } catch (error) {
-    if (!(error instanceof OperatorError || error instanceof StartError)) throw error;
-    printError(`slotmesh dashboard: ${error.message}\n`);
-    exit(1);
-  }
+  const flags = new Flags("dashboard", args);
+  const [address, ...more] = flags.words;
+  if (more.length > 0) throw usageError("dashboard", "expected at most one address");
+  const options = { port: readHttpPort(flags), canChange: flags.has("allow-changes") };
+  const deployment = await discover(readEntry(flags, address), readSentinelCredentials(flags));
+  const dashboard = await Dashboard.start(deployment, options);
+  for (const signal of ["SIGINT", "SIGTERM"] as const)
+    onSignal(signal, () => void dashboard.stop().then(() => exit(0)));
+  const mode = options.canChange
+    ? "changes are allowed"
+    : "read-only; --allow-changes enables actions and writes";
+  print(`dashboard: ${dashboard.url}\n${mode}   (Ctrl-C stops the dashboard)\n`);
 }
 
 function readHttpPort(flags: Flags): number {

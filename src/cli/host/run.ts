@@ -1,18 +1,10 @@
 // The entry point of `slotmesh host`.
 import { count } from "../../admin/text/numbers.ts";
-import { FatalConfigError } from "../../config/lines.ts";
 import { VERSION } from "../../config/version.ts";
 import { nowMs } from "../../io/clock.ts";
-import { absolute, attempt, DiskError, makeDirectory, pathAndReasonOf } from "../../io/disk.ts";
+import { absolute, attempt, makeDirectory } from "../../io/disk.ts";
 import { lockFile } from "../../io/lock.ts";
-import {
-  canSetProcessTitle,
-  exit,
-  ignoreSignals,
-  onSignal,
-  printError,
-  setProcessTitle,
-} from "../../io/process.ts";
+import { canSetProcessTitle, exit, ignoreSignals, onSignal, setProcessTitle } from "../../io/process.ts";
 import { usableResources } from "../../io/resources.ts";
 import { runtime } from "../../io/runtime.ts";
 import { Log } from "../../io/serving/log.ts";
@@ -34,27 +26,20 @@ export async function runHost(args: readonly string[]): Promise<never> {
   for (const signal of ["SIGTERM", "SIGINT"] as const)
     onSignal(signal, () => (supervisor === undefined ? exit(0) : supervisor.stop()));
   ignoreSignals("SIGHUP", "SIGALRM"); // like a server: closing the terminal must not stop the host
-  try {
-    const plan = planHost(args, usableResources());
-    if (canSetProcessTitle && args.some((arg) => isSecretFlag(arg.replace("=", " "))))
-      setProcessTitle(`slotmesh host --port ${plan.ports[0]}`); // hides the passwords from ps
-    const address = await findOwnAddress(plan.config, plan.peers);
-    lockDirectory(plan.dir);
-    const isPortInUse = (error: unknown): boolean => error instanceof PortInUseError;
-    await retryWhile(isPortInUse, () => requireFreePorts(address.listenIp, portsOf(plan)), PORT_WAIT);
-    provideEngine(plan.engine);
-    const log = logOf(plan);
-    supervisor = new HostSupervisor(plan, address, log);
-    const share = `${Math.floor(plan.shareBytes / 2 ** 20)} MiB`;
-    log.notice(`slotmesh ${VERSION}, ${runtime}, host with ${count(plan.ports.length, "node")} of ${share}`);
-    for (const warning of plan.warnings) log.warn(warning);
-    return exit((await supervisor.run()) ? 0 : 1);
-  } catch (error) {
-    if (!(error instanceof StartError || error instanceof DiskError || error instanceof FatalConfigError))
-      throw error;
-    printError(`slotmesh host: ${pathAndReasonOf(error)}\n`);
-    return exit(1);
-  }
+  const plan = planHost(args, usableResources());
+  if (canSetProcessTitle && args.some((arg) => isSecretFlag(arg.replace("=", " "))))
+    setProcessTitle(`slotmesh host --port ${plan.ports[0]}`); // hides the passwords from ps
+  const address = await findOwnAddress(plan.config, plan.peers);
+  lockDirectory(plan.dir);
+  const isPortInUse = (error: unknown): boolean => error instanceof PortInUseError;
+  await retryWhile(isPortInUse, () => requireFreePorts(address.listenIp, portsOf(plan)), PORT_WAIT);
+  provideEngine(plan.engine);
+  const log = logOf(plan);
+  supervisor = new HostSupervisor(plan, address, log);
+  const share = `${Math.floor(plan.shareBytes / 2 ** 20)} MiB`;
+  log.notice(`slotmesh ${VERSION}, ${runtime}, host with ${count(plan.ports.length, "node")} of ${share}`);
+  for (const warning of plan.warnings) log.warn(warning);
+  return exit((await supervisor.run()) ? 0 : 1);
 }
 
 /** The lock lasts until the process exits. */

@@ -1,6 +1,5 @@
 // Implements `slotmesh hotkeys`: tracks hot keys on all nodes and prints one merged list.
 import { count } from "../../admin/text/numbers.ts";
-import { OperatorError } from "../../client/errors.ts";
 import { hottest, readHotKeys, trackHotKeys, type TrackOptions } from "../../monitor/keys/hot-keys.ts";
 import type { HotKeyResults, RankedField } from "../../monitor/keys/model.ts";
 import type { NamedNode } from "../../monitor/keys/node-queries.ts";
@@ -22,14 +21,8 @@ const UNCOUNTED = "this node did not count requests; use --by net or --by cpu";
 
 /** @param args the arguments after `hotkeys`, as byte strings (one character per byte) */
 export async function runHotKeys(args: readonly string[]): Promise<void> {
-  try {
-    onOutputClosed(() => exit(0));
-    exitAtEnd(await showHotKeys(new Flags("hotkeys", args)));
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    printError(`slotmesh hotkeys: ${error.message}\n`);
-    exitAtEnd(1);
-  }
+  onOutputClosed(() => exit(0));
+  exitAtEnd(await showHotKeys(new Flags("hotkeys", args)));
 }
 
 /** Returns the exit status. */

@@ -1,6 +1,5 @@
 // The entry point of `slotmesh rebalance`, `add-node`, `drain` and `failover`, which act on a running cluster.
-import { OperatorError } from "../../client/errors.ts";
-import { exit, printError } from "../../io/process.ts";
+import { exit } from "../../io/process.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
 import { addNode } from "../../admin/membership/add-node.ts";
 import { TerminalUi } from "../terminal-ui.ts";
@@ -18,21 +17,15 @@ const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfi
 
 /** @param args the arguments after the subcommand, as byte strings (one character per byte) */
 export async function runOperation(operation: Operation, args: readonly string[]): Promise<void> {
-  try {
-    const options = readOptions(operation, args);
-    const ui = new TerminalUi(options);
-    if (options.isWatching) onOutputClosed(() => ui.interrupt());
-    const cluster = await connectCluster(options.entry);
-    const run = (): Promise<void> =>
-      (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, ui);
-    if (options.isWatching) await watchLoad(cluster, options, ui, (work) => exclusively(cluster, ui, work));
-    else if (operation === "failover" || options.isDryRun)
-      await run(); // a failover may be urgent
-    else await exclusively(cluster, ui, run);
-    exit(0); // standard input may still be open
-  } catch (error) {
-    if (!(error instanceof OperatorError)) throw error;
-    printError(`slotmesh ${operation}: ${error.message.trimEnd()}\n`);
-    exit(1);
-  }
+  const options = readOptions(operation, args);
+  const ui = new TerminalUi(options);
+  if (options.isWatching) onOutputClosed(() => ui.interrupt());
+  const cluster = await connectCluster(options.entry);
+  const run = (): Promise<void> =>
+    (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, ui);
+  if (options.isWatching) await watchLoad(cluster, options, ui, (work) => exclusively(cluster, ui, work));
+  else if (operation === "failover" || options.isDryRun)
+    await run(); // a failover may be urgent
+  else await exclusively(cluster, ui, run);
+  exit(0); // standard input may still be open
 }

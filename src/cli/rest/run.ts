@@ -2,7 +2,6 @@
 // has only the clients' settings, so that it can be redirected to an `.env` file.
 import { connectionHint, endsInLineBreak } from "../../admin/text/connection-hints.ts";
 import { count } from "../../admin/text/numbers.ts";
-import { OperatorError } from "../../client/errors.ts";
 import type { LogLevel } from "../../cluster/events.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
 import { every, nowMs, Sequence } from "../../io/clock.ts";
@@ -31,17 +30,7 @@ class StandardErrorLog extends Log {
 
 /** @param args the arguments after `rest`, as byte strings (one character per byte) */
 export async function runRest(args: readonly string[]): Promise<void> {
-  try {
-    await serve(new Flags("rest", args));
-  } catch (error) {
-    if (!(error instanceof OperatorError || error instanceof StartError || error instanceof DiskError))
-      throw error;
-    printError(`slotmesh rest: ${pathAndReasonOf(error)}\n`);
-    exit(1);
-  }
-}
-
-async function serve(flags: Flags): Promise<void> {
+  const flags = new Flags("rest", args);
   const log = new StandardErrorLog(undefined, nowMs);
   const backend = readBackend(flags);
   const options = { ...readServerOptions(flags), log };
