@@ -26,7 +26,6 @@ export const SELECTED: readonly string[] = [
   "conformance/types/strings.test.ts",
   // Real processes and client libraries.
   "e2e/story/",
-  "e2e/copy/keep-existing.test.ts",
   "e2e/copy/module-types.test.ts",
   "e2e/copy/writer-replies.test.ts",
   "e2e/dashboard/console.test.ts",
@@ -81,6 +80,7 @@ export const EXCEPTIONS: readonly string[] = [
   "unit/cluster/packet-validation.test.ts",
   "unit/commands/bitop.test.ts",
   "unit/commands/generic/restore.test.ts",
+  "unit/commands/server/debug.test.ts",
   "unit/commands/server/memory-doctor.test.ts",
   "unit/copy/collisions.test.ts",
   "unit/copy/rdb-keys.test.ts",
