@@ -75,7 +75,12 @@ export class SlotEffects {
 
   /** Hides the keys of lost slots, after a later effect has redirected the waiting clients. */
   onSlotsLost(slots: readonly number[], cluster: ClusterView): void {
-    const hide = (): void => this.#hide(slots, cluster);
+    const { exportTracker } = this.parts;
+    exportTracker.pendingLosses++;
+    const hide = (): void => {
+      exportTracker.pendingLosses--;
+      this.#hide(slots, cluster);
+    };
     queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));
   }
 

@@ -277,6 +277,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   get isTransferring(): boolean {
+    if (this.parts.source.exportTracker.pendingLosses > 0) return true;
     return [...this.#sources].some(({ machine }) => machine.isTransferring(monotonicMs()));
   }
 

@@ -47,7 +47,14 @@ describe("without faults", () => {
       );
       await Promise.all(sets.map((line) => bed.must("m0", line)));
       bed.sim.network.route(bed.server("m1").host, bed.server("m0").host).extraDelayMs = 300;
-      expect((await (await Export.start(bed, "m0", "m1")).result()).phase).toBe("done");
+      const move = await Export.start(bed, "m0", "m1");
+      expect(await bed.sim.poll(() => bed.claims("m1", 0), 5000, 1)).toBe(true);
+      await bed.sim.sleep(295);
+      // After the pause, an expiry cycle follows the target's reply in the same event-loop iteration.
+      bed.pause("m0");
+      await bed.sim.sleep(300);
+      bed.resume("m0");
+      expect((await move.result()).phase).toBe("done");
       expect(bed.keyCount("m1", 0)).toBeGreaterThan(0);
       await bed.until(() => bed.keyCount("m1", 0) === 0, 10_000);
       const expiredOn = async (name: string): Promise<number> =>
