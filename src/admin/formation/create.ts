@@ -12,7 +12,8 @@ import type { OperatorUi } from "../operator-ui.ts";
 import type { PlacedNode } from "../placement/model.ts";
 import { findViolations } from "../placement/violations.ts";
 import { infoAt, readCandidates, sendAll } from "./candidates.ts";
-import { type Candidate, nextStage, type PlannedShard, planShards } from "./plan.ts";
+import { type Candidate, nextStage, type PlannedShard } from "./plan.ts";
+import { planShards } from "./shards.ts";
 
 /** The time allowed for the nodes to meet and agree. */
 const FORMATION_WAIT = { intervalMs: 50, timeoutMs: 60_000 };

@@ -27,7 +27,6 @@ import {
   type NodeView,
   splitSlots,
 } from "../node-view.ts";
-import { layoutCluster } from "../placement/layout.ts";
 
 export interface Candidate extends NodeReport {
   readonly domain: string;
@@ -55,23 +54,6 @@ export type FormationStage =
   | { readonly kind: "done" };
 
 const nameOf = ({ address }: Candidate): string => addressText(address);
-
-/** The result depends only on the addresses and the domains. It is empty if there are too few nodes. */
-export function planShards(candidates: readonly Candidate[], replicas: number): PlannedShard[] {
-  const byName = new Map(candidates.map((each) => [nameOf(each), each]));
-  const locations = candidates.map((each) => ({
-    id: nameOf(each),
-    host: each.address.host,
-    domain: each.domain,
-  }));
-  const layout = layoutCluster(locations, replicas);
-  const ranges = splitSlots(layout.length);
-  return layout.map((shard, i) => ({
-    master: byName.get(shard.master)!,
-    replicas: shard.replicas.map((name) => byName.get(name)!),
-    slots: ranges[i]!,
-  }));
-}
 
 /** The layout on one machine: the first nodes are the masters, and the others replicate them round-robin. */
 export function planLocalShards<Node>(nodes: readonly Node[], masters: number): PlannedShard<Node>[] {

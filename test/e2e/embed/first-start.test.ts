@@ -8,9 +8,8 @@ import { ROOT } from "../../support/servers.ts";
 
 /** Code that a plain server does not need. The library must load it with `import()`, on first use. */
 const ON_DEMAND = [
-  /^src\/(cli|http)\//,
-  /^src\/proxy\/(?!routing\/(slots|hashes)\.ts)/,
-  /^src\/admin\/(copy|doctor|monitor|placement)\//,
+  /^src\/(cli|copy|http|monitor|proxy)\//,
+  /^src\/admin\/(doctor|placement)\//,
   /^src\/server\/sentinel\//,
   /^(@peculiar\/|asn1js|prom-client|re2js|valibot|yaml)/,
 ];
