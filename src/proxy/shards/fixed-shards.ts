@@ -98,7 +98,7 @@ export class FixedShards implements ShardSet {
     shard.ejectionCount++;
     shard.ejectedAtMs = nowMs();
     this.log.warn(
-      `ProxyShard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
+      `Shard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
     );
     this.#retries[index] = after(retryAfterMs, () => this.#readmit(index));
     this.#redistribute();
@@ -109,7 +109,7 @@ export class FixedShards implements ShardSet {
     if (retry === undefined) return;
     retry.stop();
     this.#retries[index] = undefined;
-    this.log.notice(`ProxyShard ${this.shards[index]!.name} added back to the pool`);
+    this.log.notice(`Shard ${this.shards[index]!.name} added back to the pool`);
     this.#redistribute();
   }
 

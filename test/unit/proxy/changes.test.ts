@@ -1,6 +1,7 @@
 // Tests that configuration reloads and shard changes disturb the proxy's clients as little as possible.
 import type { Socket } from "bun";
 import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { Proxy } from "../../../src/proxy/proxy.ts";
@@ -94,7 +95,8 @@ test("an ejected shard gets its keys back as soon as Sentinel has replaced its m
 `,
     "proxy.yml",
   );
-  const shards = new FixedShards(settings!, log(), () => {});
+  const logPath = `${tempDir(scope)}/log`;
+  const shards = new FixedShards(settings!, new Log(logPath, Date.now), () => {});
   scope.defer(() => shards.stop());
   const keys = Array.from({ length: 100 }, (_, i) => new TextEncoder().encode(`key${i}`));
   const partitions = (): number[] => keys.map((key) => shards.partitionOf(key, 0, key.length));
@@ -104,4 +106,5 @@ test("an ejected shard gets its keys back as soon as Sentinel has replaced its m
   expect(new Set(partitions())).toEqual(new Set([1]));
   shards.shards[0]!.switchMaster({ host: "127.0.0.1", port: 2 });
   expect(partitions()).toEqual(before);
+  expect(readFileSync(logPath, "utf8")).toMatch(/ Shard one ejected .* Shard one added back /s);
 });

@@ -34,7 +34,7 @@ export function ShardCard({ nodes }: ShardView): VNode {
         </h3>
         <p class="muted">{isStandalone || rangeList(slots, 2)}</p>
       </header>
-      <table aria-label={`ShardView of ${name}`}>
+      <table aria-label={`Shard of ${name}`}>
         <thead>
           <tr>
             <th scope="col">Node</th>
