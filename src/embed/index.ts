@@ -7,6 +7,7 @@
 //   await cluster.stop();
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink, withLinks } from "../client/command-link.ts";
+import { causeOf } from "../client/errors.ts";
 import { join, type JoinOptions } from "../launch/join.ts";
 import { makeNodeDirectories, nodeDirectory } from "../launch/node-directories.ts";
 import { checkTricksSetting } from "../io/runtime-tricks.ts";
@@ -57,7 +58,7 @@ async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
     return await withClock(launch);
   } catch (error) {
     if (error instanceof ArgumentError) throw new StartError(error.message);
-    return rethrowWithPath(error);
+    return rethrowWithPath(causeOf(error));
   }
 }
 

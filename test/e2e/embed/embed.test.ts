@@ -201,6 +201,16 @@ describe("startCluster", () => {
     await expectReady(await started(startCluster({ masters: 3, replicas: 0, dir })), 3, 0);
   });
 
+  test("an error reply during the start rejects with the reply itself", async () => {
+    const options = { masters: 1, replicas: 0, dir: tempDir(scope) };
+    await (await startCluster(options)).stop();
+    const config = { "rename-command": ["CLUSTER", "HIDDEN"] };
+    await expect(startCluster({ ...options, config })).rejects.toMatchObject({
+      name: "ReplyError",
+      message: expect.stringMatching(/^ERR unknown command 'CLUSTER'/),
+    });
+  });
+
   test("one cluster-port for all nodes fails immediately", async () => {
     const config = { "cluster-port": await freePort() };
     await expect(startCluster({ config })).rejects.toThrow(/Address already in use/);
