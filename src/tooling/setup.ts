@@ -27,7 +27,9 @@ const INSTALL =
       ["install", "--frozen-lockfile", "--ignore-scripts", "--silent"];
 
 async function run([program = "", ...args]: readonly string[]): Promise<void> {
-  const [code] = await once(spawn(program, args, { cwd: root, stdio: ["ignore", 2, 2] }), "exit");
+  const child = spawn(program, args, { cwd: root, stdio: ["ignore", 2, 2] });
+  process.once("exit", () => child.kill()); // after a failure, the other compilers would leave files in build/
+  const [code] = await once(child, "exit");
   if (code !== 0) {
     console.error(`setup: ${program} ${args.join(" ")} failed`);
     process.exit(1);
