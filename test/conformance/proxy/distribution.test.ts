@@ -63,7 +63,6 @@ test.skipIf(!hasNutcracker).each(HASH_NAMES)(
       }
     });
   },
-  120_000,
 );
 
 test("the random distribution uses all shards", () => {
