@@ -47,13 +47,14 @@ export class CommandLink {
 
   /**
    * Starts connecting. Requests wait for the connection.
-   * @param timeoutMs the timeout of connecting, and of AUTH if there is a password
+   * @param timeoutMs the timeout of connecting, and by default of AUTH
    * @param replyTimeoutMs the timeout of each request or pipeline, after which the link closes. Default: none.
    */
   constructor(
     readonly target: Target,
     timeoutMs: number,
     readonly replyTimeoutMs?: number,
+    authTimeoutMs = timeoutMs,
   ) {
     this.address = `${target.host}:${target.port}`;
     let connected!: () => void;
@@ -62,7 +63,7 @@ export class CommandLink {
     this.client = new RespClient(target, {
       read: (reader) => reader.nextRaw(this.onPush),
       connectTimeoutMs: timeoutMs,
-      authTimeoutMs: timeoutMs,
+      authTimeoutMs,
       replyTimeoutMs,
       connected: () => connected(),
       closed: (failure) => {
@@ -70,7 +71,7 @@ export class CommandLink {
         this.#rejectOpened(
           failure.kind === "auth"
             ? this.#replyError("AUTH", withoutArguments(failure.reason))
-            : this.#connectionError(failure, timeoutMs),
+            : this.#connectionError(failure, authTimeoutMs),
         );
       },
     });

@@ -34,7 +34,7 @@ export interface ClientOptions<Reply> {
   readonly connectTimeoutMs: number;
   /** The connection fails if AUTH takes longer. Default: no limit. */
   readonly authTimeoutMs?: number;
-  /** The connection fails if the reply to an `ask` takes longer. Default: no limit. */
+  /** The connection fails if an `ask` stays the oldest one without a reply for longer. Default: no limit. */
   readonly replyTimeoutMs?: number | undefined;
   /** Also accept a server that requires no password, and therefore rejects AUTH. Default: false. */
   readonly isAuthOptional?: boolean;
@@ -52,7 +52,6 @@ interface Pending<Reply> {
   read(reader: ReplyReader): Reply | undefined;
   onReply(reply: Reply): void;
   readonly onFailure: ((failure: Failure) => void) | undefined;
-  readonly timer: Timer | undefined;
 }
 
 const CLOSED: Failure = { kind: "closed", reason: "the connection was closed" };
@@ -67,6 +66,7 @@ export class RespClient<Reply> {
   #connection: Connection | undefined;
   #tlsCloseReason: string | undefined;
   #authTimer: Timer | undefined;
+  #replyTimer: Timer | undefined;
   readonly #reader = new ReplyReader();
   /** Requests that wait for the connection to become ready. */
   readonly #unsent: Uint8Array[] = [];
@@ -129,7 +129,7 @@ export class RespClient<Reply> {
     onFailure?: (failure: Failure) => void,
   ): void {
     if (this.#state === "closed") return onFailure?.(CLOSED);
-    this.#pending.push({ read, onReply, onFailure, timer: this.#failAfter(this.options.replyTimeoutMs) });
+    if (this.#pending.push({ read, onReply, onFailure }) === 1) this.#restartReplyTimer();
     this.send(parts instanceof Uint8Array ? parts : encodeRequest(parts));
   }
 
@@ -137,11 +137,9 @@ export class RespClient<Reply> {
   close(failure = CLOSED): void {
     this.#state = "closed";
     this.#authTimer?.stop();
+    this.#replyTimer?.stop();
     this.#connection?.close();
-    for (const { timer, onFailure } of this.#pending.splice(0)) {
-      timer?.stop();
-      onFailure?.(failure);
-    }
+    for (const { onFailure } of this.#pending.splice(0)) onFailure?.(failure);
   }
 
   #opened(connection: Connection): void {
@@ -185,7 +183,7 @@ export class RespClient<Reply> {
       const reply = this.#parse<unknown>((this.#pending[0] ?? this.options).read);
       if (reply === undefined) return;
       const pending = this.#pending.shift();
-      pending?.timer?.stop();
+      this.#restartReplyTimer();
       if (pending === undefined) this.options.onReply?.(reply as Reply);
       else pending.onReply(reply);
     }
@@ -198,6 +196,12 @@ export class RespClient<Reply> {
     } catch (error) {
       return void this.#fail({ kind: "protocol", reason: reasonOf(error) });
     }
+  }
+
+  /** Only the oldest request is timed, so a queue of large replies on a slow network does not time out. */
+  #restartReplyTimer(): void {
+    this.#replyTimer?.stop();
+    this.#replyTimer = this.#pending.length > 0 ? this.#failAfter(this.options.replyTimeoutMs) : undefined;
   }
 
   #failAfter(timeoutMs: number | undefined): Timer | undefined {

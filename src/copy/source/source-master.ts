@@ -32,8 +32,9 @@ export class SourceMaster {
   /** Runs `use` with the connection. Calls can be pipelined. */
   async query<T>(use: (link: CommandLink) => Promise<T>): Promise<T> {
     this.requireOpen();
+    // A busy master accepts a connection at once, but delays AUTH like any other request.
     if (this.#link?.isClosed !== false)
-      this.#link = new CommandLink(this.shard.target, CONNECT_TIMEOUT_MS, REPLY_TIMEOUT_MS);
+      this.#link = new CommandLink(this.shard.target, CONNECT_TIMEOUT_MS, REPLY_TIMEOUT_MS, REPLY_TIMEOUT_MS);
     try {
       return await use(this.#link);
     } catch (error) {

@@ -1,6 +1,6 @@
 // Tests the outbound RESP client and its promise interface against a scripted server.
 import { ConnectionError, errorReplyOf, ignoreErrorReply } from "../../../src/client/errors.ts";
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { CommandLink, withLinks } from "../../../src/client/command-link.ts";
 import {
   type ClientOptions,
@@ -9,6 +9,9 @@ import {
   type Target,
 } from "../../../src/client/resp-client.ts";
 import { configure } from "../../../src/config/start.ts";
+import { SourceMaster } from "../../../src/copy/source/source-master.ts";
+import type { CopiedShard } from "../../../src/copy/deployment.ts";
+import * as clock from "../../../src/io/clock.ts";
 import { NO_PASSWORD } from "../../../src/resp/errors.ts";
 import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
 import { Log } from "../../../src/io/serving/log.ts";
@@ -100,6 +103,53 @@ test("a reply timeout closes a link", async () => {
   );
   expect(await link.ask("PING").catch((error: unknown) => error)).toBeInstanceOf(ConnectionError);
   expect(link.isClosed).toBe(true);
+});
+
+/** Runs `use` with manual timers. `elapse` runs the timers that become due. */
+async function withManualTimers(use: (elapse: (ms: number) => void) => Promise<void>): Promise<void> {
+  const timers = new Set<{ leftMs: number; run(): void }>();
+  const after = spyOn(clock, "after").mockImplementation((leftMs, run) => {
+    const timer = { leftMs, run };
+    timers.add(timer);
+    return { stop: () => void timers.delete(timer) };
+  });
+  await use((ms) => {
+    for (const timer of timers) if ((timer.leftMs -= ms) <= 0 && timers.delete(timer)) timer.run();
+  }).finally(() => after.mockRestore());
+}
+
+test("the reply timeout of a queued request starts when the request before it is answered", async () => {
+  const server = startScriptedServer(scope, (chunk) => (chunk.includes("release") ? "+OK\r\n" : ""));
+  const { client, events } = open(server, { replyTimeoutMs: 100 });
+  await eventually(() => events.pop() === "connected");
+  await withManualTimers(async (elapse) => {
+    for (const name of ["a", "b", "c"]) client.ask([name], () => events.push(name));
+    for (const count of [1, 2]) {
+      elapse(99);
+      client.request("release");
+      await eventually(() => events.length === count);
+    }
+    elapse(99);
+    client.ask(["d"], () => events.push("d")); // a later request does not extend the time
+    expect(events).toEqual(["a", "b"]);
+    elapse(1);
+    expect(events).toEqual(["a", "b", "timeout"]);
+  });
+});
+
+test("a busy source master may delay AUTH as long as any other request", async () => {
+  const server = startScriptedServer(scope, () => "");
+  const master = new SourceMaster({ target: { ...server, password: "p" } } as unknown as CopiedShard);
+  scope.defer(() => master.close());
+  await withManualTimers((elapse) =>
+    master.query(async (link) => {
+      await eventually(() => server.received.includes("AUTH"));
+      elapse(119_999);
+      expect(link.isClosed).toBe(false);
+      elapse(1);
+      expect(link.isClosed).toBe(true);
+    }),
+  );
 });
 
 test("withLinks closes the other links if one connection is refused", async () => {
