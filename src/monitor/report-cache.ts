@@ -1,8 +1,8 @@
 // Keeps a recent report about a monitored cluster or server, for the dashboard. All pages share one survey, and a
 // survey starts only when a page asks for the report.
-import { OperatorError } from "../client/errors.ts";
+import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
 import { processMs } from "../io/clock.ts";
-import { ignoreStandalone, isLoadingError, LiveCluster } from "../admin/live-cluster.ts";
+import { ignoreStandalone, LiveCluster } from "../admin/live-cluster.ts";
 import type { ConnectableNode, Monitor } from "./monitor.ts";
 import { isHealthy, servesKeys } from "./snapshot.ts";
 import { diagnose } from "../admin/doctor/diagnosis.ts";
@@ -72,9 +72,10 @@ export class ReportCache {
     const master = isStandalone ? nodes.find(servesKeys) : undefined;
     const entry = master ?? nodes.find(isHealthy) ?? nodes[0]; // a slow node may still answer
     if (entry === undefined) throw new OperatorError("no node has answered yet");
-    const connecting = LiveCluster.connect(entry.target, TIMEOUT_MS);
+    const connecting = LiveCluster.connect(entry.target, TIMEOUT_MS).catch(ignoreStandalone(entry.target));
+    // A solo node that is loading, or that denies CLUSTER NODES, can still be surveyed as a single server.
     const cluster = (this.#cluster = await connecting.catch((error: unknown) =>
-      isStandalone && isLoadingError(error) ? undefined : ignoreStandalone(entry.target)(error),
+      isStandalone ? ignoreErrorReply(error) : Promise.reject(error),
     ));
     if (cluster === undefined) return diagnose(await surveyServer(entry.target));
     try {

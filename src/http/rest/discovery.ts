@@ -42,6 +42,7 @@ async function hasSlots(link: CommandLink): Promise<boolean> {
   if (kind !== "cluster" || lacksSlots) return false;
   const slots = await link.ask("CLUSTER", "SLOTS").catch((cause: unknown) => {
     if (!isRefused(cause)) throw cause;
+    if (shortReasonOf(cause).includes("cluster support disabled")) return [];
     throw new Error(
       `a node in cluster mode must permit CLUSTER SLOTS (+cluster|slots): ${shortReasonOf(cause)}`,
       { cause },

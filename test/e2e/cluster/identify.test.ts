@@ -2,9 +2,12 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { CommandLink, withLink } from "../../../src/client/command-link.ts";
 import { identify } from "../../../src/client/identify.ts";
+import type { Target } from "../../../src/client/resp-client.ts";
 import { surveyDeployment } from "../../../src/copy/deployment.ts";
 import { detectCluster } from "../../../src/http/rest/discovery.ts";
 import { discover } from "../../../src/monitor/discovery.ts";
+import type { ConnectableNode } from "../../../src/monitor/monitor.ts";
+import { ReportCache } from "../../../src/monitor/report-cache.ts";
 import { Scope } from "../../support/cleanup.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { startProxy } from "../../support/proxy/proxy.ts";
@@ -113,6 +116,13 @@ for (const [name, product, isInstalled, start] of SERVERS)
       answers.push(await answersOf(await start(CLUSTER, renamed)));
       expect(answers.map(({ noInfo }) => noInfo)).toEqual(["single", "empty cluster"]);
     });
+
+    test("the HTTP API accepts a standalone server that reveals its mode only to CLUSTER SLOTS", async () => {
+      const server = await start(STANDALONE, { config: ["rename-command HELLO hidden"] });
+      await (await server.connect()).ok("ACL", "SETUSER", "slots", "on", ">secret", "+cluster|slots");
+      const login = { username: "slots", password: "secret" };
+      expect(await detectCluster({ addresses: [at(server)], ...login })).toBe(false);
+    });
   });
 
 test("a solo node is a single server, with and without keys", async () => {
@@ -125,6 +135,18 @@ test("a solo node is a single server, with and without keys", async () => {
   expect((await discover(at(node))).kind).toBe("standalone");
   expect(await detectCluster({ addresses: [at(node)] })).toBe(false);
   expect((await surveyDeployment(at(node))).isCluster).toBe(false);
+});
+
+test("the dashboard's report covers a solo node that denies CLUSTER NODES, but not a proxy", async () => {
+  const reportOn = (target: Target): Promise<unknown> => {
+    const node = { slots: [], reading: { kind: "reachable" }, target } as unknown as ConnectableNode;
+    return new ReportCache({ kind: "standalone", nodes: async () => [node] }).read();
+  };
+  const node = await startSlotmesh(scope);
+  await (await node.connect()).ok("ACL", "SETUSER", "info", "on", ">secret", "+info");
+  expect(await reportOn({ ...at(node), username: "info", password: "secret" })).toHaveProperty("findings");
+  const proxy = await startProxy(scope, { servers: [`${node.address}:1`] });
+  await expect(reportOn(at(proxy))).rejects.toThrow("is a proxy");
 });
 
 test("a sentinel and a proxy are recognized", async () => {
