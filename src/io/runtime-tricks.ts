@@ -3,8 +3,8 @@
 import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.ts";
 import { StartError } from "./serving/start-error.ts";
 
-/** Before you add a version, run the tests in test/unit/io and test/e2e/connections with it. */
-const TESTED_VERSIONS = /^(Bun 1\.4\.5$|Deno 2\.\d\.|Node 2[0-6]\.)/;
+/** Before you add a version, run the tests of sockets, garbage and append files with it. */
+const TESTED_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 2[0-6]\.)/;
 
 /** The tricks that rely on internals, and their runtimes. These tricks run only on a tested version. */
 const RUNTIMES_OF = {
