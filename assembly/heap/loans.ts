@@ -1,6 +1,6 @@
-// Lends large strings to the host, which sends them from their place (src/engine/keyspace/loans.ts). Before a lent block
-// changes, moves or is freed, the engine recalls the loan, and the host copies the string. Only the host knows
-// which blocks are lent.
+// Lends large strings to the host, which sends them from their place (src/engine/keyspace/shared-strings.ts). Before
+// a lent block changes, moves or is freed, the engine recalls the loan, and the host copies the string. Only the host
+// knows which blocks are lent.
 import { recallLoan } from "../env";
 import { PAGE, Page } from "./pages";
 
