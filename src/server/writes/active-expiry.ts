@@ -38,7 +38,7 @@ interface ActiveExpiryParts {
 }
 
 export class ActiveExpiry {
-  /** Upward link. True while another master may already own, and expire, some of this node's keys. */
+  /** Upward link. See `SlotMigrations.isTransferring`. */
   isTransferringSlots!: () => boolean;
   /** Set by DEBUG SET-ACTIVE-EXPIRE. */
   isEnabled = true;

@@ -19,6 +19,26 @@ async function underLoad(bed: Testbed, slots: readonly number[], work: () => Pro
   await verifyConvergence(bed, slots);
 }
 
+/** Migrates a slot of expiring keys. `duringTransfer` starts 300 ms before the source learns the outcome. */
+async function expectEachExpiryOnce(bed: Testbed, duringTransfer: () => Promise<void>): Promise<void> {
+  const count = 300;
+  const sets = Array.from(
+    { length: count },
+    (_, i) => `SET {${tagsFor([0])[0]}}${i} value PX ${100 + 10 * i}`,
+  );
+  await Promise.all(sets.map((line) => bed.must("m0", line)));
+  bed.sim.network.route(bed.server("m1").host, bed.server("m0").host).extraDelayMs = 300;
+  const move = await Export.start(bed, "m0", "m1");
+  expect(await bed.sim.poll(() => bed.claims("m1", 0), 5000, 1)).toBe(true);
+  await duringTransfer();
+  expect((await move.result()).phase).toBe("done");
+  expect(bed.keyCount("m1", 0)).toBeGreaterThan(0);
+  await bed.until(() => bed.keyCount("m1", 0) === 0, 10_000);
+  const expiredOn = async (name: string): Promise<number> =>
+    Number(parseInfo(String(await bed.must(name, "INFO stats"))).get("expired_keys"));
+  expect((await expiredOn("m0")) + (await expiredOn("m1"))).toBe(count);
+}
+
 describe("without faults", () => {
   bedScenario(
     "slots migrate between masters under load with no client error and a pause below 60 ms",
@@ -39,29 +59,23 @@ describe("without faults", () => {
   bedScenario(
     "a key that expires during the transfer expires on one master",
     { replicas: [0, 0, 0] },
-    async (bed) => {
-      const count = 300;
-      const sets = Array.from(
-        { length: count },
-        (_, i) => `SET {${tagsFor([0])[0]}}${i} value PX ${100 + 10 * i}`,
-      );
-      await Promise.all(sets.map((line) => bed.must("m0", line)));
-      bed.sim.network.route(bed.server("m1").host, bed.server("m0").host).extraDelayMs = 300;
-      const move = await Export.start(bed, "m0", "m1");
-      expect(await bed.sim.poll(() => bed.claims("m1", 0), 5000, 1)).toBe(true);
-      await bed.sim.sleep(295);
-      // After the pause, an expiry cycle follows the target's reply in the same event-loop iteration.
-      bed.pause("m0");
-      await bed.sim.sleep(300);
-      bed.resume("m0");
-      expect((await move.result()).phase).toBe("done");
-      expect(bed.keyCount("m1", 0)).toBeGreaterThan(0);
-      await bed.until(() => bed.keyCount("m1", 0) === 0, 10_000);
-      const expiredOn = async (name: string): Promise<number> =>
-        Number(parseInfo(String(await bed.must(name, "INFO stats"))).get("expired_keys"));
-      expect((await expiredOn("m0")) + (await expiredOn("m1"))).toBe(count);
-    },
+    (bed) =>
+      expectEachExpiryOnce(bed, async () => {
+        await bed.sim.sleep(295);
+        // After the pause, an expiry cycle follows the target's reply in the same event-loop iteration.
+        bed.pause("m0");
+        await bed.sim.sleep(300);
+        bed.resume("m0");
+      }),
   );
+
+  for (const line of ["SCAN 0 COUNT 1000", "RANDOMKEY", "KEYS *"])
+    bedScenario(`${line} expires no key on the source during the transfer`, { replicas: [0, 0, 0] }, (bed) =>
+      expectEachExpiryOnce(bed, async () => {
+        await bed.sim.sleep(200);
+        await Promise.all(Array.from({ length: 100 }, () => bed.must("m0", line)));
+      }),
+    );
 
   bedScenario("two nodes migrate slots to each other concurrently", { replicas: [1, 1, 0] }, (bed) =>
     underLoad(bed, [...SLOTS, 6000, 6001], async () => {
