@@ -59,9 +59,14 @@ function fail(message: string): never {
   process.exit(1);
 }
 
-function parseArguments(args: readonly string[]): { suite: Suite; groups: Group[]; options: string[] } {
+function splitArguments(args: readonly string[]): { words: string[]; options: string[] } {
   const firstOption = args.findIndex((arg) => arg.startsWith("-"));
-  const words = firstOption < 0 ? args : args.slice(0, firstOption);
+  const words = args.slice(0, firstOption < 0 ? args.length : firstOption);
+  return { words, options: args.slice(words.length) };
+}
+
+function parseArguments(args: readonly string[]): { suite: Suite; groups: Group[]; options: string[] } {
+  const { words, options } = splitArguments(args);
   const known = [...SUITES, ...GROUPS.map(({ name }) => name)];
   const unknown = words.find((word) => !known.includes(word));
   if (unknown !== undefined) fail(`unknown test group '${unknown}'; valid groups: ${known.join(", ")}`);
@@ -69,7 +74,7 @@ function parseArguments(args: readonly string[]): { suite: Suite; groups: Group[
   return {
     suite: SUITES.findLast((suite) => words.includes(suite)) ?? (named.length > 0 ? "all" : "fast"),
     groups: named.length > 0 ? named : [...GROUPS],
-    options: args.slice(words.length),
+    options,
   };
 }
 
@@ -80,6 +85,19 @@ function filesOf(group: Group, suite: Suite): string[] {
   if (suite === "all") return files;
   const isInSelection = (file: string): boolean => group.isOutsideSelection !== true && isSelected(file);
   return files.filter((file) => isInSelection(file) === (suite === "fast"));
+}
+
+/** Runs `bun run test long`. There, `fast` stands for the selection's unit tests and simulations. */
+function runSoaks(args: readonly string[]): never {
+  const { words, options } = splitArguments(args);
+  const fast = GROUPS.filter(({ name }) => name === "unit" || name === "sim").flatMap((group) =>
+    filesOf(group, "fast"),
+  );
+  const filters = words.filter((word) => word !== "long").flatMap((word) => (word === "fast" ? fast : word));
+  const soak = spawnSync(process.execPath, [`${ROOT}test/soak.ts`, "all", ...filters, ...options], {
+    stdio: "inherit",
+  });
+  process.exit(soak.status ?? 1);
 }
 
 async function runGroups(
@@ -111,12 +129,7 @@ async function runGroups(
 }
 
 const args = process.argv.slice(2).filter((arg) => arg !== "--");
-if (args[0] === "long") {
-  const soak = spawnSync(process.execPath, [`${ROOT}test/soak.ts`, "all", ...args.slice(1)], {
-    stdio: "inherit",
-  });
-  process.exit(soak.status ?? 1);
-}
+if (splitArguments(args).words.includes("long")) runSoaks(args);
 const { suite, groups, options } = parseArguments(args);
 const toolsError = suite === "fast" ? undefined : provideTools();
 if (toolsError !== undefined) fail(toolsError);
