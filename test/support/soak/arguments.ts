@@ -46,7 +46,8 @@ export function parseSoakArguments(args: readonly string[]): SoakRequest | undef
       .map((soak) => ({ soak, files: filesOf(soak).filter((file) => files.includes(file)) }))
       .filter((each) => each.files.length > 0),
     minutes: values.minutes === undefined ? undefined : parseMinutes(values.minutes),
-    options: pattern === undefined ? [] : [`--test-name-pattern=${pattern}`],
+    // Each file runs on its own, and most files have no matching test.
+    options: pattern === undefined ? [] : [`--test-name-pattern=${pattern}`, "--pass-with-no-tests"],
   };
 }
 
