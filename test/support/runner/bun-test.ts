@@ -60,6 +60,8 @@ export class TestRunner {
   static async start(progressMs = 30_000): Promise<TestRunner> {
     const scratch = mkdtempSync(join(tmpdir(), "slotmesh-run-"));
     process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+    // Without a handler, a signal would end this process without an "exit" event.
+    process.once("SIGINT", () => process.exit(130)).once("SIGTERM", () => process.exit(143));
     chmodSync(scratch, 0o755); // some tests start the precompiled program as another user
     const runner = new TestRunner(scratch, await precompileMain(scratch));
     setInterval(() => runner.#printProgress(), progressMs).unref();
@@ -69,14 +71,16 @@ export class TestRunner {
   async run(run: TestRun): Promise<Outcome> {
     const reportFile = join(this.scratch, `report-${++this.#runCount}.xml`);
     const startedAtMs = performance.now();
-    const code = await this.#spawn(run, reportFile);
+    const progress = new Progress(run.name);
+    const code = await this.#spawn(run, reportFile, progress);
     const report = existsSync(reportFile) ? readFileSync(reportFile, "utf8") : "";
     const counts = readCounts(report);
+    // A crash may be missing from the report. A run without tests has no report, and neither has `process.exit(0)`.
+    const isFailed = code !== 0 || (report === "" && !progress.isFinished);
     return {
       name: run.name,
       ...counts,
-      // A crash or a file that fails to load may be missing from the report.
-      failed: code !== 0 && counts.failed === 0 ? 1 : counts.failed,
+      failed: isFailed ? Math.max(1, counts.failed + progress.errorCount) : counts.failed,
       seconds: (performance.now() - startedAtMs) / 1000,
       failures: readFailures(report),
       skippedFiles: readSkippedFiles(report),
@@ -84,7 +88,7 @@ export class TestRunner {
   }
 
   /** Returns the exit code of `bun test`. */
-  async #spawn(run: TestRun, reportFile: string): Promise<number> {
+  async #spawn(run: TestRun, reportFile: string, progress: Progress): Promise<number> {
     const env = {
       ...run.env,
       SLOTMESH_TEST_MAIN: this.main,
@@ -96,7 +100,6 @@ export class TestRunner {
       env,
       stdio: ["ignore", "inherit", "pipe"],
     });
-    const progress = new Progress(run.name);
     this.#running.add(progress);
     const printed = printFailures(progress, child.stderr);
     const code = await child.exited;

@@ -1,13 +1,14 @@
 // Tests how the test runner and `.ci/run` report results. The input is the output of a real `bun test` command.
 import { expect, test } from "bun:test";
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { run } from "../../support/process.ts";
 import { Progress } from "../../support/runner/progress.ts";
 import { readCounts, readFailures, readSkippedFiles } from "../../support/runner/report.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
+import { TEST_TIMEOUT_MS } from "../../support/timeouts.ts";
 
 const scope = fileScope();
 
@@ -40,6 +41,30 @@ test.each(["false", "true"])(
     expect(readSkippedFiles(report)).toEqual(["test/sample.test.ts"]);
   },
 );
+
+test.each([
+  ["declares no test", "", 0],
+  ["exits with 0 before its last test", 'test("exits", () => process.exit(0));', 1],
+  [
+    "has an error outside its tests",
+    'describe("throws", () => JSON.parse("")); test("fails", () => JSON.parse(""));',
+    2,
+  ],
+])("the runner counts the failures of a file that %s", async (_, body, failed) => {
+  const file = join(tempDir(scope), "sample.test.ts");
+  writeFileSync(file, `import { describe, test } from "bun:test";\n${body}\n`);
+  const testRun = {
+    name: "sample",
+    paths: [relative(ROOT, file)],
+    workers: 1,
+    engine: "release",
+    timeoutMs: TEST_TIMEOUT_MS,
+  };
+  const script = `import { TestRunner } from "${ROOT}test/support/runner/bun-test.ts";
+    const runner = await TestRunner.start();
+    console.log("failed:", String((await runner.run(${JSON.stringify(testRun)})).failed));`;
+  expect((await run([process.execPath, "--eval", script])).stdout).toContain(`failed: ${failed}\n`);
+});
 
 test(".ci/run fails if micromamba cannot install a peer", async () => {
   const dir = tempDir(scope);
