@@ -1,4 +1,5 @@
 // The state that the `slotmesh cluster` process keeps for each node process that it starts.
+import { addressText } from "../client/address.ts";
 import type { Child } from "../io/children.ts";
 import type { Member } from "./cluster/formation.ts";
 import type { RestartLimiter } from "./cluster/restarts.ts";
@@ -20,13 +21,13 @@ export const portOf = ({ port }: RunningNode): number => port;
 
 /**
  * Returns the nodes that an argument names. Throws an Error that lists the valid ports if a port is unknown.
- * @param text comma-separated ports, or `all`
+ * @param text comma-separated ports or addresses, or `all`
  */
 export function nodesNamed(text: string, nodes: readonly RunningNode[]): readonly RunningNode[] {
   if (text === "all") return nodes;
   return text.split(",").map((word) => {
-    const node = nodes.find(({ port }) => String(port) === word);
-    if (node !== undefined) return node;
+    const node = nodes.find(({ port }) => String(port) === word.split(":").at(-1));
+    if (node !== undefined && (!word.includes(":") || addressText(node.target()) === word)) return node;
     throw new Error(
       `'${word}' is not a node of this cluster, whose ports are ${nodes.map(portOf).join(", ")}`,
     );

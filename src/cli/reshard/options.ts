@@ -15,6 +15,8 @@ const SLOT_FLAGS = ["by", "weight", "window", "watch"] as const;
 export interface CommandOptions extends Options, Confirmation {
   /** The node to connect to first. Any node of the cluster will do. */
   readonly entry: Target;
+  /** Replaces an unreachable default `entry`: the node to drain or promote, if it is given as `host:port`. */
+  readonly fallback: Target | undefined;
   /** True with `--watch`. */
   readonly isWatching: boolean;
   /** True with `--placement`. */
@@ -33,8 +35,11 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
   const slotFlag = SLOT_FLAGS.find((name) => flags.has(name));
   if (isPlacement && slotFlag !== undefined)
     throw usageError(operation, `--placement moves no slots, so it cannot be combined with --${slotFlag}`);
+  const hasEntry = address !== undefined || flags.has("port") || flags.has("host");
+  const isMemberAddress = operation !== "add-node" && /^([^:]+|\[.+\]):\d+$/.test(node);
   const options: CommandOptions = {
     entry: readEntry(flags, address),
+    fallback: !hasEntry && isMemberAddress ? readEntry(flags, node) : undefined,
     node: toUnicode(node),
     by: MEASURES.find((known) => known === flags.value("by")) ?? (isWatching ? "load" : "slots"),
     windowMs: readWindowMs(flags.text("window")),

@@ -1,4 +1,5 @@
 // The entry point of `slotmesh rebalance`, `add-node`, `drain` and `failover`, which act on a running cluster.
+import { ConnectionError } from "../../client/errors.ts";
 import { exit } from "../../io/process.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
 import { addNode } from "../../admin/membership/add-node.ts";
@@ -20,7 +21,11 @@ export async function runOperation(operation: Operation, args: readonly string[]
   const options = readOptions(operation, args);
   const ui = new TerminalUi(options);
   if (options.isWatching) onOutputClosed(() => ui.interrupt());
-  const cluster = await connectCluster(options.entry);
+  const cluster = await connectCluster(options.entry).catch((error: unknown) =>
+    error instanceof ConnectionError && options.fallback
+      ? connectCluster(options.fallback)
+      : Promise.reject(error),
+  );
   const run = (): Promise<void> =>
     (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, ui);
   if (options.isWatching) await watchLoad(cluster, options, ui, (work) => exclusively(cluster, ui, work));

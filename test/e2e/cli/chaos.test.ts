@@ -106,7 +106,7 @@ test("restart reports that a master has lost its keys, and keeps them with --kee
 test("a paused node does not reply until it is resumed", async () => {
   const port = ports[5]!;
   const client = await Client.open(port);
-  await chaos("pause", port);
+  await chaos("pause", `127.0.0.1:${port}`);
   let isAnswered = false;
   const answer = client.ask("PING").then((reply) => {
     isAnswered = true;

@@ -42,6 +42,17 @@ test.each([
   expect(read(operation, line)).toMatchObject({ entry: { host: "db1", port: 7000 }, node });
 });
 
+test("without a cluster's address, a member's address replaces the default if that is unreachable", () => {
+  expect(read("failover", "db2:7001")).toMatchObject({
+    entry: { port: 8001 },
+    fallback: { host: "db2", port: 7001 },
+  });
+  expect(read("drain", "[::1]:7001").fallback).toMatchObject({ host: "::1", port: 7001 });
+  for (const line of ["db2", "fd00::4", "db2:7001 --port 9000", "db2:7001 db1:7000"])
+    expect(read("drain", line).fallback).toBeUndefined();
+  expect(read("add-node", "db7:8007").fallback).toBeUndefined();
+});
+
 test("a password is read as raw bytes", () => {
   const { entry } = readOptions("rebalance", ["--user", "ops", "--pass", "\xff b"]);
   expect(entry).toMatchObject({ username: "ops", password: Uint8Array.of(0xff, 0x20, 0x62) });
