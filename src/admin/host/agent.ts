@@ -126,11 +126,12 @@ export class HostAgent {
 
   async #step(): Promise<void> {
     await this.parts.state.publish();
+    const checks = this.#checks;
     const status = await this.#membership.step();
     if (status.kind === "waiting") return void (this.#membershipProblem = status.reason);
     const entry = status.nodes[0]!;
     this.#clusterSize = entry.view.nodes.length;
-    this.#schedule.observe(entry.view, monotonicMs());
+    this.#schedule.observe(entry.view, checks, monotonicMs());
     if (status.kind === "joining") return await this.#finishJoining(status.nodes);
     this.#membershipProblem = undefined;
     if (!this.#schedule.isDue || this.#nodeProblem !== undefined) return;

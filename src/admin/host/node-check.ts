@@ -13,6 +13,8 @@ export interface NodeCheck {
   /** True if the node answers, and at most a minority of the slots waits for a failover. */
   readonly isServing: boolean;
   readonly hasDiskError: boolean;
+  /** The FAIL messages that the node has sent or received. Undefined if the node does not answer. */
+  readonly failMessages?: number;
 }
 
 export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> {
@@ -25,7 +27,16 @@ export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> 
     const text = isUp || hasDiskError ? problem?.text : "reports that the cluster is down";
     const okSlots = numberIn(cluster, "cluster_slots_ok");
     const isFailingOver = numberIn(cluster, "cluster_slots_fail") > 0 && 2 * okSlots > SLOT_COUNT;
-    return { address, problem: text && `${name} ${text}`, isServing: isUp || isFailingOver, hasDiskError };
+    const failMessages =
+      numberIn(cluster, "cluster_stats_messages_fail_sent") +
+      numberIn(cluster, "cluster_stats_messages_fail_received");
+    return {
+      address,
+      problem: text && `${name} ${text}`,
+      isServing: isUp || isFailingOver,
+      hasDiskError,
+      failMessages,
+    };
   } catch (error) {
     const text = isErrorReply(error, "LOADING ")
       ? "is loading its data"

@@ -1,6 +1,8 @@
 // Decides when a host repairs the placement: when it starts or joins, and when a failed node has returned. At
 // other times the host leaves the cluster alone, so that it does not undo a manual failover or disturb a drain.
 import { isUnreachable, type NodeView } from "../node-view.ts";
+import { sum } from "../text/numbers.ts";
+import type { NodeCheck } from "./node-check.ts";
 
 /** A node that has failed more recently may be restarting. A repair without it could cost needless full syncs. */
 const FAILED_NODE_GRACE_MS = 60_000;
@@ -10,16 +12,26 @@ const MAX_RETRY_MS = 60_000;
 export class RepairSchedule {
   isDue = true;
   #failedSinceMs: ReadonlyMap<string, number> = new Map();
+  #failMessages = 0;
   #retryAtMs = 0;
   #retryMs = FIRST_RETRY_MS;
 
-  observe({ nodes }: NodeView, nowMs: number): void {
+  /**
+   * A node can fail and return between two views, because a survey waits for silent peers. The number of FAIL
+   * messages reveals such a failure.
+   * @param checks must be older than the view
+   */
+  observe({ nodes }: NodeView, checks: readonly NodeCheck[], nowMs: number): void {
     const before = this.#failedSinceMs;
     const failed = nodes.filter(
       (line) => line.flags.has("fail") || (before.has(line.id) && isUnreachable(line)),
     );
     this.#failedSinceMs = new Map(failed.map(({ id }) => [id, before.get(id) ?? nowMs]));
     if (nodes.some(({ id }) => before.has(id) && !this.#failedSinceMs.has(id))) this.isDue = true;
+    if (checks.length === 0 || checks.some(({ failMessages }) => failMessages === undefined)) return;
+    const failMessages = sum(checks.map((check) => check.failMessages!));
+    if (failMessages > this.#failMessages && failed.length === 0) this.isDue = true;
+    this.#failMessages = failMessages;
   }
 
   /**

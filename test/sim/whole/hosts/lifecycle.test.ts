@@ -39,16 +39,18 @@ underLoad("each host loses power and returns", async (group, _, sim) => {
   }
 });
 
-underLoad("a host returns from a partition", async (group, _, sim) => {
-  const [lost, ...others] = group.hosts.map(({ servers }) => servers);
-  const heals = [cut(sim, lost!, others.flat()), cut(sim, others.flat(), lost!)];
-  await sim.until(
-    "its master is replaced",
-    () => others.flat().filter(({ isMaster }) => isMaster).length === 3,
-  );
-  await sim.sleep(2000);
-  for (const heal of heals) heal();
-});
+// After the shorter time, the other hosts may never have seen the FAIL flag.
+for (const ms of [0, 2000])
+  underLoad(`a host returns from a partition ${ms} ms after the failover`, async (group, _, sim) => {
+    const [lost, ...others] = group.hosts.map(({ servers }) => servers);
+    const heals = [cut(sim, lost!, others.flat()), cut(sim, others.flat(), lost!)];
+    await sim.until(
+      "its master is replaced",
+      () => others.flat().filter(({ isMaster }) => isMaster).length === 3,
+    );
+    await sim.sleep(ms);
+    for (const heal of heals) heal();
+  });
 
 underLoad("a rolling restart needs no full sync, and each host stops without masters", async (group) => {
   for (const host of group.hosts) {
