@@ -67,8 +67,8 @@ export class ClusterShards implements ShardSet, Redirects {
   #isRefreshing = false;
   #hasStopped = false;
   #next = 0;
-  /** Number of consecutive CLUSTER SLOTS replies in which a node listed only itself. */
-  #isolatedReplyCount = 0;
+  /** Number of consecutive CLUSTER SLOTS replies that `#handleSlots` has not accepted. */
+  #suspectReplyCount = 0;
 
   /** @param changed called when the slot map changes */
   constructor(
@@ -285,17 +285,18 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   /**
-   * A node that was removed from the cluster or has lost its files claims all slots. Such a reply is accepted
-   * only if no other node contradicts it.
+   * A node that was removed from the cluster or has lost its files claims all slots. A node that is joining knows
+   * only some masters. Such a reply is accepted only if no other node contradicts it.
    */
   #handleSlots(ranges: readonly SlotOwners[], sender: ProxyShard): void {
-    const listsOtherNodes = ranges.some(({ nodes }) =>
-      nodes.some((address) => addressText(address) !== sender.name),
-    );
-    const isSuspect = !listsOtherNodes && this.revision > 0 && this.shards.some((shard) => shard !== sender);
-    this.#isolatedReplyCount = isSuspect ? this.#isolatedReplyCount + 1 : 0;
-    if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
-    if (this.#isolatedReplyCount > 0) return this.refreshTopology();
+    const listed = new Set(ranges.flatMap(({ nodes }) => nodes.map(addressText)));
+    const isAlone = [...listed].every((name) => name === sender.name);
+    const isPartial = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0) < SLOT_COUNT;
+    const omitsMaster = this.shards.some((shard) => shard !== sender && !listed.has(shard.name));
+    const isSuspect = this.isLocated && omitsMaster && (isAlone || isPartial);
+    this.#suspectReplyCount = isSuspect ? this.#suspectReplyCount + 1 : 0;
+    if (this.#suspectReplyCount > this.#nodes.size) this.#suspectReplyCount = 0;
+    if (this.#suspectReplyCount > 0) return this.refreshTopology();
     this.#unassigned.address = sender.address;
     this.#applySlots(ranges);
     this.#removeUnusedNodes();
