@@ -42,7 +42,7 @@ export { scanSeries } from "./series/scan";
 export { runSeries } from "./series/run";
 export { clearEvents, takeEvents } from "./keyspace/events";
 export { takeUnreportedSlots } from "./keyspace/unreported";
-export { evict } from "./eviction/evict";
+export { evict, isEvictionDelayed } from "./eviction/evict";
 export { setEviction } from "./eviction/rule";
 export { expireCycle } from "./keyspace/expirecycle";
 export { expireFieldsCycle, expiredFields, resetExpiredFields } from "./hash/expired";
@@ -75,7 +75,9 @@ export { listNode, listpackElement } from "./host/listpacks";
 export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./host/stats";
 // MIGRATE
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
-export { dropMoved, isMoving, markMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
+export { dropMoved, markMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
+export { closeMoving, isMoving } from "./keyspace/movinglist";
+export { freezeSlot, unfreezeSlots } from "./keyspace/transfers";
 // RDB serialisation
 export { equal as equalBytes } from "./base/bytes";
 export { xxh3 } from "./base/xxh3";

@@ -15,6 +15,7 @@ import { usedBytes } from "../heap/heap";
 import { dispose, hasPendingFrees, releaseWaiting } from "../keyspace/lazyfree";
 import { isPinned, pinCount } from "../keyspace/pins";
 import { removeAt } from "../keyspace/slottable";
+import { hasTransfers, isInTransfer } from "../keyspace/transfers";
 import { TableRecord } from "../table/record";
 
 /** Number of heap blocks of already deleted values to free per step. */
@@ -38,6 +39,14 @@ export function evict(limit: f64, steps: u32): bool {
   }
   store<u32>(STATE_DB, selected);
   return canEvict;
+}
+
+/** Call when `evict` has failed. Returns true if keys can be evicted once their transfer has ended. */
+export function isEvictionDelayed(): bool {
+  if (evictionRule == EVICT_NONE || !hasTransfers()) return false;
+  for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++)
+    if (candidatesIn(Database.at(index)) != 0) return true;
+  return false;
 }
 
 function evictOne(): bool {
@@ -81,6 +90,7 @@ function evictFromPool(): bool {
  * - The key was deleted after it was sampled, or its eviction score has dropped (for example by an access).
  * - The key has no expiry, and the policy is a volatile-* policy.
  * - The key is pinned by a snapshot in progress, so deleting it would not free memory yet.
+ * - The key's transfer to another node has begun after it was sampled.
  */
 function evictCandidate(candidate: usize): bool {
   const index = Candidate.database(candidate);
@@ -96,6 +106,7 @@ function evictCandidate(candidate: usize): bool {
   if (isVolatile && !Entry.expires(entry)) return false;
   if (scoreOf(entry) < Candidate.score(candidate)) return false;
   if (pinCount != 0 && isPinned(entry)) return false;
+  if (isInTransfer(slot, entry)) return false;
   store<u32>(STATE_DB, index);
   recordEvent(EVENT_EVICTED, Entry.key(entry), Entry.keyLength(entry));
   assert(removeAt(db, slot, first, cell) == entry);

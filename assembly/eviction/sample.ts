@@ -5,8 +5,9 @@ import { SLOT_COUNT } from "../abi";
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
 import { randomBelow } from "../base/random";
-import { Database } from "../keyspace/database";
+import { Database, Slot } from "../keyspace/database";
 import { drawExpiringSlot, drawSlot } from "../keyspace/drawslot";
+import { isFrozen, isInTransfer } from "../keyspace/transfers";
 import { Entry } from "../table/entry";
 import { isCandidate, offerCandidate } from "./pool";
 import { isVolatile, scoreOf } from "./rule";
@@ -68,7 +69,7 @@ function sampleRun(index: u32, count: u32): u32 {
 
 /** Sets `slot` and `bucket` to those of a uniformly random key. Returns the key's index in its bucket. */
 function begin(db: usize): u32 {
-  slot = drawSlot(db);
+  slot = avoidFrozen(db, drawSlot(db));
   const record = Database.slot(db, slot);
   let position: u32 = 0;
   let length: u32 = 0;
@@ -85,9 +86,25 @@ function begin(db: usize): u32 {
  * Always returns 0, so the run starts at the bucket's first key.
  */
 function beginExpiring(db: usize): u32 {
-  slot = drawExpiringSlot(db);
+  slot = avoidFrozen(db, drawExpiringSlot(db));
   if (slot != missed) bucket = randomBelow(TableRecord.buckets(Database.slot(db, slot)));
   return 0;
+}
+
+/**
+ * Replaces a frozen slot with another slot that has eligible keys, if there is one. Drawing again would not be
+ * enough, because frozen slots can contain nearly all keys.
+ */
+function avoidFrozen(db: usize, drawn: u32): u32 {
+  if (!isFrozen(drawn)) return drawn;
+  const from = randomBelow(SLOT_COUNT);
+  for (let offset: u32 = 0; offset < <u32>SLOT_COUNT; offset++) {
+    const other = (from + offset) & (SLOT_COUNT - 1);
+    const record = Database.slot(db, other);
+    if ((isVolatile ? Slot.expiring(record) : TableRecord.count(record)) != 0 && !isFrozen(other))
+      return other;
+  }
+  return drawn;
 }
 
 /**
@@ -105,7 +122,9 @@ function offerChain(first: usize, skip: u32, limit: u32, database: u32): u32 {
     let lanes = (isVolatile ? Bucket.expiring(line) : Bucket.taken(line)) & (-1 << from);
     from = 0;
     for (; lanes != 0 && seen < limit; lanes &= lanes - 1) {
-      offer(Bucket.entry(line, ctz(lanes)), database);
+      const entry = Bucket.entry(line, ctz(lanes));
+      if (isInTransfer(slot, entry)) continue;
+      offer(entry, database);
       seen++;
     }
   }

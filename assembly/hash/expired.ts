@@ -3,20 +3,13 @@
 // Each deleted field is recorded as an event, followed by one event for the key. The host propagates these
 // events as one HDEL. A read or the active cycle only hides an expired field if the node must keep expired
 // data, or if the hash is partly serialised.
-import {
-  EVENT_FIELD_EXPIRED,
-  EVENT_HEXPIRED,
-  EVENT_LAST_FIELD_EXPIRED,
-  EXPIRED_DELETED,
-  STATE_DB,
-  STATE_KEEP_EXPIRED,
-} from "../abi";
+import { EVENT_FIELD_EXPIRED, EVENT_HEXPIRED, EVENT_LAST_FIELD_EXPIRED, STATE_DB } from "../abi";
 import { slotOf } from "../base/crc16";
 import { currentMs, liveFromMs } from "../base/fieldtime";
 import { Listpack } from "../formats/listpack";
 import { NewAddress } from "../heap/heap";
 import { record } from "../keyspace/events";
-import { hasExpired, lookup } from "../keyspace/expiry";
+import { canExpire, hasExpired, lookup } from "../keyspace/expiry";
 import { FieldSchedule } from "../keyspace/fieldschedule";
 import { isBeingSerialised } from "../keyspace/pins";
 import { TimedHash } from "../kinds/timedhash";
@@ -59,7 +52,7 @@ export function countAsExpired(fields: u32): void {
 }
 
 function canDeleteOnRead(entry: usize): bool {
-  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_DELETED && !isBeingSerialised(entry);
+  return canExpire(slotOf(Entry.key(entry), Entry.keyLength(entry)), entry) && !isBeingSerialised(entry);
 }
 
 /** Deletes the field that `findField` has just found. */

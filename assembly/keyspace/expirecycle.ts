@@ -14,6 +14,7 @@ import { shrink } from "../table/growth";
 import { dispose } from "./lazyfree";
 import { removeAt } from "./slottable";
 import { TableRecord } from "../table/record";
+import { isFrozen, isInTransfer } from "./transfers";
 
 /** Budget cost of checking a slot, where visiting one bucket line costs 1. */
 const SLOT_COST: f64 = 0.0625;
@@ -69,7 +70,7 @@ function sweepSlot(db: usize, left: f64): f64 {
     slot += 128;
     return cost;
   }
-  if (Slot.expiring(record) != 0) {
+  if (Slot.expiring(record) != 0 && !isFrozen(slot)) {
     while (bucket < TableRecord.buckets(record)) {
       if (cost >= left) return cost;
       cost += sweepChain(db, bucketAt(record, bucket));
@@ -98,7 +99,7 @@ function sweepChain(db: usize, first: usize): f64 {
       examined += 1;
       cost += 0.25;
       const restMs = Entry.expireAt(entry) - nowMs;
-      if (restMs < 0) {
+      if (restMs < 0 && !isInTransfer(slot, entry)) {
         recordExpired(entry);
         const isLast = Bucket.next(line) == 0;
         dispose(removeAt(db, slot, first, Cell.of(line, index)));

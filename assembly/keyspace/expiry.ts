@@ -19,6 +19,7 @@ import { Loan } from "../heap/loans";
 import { Entry } from "../table/entry";
 import { Events, record } from "./events";
 import { find, removeFound } from "./slottable";
+import { isInTransfer } from "./transfers";
 
 export function hasExpired(entry: usize): bool {
   return Entry.expires(entry) && Entry.expireAt(entry) < load<f64>(STATE_NOW_MS);
@@ -27,7 +28,7 @@ export function hasExpired(entry: usize): bool {
 /**
  * Returns a key's entry, or 0 if the key is missing. The treatment of an expired key depends on
  * STATE_KEEP_EXPIRED:
- * - EXPIRED_DELETED: deletes the key and returns 0.
+ * - EXPIRED_DELETED: deletes the key, unless it is in transfer (transfers.ts), and returns 0.
  * - EXPIRED_HIDDEN (a replica, or paused writes): keeps the key and returns 0.
  * - EXPIRED_ALIVE (a command from the master): returns the entry.
  */
@@ -53,10 +54,15 @@ export function lookupForDelete(slot: u32, key: usize, length: u32): usize {
  * was deleted.
  */
 function removeExpired(slot: u32, entry: usize): bool {
-  if (load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_DELETED) return false;
+  if (!canExpire(slot, entry)) return false;
   recordExpired(entry);
   removeFound(slot);
   return true;
+}
+
+/** Returns true if a read or a background task may delete the key, or its fields, once they have expired. */
+export function canExpire(slot: u32, entry: usize): bool {
+  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_DELETED && !isInTransfer(slot, entry);
 }
 
 /** Like `lookup`, but never deletes an expired key. */

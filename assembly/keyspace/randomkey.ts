@@ -1,14 +1,14 @@
 // RANDOMKEY: picks a uniformly random key without building a list of keys.
 //
 // drawslot.ts picks the slot, and table/draw.ts picks a key in that slot's table.
-import { EXPIRED_DELETED, STATE_KEEP_EXPIRED, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Cell } from "../table/chain";
 import { seedRandom } from "../base/random";
 import { Database } from "./database";
 import { draw, drawnBucket } from "../table/draw";
 import { drawSlot } from "./drawslot";
 import { Entry } from "../table/entry";
-import { hasExpired, recordExpired } from "./expiry";
+import { canExpire, hasExpired, recordExpired } from "./expiry";
 import { shrink } from "../table/growth";
 import { dispose } from "./lazyfree";
 import { removeAt } from "./slottable";
@@ -32,7 +32,7 @@ export function randomKey(seed: f64): bool {
   for (let tries: u32 = 0; Database.keys(db) != 0; tries++) {
     const cell = drawKey(db);
     const entry = Cell.element(cell);
-    const keep = load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_DELETED;
+    const keep = !canExpire(slot, entry);
     if (!hasExpired(entry) || (keep && tries >= TRIES)) {
       store<u32>(STATE_RESULT_PTR, <u32>Entry.key(entry));
       store<u32>(STATE_RESULT_LENGTH, Entry.keyLength(entry));

@@ -1,18 +1,6 @@
-// The list of keys of one MIGRATE command. The list keeps a copy of the key names until the target has
-// replied. The functions here write the RESTORE commands, many per call, and delete the keys that the target
-// has accepted. The TypeScript host sends the commands, which it reads from the `Record` buffer
-// (wire/record.ts).
-//
-//   key list:  | end u32 | next u32 | index u32 | mask u32 | key | key | … | index cell u32 | index cell u32 | …
-//   key:       | length u32 | status u32 (a MIGRATE_ constant) | key bytes | padding to 4 bytes |
-//
-//     end:    address after the last key
-//     next:   address of the next key to write
-//     index:  address of the index cells, or 0 if the list is short enough for a linear search
-//     mask:   number of index cells minus 1
-//
-// The index is a hashtable with linear probing, at most half full. A cell contains the address of a key (the
-// first occurrence if the key is listed twice), or 0 if the cell is free.
+// MIGRATE's work on its key list (keyspace/movinglist.ts). The functions here write the RESTORE commands, many
+// per call, and delete the keys that the target has accepted. The TypeScript host sends the commands, which it
+// reads from the `Record` buffer (wire/record.ts).
 import {
   EVENT_DEL,
   MIGRATE_DELETED,
@@ -32,10 +20,10 @@ import {
 import { Args } from "../wire/args";
 import { Bytes } from "../base/bytes";
 import { slotOf } from "../base/crc16";
-import { hashOf } from "../base/siphash";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookup, lookupRead } from "../keyspace/expiry";
+import { KEYS_HEAD, Key, Moving, findMoving, openMoving } from "../keyspace/movinglist";
 import { tableCapacityFor } from "../heap/distinct";
 import { allocBuffer } from "../heap/buffers";
 import { free } from "../heap/heap";
@@ -43,11 +31,8 @@ import { RDB_DUMP_OPEN } from "./format";
 import { writeSmall } from "./dump";
 import { Out } from "./write";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { removeFound } from "../keyspace/slottable";
+import { find, removeFound } from "../keyspace/slottable";
 
-/** Size in bytes of the list's header, and of each key's header. */
-const KEYS_HEAD: u32 = 16;
-const HEAD: u32 = 8;
 /** Lists of at most this many keys have no index. */
 const MAX_UNINDEXED_KEYS: u32 = 64;
 /**
@@ -61,52 +46,6 @@ const STEP_BYTES: u32 = 32768;
  * TTL and REPLACE.
  */
 const RESTORE_OVERHEAD_BYTES: u32 = RECORD_HEAD * 6 + 48;
-
-abstract class Moving {
-  @inline static end(keys: usize): usize {
-    return load<u32>(keys);
-  }
-  @inline static next(keys: usize): usize {
-    return load<u32>(keys, 4);
-  }
-  @inline static setNext(keys: usize, key: usize): void {
-    store<u32>(keys, <u32>key, 4);
-  }
-  @inline static first(keys: usize): usize {
-    return keys + KEYS_HEAD;
-  }
-  @inline static index(keys: usize): usize {
-    return load<u32>(keys, 8);
-  }
-  @inline static mask(keys: usize): u32 {
-    return load<u32>(keys, 12);
-  }
-  @inline static setIndex(keys: usize, index: usize, mask: u32): void {
-    store<u32>(keys, <u32>index, 8);
-    store<u32>(keys, mask, 12);
-  }
-}
-
-abstract class Key {
-  @inline static length(key: usize): u32 {
-    return load<u32>(key);
-  }
-  @inline static status(key: usize): u32 {
-    return load<u32>(key, 4);
-  }
-  @inline static setStatus(key: usize, status: u32): void {
-    store<u32>(key, status, 4);
-  }
-  @inline static bytes(key: usize): usize {
-    return key + HEAD;
-  }
-  @inline static size(length: u32): u32 {
-    return (HEAD + length + 3) & ~3;
-  }
-  @inline static after(key: usize): usize {
-    return key + Key.size(Key.length(key));
-  }
-}
 
 /**
  * Creates the key list from the request's arguments `from` (inclusive) to `to` (exclusive), skipping keys
@@ -135,55 +74,9 @@ export function collectMoving(from: u32, to: u32): i32 {
     free(keys);
     return 0;
   }
-  store<u32>(keys, <u32>key);
-  rewindMoving(keys);
-  fillIndex(keys, key, cellCount);
+  openMoving(keys, key, cellCount);
   store<u32>(STATE_RESULT_PTR, <u32>keys);
   return count;
-}
-
-function fillIndex(keys: usize, index: usize, cellCount: u32): void {
-  if (cellCount == 0) return Moving.setIndex(keys, 0, 0);
-  memory.fill(index, 0, (<usize>cellCount) << 2);
-  Moving.setIndex(keys, index, cellCount - 1);
-  const end = Moving.end(keys);
-  for (let key = Moving.first(keys); key < end; key = Key.after(key)) {
-    const cell = indexCellOf(keys, Key.bytes(key), Key.length(key));
-    if (load<u32>(cell) == 0) store<u32>(cell, <u32>key);
-  }
-}
-
-/**
- * Returns the index cell that points to the key with this name, or the free cell where it would be inserted.
- */
-function indexCellOf(keys: usize, ptr: usize, length: u32): usize {
-  const index = Moving.index(keys);
-  const mask = Moving.mask(keys);
-  let at = (<u32>hashOf(ptr, length)) & mask;
-  let cell = index + ((<usize>at) << 2);
-  while (load<u32>(cell) != 0 && !isNamed(load<u32>(cell), ptr, length)) {
-    at = (at + 1) & mask;
-    cell = index + ((<usize>at) << 2);
-  }
-  return cell;
-}
-
-function isNamed(key: usize, ptr: usize, length: u32): bool {
-  return Key.length(key) == length && memory.compare(Key.bytes(key), ptr, length) == 0;
-}
-
-/** Returns the first key in the list with this name, or 0 if there is none. */
-function findMoving(keys: usize, ptr: usize, length: u32): usize {
-  if (Moving.index(keys) != 0) return load<u32>(indexCellOf(keys, ptr, length));
-  const end = Moving.end(keys);
-  for (let key = Moving.first(keys); key < end; key = Key.after(key))
-    if (isNamed(key, ptr, length)) return key;
-  return 0;
-}
-
-/** Returns true if the list contains the key. */
-export function isMoving(keys: usize, ptr: usize, length: u32): bool {
-  return findMoving(keys, ptr, length) != 0;
 }
 
 /** Restarts writing at the first key. */
@@ -326,8 +219,9 @@ export function dropMoved(keys: usize, answers: i32): i32 {
     const isTransferred = status == MIGRATE_STORED || (status == MIGRATE_SENT && left-- > 0);
     if (!isTransferred) continue;
     const slot = slotOf(Key.bytes(key), Key.length(key));
-    if (lookup(slot, Key.bytes(key), Key.length(key)) != 0) removeFound(slot);
-    else if (!wasDropped(keys, key)) continue; // the key has expired or was evicted
+    // A key whose TTL has run out meanwhile is deleted like the others. The target expires its own copy.
+    if (find(slot, Key.bytes(key), Key.length(key)) != 0) removeFound(slot);
+    else if (!wasDropped(keys, key)) continue;
     Events.changed(EVENT_DEL, Key.bytes(key), Key.length(key));
     Key.setStatus(key, MIGRATE_DELETED);
     count++;

@@ -76,11 +76,6 @@ export interface SlotMigrations {
   sync(client: Client, words: readonly string[], reply: Reply): void;
   /** All active jobs and the most recently finished ones, oldest first. */
   readonly jobs: readonly SlotMigrationJob[];
-  /**
-   * True while another master may already own, and expire, some of this node's keys. Requests for those keys are
-   * paused or redirected, so only code that visits all slots must check this before it deletes an expired key.
-   */
-  readonly isTransferring: boolean;
 }
 
 export type SlotMigrationPhase =

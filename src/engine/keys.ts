@@ -8,7 +8,6 @@
 // immediately.
 import {
   EXPIRED_ALIVE,
-  EXPIRED_HIDDEN,
   LOOKUP_PEEK,
   LOOKUP_COUNTED,
   LOOKUP_READ,
@@ -197,11 +196,6 @@ export class Keys {
   /** Runs `work` with expired keys treated as existing until they are actually deleted. */
   asStored<T>(work: () => T): T {
     return this.memory.withExpired(EXPIRED_ALIVE, work);
-  }
-
-  /** Runs `work` with expired keys hidden but not deleted, as on a replica. */
-  withoutDeletingExpired<T>(work: () => T): T {
-    return this.memory.withExpired(EXPIRED_HIDDEN, work);
   }
 
   /** Returns true if the database contains the key, even if it has expired. */

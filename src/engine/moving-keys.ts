@@ -1,5 +1,5 @@
 // Tracks the keys of one MIGRATE command. The engine (the WebAssembly module) keeps their state in a block of
-// linear memory (see assembly/rdb/movingkeys.ts). The caller must call `close` to free the block.
+// linear memory (see assembly/keyspace/movinglist.ts). The caller must call `close` to free the block.
 import {
   MIGRATE_DELETED,
   MIGRATE_KEPT,
@@ -128,7 +128,7 @@ export class MovingKeys {
   }
 
   close(): void {
-    this.memory.free(this.block);
+    this.memory.wasm.closeMoving(this.block);
   }
 
   #copies(fate: number): readonly Uint8Array[] {

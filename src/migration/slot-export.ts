@@ -104,8 +104,6 @@ const TIMEOUT_MS = 10_000;
 /** After TAKE, reconnect and ask for the outcome if the target has not replied for this long. */
 const TAKE_TIMEOUT_MS = 1000;
 const RETRY_MS = 100;
-/** Active expiry of all slots waits for a transfer, so a transfer that stays unconfirmed must stop counting. */
-const MAX_TRANSFER_MS = 30_000;
 
 /**
  * Returns an explanation if the error shows that the peer (a redis-server) does not support atomic slot
@@ -173,10 +171,6 @@ export class SlotExport {
    */
   get canStop(): boolean {
     return !this.isOver && !this.#isInDoubt;
-  }
-
-  isTransferring(nowMs: number): boolean {
-    return this.#isInDoubt && nowMs - this.#pausedAtMs < MAX_TRANSFER_MS;
   }
 
   /** True if the target may already own the slots. */

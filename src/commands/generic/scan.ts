@@ -113,12 +113,11 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
   reply.array(2);
   reply.bulk(next.toString());
   found.write(reply);
-  if (!ctx.server.slotMigrations.isTransferring) for (const key of expired) ctx.keys.has(key);
+  for (const key of expired) ctx.keys.has(key);
 }
 
 export function randomkey(ctx: Context, _args: Args, reply: Reply): void {
-  const pick = (): Slice | undefined => ctx.keys.databases.random();
-  const key = ctx.server.slotMigrations.isTransferring ? ctx.keys.withoutDeletingExpired(pick) : pick();
+  const key = ctx.keys.databases.random();
   if (key === undefined) reply.null();
   else reply.bulk(key);
 }

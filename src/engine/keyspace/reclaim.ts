@@ -44,4 +44,9 @@ export class Reclaim {
   evict(ceiling: number, steps: number): boolean {
     return this.memory.wasm.evict(ceiling, steps) !== 0;
   }
+
+  /** After `evict` has failed: true if keys can be evicted once their transfer to another node has ended. */
+  get isEvictionDelayed(): boolean {
+    return this.memory.wasm.isEvictionDelayed() !== 0;
+  }
 }

@@ -29,6 +29,12 @@ export class Slots {
     return [Math.trunc(bytes), this.memory.getF64(abi.STATE_RESULT_NUMBER)];
   }
 
+  /** Replaces the set of slots whose keys neither expire nor are evicted. See assembly/keyspace/transfers.ts. */
+  setFrozen(slots: Iterable<number>): void {
+    this.memory.wasm.unfreezeSlots();
+    for (const slot of slots) this.memory.wasm.freezeSlot(slot);
+  }
+
   /** Visits up to `limit` keys of a slot. */
   keysInSlot(slot: number, limit: number, visit: KeyVisitor): void {
     visitKeyList(this.memory, orThrow(this.memory.wasm.listSlot(slot, Math.min(limit, 0xffffffff))), visit);

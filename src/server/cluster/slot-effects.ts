@@ -42,6 +42,8 @@ interface SlotEffectsParts {
 }
 
 export class SlotEffects {
+  /** Lost slots whose keys are about to be hidden. */
+  readonly #lost = new Set<number>();
   /** Lost slots whose keys stay until nodes.conf can be saved. */
   readonly #postponed = new Set<number>();
 
@@ -55,7 +57,9 @@ export class SlotEffects {
     const { blocking, exportTracker, frame, importStaging, slotDeletions } = this.parts;
     this.parts.slotMigrations.routesChanged();
     const served = servedSlots(state);
-    for (const slot of this.#postponed) if (!isMaster || hasSlot(served, slot)) this.#postponed.delete(slot);
+    for (const slots of [this.#lost, this.#postponed])
+      for (const slot of slots) if (!isMaster || hasSlot(served, slot)) slots.delete(slot);
+    this.#updateFrozen(state);
     if (isMaster && !state.isLoading)
       exportTracker.updateStale(
         [...state.lostSlots.keys(), ...state.slots.unverified.keys()],
@@ -75,10 +79,10 @@ export class SlotEffects {
 
   /** Hides the keys of lost slots, after a later effect has redirected the waiting clients. */
   onSlotsLost(slots: readonly number[], cluster: ClusterView): void {
-    const { exportTracker } = this.parts;
-    exportTracker.pendingLosses++;
+    for (const slot of slots) this.#lost.add(slot);
+    this.#updateFrozen(cluster.state);
     const hide = (): void => {
-      exportTracker.pendingLosses--;
+      for (const slot of slots) this.#lost.delete(slot);
       this.#hide(slots, cluster);
     };
     queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));
@@ -101,7 +105,13 @@ export class SlotEffects {
     // keys, find that the target has failed, and take the empty slots back.
     if (nonEmpty.length === 0 || cluster.syncToDisk()) exportTracker.onSlotsLost(nonEmpty);
     else for (const slot of nonEmpty) this.#postponed.add(slot);
+    this.#updateFrozen(cluster.state);
     cron.wake();
+  }
+
+  /** Leaves expiry and eviction to the other master, in the slots that it owns or may already own. */
+  #updateFrozen({ slots }: Readonly<ClusterState>): void {
+    this.parts.keys.slots.setFrozen([...slots.leaving.keys(), ...this.#lost, ...this.#postponed]);
   }
 
   /** Invalidates the keys in the background, after the waiting clients have been redirected. */

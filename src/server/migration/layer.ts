@@ -35,7 +35,7 @@ export interface MigrationLayer {
 export function createMigration(lower: LowerLayers): MigrationLayer {
   const { config, gates, keys, links, log, memory, role, table } = lower.base;
   const { clients, tls } = lower.connections;
-  const { changes, cron, eviction, expiry, feed, frame, pauses } = lower.writes;
+  const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
   const { admission, dispatcher, scripting } = lower.execution;
   const { controlRecord, databases, keyspace, snapshots } = lower.persistence;
@@ -90,7 +90,6 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   databases.flushingDatabaseZero.on(() => slotMigrations.beforeFlush());
 
   links.connect(eviction, "reclaimers", [slotDeletions, importStaging]);
-  links.connect(expiry, "isTransferringSlots", () => slotMigrations.isTransferring);
   links.connect(blocking, "keysInFlight", migration.inFlight);
   links.connect(admission, "keysInFlight", migration.inFlight);
   links.connect(state, "exports", exportTracker);

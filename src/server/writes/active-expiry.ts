@@ -38,8 +38,6 @@ interface ActiveExpiryParts {
 }
 
 export class ActiveExpiry {
-  /** Upward link. See `SlotMigrations.isTransferring`. */
-  isTransferringSlots!: () => boolean;
   /** Set by DEBUG SET-ACTIVE-EXPIRE. */
   isEnabled = true;
   /** Remaining time of the current cycle. Not positive once the cycle has finished. */
@@ -62,12 +60,7 @@ export class ActiveExpiry {
 
   step(): boolean {
     const { keys, changes, latencyMonitor, pauses, stats } = this.parts;
-    if (
-      this.#budgetUs <= 0 ||
-      !this.isEnabled ||
-      !pauses.allowsLocalDeletions ||
-      this.isTransferringSlots()
-    ) {
+    if (this.#budgetUs <= 0 || !this.isEnabled || !pauses.allowsLocalDeletions) {
       this.#budgetUs = 0;
       return false;
     }

@@ -129,14 +129,16 @@ export class Eviction {
     return bytes <= this.parts.memory.ceiling.dataBytes;
   }
 
-  /** Returns whether memory is within the limit, or undefined if the time ran out first. */
+  /** Returns whether memory is within the limit, or undefined if eviction has to continue later. */
   #evictUntil(endUs: number, requestBytes: number): boolean | undefined {
-    const { ceiling } = this.parts.memory;
+    const { keys, memory } = this.parts;
+    const { ceiling } = memory;
     const minHeadroomBytes = requestBytes - ceiling.fixedReserveBytes * OVERSHOOT_SHARE;
     do {
       const hasMore = this.#evict(this.#excessBytes(requestBytes));
       if (this.#excessBytes(requestBytes) <= 0) return true;
-      if (!hasMore) return false;
+      if (hasMore) continue;
+      return keys.reclaim.isEvictionDelayed && ceiling.headroomBytes >= minHeadroomBytes ? undefined : false;
     } while (monotonicUs() < endUs || ceiling.headroomBytes < minHeadroomBytes);
     return undefined;
   }

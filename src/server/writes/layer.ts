@@ -67,7 +67,6 @@ export function createWrites(lower: LowerLayers): WritesLayer {
   links.declare(changes, "listener");
   links.declare(frame, "pushes", "tracking", "blocking", "scripting", "replicas", "indexes");
   links.declare(pauses, "mayBeReplaced");
-  links.declare(expiry, "isTransferringSlots");
   links.declare(eviction, "reclaimers", "indexes");
   return { changes, frame, cron, feed, pauses, eviction, memoryCeiling, expiry, defrag, idleMemory };
 }

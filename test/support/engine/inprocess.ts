@@ -188,7 +188,6 @@ export class InProcess {
           hasUsedOthers: false,
         },
         keepsExpired: options.keepsExpired ?? false,
-        slotMigrations: { isTransferring: false } as Server["slotMigrations"],
         table: commandTable,
         tracking: { start: () => {}, stop: () => {} },
         databases: {

@@ -21,8 +21,6 @@ export class ExportTracker {
   cluster: Pick<ClusterAccess, "ownershipOf" | "noteImport"> | undefined;
   /** Deletes the keys of exported slots. */
   readonly deletions: SlotDeletions;
-  /** Number of slot losses whose keys are about to be hidden. Expiring those keys is the new owner's job. */
-  pendingLosses = 0;
   /** The target of each leaving slot. */
   readonly #targets = new Map<number, NodeId>();
   readonly #stale = new Set<number>();

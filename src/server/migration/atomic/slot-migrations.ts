@@ -29,7 +29,7 @@ import { parseInteger, parseSlot } from "../../../cluster/requests/request.ts";
 import type { SlotMove } from "../../../cluster/requests/atomic-migration.ts";
 import type { SlotMigrationJob, SlotMigrationPhase, SlotMigrations } from "../../../commands/migration.ts";
 import type { Client } from "../../../commands/context.ts";
-import { after, every, monotonicMs, soon, type Timer } from "../../../io/clock.ts";
+import { after, every, soon, type Timer } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { slotsByTarget } from "../../../migration/control-records.ts";
 import { explainDenial, type ExportPhase, unsupportedPeerMessage } from "../../../migration/slot-export.ts";
@@ -274,11 +274,6 @@ export class NodeSlotMigrations implements SlotMigrations {
     soon(() => {
       for (const source of this.#sources) if (!source.machine.canStop) source.tick();
     });
-  }
-
-  get isTransferring(): boolean {
-    if (this.parts.source.exportTracker.pendingLosses > 0) return true;
-    return [...this.#sources].some(({ machine }) => machine.isTransferring(monotonicMs()));
   }
 
   /** Aborts all imports. Their keys stay on the sources. */

@@ -1,6 +1,6 @@
 // Encodes the RESTORE commands of a MIGRATE in steps, so that a large value does not block other clients.
-// Keys in flight cannot be written, but those that expire or are evicted meanwhile are skipped. The engine
-// encodes many small values per call.
+// Keys in flight cannot be written, but a key that expires or is evicted before it is sent is skipped. The
+// engine encodes many small values per call.
 import type { MigrateRequest } from "../../../commands/migration.ts";
 import type { SteppedDump } from "../../../engine/stepped-dump.ts";
 import type { RequestWriter } from "../../../resp/request-writer.ts";

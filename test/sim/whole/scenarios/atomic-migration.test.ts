@@ -6,7 +6,7 @@ import { repetitions } from "../../../support/repetitions.ts";
 import { beginAtomicMigration } from "../migrations.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
 import { StrictClient } from "./support/strict-client.ts";
-import { DURABLE, bedScenario, type Testbed } from "./support/testbed.ts";
+import { DURABLE, bedScenario, keyIn, type Testbed } from "./support/testbed.ts";
 
 const MASTERS = ["m0", "m1", "m2"];
 
@@ -76,6 +76,44 @@ describe("without faults", () => {
         await Promise.all(Array.from({ length: 100 }, () => bed.must("m0", line)));
       }),
     );
+
+  bedScenario(
+    "only the paused slots postpone the expiry of fields",
+    { replicas: [0, 0], delayMs: 5 },
+    async (bed) => {
+      for (const slot of [0, 100]) {
+        await bed.must("m0", `HSET ${keyIn(slot, 0)} field value`);
+        await bed.must("m0", `HPEXPIRE ${keyIn(slot, 0)} 500 FIELDS 1 field`);
+      }
+      const move = await Export.start(bed, "m0", "m1");
+      expect(await bed.sim.poll(() => move.job.phase === "transferring", 400, 1)).toBe(true);
+      bed.sim.network.route(bed.server("m1").host, bed.server("m0").host).extraDelayMs = 950;
+      await bed.until(() => bed.keyCount("m0", 100) === 0, 5000);
+      expect(move.job.phase).toBe("transferring");
+      expect(bed.keyCount("m0", 0)).toBe(1);
+      await bed.until(() => bed.keyCount("m1", 0) === 0, 1000);
+      expect((await move.result()).phase).toBe("done");
+      for (const name of ["m0", "m1"])
+        expect(parseInfo(String(await bed.must(name, "INFO stats"))).get("expired_subkeys")).toBe("1");
+    },
+  );
+
+  bedScenario(
+    "the source expires keys again after a failed transfer",
+    { replicas: [0, 0, 0] },
+    async (bed) => {
+      await bed.must("m0", `SET ${keyIn(0, 0)} value PX 1000`);
+      bed.sim.network.route(bed.server("m0").host, bed.server("m1").host).extraDelayMs = 100;
+      const move = await Export.start(bed, "m0", "m1");
+      expect(await bed.sim.poll(() => move.job.phase === "transferring", 5000, 1)).toBe(true);
+      bed.kill("m1");
+      await bed.sim.sleep(1000);
+      expect(bed.keyCount("m0", 0)).toBe(1);
+      bed.restart("m1");
+      expect((await move.result()).phase).toBe("failed");
+      await bed.until(() => bed.keyCount("m0", 0) === 0, 1000);
+    },
+  );
 
   bedScenario("two nodes migrate slots to each other concurrently", { replicas: [1, 1, 0] }, (bed) =>
     underLoad(bed, [...SLOTS, 6000, 6001], async () => {

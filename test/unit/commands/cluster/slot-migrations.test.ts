@@ -41,7 +41,6 @@ const imported: SlotMigrationJob = { ...exported, operation: "import", source: B
 const active = { phase: "snapshot", endedAtMs: undefined } as const;
 
 class MockMigrations implements SlotMigrations {
-  readonly isTransferring = false;
   readonly calls: unknown[] = [];
 
   constructor(readonly jobs: readonly SlotMigrationJob[] = []) {}

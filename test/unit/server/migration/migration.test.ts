@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../../support/cleanup.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { parseInfo } from "../../../support/info.ts";
 import { FakeTarget } from "../../../support/migration/fake-target.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
@@ -55,6 +56,44 @@ test("reads of a key in flight and writes to other keys do not wait", async () =
   target.write("+OK\r\n+OK\r\n");
   expect(await nextReply(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
+});
+
+describe("a key in flight", () => {
+  const counter = (peer: Peer, name: string): string | undefined =>
+    parseInfo(peer.ask("INFO", "stats")).get(name);
+
+  for (const [how, targetReply, expiredKeys] of [
+    ["accepts", OK, "1"],
+    ["rejects", "-BUSYKEY Target key name already exists.\r\n", "2"],
+  ] as const)
+    test(`expires on one node only, if the target ${how} it`, async () => {
+      const { node, target, mover, other } = await createFixture();
+      for (const key of ["k", "other"]) other.must("SET", key, 1, "PX", LONG_MS);
+      mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, 10 * LONG_MS);
+      await target.untilReceived(2);
+      node.memory.nowMs += 2 * LONG_MS;
+      expect(node.keys.has(Buffer.from("k"))).toBe(false);
+      node.keys.expiry.expireCycle(100_000);
+      expect(node.keys.databases.size(0)).toBe(1);
+      target.write(OK + targetReply);
+      await nextReply(mover);
+      node.memory.nowMs += 2 * LONG_MS;
+      node.keys.expiry.expireCycle(100_000);
+      expect(other.ask("DBSIZE")).toBe(":0\r\n");
+      expect(counter(other, "expired_keys")).toBe(expiredKeys);
+    });
+
+  test("is not evicted, and causes no OOM error", async () => {
+    const { node, target, mover, other } = await inFlight(["a", "b", "c"]);
+    other.must("SET", "old", 1);
+    const limit = node.memory.usedBytes - 20_000;
+    other.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", limit);
+    expect(other.ask("SET", "new", 1)).toBe(OK);
+    expect(other.ask("EXISTS", "a", "b", "c", "old", "new")).toBe(":3\r\n");
+    target.write(OK.repeat(4));
+    expect(await nextReply(mover)).toBe(OK);
+    expect(counter(other, "evicted_keys")).toBe("2");
+  });
 });
 
 test("a snapshot started while a key is in flight contains the key, even if MIGRATE deletes it first", async () => {
