@@ -90,7 +90,7 @@ for (const [name, product, isInstalled, start] of SERVERS)
 
     test("a node in cluster mode is a cluster node while it is empty, has all slots, or is down", async () => {
       const node = await start(CLUSTER);
-      // Without CLUSTER INFO, only the product tells an empty node from a solo node.
+      // Without CLUSTER INFO, only the product name distinguishes an empty node from a solo node.
       expect(await answersOf(node)).toEqual({
         ...forAll("empty cluster"),
         infoAndNodes: product === "slotmesh" ? "solo" : "empty cluster",

@@ -27,8 +27,8 @@ interface KeyRecord {
   isRequired: boolean;
   /** True until all its events have come from a steady master. A failover can repeat an event. */
   mayRepeat: boolean;
-  /** Each event that has arrived, as `HOST EVENT`. */
-  readonly arrivals: string[];
+  /** Each delivered event, as `HOST EVENT`. */
+  readonly deliveries: string[];
 }
 
 interface Proxy {
@@ -37,8 +37,8 @@ interface Proxy {
   subscriber?: Client;
 }
 
-const countOf = ({ arrivals }: KeyRecord, { host }: Proxy, event: string): number =>
-  arrivals.filter((each) => each === `${host.site.name} ${event}`).length;
+const countOf = ({ deliveries }: KeyRecord, { host }: Proxy, event: string): number =>
+  deliveries.filter((each) => each === `${host.site.name} ${event}`).length;
 
 class EventWorkload implements Workload {
   readonly counts = { "required events": 0, "excused losses": 0, "periods with all shards and proxies": 0 };
@@ -109,7 +109,7 @@ class EventWorkload implements Workload {
 
   #onEvent(hostName: string, event: string, key: string): void {
     const record = this.#records.get(key);
-    if (record !== undefined) record.arrivals.push(`${hostName} ${event}`);
+    if (record !== undefined) record.deliveries.push(`${hostName} ${event}`);
     else if (key.startsWith(PREFIX))
       this.#strayEvents.push(`${hostName} delivered ${event} for the unknown ${key}`);
   }
@@ -129,7 +129,7 @@ class EventWorkload implements Workload {
       periodIndex: this.#period.index,
       isRequired: false,
       mayRepeat: true,
-      arrivals: [],
+      deliveries: [],
     };
     this.#records.set(key, record);
     return record;
@@ -176,10 +176,10 @@ function findMissing(records: readonly KeyRecord[], proxies: readonly Proxy[]): 
   );
 }
 
-function findRepeats({ key, arrivals, mayRepeat }: KeyRecord): string[] {
-  return arrivals
-    .filter((arrival, i) => !mayRepeat && arrivals.indexOf(arrival) < i)
-    .map((arrival) => `an event for ${key} arrived twice: ${arrival}`);
+function findRepeats({ key, deliveries, mayRepeat }: KeyRecord): string[] {
+  return deliveries
+    .filter((delivery, i) => !mayRepeat && deliveries.indexOf(delivery) < i)
+    .map((delivery) => `an event for ${key} arrived twice: ${delivery}`);
 }
 
 export const events: WorkloadKind = {
