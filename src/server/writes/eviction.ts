@@ -67,6 +67,7 @@ export class Eviction {
   exceededMs = 0;
   #maxMemoryBytes = 0;
   #timeLimitUs = 0;
+  #isVolatile = false;
   #overSinceUs: number | undefined;
   /** Memory used by an empty keyspace. Neither eviction nor lazy freeing can get below it. */
   readonly #emptyBytes: number;
@@ -133,12 +134,16 @@ export class Eviction {
   #evictUntil(endUs: number, requestBytes: number): boolean | undefined {
     const { keys, memory } = this.parts;
     const { ceiling } = memory;
-    const minHeadroomBytes = requestBytes - ceiling.fixedReserveBytes * OVERSHOOT_SHARE;
+    const overshootBytes = ceiling.fixedReserveBytes * OVERSHOOT_SHARE;
+    const minHeadroomBytes = requestBytes - overshootBytes;
     do {
       const hasMore = this.#evict(this.#excessBytes(requestBytes));
       if (this.#excessBytes(requestBytes) <= 0) return true;
       if (hasMore) continue;
-      return keys.reclaim.isEvictionDelayed && ceiling.headroomBytes >= minHeadroomBytes ? undefined : false;
+      // A transfer can stall, and under a volatile policy the data written meanwhile may never be evictable.
+      const mayOvershoot = !this.#isVolatile || this.#excessBytes(0) <= overshootBytes;
+      const isDelayed = mayOvershoot && keys.reclaim.isEvictionDelayed;
+      return isDelayed && ceiling.headroomBytes >= minHeadroomBytes ? undefined : false;
     } while (monotonicUs() < endUs || ceiling.headroomBytes < minHeadroomBytes);
     return undefined;
   }
@@ -200,7 +205,8 @@ export class Eviction {
     const policy = config.text("maxmemory-policy");
     const [scope, rule = ""] = policy.split("-");
     const samples = config.number("maxmemory-samples");
-    keys.reclaim.setEviction(RULES[rule] ?? EVICT_NONE, scope === "volatile", samples);
+    this.#isVolatile = scope === "volatile";
+    keys.reclaim.setEviction(RULES[rule] ?? EVICT_NONE, this.#isVolatile, samples);
     memory.setU32(STATE_LFU, rule === "lfu" ? 1 : 0);
     memory.setU32(STATE_LRM, rule === "lrm" ? 1 : 0);
     this.tick();

@@ -94,6 +94,27 @@ describe("a key in flight", () => {
     expect(await nextReply(mover)).toBe(OK);
     expect(counter(other, "evicted_keys")).toBe("2");
   });
+
+  test("under allkeys-lru, lets memory exceed maxmemory by one write at most", async () => {
+    const { node, other } = await inFlight(["k"]);
+    const limit = node.memory.usedBytes - 20_000;
+    other.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", limit);
+    for (let i = 0; i < 64; i++) other.must("SETRANGE", `key:${i}`, 2 ** 20, "x");
+    expect(node.memory.usedBytes - limit).toBeLessThan(3 * 2 ** 20);
+  });
+
+  test("does not lift maxmemory for keys that a volatile policy can never evict", async () => {
+    const { node, target, mover, other } = await createFixture();
+    other.must("SET", "k", 1, "PX", LONG_MS);
+    mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS);
+    await target.untilReceived(2);
+    const limit = node.memory.usedBytes;
+    other.must("CONFIG", "SET", "maxmemory-policy", "volatile-lru", "maxmemory", limit);
+    const replies = Array.from({ length: 64 }, (_, i) => other.ask("SETRANGE", `key:${i}`, 2 ** 20, "x"));
+    expect(replies[1]).toStartWith(":");
+    expect(replies.at(-1)).toStartWith("-OOM");
+    expect(node.memory.usedBytes - limit).toBeLessThan(20 * 2 ** 20);
+  });
 });
 
 test("a snapshot started while a key is in flight contains the key, even if MIGRATE deletes it first", async () => {
