@@ -291,7 +291,8 @@ export class ClusterShards implements ShardSet, Redirects {
   #handleSlots(ranges: readonly SlotOwners[], sender: ProxyShard): void {
     const listed = new Set(ranges.flatMap(({ nodes }) => nodes.map(addressText)));
     const isAlone = [...listed].every((name) => name === sender.name);
-    const isPartial = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0) < SLOT_COUNT;
+    const assignedCount = this.#owners.filter(([master]) => master !== this.#unassigned).length;
+    const isPartial = ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0) < assignedCount;
     const omitsMaster = this.shards.some((shard) => shard !== sender && !listed.has(shard.name));
     const isSuspect = this.isLocated && omitsMaster && (isAlone || isPartial);
     this.#suspectReplyCount = isSuspect ? this.#suspectReplyCount + 1 : 0;

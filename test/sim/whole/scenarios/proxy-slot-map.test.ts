@@ -44,3 +44,24 @@ scenario("a proxy ignores a node that does not know all masters yet", async (sim
   }
   expect([...masterCounts]).toEqual([3]);
 });
+
+scenario("a proxy follows a failover at once although a slot is unassigned", async (sim) => {
+  const directives = { "cluster-require-full-coverage": "no" };
+  const { servers } = await startCluster(sim, { replicas: 1, directives });
+  for (const server of servers) expect(await server.call("CLUSTER", "DELSLOTS", 0)).toBe("OK");
+  const text = `pool:\n  listen: 127.0.0.1:1\n  cluster: [${servers[0]!.host}:${PORT}]\n`;
+  const shards = new ClusterShards(
+    readSettings(text, "proxy.yml")[0]!,
+    new Log(undefined, Date.now),
+    () => {},
+  );
+  sim.cleanups.push(() => shards.stop());
+  await sim.until("the proxy has the slot map", () => shards.isLocated);
+  expect(shards.slots.masterOf(0)).toBeUndefined();
+  const [master, replica] = servers.slice(-2);
+  master!.kill();
+  await sim.until("the replica is promoted", () => replica!.isMaster);
+  await sim.sleep(50);
+  await shards.syncMasters();
+  expect(shards.shards.map(({ name }) => name)).toContain(`${replica!.host}:${PORT}`);
+});
