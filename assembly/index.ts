@@ -77,7 +77,7 @@ export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from
 export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, markMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
 export { closeMoving, isMoving } from "./keyspace/movinglist";
-export { freezeSlot, unfreezeSlots } from "./keyspace/transfers";
+export { freezeSlot, hasTransfers, unfreezeSlots } from "./keyspace/transfers";
 // RDB serialisation
 export { equal as equalBytes } from "./base/bytes";
 export { xxh3 } from "./base/xxh3";

@@ -22,7 +22,8 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
     if (ctx.server.requiresSameSlot && !isReplayed && !isAllowedInCluster(ctx, args.at(1), pattern))
       throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
     if (isFirst && !canReadAllKeys(ctx, args)) throw sortPatternDenied(option);
-    if (ctx.server.requiresSameSlot) isPortable = false;
+    // A replica treats expired data as alive until the master has propagated its deletion.
+    if (ctx.server.requiresSameSlot || ctx.keys.expiry.mayHideExpired) isPortable = false;
   });
   const key = args.at(1);
   const { type, count } = ctx.keys.values.collection(key);
