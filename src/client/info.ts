@@ -19,9 +19,12 @@ export async function readInfo(server: Requester, ...sections: readonly string[]
 export const readClusterInfo = async (server: Requester): Promise<Info> =>
   infoFields(String(await server.ask("CLUSTER", "INFO")));
 
-/** Like `readInfo`, but returns no fields if the server lacks INFO or denies it. */
-export const readOptionalInfo = async (server: Requester, ...sections: readonly string[]): Promise<Info> =>
-  (await readInfo(server, ...sections).catch(ignoreRefused)) ?? new Map();
+/** Like `readInfo`, but omits each section that the server denies, and all if it lacks INFO. */
+export const readOptionalInfo = (server: Requester, ...sections: readonly string[]): Promise<Info> =>
+  readInfo(
+    { ask: async (...request) => (await server.ask(...request).catch(ignoreRefused)) ?? "" },
+    ...sections,
+  );
 
 /** Returns the number of keys of each database that has any. Undefined if INFO lacks the section, as a proxy's does. */
 export async function readKeyCounts(server: Requester): Promise<ReadonlyMap<number, number> | undefined> {
