@@ -37,6 +37,9 @@ export function librariesIn(reply: RawReply): ReadonlyMap<string, string> {
   return new Map(itemsOf(reply).map((each) => [text(each, "library_name"), text(each, "library_code")]));
 }
 
-/** Returns the Unix milliseconds in a reply to TIME, or NaN for any other reply. */
+const numberOf = (reply: RawReply | undefined): number =>
+  Number(reply instanceof Uint8Array ? byteText(reply) : reply);
+
+/** Returns the Unix milliseconds in a reply to TIME, which may contain strings or integers. Otherwise NaN. */
 export const timeMsIn = (reply: RawReply | undefined): number =>
-  Array.isArray(reply) ? Number(textOf(reply[0])) * 1000 + Number(textOf(reply[1])) / 1000 : NaN;
+  Array.isArray(reply) ? numberOf(reply[0]) * 1000 + numberOf(reply[1]) / 1000 : NaN;
