@@ -64,11 +64,9 @@ export class ReplicaExpiries implements KeyListener {
       const key = bytesOf(name);
       const atMs = memory.withExpired(EXPIRED_ALIVE, () => keys.expireAtMs(key));
       if (atMs === undefined || atMs === 0) continue;
-      if (atMs >= memory.nowMs) {
-        this.#changed.set(qualifiedKey, [database, name]);
-        continue;
-      }
-      memory.withExpired(EXPIRED_DELETED, () => keys.has(key));
+      if (atMs < memory.nowMs) memory.withExpired(EXPIRED_DELETED, () => keys.has(key));
+      // An expired key remains while MIGRATE has it in flight.
+      if (keys.isStored(database, key)) this.#changed.set(qualifiedKey, [database, name]);
     }
     this.#sizeAfterCycle = this.#changed.size;
   }

@@ -83,6 +83,25 @@ describe("a key in flight", () => {
       expect(counter(other, "expired_keys")).toBe(expiredKeys);
     });
 
+  test("expires on a writable replica after MIGRATE COPY has ended", async () => {
+    const { node, target, mover, other } = await createFixture();
+    const master = await FakeTarget.start(scope);
+    other.must("CONFIG", "SET", "replica-read-only", "no");
+    other.must("REPLICAOF", "127.0.0.1", master.port);
+    other.must("SET", "k", 1, "PX", LONG_MS);
+    mover.must("MIGRATE", "127.0.0.1", target.port, "k", 0, 10 * LONG_MS, "COPY");
+    await target.untilReceived(2);
+    const keysAfterCycle = (): number => {
+      node.memory.nowMs += 2 * LONG_MS;
+      node.layers.writes.expiry.tick();
+      return node.keys.databases.size(0);
+    };
+    expect(keysAfterCycle()).toBe(1);
+    target.write(OK + OK);
+    expect(await nextReply(mover)).toBe(OK);
+    expect(keysAfterCycle()).toBe(0);
+  });
+
   test("is not evicted, and causes no OOM error", async () => {
     const { node, target, mover, other } = await inFlight(["a", "b", "c"]);
     other.must("SET", "old", 1);
