@@ -69,7 +69,10 @@ function parseArguments(args: readonly string[]): { suite: Suite; groups: Group[
   const { words, options } = splitArguments(args);
   const known = [...SUITES, ...GROUPS.map(({ name }) => name)];
   const unknown = words.find((word) => !known.includes(word));
-  if (unknown !== undefined) fail(`unknown test group '${unknown}'; valid groups: ${known.join(", ")}`);
+  if (unknown !== undefined)
+    fail(
+      `unknown test group '${unknown}'; valid groups: ${known.join(", ")}\nTo run one file: bun test --timeout 240000 ./FILE`,
+    );
   const named = GROUPS.filter(({ name }) => words.includes(name));
   return {
     suite: SUITES.findLast((suite) => words.includes(suite)) ?? (named.length > 0 ? "all" : "fast"),
