@@ -109,6 +109,7 @@ export class ClusterBus {
    */
   readonly #connecting = new Set<LinkId>();
   readonly #waiting: ClusterEvent[] = [];
+  readonly #afterStep: (() => void)[] = [];
   #feeding = false;
   #lastInbound = 0;
   /** Links with batched frames. */
@@ -179,7 +180,14 @@ export class ClusterBus {
     } finally {
       this.#feeding = false;
     }
+    while (this.#afterStep.length > 0) this.#afterStep.shift()!();
     return saveError;
+  }
+
+  /** Runs `work` as soon as the effects in progress have been executed. Returns false if there are none. */
+  afterStep(work: () => void): boolean {
+    if (this.#feeding) this.#afterStep.push(work);
+    return this.#feeding;
   }
 
   /**

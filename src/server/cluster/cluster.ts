@@ -12,7 +12,7 @@ import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/ro
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { ConfigError } from "../../config/kinds.ts";
-import { monotonicMs, steadyMs } from "../../io/clock.ts";
+import { monotonicMs, soon, steadyMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -222,6 +222,10 @@ export class Cluster implements ClusterApi {
     if (error !== undefined) return saveFailedError(error);
     if (request.type === "reset" && !("error" in answer)) this.wasReset.emit();
     return answer;
+  }
+
+  afterStep(work: () => void): void {
+    if (!this.bus.afterStep(work)) soon(work);
   }
 
   /** Opens the journal of nodes.conf in advance, because clients wait during an ownership transfer. */

@@ -7,6 +7,8 @@ export interface ClusterAccess {
   readonly state: Readonly<ClusterState>;
   readonly isMaster: boolean;
   ask(request: ClusterRequest): Answer;
+  /** Runs `work` after the current step, before any client's request. Outside a step, runs it `soon`. */
+  afterStep(work: () => void): void;
   prepareSave(): void;
   ownershipOf(slot: number): SlotOwnership;
   noteImport(slot: number): void;

@@ -396,8 +396,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   recover(): void {
     this.parts.target.importStaging.recover();
     const pendingTransfers = this.parts.source.exportTracker.recover();
-    if (this.#attached === undefined) return;
-    soon(() => {
+    this.#attached?.afterStep(() => {
       const { state } = this.#cluster;
       const unresolved = new Map([...state.slots.leaving, ...pendingTransfers]);
       for (const [target, slots] of slotsByTarget(unresolved)) this.#resolveOwnership(slots, target);

@@ -198,6 +198,35 @@ bedScenario(
 );
 
 bedScenario(
+  "a promoted replica accepts no write for a slot that the target may have taken",
+  { replicas: [1, 0, 0], delayMs: 5 },
+  async (bed) => {
+    await bed.cluster.untilHealthy();
+    const move = await Export.start(bed, "m0", "m1");
+    expect(await bed.sim.poll(() => move.job.phase === "transferring", 5000, 1)).toBe(true);
+    for (const name of ["m0", "r0a", "m2"])
+      bed.sim.network.route(bed.server("m1").host, bed.server(name).host).extraDelayMs = 400;
+    await bed.until(() => bed.claims("m1", 0), 100);
+    bed.kill("m0");
+    // Both requests arrive while the replica is paused, so they run in one event-loop iteration.
+    const client = bed.server("r0a").connect();
+    await client.must("PING");
+    bed.pause("r0a");
+    const replies = [client.call("CLUSTER", "FAILOVER", "TAKEOVER"), client.call("SET", keyIn(0, 0), 1)];
+    await bed.sim.sleep(20);
+    bed.resume("r0a");
+    const resumedAtMs = bed.sim.nowMs;
+    const [takeover, write] = await Promise.all(replies);
+    const waitedMs = bed.sim.nowMs - resumedAtMs;
+    await bed.sim.sleep(3000);
+    expect(takeover).toBe("OK");
+    // The two masters have the same epoch, so either may keep the slot.
+    expect(String(write)).toMatch(bed.keyCount(bed.ownerOf(0)!, 0) === 1 ? /^OK$/ : /MOVED/);
+    expect(waitedMs).toBeGreaterThan(300);
+  },
+);
+
+bedScenario(
   "the target keeps its imported slots after a power failure",
   { replicas: [0, 0, 0], directives: DURABLE },
   async (bed) => {
