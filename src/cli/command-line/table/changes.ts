@@ -1,0 +1,74 @@
+// The subcommands that change a running cluster.
+import { type Command } from "./model.ts";
+import { CONFIRMATION_FLAGS, CONNECTION_FLAGS, RESHARD_EXITS, RESHARD_FLAGS } from "./shared.ts";
+
+export const CHANGE_COMMANDS = {
+  create: {
+    summary: "form a cluster from running, empty nodes, with each shard's nodes in different failure domains",
+    synopsis: "host:port... [--replicas 1]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      replicas: { value: "count", about: "number of replicas per master (default: 1)" },
+      ...CONFIRMATION_FLAGS,
+    },
+    exits: RESHARD_EXITS,
+  },
+  rebalance: {
+    summary: "balance the slots of a running cluster across its masters",
+    synopsis: "[host:port] [--by slots|keys|memory|load] [--weight node=2] [--watch] [--placement]",
+    flags: {
+      ...RESHARD_FLAGS,
+      watch: { about: "keep balancing by load until Ctrl-C; acts only on an imbalance that lasts" },
+      placement: { about: "spread masters and replicas over the failure domains, instead of moving slots" },
+    },
+    exits: RESHARD_EXITS,
+  },
+  "add-node": {
+    summary: "add a running, empty node to a cluster, as a master with a share of the slots or as a replica",
+    synopsis: "new-host:port [host:port] [--replica-of <node>|fewest]",
+    flags: {
+      ...RESHARD_FLAGS,
+      "replica-of": {
+        value: "node",
+        about: 'add the node as a replica of this master; "fewest" picks the master with the fewest replicas',
+      },
+    },
+    exits: RESHARD_EXITS,
+  },
+  drain: {
+    summary:
+      "move the slots and replicas of a node or of a whole host elsewhere, then remove it from the cluster",
+    synopsis: "port|host:port|node-id|host [host:port]",
+    flags: RESHARD_FLAGS,
+    exits: RESHARD_EXITS,
+  },
+  failover: {
+    summary: "promote a replica of a running cluster to master, without losing writes",
+    synopsis: "port|host:port|node-id [host:port]",
+    flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
+    exits: { ...RESHARD_EXITS, 0: "success" },
+  },
+  acl: {
+    summary: "apply an ACL file to every node of a running cluster",
+    synopsis: "apply users.acl [host:port] [--dry-run] [--yes]",
+    words: {
+      apply:
+        "create, change and delete users to match the file; the default user changes only if the file has it",
+    },
+    flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
+    exits: {
+      ...RESHARD_EXITS,
+      1: "the file was rejected, the plan was not confirmed, or a node could not be reached, changed or saved",
+    },
+  },
+  config: {
+    summary: "change a setting on every node of a running cluster, and persist it",
+    synopsis: "set name value [host:port] [--dry-run] [--yes]",
+    words: { set: "run CONFIG SET and CONFIG REWRITE on every node" },
+    flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
+    exits: {
+      ...RESHARD_EXITS,
+      1: "the value was rejected, the plan was not confirmed, or a node could not be reached, changed or saved",
+    },
+  },
+} as const satisfies Record<string, Command>;
