@@ -8,7 +8,7 @@ import { sourcesBelow } from "../support/sources.ts";
 
 /** Folders that must not use clocks, randomness, sockets or the disk. */
 const PURE =
-  /^src\/(resp|rdb|log|cluster|replication|migration|acl|scripting|search|commands|sentinel|proxy\/routing)\//;
+  /^src\/(resp|rdb|log|cluster|replication|migration|acl|scripting|catalog|search|commands|sentinel|proxy\/routing)\//;
 const IMPURE_API =
   /\b(Date\.now|new Date|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
 

@@ -6,7 +6,8 @@ import {
   UnsupportedSearchError,
 } from "../../rdb/indexes/stored-index.ts";
 import type { RdbCodec } from "../../rdb/sink.ts";
-import { Catalog, supersedes } from "../../search/catalog.ts";
+import { supersedes } from "../../catalog/catalog.ts";
+import { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { changesOfRediSearch, fromStored } from "../../search/stored.ts";
 

@@ -3,7 +3,8 @@
 // version that is newer than all: a definition, or else a tombstone.
 import { nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
-import { Catalog, type CatalogEntry, supersedes, type Version } from "../../search/catalog.ts";
+import { supersedes, type Version } from "../../catalog/catalog.ts";
+import { Catalog, type CatalogEntry } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { Node } from "../../server/node.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";

@@ -1,8 +1,11 @@
-// The messages between a coordinator and the masters. A request is `REPLCONF SEARCH` followed by words, because the
-// nodes' user of every cluster may run REPLCONF. A response is an array of words. All texts are byte strings.
+// The messages between a coordinator and the masters. A request is `REPLCONF SEARCH` followed by words. A response
+// is an array of words. All texts are byte strings.
+import type { CatalogResponse, Comparison, Failure } from "../../catalog/messages.ts";
 import type { NodeId, SlotBitmap } from "../../cluster/bus/message.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import type { CatalogEntry, Version } from "../catalog.ts";
+import type { Version } from "../../catalog/catalog.ts";
+import type { CatalogEntry } from "../catalog.ts";
+import type { IndexDefinition } from "../definition/model.ts";
 import { decodeEntry, encodeEntry } from "../stored.ts";
 import { MALFORMED, WordReader } from "./words.ts";
 
@@ -36,8 +39,7 @@ export type Request =
    * definition does not replace another.
    */
   | { readonly type: "write" | "create"; readonly entries: readonly CatalogEntry[] }
-  /** Returns all entries, unless the definitions have this digest. */
-  | { readonly type: "compare"; readonly digest: string };
+  | Comparison;
 
 export interface Envelope {
   readonly from: NodeId;
@@ -56,18 +58,8 @@ export interface AnswerResponse {
   readonly result: readonly string[];
 }
 
-export type Response =
-  | AnswerResponse
-  /** To a query: the master has another version of the definition, or none. */
-  | { readonly type: "entries"; readonly entries: readonly CatalogEntry[] }
-  | { readonly type: "equal" }
-  /**
-   * `unavailable` and `unreachable`: a later attempt may succeed. `refused`: the node does not support search, or denies
-   * access to this node. Their text is a predicate whose subject is the node. `failed`: the text is the client's error.
-   */
-  | { readonly type: "unavailable" | "unreachable" | "refused" | "failed"; readonly text: string };
-
-export const unavailable = (text: string): Response => ({ type: "unavailable", text });
+/** A query gets `entries` if the master has another version of the definition, or none. */
+export type Response = AnswerResponse | CatalogResponse<IndexDefinition> | Failure;
 
 export const entriesOf = (response: Response): readonly CatalogEntry[] =>
   response.type === "entries" ? response.entries : [];

@@ -10,7 +10,7 @@ import { lowerAscii } from "../../resp/ascii.ts";
 import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Catalog } from "../../search/catalog.ts";
-import { tombstoneOf } from "../../search/cluster/reconciliation.ts";
+import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import { writeInfo } from "../../search/definition/info.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";

@@ -3,7 +3,6 @@ import { READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { Selector } from "../../../acl/selector.ts";
 import type { User } from "../../../acl/users.ts";
 import type { CommandTable } from "../../../commands/table.ts";
-import type { Config } from "../../../config/config.ts";
 import { isRead, type Request } from "../../../search/cluster/messages.ts";
 
 /** False for a command that `rename-command` has renamed or removed. */
@@ -31,7 +30,3 @@ export const mayWrite = (table: CommandTable, user: User): boolean =>
 /** True for a request that changes definitions or documents, or checks that it could. */
 export const needsWriteAccess = (request: Request): boolean =>
   request.type === "query" ? !isRead(request) : request.type !== "read" && request.type !== "compare";
-
-/** True if only authenticated nodes can join the bus. Otherwise any machine could join to receive `requirepass`. */
-export const mayRevealRequirepass = (config: Config): boolean =>
-  config.text("cluster-bus-secret") !== "" || config.flag("tls-cluster");

@@ -8,7 +8,7 @@ import { nameText } from "../../../rdb/indexes/stored-index.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
 import type { Reply } from "../../../resp/reply.ts";
-import { isSameVersion } from "../../../search/catalog.ts";
+import { isSameVersion } from "../../../catalog/catalog.ts";
 import { activeMasters, coveredSlots } from "../../../search/cluster/shard-slots.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { UNKNOWN_INDEX } from "../../../search/results/errors.ts";
@@ -22,7 +22,7 @@ import type { NodeSearch } from "../search.ts";
 import type { Coordinator } from "./coordinator.ts";
 import type { PeerRequests } from "./peer-requests.ts";
 import { type OnEnd, Operation } from "./operation.ts";
-import { RETRY_WINDOW_MS } from "./retries.ts";
+import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
 import { IN_USE } from "./shard.ts";
 import type { SharedCatalog } from "./shared-catalog.ts";
 

@@ -5,10 +5,11 @@ import type { ClusterState } from "../../../cluster/state.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { type Catalog, type CatalogEntry, isSameVersion, supersedes } from "../../../search/catalog.ts";
+import { isSameVersion, supersedes } from "../../../catalog/catalog.ts";
+import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
 import type { Answer } from "../../../search/cluster/coverage.ts";
 import type { Question } from "../../../search/cluster/messages.ts";
-import { tombstoneOf } from "../../../search/cluster/reconciliation.ts";
+import { tombstoneOf } from "../../../catalog/reconciliation.ts";
 import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
@@ -23,9 +24,9 @@ import type { SearchAccess } from "../access.ts";
 import type { Indexes } from "../indexes.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
-import type { Peers } from "./peers.ts";
+import type { SearchPeers } from "./peers.ts";
 import { askArbiter, askQuorum } from "./quorum.ts";
-import { RETRY_WINDOW_MS } from "./retries.ts";
+import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
 import { SUPERUSER } from "./shard.ts";
 
 /** Added to a shard's time limit, so that its own error arrives first. */
@@ -37,7 +38,7 @@ interface CoordinatorParts {
   readonly access: SearchAccess;
   readonly catalog: Catalog;
   readonly indexes: Indexes;
-  readonly peers: Peers;
+  readonly peers: SearchPeers;
   readonly state: Readonly<ClusterState>;
   readonly users: Users;
 }

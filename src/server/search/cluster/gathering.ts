@@ -4,7 +4,8 @@ import { type ClusterNode, isMaster } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { type CatalogEntry, supersedes } from "../../../search/catalog.ts";
+import { supersedes } from "../../../catalog/catalog.ts";
+import type { CatalogEntry } from "../../../search/catalog.ts";
 import { type Answer, Coverage, type Outcome } from "../../../search/cluster/coverage.ts";
 import {
   type AnswerResponse,
@@ -12,10 +13,11 @@ import {
   type Question,
   type Response,
 } from "../../../search/cluster/messages.ts";
-import { newestOf } from "../../../search/cluster/reconciliation.ts";
+import { newestOf } from "../../../catalog/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import { type Codec, WordReader } from "../../../search/cluster/words.ts";
-import { labelOf, type Peers, throwIfFinal } from "./peers.ts";
+import { type SearchPeers, throwIfFinal } from "./peers.ts";
+import { labelOf } from "../../catalogs/peers.ts";
 import type { Operation } from "./operation.ts";
 
 export interface Inquiry<Value> {
@@ -30,7 +32,7 @@ export interface Inquiry<Value> {
 }
 
 interface GatheringParts {
-  readonly peers: Peers;
+  readonly peers: SearchPeers;
   readonly state: Readonly<ClusterState>;
 }
 

@@ -5,17 +5,18 @@ import type { WritesLayer } from "../../writes/layer.ts";
 import type { PubSubLayer } from "../../pubsub/layer.ts";
 import type { ExecutionLayer } from "../../execution/layer.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
+import { Peers } from "../../catalogs/peers.ts";
 import type { SearchAccess } from "../access.ts";
 import type { ClusterSearch } from "../cluster-link.ts";
 import type { DocumentDeletions } from "../deletions.ts";
 import type { Indexes } from "../indexes.ts";
 import type { IndexMaintenance } from "../maintenance.ts";
 import type { NodeSearch } from "../search.ts";
-import { AntiEntropy } from "./anti-entropy.ts";
 import { ClusterCommands } from "./commands.ts";
 import { Coordinator } from "./coordinator.ts";
+import { DefinitionSync } from "./definition-sync.ts";
 import { PeerRequests } from "./peer-requests.ts";
-import { Peers } from "./peers.ts";
+import { isDeletion, SEARCH_PROTOCOL, type SearchPeers } from "./peers.ts";
 import { LocalShard } from "./shard.ts";
 import { SharedCatalog } from "./shared-catalog.ts";
 
@@ -58,8 +59,15 @@ export function createClusterSearch(
   const shared = new SharedCatalog({ catalog, cluster, conditions, frame, gates, pauses, scripting });
   const shard = new LocalShard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
   const endpoint = new PeerRequests({ blockedClients, clients, cluster, shard, table });
-  const peers = new Peers({ config, shard, state, tls });
-  const antiEntropy = new AntiEntropy({ cluster, log, peers, shared });
+  const peers: SearchPeers = new Peers({
+    config,
+    handle: (request, onResponse) => shard.handle(request, onResponse),
+    isSlow: isDeletion,
+    protocol: SEARCH_PROTOCOL,
+    state,
+    tls,
+  });
+  const sync = new DefinitionSync({ cluster, log, peers, shared });
   const coordinator = new Coordinator({ access, catalog, indexes, peers, state, users });
   const commands = new ClusterCommands({
     blockedClients,
@@ -75,8 +83,8 @@ export function createClusterSearch(
   return {
     commands,
     tick: () => {
-      peers.sweep(!antiEntropy.isActive);
-      antiEntropy.tick();
+      peers.sweep(!sync.isActive);
+      sync.tick();
     },
     stop: () => {
       commands.stop();

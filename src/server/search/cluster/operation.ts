@@ -1,7 +1,7 @@
 // One search command while other nodes work on it. It proceeds in steps, each of which follows some responses.
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
-import { Retries } from "./retries.ts";
+import { Retries } from "../../catalogs/retries.ts";
 
 /** Receives the reply, or the error that takes its place. */
 export type OnEnd = (result: ((reply: Reply) => void) | ReplyError) => void;

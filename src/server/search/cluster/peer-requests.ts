@@ -2,12 +2,12 @@
 import type { CommandTable } from "../../../commands/table.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
+import { unavailable } from "../../../catalog/messages.ts";
 import {
   type Envelope,
   parseEnvelope,
   type Response,
   responseWords,
-  unavailable,
 } from "../../../search/cluster/messages.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { ClientConnection } from "../../connections/client.ts";
@@ -15,7 +15,7 @@ import type { Clients } from "../../connections/clients.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { deferReply } from "../deferred-reply.ts";
 import { mayRead, mayWrite, needsWriteAccess } from "./access.ts";
-import { denied } from "./peer-connection.ts";
+import { denied } from "./peers.ts";
 import type { LocalShard } from "./shard.ts";
 
 /** Below the largest reply that a coordinator reads. */

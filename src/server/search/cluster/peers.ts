@@ -1,114 +1,40 @@
-// Sends requests to the masters of the cluster: over one pooled connection for each, or directly to this node.
-import type { NodeId } from "../../../cluster/bus/message.ts";
-import { type ClusterNode, hasFailed } from "../../../cluster/node.ts";
-import type { ClusterState } from "../../../cluster/state.ts";
-import { monotonicMs, soon } from "../../../io/clock.ts";
+// The connections that carry the messages of search.
+import type { Failure } from "../../../catalog/messages.ts";
+import type { ClusterNode } from "../../../cluster/node.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { type Request, type Response, unavailable } from "../../../search/cluster/messages.ts";
-import { isActiveMaster } from "../../../search/cluster/shard-slots.ts";
-import type { PeerLinkParts } from "../../migration/peer-link.ts";
-import { addressOf, PeerConnection, UNSUPPORTED } from "./peer-connection.ts";
-import type { OnResponse, LocalShard } from "./shard.ts";
+import {
+  parseResponse,
+  type Request,
+  requestWords,
+  type Response,
+} from "../../../search/cluster/messages.ts";
+import type { Protocol } from "../../catalogs/peer-connection.ts";
+import { labelOf, type Peers } from "../../catalogs/peers.ts";
 
-const FAILED = unavailable("has failed");
-const REPLACED = unavailable("is no longer a master at this address");
+export type SearchPeers = Peers<Request, Response>;
 
-interface PeersParts extends PeerLinkParts {
-  readonly shard: LocalShard;
-  readonly state: Readonly<ClusterState>;
-}
+export const denied = (reason: string): Failure => ({
+  type: "refused",
+  text: `denies access to this node (${reason}): set masterauth, and masteruser if needed, for a user with the rules ~* +replconf +psync +cluster`,
+});
+
+export const SEARCH_PROTOCOL: Protocol<Request, Response> = {
+  wordsOf: (envelope) => ["SEARCH", ...requestWords(envelope)],
+  parse: parseResponse,
+  unsupported: {
+    type: "refused",
+    text: "does not support search across a cluster: every master must be a slotmesh node of a release that has it",
+  },
+  denied,
+};
+
+/** A deletion blocks its connection until it has ended, which would delay every search. */
+export const isDeletion = (request: Request): boolean =>
+  request.type === "query" && request.operation === "delete";
 
 /** Throws the client's error if a response ends its request. The refusal of a master without slots does not. */
 export function throwIfFinal(master: ClusterNode, response: Response): void {
   if (response.type === "failed") throw new ReplyError(response.text);
   if (response.type === "refused" && master.slotCount > 0)
     throw new ReplyError(`ERR ${labelOf(master)} ${response.text}`);
-}
-
-export const labelOf = (node: ClusterNode): string => `node ${node.id.slice(0, 8)} at ${addressOf(node)}`;
-
-export class Peers {
-  readonly #pooled = new Map<NodeId, PeerConnection>();
-  /** Includes the connections that serve a single request. */
-  readonly #all = new Set<PeerConnection>();
-  #isStopped = false;
-
-  constructor(private readonly parts: PeersParts) {}
-
-  isConnected(id: NodeId): boolean {
-    return this.#pooled.get(id)?.isUsable === true;
-  }
-
-  /** Calls `onResponse` once, unless the node stops, and not before this method returns. */
-  ask(peer: ClusterNode, request: Request, timeoutMs: number, onResponse: OnResponse): void {
-    if (this.#isStopped) return;
-    const { shard, state } = this.parts;
-    // This node does its part once the requests to the other nodes have left.
-    if (peer === state.myself) return this.#soon(() => shard.handle(request, onResponse));
-    if (hasFailed(peer)) return this.#soon(() => onResponse(FAILED));
-    if (peer.dialect === "redis" || peer.dialect === "valkey")
-      return this.#soon(() => onResponse(UNSUPPORTED));
-    // A deletion blocks its connection until it has ended, which would delay every search.
-    if (request.type === "query" && request.operation === "delete") {
-      const connection = this.#open(peer);
-      return connection.ask(request, timeoutMs, (response) => {
-        this.#close(connection, response);
-        onResponse(response);
-      });
-    }
-    if (this.#pooled.get(peer.id)?.peer !== peer || !this.isConnected(peer.id))
-      this.#pooled.set(peer.id, this.#open(peer));
-    this.#pooled.get(peer.id)!.ask(request, timeoutMs, onResponse);
-  }
-
-  /** Asks several masters. `done` receives all responses and the times of their receipt, in the same order. */
-  askAll(
-    masters: readonly ClusterNode[],
-    requestFor: (index: number) => Request,
-    timeoutMs: number,
-    done: (responses: readonly Response[], receivedAtMs: readonly number[]) => void,
-  ): void {
-    const responses: Response[] = [];
-    const receivedAtMs: number[] = [];
-    let left = masters.length;
-    if (left === 0) return this.#soon(() => done([], []));
-    for (const [index, master] of masters.entries())
-      this.ask(master, requestFor(index), timeoutMs, (response) => {
-        responses[index] = response;
-        receivedAtMs[index] = monotonicMs();
-        if (--left === 0) done(responses, receivedAtMs);
-      });
-  }
-
-  /** Closes the connections to former masters, so that no request waits for them, and idle ones if `closesIdle`. */
-  sweep(closesIdle: boolean): void {
-    const { nodes } = this.parts.state;
-    for (const connection of this.#all) {
-      const { peer, isIdle, isUsable } = connection;
-      const isCurrent = nodes.get(peer.id) === peer && isActiveMaster(peer) && isUsable;
-      if (hasFailed(peer)) this.#close(connection, FAILED);
-      else if (!isCurrent || (closesIdle && isIdle)) this.#close(connection, REPLACED);
-    }
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    for (const connection of this.#all) connection.abandon();
-  }
-
-  #soon(run: () => void): void {
-    soon(() => void (this.#isStopped || run()));
-  }
-
-  #open(peer: ClusterNode): PeerConnection {
-    const connection = new PeerConnection(this.parts, this.parts.state, peer);
-    this.#all.add(connection);
-    return connection;
-  }
-
-  #close(connection: PeerConnection, response: Response): void {
-    this.#all.delete(connection);
-    if (this.#pooled.get(connection.peer.id) === connection) this.#pooled.delete(connection.peer.id);
-    connection.close(response);
-  }
 }

@@ -5,16 +5,17 @@ import type { ClusterState } from "../../../cluster/state.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { CatalogEntry } from "../../../search/catalog.ts";
 import { entriesOf, type Request, type Response } from "../../../search/cluster/messages.ts";
-import { newestOf } from "../../../search/cluster/reconciliation.ts";
+import { newestOf } from "../../../catalog/reconciliation.ts";
 import { activeMasters, countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import type { Operation } from "./operation.ts";
-import { labelOf, type Peers, throwIfFinal } from "./peers.ts";
+import { type SearchPeers, throwIfFinal } from "./peers.ts";
+import { labelOf } from "../../catalogs/peers.ts";
 
 /** A master that takes longer counts as unreachable, and receives the change later. */
 const TIMEOUT_MS = 3000;
 
 interface QuorumParts {
-  readonly peers: Peers;
+  readonly peers: SearchPeers;
   readonly state: Readonly<ClusterState>;
 }
 

@@ -7,14 +7,9 @@ import type { Keys } from "../../../engine/keys.ts";
 import type { Visibility } from "../../../engine/search/model.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { isSameVersion } from "../../../search/catalog.ts";
-import {
-  isRead,
-  type QueryRequest,
-  type Request,
-  type Response,
-  unavailable,
-} from "../../../search/cluster/messages.ts";
+import { isSameVersion } from "../../../catalog/catalog.ts";
+import { unavailable } from "../../../catalog/messages.ts";
+import { isRead, type QueryRequest, type Request, type Response } from "../../../search/cluster/messages.ts";
 import {
   type CoveredSlots,
   coveredSlots,

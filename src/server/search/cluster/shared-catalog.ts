@@ -1,18 +1,9 @@
 // This node's catalog as a part of the cluster's definitions: what peers read from it and write to it.
 import { digest } from "../../../io/hash.ts";
 import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
-import {
-  type QueryRequest,
-  type Request,
-  type Response,
-  unavailable,
-} from "../../../search/cluster/messages.ts";
-import {
-  adoptEntries,
-  pruneTombstones,
-  summaryOf,
-  tombstoneOf,
-} from "../../../search/cluster/reconciliation.ts";
+import { unavailable } from "../../../catalog/messages.ts";
+import type { QueryRequest, Request, Response } from "../../../search/cluster/messages.ts";
+import { adoptEntries, pruneTombstones, summaryOf, tombstoneOf } from "../../../catalog/reconciliation.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import { type Gates, NEEDS_DISK, NEEDS_WRITABLE, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
 import type { Cluster } from "../../cluster/cluster.ts";

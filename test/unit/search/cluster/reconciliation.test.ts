@@ -6,7 +6,7 @@ import {
   MAX_TOMBSTONES,
   pruneTombstones,
   tombstoneOf,
-} from "../../../../src/search/cluster/reconciliation.ts";
+} from "../../../../src/catalog/reconciliation.ts";
 import { parseDefinition } from "../../../../src/search/definition/parse.ts";
 
 const entryOf = (name: string, counter: number): CatalogEntry => ({

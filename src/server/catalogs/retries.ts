@@ -1,6 +1,6 @@
 // Timeouts and retries for requests to other nodes. Both exclude the time during which this process is stalled,
 // because it can then neither send a request nor read a response.
-import { after, soon, type Timer } from "../../../io/clock.ts";
+import { after, soon, type Timer } from "../../io/clock.ts";
 
 /** A request retries for at least this long before it fails with TRYAGAIN. */
 export const RETRY_WINDOW_MS = 5000;

@@ -1,0 +1,90 @@
+// Named, versioned entries that all nodes of a cluster share. One catalog has the index definitions, and another has
+// the users and settings.
+
+/** Identifies one change. Of two entries with one name, the one with the greater version wins in a cluster. */
+export interface Version {
+  /** Unix time in milliseconds, raised if necessary to exceed the version that the entry replaces. */
+  readonly counter: number;
+  /** Random text that breaks ties. */
+  readonly origin: string;
+}
+
+export interface Entry<Definition = unknown> {
+  readonly name: string;
+  readonly version: Version;
+  /** Undefined for a tombstone, which records that this version and all earlier ones were dropped. */
+  readonly definition: Definition | undefined;
+}
+
+/**
+ * `local`: a command or a peer changed the entry on this node, so the change must be logged. `replayed`: the change
+ * comes from a file or from the master's stream, or follows from a command that is itself logged.
+ */
+export type ChangeSource = "local" | "replayed";
+
+/** `entry` is undefined if the catalog has forgotten the name. */
+type Listener<Definition> = (
+  name: string,
+  entry: Entry<Definition> | undefined,
+  source: ChangeSource,
+) => void;
+
+export const isSameVersion = (a: Version, b: Version): boolean =>
+  a.counter === b.counter && a.origin === b.origin;
+
+/** Returns true if `entry` replaces `known`. A tombstone replaces the definition of its own version. */
+export function supersedes(entry: Entry, known: Entry | undefined): boolean {
+  if (known === undefined) return true;
+  const [a, b] = [entry.version, known.version];
+  if (isSameVersion(a, b)) return entry.definition === undefined && known.definition !== undefined;
+  return a.counter === b.counter ? a.origin > b.origin : a.counter > b.counter;
+}
+
+export class VersionedCatalog<Definition> {
+  readonly #entries = new Map<string, Entry<Definition>>();
+  readonly #listeners: Listener<Definition>[] = [];
+
+  onChange(listener: Listener<Definition>): void {
+    this.#listeners.push(listener);
+  }
+
+  get(name: string): Entry<Definition> | undefined {
+    return this.#entries.get(name);
+  }
+
+  /** Includes the tombstones. The entry that changed last comes last. */
+  entries(): Entry<Definition>[] {
+    return [...this.#entries.values()];
+  }
+
+  definitions(): Definition[] {
+    return this.entries().flatMap(({ definition }) => (definition === undefined ? [] : [definition]));
+  }
+
+  /** Returns the version for a new definition of `name`. */
+  nextVersion(name: string, nowMs: number, origin: string): Version {
+    return { counter: Math.max(nowMs, (this.get(name)?.version.counter ?? 0) + 1), origin };
+  }
+
+  /** Stores an entry, whatever its version. */
+  put(entry: Entry<Definition>, source: ChangeSource): void {
+    const known = this.get(entry.name);
+    if (!supersedes(entry, known) && !supersedes(known!, entry)) return;
+    this.#entries.delete(entry.name);
+    this.#entries.set(entry.name, entry);
+    for (const listener of this.#listeners) listener(entry.name, entry, source);
+  }
+
+  /** Removes an entry without a tombstone. */
+  forget(name: string, source: ChangeSource): void {
+    if (!this.#entries.delete(name)) return;
+    for (const listener of this.#listeners) listener(name, undefined, source);
+  }
+
+  /** Makes the catalog contain exactly `entries`. */
+  replace(entries: readonly Entry<Definition>[], source: ChangeSource): void {
+    const kept = new Set(entries.map(({ name }) => name));
+    for (const { name } of this.entries()) if (!kept.has(name)) this.forget(name, source);
+    for (const entry of entries) this.put(entry, source);
+  }
+}
