@@ -126,7 +126,7 @@ export class Users {
   }
 
   /** Deletes all users except the default user and those in `kept`. */
-  retain(kept: ReadonlyMap<string, unknown>): void {
+  retain(kept: { has(name: string): boolean }): void {
     this.delete([...this.#byName.keys()].filter((name) => !kept.has(name)));
   }
 

@@ -49,6 +49,8 @@ export interface ClusterNode {
   clientAttributes: ClientAttributes | undefined;
   /** The shard ID that the node announced or inherited. Read it with `ClusterState.shardIdOf`. */
   shardId: string | undefined;
+  /** See `Attributes`. */
+  settingsVersion: string | undefined;
   /** According to the node's last heartbeat. */
   dialect: BusDialect;
   /** Replica: the id of its master, which may not be a known node yet. */
@@ -175,6 +177,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     hostname: "",
     clientAttributes: undefined,
     shardId: undefined,
+    settingsVersion: undefined,
     dialect: "redis7.0",
     configEpoch: 0,
     slots: NO_SLOTS,

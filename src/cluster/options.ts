@@ -28,6 +28,8 @@ export interface ClusterOptions {
   readonly announceBusPort: number;
   readonly hostname: string;
   readonly clientAttributes: ClientAttributes | undefined;
+  /** See `Attributes`. */
+  readonly settingsVersion?: string | undefined;
   readonly preferredEndpoint: PreferredEndpoint;
   readonly nodeTimeoutMs: number;
   readonly manualFailoverTimeoutMs: number;

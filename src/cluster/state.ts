@@ -478,6 +478,7 @@ export class ClusterState extends PersistedState {
     myself.busPort = options.announceBusPort || options.busPort;
     myself.hostname = options.hostname;
     myself.clientAttributes = options.clientAttributes;
+    myself.settingsVersion = options.settingsVersion;
     if (options.noFailover) addFlags(myself, FLAG_NOFAILOVER);
     else dropFlags(myself, FLAG_NOFAILOVER);
   }

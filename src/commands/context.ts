@@ -227,6 +227,8 @@ export interface Server {
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
   readonly search: Search;
+  /** REPLCONF SETTINGS. Undefined when cluster mode is off. */
+  readonly serveSettings: ((client: Client, words: readonly string[], reply: Reply) => void) | undefined;
   readonly table: CommandTable;
   /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;

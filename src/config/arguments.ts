@@ -1,6 +1,6 @@
 // Converts command-line arguments to configuration lines: `--port 8001` means `port "8001"`.
 import { ENGINE_BUILDS, type EngineBuild } from "../engine/binary.ts";
-import { FatalConfigError, readLines, type Line } from "./lines.ts";
+import { COMMAND_LINE, FatalConfigError, readLines, type Line } from "./lines.ts";
 import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
 
 export interface Arguments {
@@ -51,7 +51,7 @@ export function readArguments(args: readonly string[]): Arguments {
       wantsValue = false;
     }
   }
-  const all = readLines(options.join("\n").split("\n"), () => ({ where: "the command line" }));
+  const all = readLines(options.join("\n").split("\n"), () => ({ where: COMMAND_LINE }));
   const engine = all.filter(isEngine).map(buildOf).at(-1);
   const lines = all.filter((line) => !isEngine(line) && line.text !== "sentinel");
   return { file, stdin, lines, isSentinel: args.includes("--sentinel"), engine };

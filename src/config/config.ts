@@ -1,5 +1,7 @@
 // The current value of every directive of a node. Code on the hot path watches a directive and caches its
 // value. Names and values are byte strings (resp/byte-text.ts), because a password need not be UTF-8.
+import type { AclEnvironment } from "../acl/catalog.ts";
+import type { UserDefinitions } from "../acl/users.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
 import { Glob } from "../resp/glob.ts";
@@ -23,6 +25,14 @@ type Watcher<V> = (value: V) => void;
  * which runs only if the whole request succeeds.
  */
 type Preparer = (hasChanged: boolean) => () => void;
+
+/** The users and settings of the cluster, which replace those of the node's files (shared/stored.ts). */
+export interface SharedOverlay {
+  /** Called with the users that the node has read from its files. Returns the users that apply. */
+  usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions;
+  /** Called after ACL SAVE or CONFIG REWRITE. */
+  onSaved(file: "aclfile" | "configuration"): void;
+}
 
 /** The reason why a CONFIG SET is rejected. */
 class SetError extends Error {
@@ -89,7 +99,10 @@ export class Config implements Configuration {
   /** Overrides of the defaults. */
   readonly #settings = new Map<Name, Setting>();
   /** Directives set by a file or the command line. */
-  readonly #loaded = new Set<Name>();
+  readonly loaded = new Set<Name>();
+  /** Directives set by the command line. */
+  readonly flagged = new Set<Name>();
+  shared: SharedOverlay | undefined;
   readonly #watchers = new Map<Name, Watcher<never>[]>();
   readonly #modeDefaults = new Map<Name, string>();
   /** Directives set by an included file. */
@@ -188,14 +201,25 @@ export class Config implements Configuration {
   /** Sets a directive at startup. Throws ConfigError. */
   load(name: Name, words: readonly string[]): void {
     const { kind, initial } = directiveOf(name);
-    const replacesDefault = kind.replacesAtRunTime === true && !this.#loaded.has(name);
+    const replacesDefault = kind.replacesAtRunTime === true && !this.loaded.has(name);
     const typed = kind.takesMultipleWords === true ? splitSingleArgument(words) : words;
     const given = EMPTY_MEANS_DEFAULT.has(name) && listWords(typed).length === 0 ? initial : typed;
     const setting = kind.parse(given, replacesDefault ? undefined : this.#setting(name));
     rejectUnsupported(name, setting);
     this.#settings.set(name, setting);
-    this.#loaded.add(name);
+    this.loaded.add(name);
     if (name === "requirepass") this.loadedPasswords.push(setting.text);
+  }
+
+  /** Sets a value of CONFIG SET before the node starts. Returns false if the value is invalid. */
+  override(name: Name, text: string): boolean {
+    try {
+      this.#settings.set(name, this.#parse(name, name, text, true));
+      return true;
+    } catch (error) {
+      if (error instanceof SetError) return false;
+      throw error;
+    }
   }
 
   /** Returns the directives whose configured value has no effect, or only a partial one. */
@@ -252,7 +276,7 @@ export class Config implements Configuration {
   }
 
   get isClusterByDefault(): boolean {
-    return this.flag("cluster-enabled") && !this.#loaded.has("cluster-enabled");
+    return this.flag("cluster-enabled") && !this.loaded.has("cluster-enabled");
   }
 
   /**
@@ -435,14 +459,14 @@ export class Config implements Configuration {
     return resolved;
   }
 
-  #parse(name: Name, spelling: string, text: string): Setting {
+  #parse(name: Name, spelling: string, text: string, isStart = false): Setting {
     const { kind, watched } = directiveOf(name);
     const before = this.#setting(name);
     const words = kind.takesMultipleWords !== true ? [text] : text === "" ? [] : text.split(" ");
     try {
       const setting = kind.parse(words, kind.replacesAtRunTime === true ? undefined : before);
       rejectUnsupported(name, setting);
-      if (watched && setting.text !== before.text && !this.#watchers.has(name)) {
+      if (watched && !isStart && setting.text !== before.text && !this.#watchers.has(name)) {
         throw new ConfigError("this directive can be set only at startup on this server");
       }
       return setting;

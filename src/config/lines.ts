@@ -18,6 +18,8 @@ export interface Line {
   readonly warning?: string;
 }
 
+export const COMMAND_LINE = "the command line";
+
 const MAX_SHOWN_CHARACTERS = 200;
 const MARGIN = " \t\r";
 

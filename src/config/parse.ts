@@ -13,6 +13,7 @@ import {
 } from "./directives.ts";
 import type { Config } from "./config.ts";
 import {
+  COMMAND_LINE,
   throwConfigError,
   FatalConfigError,
   type Line,
@@ -94,6 +95,7 @@ function setDirective(config: Config, line: Line, name: Name, listener: LineList
   const before = config.isDefault("dir") ? undefined : config.path("dir");
   try {
     config.load(name, line.words.slice(1));
+    if (line.where === COMMAND_LINE) config.flagged.add(name);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     // Earlier releases start with any value of a module's setting.

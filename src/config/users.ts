@@ -67,15 +67,16 @@ export function configuredUsers(
 ): Users {
   const environment = aclEnvironment(table, config);
   const users = new Users(environment);
-  if (config.text("aclfile") === "") {
-    users.replaceAll(declaredUsers(environment, config, config.userLines.effective, refuse));
+  const withUsers = (files: UserDefinitions): Users => {
+    users.replaceAll(config.shared?.usersOver(files, environment, true) ?? files);
     return users;
-  }
+  };
+  if (config.text("aclfile") === "")
+    return withUsers(declaredUsers(environment, config, config.userLines.effective, refuse));
   const file = readConfiguredAclFile(environment, config);
   for (const error of file.errors) refuse(new FatalConfigError(onOneLine(toUnicode(error))));
   for (const warning of file.warnings) warn?.(toUnicode(warning));
-  users.replaceAll(file.users);
-  return users;
+  return withUsers(file.users);
 }
 
 /** Returns the users that `lines` declare, and the default user. */

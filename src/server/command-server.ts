@@ -10,6 +10,7 @@ import type { ReplicationLayer } from "./replication/layer.ts";
 import type { MigrationLayer } from "./migration/layer.ts";
 import type { ClusterLayer } from "./cluster/layer.ts";
 import type { SearchLayer } from "./search/layer.ts";
+import type { SettingsLayer } from "./settings/layer.ts";
 import type { IntrospectionLayer } from "./introspection/layer.ts";
 
 interface LowerLayers {
@@ -22,6 +23,7 @@ interface LowerLayers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly settings: SettingsLayer | undefined;
 }
 
 export function createCommandServer(lower: LowerLayers, { admin }: IntrospectionLayer): Server {
@@ -44,6 +46,7 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
     hotKeys,
     restores,
     search: lower.search.search,
+    serveSettings: lower.settings?.serve,
     scripting,
     transactions,
     databases,

@@ -1,6 +1,7 @@
 // Builds the layers of a node, lowest first. Only node.ts imports this file.
 import type { CommandTable } from "../commands/table.ts";
 import type { Config } from "../config/config.ts";
+import { withShared } from "../config/shared/stored.ts";
 import { createBase, type BaseLayer } from "./base/layer.ts";
 import { createConnections, type ConnectionsLayer } from "./connections/layer.ts";
 import { createAccess, type AccessLayer } from "./access/layer.ts";
@@ -12,6 +13,7 @@ import { createReplication, type ReplicationLayer } from "./replication/layer.ts
 import { createMigration, type MigrationLayer } from "./migration/layer.ts";
 import { createCluster, type ClusterLayer } from "./cluster/layer.ts";
 import { createSearch, type SearchLayer } from "./search/layer.ts";
+import { createSettings, type SettingsLayer } from "./settings/layer.ts";
 import type { Sentinel } from "./sentinel/sentinel.ts";
 import { createIntrospection, type IntrospectionLayer } from "./introspection/layer.ts";
 import { createLifecycle, createShutdown, type LifecycleLayer } from "./lifecycle/layer.ts";
@@ -30,6 +32,7 @@ export interface Layers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly settings: SettingsLayer | undefined;
   readonly sentinel: Sentinel | undefined;
   readonly introspection: IntrospectionLayer;
   readonly lifecycle: LifecycleLayer;
@@ -42,7 +45,7 @@ export function createLayers(
   isDurable: boolean,
   sentinelRole?: typeof SentinelRole,
 ): Layers {
-  const base = createBase(config, commands, isDurable);
+  const base = createBase(withShared(config), commands, isDurable);
   const connections = createConnections({ base });
   const access = createAccess({ base, connections });
   const writes = createWrites({ base, connections });
@@ -54,10 +57,11 @@ export function createLayers(
   const migration = createMigration({ ...core, replication });
   const cluster = createCluster({ ...core, replication, migration });
   const search = createSearch({ ...core, migration, cluster });
+  const settings = createSettings({ ...core, cluster });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });
 
   // The two highest layers cover the whole node.
-  const lower = { ...core, access, replication, migration, cluster, search, sentinel };
+  const lower = { ...core, access, replication, migration, cluster, search, settings, sentinel };
   const shutdown = createShutdown(lower);
   const introspection = createIntrospection(lower, shutdown);
   const lifecycle = createLifecycle(lower, introspection, shutdown);

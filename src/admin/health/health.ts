@@ -9,7 +9,8 @@ export const STOPPED_BY_SAVE = "stopped_by_save_error";
 
 /** The problems of replication. A node without them has its master's data. */
 const SYNC_PROBLEMS = ["loading", "full-sync", "disconnected", "lagging"] as const;
-export type ProblemKind = (typeof SYNC_PROBLEMS)[number] | "persistence" | "index-memory" | "indexing";
+export type ProblemKind =
+  (typeof SYNC_PROBLEMS)[number] | "persistence" | "settings" | "index-memory" | "indexing";
 
 export interface Problem {
   readonly kind: ProblemKind;
@@ -35,7 +36,7 @@ export function healthOf(node: Info, master?: Info): Health {
     master && Math.max(0, numberIn(master, "master_repl_offset") - numberIn(node, "master_repl_offset"));
   const problem = lagBytes
     ? lagProblem(node, lagBytes)
-    : (findPersistenceProblem(node) ?? findIndexProblem(node, master));
+    : (findPersistenceProblem(node) ?? findSettingsProblem(node) ?? findIndexProblem(node, master));
   return { problem, lagBytes };
 }
 
@@ -80,6 +81,11 @@ function findPersistenceProblem(node: Info): Problem | undefined {
     text: "cannot write to its disk, which may be full or read-only; see its log",
   };
 }
+
+const findSettingsProblem = (node: Info): Problem | undefined =>
+  node.has("cluster_settings_outdated")
+    ? { kind: "settings", text: "cannot get the cluster's users and settings from the masters; see its log" }
+    : undefined;
 
 /** An index that lacks memory never finishes. It is a replica's problem only if the master can still search it. */
 function findIndexProblem(node: Info, master: Info | undefined): Problem | undefined {

@@ -37,6 +37,7 @@ const TOLERATED: readonly (ProblemKind | undefined)[] = [
   "lagging",
   "index-memory",
   "persistence",
+  "settings",
 ];
 
 const addressOf = ({ ip, port }: NodeLine): Address => ({ host: ip, port });

@@ -3,23 +3,15 @@
 import { OperatorError } from "../../client/errors.ts";
 import { Config, isSecretDirective } from "../../config/config.ts";
 import { findDirective } from "../../config/directives.ts";
+import { isPerNode } from "../../config/shared/entries.ts";
 import { escapeBytes } from "../text/key-text.ts";
-
-/** The directives that identify a node, or that name its addresses, ports or files. */
-const PER_NODE = [
-  /^(.+-)?port$/,
-  /^(cluster|replica)-announce-/,
-  /^(bind|bind-source-addr|rdma-bind|unixsocket)$/,
-  /^(dir|logfile|pidfile|cluster-config-file)$/,
-  /^(availability-zone|cluster-host-state|replicaof)$/,
-];
 
 /** Resolves an alias. Throws an OperatorError unless the directive can have one value on all nodes. */
 export function sharedDirective(spelling: string): string {
   if (!/^[\w.-]+$/.test(spelling))
     throw new OperatorError(`"${escapeBytes(spelling)}" is not the name of a setting`);
   const name = findDirective(spelling) ?? spelling.toLowerCase();
-  if (PER_NODE.some((pattern) => pattern.test(name)))
+  if (isPerNode(name))
     throw new OperatorError(
       `${name} differs from node to node: change it in each node's configuration, or with CONFIG SET on one node`,
     );

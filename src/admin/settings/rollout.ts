@@ -8,6 +8,20 @@ import type { NodeLine } from "../node-view.ts";
 /** Request timeout. A node that takes longer is reported as failed. */
 export const ROLLOUT_TIMEOUT_MS = 10_000;
 
+/**
+ * What a run does if all nodes have the values already: `store` them as cluster state, or also `save` them in the
+ * nodes' files. This completes an earlier run, or an edit of all files.
+ */
+export type IfUnchanged = "nothing" | "store" | "save";
+
+export function ifUnchangedFor(options: {
+  readonly isDryRun: boolean;
+  readonly skipsConfirmation: boolean;
+}): IfUnchanged {
+  if (options.isDryRun) return "nothing";
+  return options.skipsConfirmation ? "save" : "store";
+}
+
 /** Returns all masters and replicas, including failed ones, ordered by address. */
 export const membersOf = ({ entry }: LiveCluster): NodeLine[] =>
   entry.initialView.nodes

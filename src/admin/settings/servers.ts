@@ -5,6 +5,7 @@ import type { Target } from "../../client/resp-client.ts";
 import { ignoreStandalone, LiveCluster, LiveNode } from "../live-cluster.ts";
 import type { Server } from "./node-settings.ts";
 import { membersOf, Rollout, ROLLOUT_TIMEOUT_MS } from "./rollout.ts";
+import { SharedChange } from "./shared.ts";
 
 export type Credentials = Pick<Target, "username" | "password">;
 
@@ -12,6 +13,8 @@ export interface Servers {
   /** The reachable servers, with the replicas first. */
   readonly servers: readonly Server[];
   readonly isCluster: boolean;
+  /** Undefined for a standalone server. */
+  readonly reserve?: () => Promise<SharedChange>;
   /** Lists the unreachable nodes as failures. */
   readonly rollout: Rollout;
   close(): void;
@@ -53,7 +56,8 @@ async function openWith(entry: Target, fallback: Credentials | undefined): Promi
       return node;
     }
   });
-  return { servers, isCluster: true, rollout, close: () => cluster.close() };
+  const reserve = (): Promise<SharedChange> => SharedChange.reserve(servers, cluster.entry.initialView);
+  return { servers, isCluster: true, reserve, rollout, close: () => cluster.close() };
 }
 
 /** Unlike `LiveNode.open`, sends no CLUSTER command. */

@@ -1,8 +1,11 @@
 // Implements `slotmesh config set`: changes one setting on every node of a cluster, and saves it. Every node
 // validates the value before any node applies it, and every node applies it before any node saves it.
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
+import { isShareable, REQUIREPASS } from "../../config/shared/entries.ts";
+import { digest } from "../../io/hash.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { count, countOf } from "../text/numbers.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import {
@@ -24,15 +27,15 @@ import {
   validateSettings,
   writeSettings,
 } from "./node-settings.ts";
-import { describeChanges, Rollout } from "./rollout.ts";
+import { describeChanges, type IfUnchanged, Rollout } from "./rollout.ts";
 import { openServers, type Servers } from "./servers.ts";
+import type { SharedChange } from "./shared.ts";
 
 export interface SettingRequest {
   /** A byte string, like `value`. */
   readonly name: string;
   readonly value: string;
-  /** Also set and save a value that all nodes have, which completes a run that could not save. */
-  readonly alwaysSaves: boolean;
+  readonly ifUnchanged: IfUnchanged;
 }
 
 interface NodeChange {
@@ -83,7 +86,8 @@ class SettingChange {
       ui.printLine(
         `${request.name} already has this value on ${countOf(changes.length, nodeCount, "node")}.`,
       );
-      if (request.alwaysSaves) await this.#execute(changes);
+      if (request.ifUnchanged === "save") await this.#execute(changes);
+      if (request.ifUnchanged === "store") (await this.#store(changes))?.report(this.#rollout, ui);
     }
     this.#rollout.finish();
   }
@@ -170,8 +174,13 @@ class SettingChange {
     ui.interruptMessage = undefined; // ignore Ctrl-C: the few remaining requests have a timeout
     const changed = await this.#apply(changes);
     ui.printLine(`${name} is set on ${count(changed.length, "node")}.`);
+    const shared = await this.#store(changed);
     const unsaved: string[] = [];
     const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server }) => {
+      if (shared?.isKeptBy(server) === true)
+        return await rewriteConfiguration(server)
+          .catch(ignoreErrorReply)
+          .then(() => server);
       if (await rewriteConfiguration(server)) return server;
       return void unsaved.push(server.address);
     });
@@ -183,6 +192,15 @@ class SettingChange {
       ui.printLine(
         `Warning: a restart loses the value on ${unsaved.toSorted().join(", ")}: there is no configuration file to save it in.`,
       );
+    shared?.report(this.#rollout, ui);
+  }
+
+  /** Stores the values as cluster state, once they are known to work. */
+  async #store(changed: readonly NodeChange[]): Promise<SharedChange | undefined> {
+    const definitions = await sharedDefinitions(changed);
+    const shared = definitions.size === 0 ? undefined : await this.servers.reserve?.();
+    await shared?.store(definitions, this.#rollout);
+    return shared;
   }
 
   /**
@@ -225,6 +243,20 @@ class SettingChange {
       ].join("\n"),
     );
   }
+}
+
+/** Omits a value that only some nodes get. */
+async function sharedDefinitions(changes: readonly NodeChange[]): Promise<Map<string, string[]>> {
+  const definitions = new Map<string, string[]>();
+  for (const [name, value] of changes[0]?.wanted ?? []) {
+    if (!isShareable(name) || changes.some(({ wanted }) => wanted.get(name) !== value)) continue;
+    if (name === REQUIREPASS)
+      definitions.set(name, [value === "" ? "nopass" : `#${digest("sha256", bytesOf(value))}`]);
+    else if (name !== "client-output-buffer-limit") definitions.set(name, [value]);
+    // This value changes only the classes that it names.
+    else definitions.set(name, [(await readSettings(changes[0]!.server, name)).get(name)!]);
+  }
+  return definitions;
 }
 
 /** The requests are pipelined, because an empty `requirepass` leaves the default user without a password. */

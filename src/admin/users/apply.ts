@@ -1,10 +1,13 @@
 // Implements `slotmesh acl apply`: gives every node of a cluster the users of an ACL file.
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { ignoreErrorReply } from "../../client/errors.ts";
+import { DEFAULT_RULES, USERS } from "../../config/shared/entries.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import { count, countOf } from "../text/numbers.ts";
-import { describeChanges, membersOf, Rollout } from "../settings/rollout.ts";
-import type { Definitions } from "./definitions.ts";
+import { describeChanges, type IfUnchanged, membersOf, Rollout } from "../settings/rollout.ts";
+import { SharedChange } from "../settings/shared.ts";
+import { type Definitions, replacementRules } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { NodeUsers, unsavedWarning } from "./node-users.ts";
 import { checkPeerAccess, requireOperatorAccess } from "./safety.ts";
@@ -13,13 +16,12 @@ type Plan = ReadonlyMap<NodeUsers, readonly UserChange[]>;
 
 /**
  * Continues with the other nodes if a node fails, and then rejects with an OperatorError that names the node.
- * @param alwaysSaves also save if no user changes, which completes a run that could not save
  */
 export async function applyUsers(
   cluster: LiveCluster,
   wanted: Definitions,
   ui: OperatorUi,
-  alwaysSaves: boolean,
+  ifUnchanged: IfUnchanged,
 ): Promise<void> {
   const lines = membersOf(cluster);
   const rollout = new Rollout(lines.length);
@@ -38,10 +40,15 @@ export async function applyUsers(
         "Apply these changes?",
       )
     )
-      await execute(plan, rollout, ui);
+      await execute(cluster, plan, wanted, rollout, ui);
   } else if (nodes.length > 0) {
     ui.printLine(`The users already match the file on ${countOf(nodes.length, lines.length, "node")}.`);
-    if (alwaysSaves) await save(nodes, rollout, ui);
+    if (ifUnchanged !== "nothing") {
+      const shared = await reserve(cluster, nodes);
+      await shared.store(entriesOf(wanted), rollout);
+      if (ifUnchanged === "save") await save(nodes, shared, rollout, ui);
+      shared.report(rollout, ui);
+    }
   }
   rollout.finish();
 }
@@ -51,20 +58,52 @@ const describePlan = (plan: Plan): string[] =>
     new Map(Array.from(plan, ([{ node }, changes]) => [node.address, changes.map(({ text }) => text)])),
   );
 
-async function execute(plan: Plan, rollout: Rollout, ui: OperatorUi): Promise<void> {
-  ui.interruptMessage = () =>
-    "Interrupted: some nodes may have the new users. Run the same command again with --yes.";
-  const updated = await rollout.tryEach([...plan], "incomplete", async ([node, changes]) => {
-    for (const change of changes) await node.apply(change);
-    return node;
-  });
-  ui.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
-  await save(updated, rollout, ui);
+const reserve = ({ entry }: LiveCluster, nodes: readonly NodeUsers[]): Promise<SharedChange> =>
+  SharedChange.reserve(
+    nodes.map(({ node }) => node),
+    entry.initialView,
+  );
+
+function entriesOf(wanted: Definitions): Map<string, string[]> {
+  const linesOf = (isDefault: boolean): string[] =>
+    [...wanted]
+      .filter(([name]) => (name === DEFAULT_USER) === isDefault)
+      .map(([name, user]) => [name].concat(replacementRules(user, () => true)).join(" "));
+  const entries = new Map([[USERS, linesOf(false)]]);
+  return wanted.has(DEFAULT_USER) ? entries.set(DEFAULT_RULES, linesOf(true)) : entries;
 }
 
-async function save(nodes: readonly NodeUsers[], rollout: Rollout, ui: OperatorUi): Promise<void> {
-  const unsaved = await rollout.tryEach(nodes, "not saved", async (each) =>
-    (await each.save()) ? undefined : each.node.address,
-  );
+/** A node that stores the cluster's state changes its users itself, so concurrent runs cannot mix their files. */
+async function execute(
+  cluster: LiveCluster,
+  plan: Plan,
+  wanted: Definitions,
+  rollout: Rollout,
+  ui: OperatorUi,
+): Promise<void> {
+  ui.interruptMessage = () =>
+    "Interrupted: some nodes may have the new users. Run the same command again with --yes.";
+  const shared = await reserve(cluster, [...plan.keys()]);
+  const stored = await shared.store(entriesOf(wanted), rollout);
+  const updated = await rollout.tryEach([...plan], "incomplete", async ([each, changes]) => {
+    if (shared.nodes.includes(each.node)) return stored.includes(each.node) ? each : undefined;
+    for (const change of changes) await each.apply(change);
+    return each;
+  });
+  ui.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
+  await save(updated, shared, rollout, ui);
+  shared.report(rollout, ui);
+}
+
+async function save(
+  nodes: readonly NodeUsers[],
+  shared: SharedChange,
+  rollout: Rollout,
+  ui: OperatorUi,
+): Promise<void> {
+  const unsaved = await rollout.tryEach(nodes, "not saved", async (each) => {
+    if (shared.isKeptBy(each.node)) return void (await each.save().catch(ignoreErrorReply));
+    return (await each.save()) ? undefined : each.node.address;
+  });
   if (unsaved.length > 0) ui.printLine(unsavedWarning(unsaved));
 }

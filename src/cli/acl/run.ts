@@ -1,6 +1,6 @@
 // The entry point of `slotmesh acl apply`.
 import { LiveCluster } from "../../admin/live-cluster.ts";
-import { ROLLOUT_TIMEOUT_MS } from "../../admin/settings/rollout.ts";
+import { ifUnchangedFor, ROLLOUT_TIMEOUT_MS } from "../../admin/settings/rollout.ts";
 import { applyUsers } from "../../admin/users/apply.ts";
 import { parseUsersFile } from "../../admin/users/definitions.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
@@ -25,6 +25,6 @@ export async function runAcl(args: readonly string[]): Promise<void> {
   const options = readConfirmation(flags);
   const ui = new TerminalUi(options);
   const cluster = await LiveCluster.connect(entry, ROLLOUT_TIMEOUT_MS);
-  await applyUsers(cluster, users, ui, options.skipsConfirmation && !options.isDryRun);
+  await applyUsers(cluster, users, ui, ifUnchangedFor(options));
   exit(0); // standard input may still be open
 }

@@ -4,6 +4,7 @@ import { certificateDirectives, listenerDirectives, type LocalCertificates } fro
 import type { CliAccess } from "../../admin/text/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import type { Config } from "../../config/config.ts";
+import { withShared } from "../../config/shared/stored.ts";
 import { configure, withStartError } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
 import { problemOf, remove } from "../../io/disk.ts";
@@ -64,7 +65,7 @@ export class Launcher {
     ownDirectives: () => Readonly<Record<string, string>> = () => ({}),
   ): Member {
     // The files are read again for each use, because `slotmesh acl apply` and CONFIG REWRITE change them.
-    const load = (flags: readonly string[]): Config => configure([fromUnicode(file), ...flags]);
+    const load = (flags: readonly string[]): Config => withShared(configure([fromUnicode(file), ...flags]));
     const metrics = this.plan.metricsPorts?.[this.plan.ports.indexOf(port)];
     const currentFlags = (): string[] => {
       const own = { ...(metrics && { "metrics-port": String(metrics.port) }), ...ownDirectives(), dir };

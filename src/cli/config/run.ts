@@ -1,5 +1,6 @@
 // The entry point of `slotmesh config set`.
 import { isSecret } from "../../admin/settings/directive.ts";
+import { ifUnchangedFor } from "../../admin/settings/rollout.ts";
 import { setEverywhere } from "../../admin/settings/set.ts";
 import { canSetProcessTitle, exit, setProcessTitle } from "../../io/process.ts";
 import { readEntry } from "../command-line/connection.ts";
@@ -25,7 +26,7 @@ export async function runConfig(args: readonly string[]): Promise<void> {
   if (address !== undefined && !/(^|:)\d+$/.test(address))
     throw usageError("config", "the word after the value is not an address: quote a value that has spaces");
   const options = readConfirmation(flags);
-  const alwaysSaves = options.skipsConfirmation && !options.isDryRun;
-  await setEverywhere(readEntry(flags, address), { name, value, alwaysSaves }, new TerminalUi(options));
+  const ifUnchanged = ifUnchangedFor(options);
+  await setEverywhere(readEntry(flags, address), { name, value, ifUnchanged }, new TerminalUi(options));
   exit(0); // standard input may still be open
 }

@@ -5,6 +5,7 @@ import { STATE_DIRECTIVE } from "../../admin/host/shared-state.ts";
 import { userOf } from "../../admin/users/login.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
+import { withShared } from "../../config/shared/stored.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
@@ -27,7 +28,7 @@ export interface Changing {
 /** Returns the configuration with which the node would start now. Throws a FatalConfigError or a DiskError. */
 export function configOf(member: Member): Config {
   const [, file, ...flags] = member.args();
-  return configure([fromUnicode(file!), ...flags]);
+  return withShared(configure([fromUnicode(file!), ...flags]));
 }
 
 /** Throws a StartError if the configuration is unsafe or locks the supervisor out, or a DiskError. */

@@ -2,6 +2,7 @@
 import type { HostLog } from "../../admin/host/host.ts";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
+import { sharedFileOf } from "../../config/shared/stored.ts";
 import { pause } from "../../io/clock.ts";
 import { absolute, versionOf } from "../../io/disk.ts";
 import type { Member } from "../cluster/formation.ts";
@@ -25,7 +26,7 @@ interface ProxyParts {
 
 export class HostProxy {
   readonly #process: SupervisedProcess;
-  /** The node's settings, as of one version of its file. */
+  /** The node's settings, as of one version of its files. */
   #node: (Pick<ProxySource, "config" | "login"> & { readonly version: string }) | undefined;
   #isListening = false;
   #isStopped = false;
@@ -73,7 +74,8 @@ export class HostProxy {
 
   async #writeFiles(): Promise<void> {
     const { dir, listen, nodes, member, pool } = this.parts;
-    const version = versionOf(absolute("redis.conf", member.dir));
+    const shared = this.#node && sharedFileOf(this.#node.config);
+    const version = [absolute("redis.conf", member.dir), ...(shared ? [shared] : [])].map(versionOf).join();
     if (this.#node?.version !== version)
       this.#node = { version, config: configOf(member), login: member.login() };
     await writeProxyFiles(dir, pool, { listen, nodes, ...this.#node });

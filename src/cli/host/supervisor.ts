@@ -17,6 +17,7 @@ import type { Member } from "../cluster/formation.ts";
 import type { Launcher } from "../cluster/launcher.ts";
 import { describeExit } from "../describe-exit.ts";
 import type { HostPlan } from "./host-plan.ts";
+import { fetchSettings } from "./incoming-settings.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
 import { configOf, prepareMembers } from "./members.ts";
 import { readStoppedNode } from "./node-files.ts";
@@ -114,7 +115,10 @@ export class HostSupervisor {
       name: `node ${member.port}`,
       args: member.args,
       prepare: async (waitedMs: number) => {
-        const stopped = readStoppedNode(configOf(member));
+        const config = configOf(member);
+        const stopped = readStoppedNode(config);
+        if ((stopped?.view.nodes.length ?? 1) === 1)
+          await fetchSettings(this.#pool, this.#resolve, this.plan.peers, config);
         return stopped && (await prepareStart(network, this.#settings, stopped, waitedMs));
       },
       onChange: () => this.#reportReadiness(),

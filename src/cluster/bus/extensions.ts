@@ -7,7 +7,7 @@ import { readCount, readId, readText, writeCount, writeText } from "./fields.ts"
 import { EXTENSION, EXTENSION_TYPES, FORGOTTEN, HOSTNAME_MAX, ID_BYTES } from "./layout.ts";
 import type { Attributes, Extensions, Forgotten } from "./message.ts";
 
-const TEXTS = ["clientIpv4", "clientIpv6", "availabilityZone"] as const;
+const TEXTS = ["clientIpv4", "clientIpv6", "availabilityZone", "settingsVersion"] as const;
 const PORTS = ["clientPort", "clientTlsPort"] as const;
 
 /** Returns one encoded extension per element. */
@@ -110,6 +110,8 @@ function decodeAttribute(type: number, payload: Uint8Array): Attributes | undefi
       return port === 0 ? undefined : { clientTlsPort: port };
     case EXTENSION_TYPES.availabilityZone:
       return text === "" ? undefined : { availabilityZone: text };
+    case EXTENSION_TYPES.settingsVersion:
+      return /^\d{1,20}:[0-9a-f]+$/.test(text) ? { settingsVersion: text } : undefined;
     default:
       return undefined;
   }

@@ -115,6 +115,8 @@ export interface ClientAttributes {
 /** The extensions that only some peers are sent (see ../gossip/attributes.ts). */
 export interface Attributes extends ClientAttributes {
   readonly shardId?: string;
+  /** Identifies the users and settings that the sender has (server/settings/sync.ts). It reveals none of them. */
+  readonly settingsVersion?: string;
 }
 
 /**

@@ -19,10 +19,13 @@ import type { StepContext } from "../step-context.ts";
 export function attributesFor(state: ClusterState, { dialect }: ClusterNode): Attributes | undefined {
   if (dialect === "redis7.0") return undefined;
   const { myself } = state;
-  const forClients = dialect === "redis" ? undefined : myself.clientAttributes;
+  const { settingsVersion } = myself;
+  let attributes: Attributes | undefined = dialect === "redis" ? undefined : myself.clientAttributes;
+  if (dialect === "slotmesh" && settingsVersion !== undefined)
+    attributes = { ...attributes, settingsVersion };
   // A slotmesh peer derives a replica's shard ID and a default shard ID itself.
-  if (dialect === "slotmesh" && (!isMaster(myself) || myself.shardId === undefined)) return forClients;
-  return { ...forClients, shardId: state.shardIdOf(myself) };
+  if (dialect === "slotmesh" && (!isMaster(myself) || myself.shardId === undefined)) return attributes;
+  return { ...attributes, shardId: state.shardIdOf(myself) };
 }
 
 /** Infers the kind of server from one of its heartbeats. */
@@ -45,6 +48,8 @@ export function applyAttributes(
   attributes: Attributes | undefined,
 ): void {
   sender.clientAttributes = sender.dialect === "redis" ? undefined : attributes;
+  if (sender.settingsVersion !== attributes?.settingsVersion) step.pending.routes = true;
+  sender.settingsVersion = attributes?.settingsVersion;
   const shardId = attributes?.shardId;
   if (shardId === undefined) return;
   if (shardId !== sender.shardId && sender.id === step.state.myself.masterId) step.saveSoon();

@@ -24,7 +24,7 @@ import { requestDenied } from "../acl/denials.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
-import { serveSearch } from "../search/handlers.ts";
+import { serveSearch, wordsOf } from "../search/handlers.ts";
 
 /** Size of Redis's host name buffer, including the terminating NUL. */
 const ADDRESS_LIMIT = 256;
@@ -39,6 +39,10 @@ const VERSION = /^(\d{1,3})\.\d{1,3}\.\d{1,3}$/;
 
 export function replconf(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 3 && args.is(1, "SEARCH")) return serveSearch(ctx, args, reply);
+  if (args.count > 3 && args.is(1, "SETTINGS") && ctx.server.serveSettings !== undefined) {
+    for (let i = 4; i < args.count; i++) ctx.redact(i);
+    return ctx.server.serveSettings(ctx.client, wordsOf(args, "REPLCONF", 1).slice(1), reply);
+  }
   if (args.count % 2 === 0) throw SYNTAX;
   const { replication } = ctx.server;
   if (args.count === 3 && args.is(1, "WRITE-HOLD")) return holdWrites(ctx, numberAt(args, 2), reply);

@@ -9,7 +9,7 @@ import type { Context } from "../context.ts";
 const MAX_REQUEST_BYTES = 64 * 2 ** 20;
 
 /** Returns the arguments after the command's name. */
-function wordsOf(args: Args, command: string, minCount: number): string[] {
+export function wordsOf(args: Args, command: string, minCount: number): string[] {
   const count = args.count - 1;
   if (count < minCount) throw wrongArgumentCount(command);
   let bytes = 0;

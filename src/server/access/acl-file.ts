@@ -29,14 +29,14 @@ export class NodeAclFile {
     const { users, errors, warnings } = readConfiguredAclFile(this.users.environment, this.config);
     if (errors.length > 0) throw new ReplyError(`ERR ${errors.join(" ")} ${NOT_LOADED}`);
     for (const warning of warnings) this.log.warn(toUnicode(warning));
-    this.users.replaceAll(users);
+    this.users.replaceAll(this.config.shared?.usersOver(users, this.users.environment, false) ?? users);
   }
 
   save(): void {
     if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
     const text = `${this.users.all().map(formatUserLine).join("\n")}\n`;
     const problem = problemOf(() => rewriteFile(aclFilePath(this.config), bytesOf(text)));
-    if (problem === undefined) return;
+    if (problem === undefined) return this.config.shared?.onSaved("aclfile");
     this.log.warn(`ACL SAVE failed: ${problem.path}: ${problem.reason}`);
     throw new ReplyError(NOT_SAVED);
   }

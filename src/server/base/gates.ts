@@ -48,6 +48,8 @@ export const NEEDS_KEYS_NOT_IN_FLIGHT = 16384;
 export const NEEDS_PREPARATION = 32768;
 /** Closed while a request is being prepared. A write to the key that the preparation depends on waits. */
 export const NEEDS_UNLOCKED_KEYS = 8388608;
+/** Closed while the node may lack the newest users and settings of its cluster. */
+export const NEEDS_SETTINGS = 33554432;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
@@ -143,6 +145,7 @@ function needsOf(flags: number): number {
     (writes || (flags & flagBit.may_replicate) !== 0 ? NEEDS_WRITES_UNPAUSED : 0) |
     NEEDS_UNPAUSED |
     NEEDS_NO_FAULT |
+    NEEDS_SETTINGS |
     NEEDS_TRACKING
   );
 }

@@ -76,6 +76,8 @@ export class Cluster implements ClusterApi {
   #isSaveDue = false;
   #saveError: string | undefined;
   #triedAtMs = 0;
+  #hasStarted = false;
+  #settingsVersion: string | undefined;
 
   /** Throws StartError if nodes.conf is in use or invalid. */
   constructor(private readonly parts: ClusterParts) {
@@ -98,8 +100,7 @@ export class Cluster implements ClusterApi {
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
-    const options = (): ClusterOptions => clusterOptionsOf(config, this.#busPortNumber);
-    this.#machine = createMachine(saved, randomFraction, options(), keyspace, steadyMs());
+    this.#machine = createMachine(saved, randomFraction, this.#options(), keyspace, steadyMs());
     parts.soloDatabases.update(this.state);
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
@@ -129,8 +130,23 @@ export class Cluster implements ClusterApi {
       if (obstacle !== undefined) throw new ConfigError(`this node must stay in solo mode: ${obstacle}`);
     });
     for (const name of OPTION_DIRECTIVES) {
-      config.onChange(name, () => this.bus.feed({ type: "configured", options: options() }));
+      config.onChange(name, () => this.bus.feed({ type: "configured", options: this.#options() }));
     }
+  }
+
+  #options(): ClusterOptions {
+    return {
+      ...clusterOptionsOf(this.parts.config, this.#busPortNumber),
+      settingsVersion: this.#settingsVersion,
+    };
+  }
+
+  /** Sets the version of the users and settings that heartbeats announce. */
+  announceSettings(version: string | undefined): void {
+    if (version === this.#settingsVersion) return;
+    this.#settingsVersion = version;
+    if (this.#hasStarted) this.bus.feed({ type: "configured", options: this.#options() });
+    else (this.state as ClusterState).configure(this.#options());
   }
 
   get state(): Readonly<ClusterState> {
@@ -149,6 +165,7 @@ export class Cluster implements ClusterApi {
 
   /** Throws StartError if nodes.conf cannot be written. If `isLoading`, `loaded` must follow. */
   start(isLoading: boolean): void {
+    this.#hasStarted = true;
     if (isLoading) this.bus.feed({ type: "loading" });
     const error = this.bus.perform(this.#machine.start(steadyMs()));
     if (error !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${error}`);

@@ -20,6 +20,7 @@ import {
   NEEDS_PEER,
   NEEDS_PERMISSION,
   NEEDS_PREPARATION,
+  NEEDS_SETTINGS,
   NEEDS_SNAPSHOT,
   NEEDS_TRACKING,
   NEEDS_UNLOCKED_KEYS,
@@ -81,6 +82,7 @@ export class Admission {
   snapshots!: SnapshotGuard;
   keysInFlight!: InFlightGuard;
   redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };
+  settings: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
 
   constructor(private readonly parts: AdmissionParts) {}
 
@@ -112,6 +114,8 @@ export class Admission {
     // This gate is always closed, so XADD and XREADGROUP skip the checks of the open ones.
     if (closed === NEEDS_PREPARATION) return this.#checkBeforeRun(closed, id, client);
     const { conditions, scripting, table } = this.parts;
+    const outdated = (closed & NEEDS_SETTINGS) === 0 ? undefined : this.settings?.check(id, client);
+    if (outdated !== undefined) return outdated;
     const redirect = (closed & REDIRECT_GATES) === 0 ? undefined : this.redirects.check(closed, client);
     if (redirect !== undefined) return redirect;
     const { busy } = scripting;

@@ -297,7 +297,7 @@ function createChecks(
   });
 
   links.declare(router, "authority");
-  links.declare(admission, "snapshots", "redirects", "keysInFlight");
+  links.declare(admission, "snapshots", "redirects", "keysInFlight", "settings");
   links.declare(preparations, "slotFlushes");
   return { router, transactions, restores, preparations, faults, admission };
 }

@@ -57,6 +57,7 @@ function rewrite({ config, log, users }: ConfigParts, includesDefaults: boolean)
   try {
     const old = readBeforeRewrite(file);
     rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, users })));
+    config.shared?.onSaved("configuration");
     return undefined;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

@@ -11,6 +11,7 @@ import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import type { SearchLayer } from "../search/layer.ts";
+import type { SettingsLayer } from "../settings/layer.ts";
 import type { Sentinel } from "../sentinel/sentinel.ts";
 import { configAdmin } from "./configure.ts";
 import { controlAdmin, type ShutdownControl } from "./control.ts";
@@ -40,6 +41,7 @@ interface LowerLayers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly settings: SettingsLayer | undefined;
   readonly sentinel: Sentinel | undefined;
 }
 
@@ -156,7 +158,16 @@ function createInfo(
 
   const sections = {
     ...processSections(config, tls, shutdown),
-    ...peerSections({ blockedClients, clients, cluster, config, replication, sentinel, tracking }),
+    ...peerSections({
+      blockedClients,
+      clients,
+      cluster,
+      config,
+      hold: lower.settings?.hold,
+      replication,
+      sentinel,
+      tracking,
+    }),
     ...seriesSections({ config, keys, stats, table }),
     Memory: () => memoryFields(memoryUsage.memoryStats(), config, functions),
     Persistence: () => persistenceFields({ aof, changes, conditions, persistence, replica }),

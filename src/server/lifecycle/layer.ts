@@ -11,6 +11,7 @@ import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import type { SearchLayer } from "../search/layer.ts";
+import type { SettingsLayer } from "../settings/layer.ts";
 import type { Sentinel } from "../sentinel/sentinel.ts";
 import type { IntrospectionLayer } from "../introspection/layer.ts";
 import type { MetricsPort } from "../introspection/metrics/port.ts";
@@ -30,6 +31,7 @@ interface LowerLayers {
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
   readonly search: SearchLayer;
+  readonly settings: SettingsLayer | undefined;
   readonly sentinel: Sentinel | undefined;
 }
 
@@ -126,6 +128,7 @@ function scheduleTasks(lower: LowerLayers): void {
   cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
   cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search);
   if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
+  if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);
   cron.addBackground(importInvalidations, importStaging, slotStats, defrag, idleMemory, indexes, deletions);
 }
@@ -166,6 +169,7 @@ function stopAll(lower: LowerLayers, metrics: MetricsPort, shutdown: Shutdown): 
   migration.stop();
   slotMigrations.stop();
   lower.search.clusterSearch?.stop();
+  lower.settings?.stop();
   // A replica applies its master's stream until it stops, so its position is not final any earlier.
   const position = isCleanShutdown ? replication.position.forAof() : undefined;
   replication.stop();

@@ -64,8 +64,8 @@ export function* checkDrift({ nodes }: DoctorSurvey): Iterable<Draft> {
   const differing = nodes.filter(({ differingUsers }) => differingUsers !== undefined);
   yield {
     id: "users-differ",
-    severity: "warning",
-    message: `${subject(differing, "node", "differs", "differ")} from the others in these users: ${listOf(differing.flatMap(({ differingUsers }) => differingUsers!))}. A failover can lock clients out.`,
+    severity: "serious",
+    message: `${subject(differing, "node", "differs", "differ")} from the others in these users: ${listOf(differing.flatMap(({ differingUsers }) => differingUsers!))}. A revoked user may still log in there, and a failover can lock clients out.`,
     remedy: "Review the changes with --dry-run, then run: slotmesh acl apply users.acl",
     nodes: differing,
   };

@@ -7,7 +7,7 @@ import type { Parts } from "../parts.ts";
 
 type PeerParts = Parts<
   "config" | "clients" | "blockedClients" | "tracking" | "replication" | "cluster" | "sentinel"
->;
+> & { readonly hold: { readonly isOutdated: boolean } | undefined };
 
 export function peerSections(parts: PeerParts): Sections<"Clients" | "Replication" | "Cluster" | "Sentinel"> {
   const { cluster, replication, sentinel } = parts;
@@ -20,6 +20,7 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
         : [
             ["cluster_enabled", 1],
             ["cluster_config_last_write_status", cluster.isSaved ? "ok" : "err"],
+            ...(parts.hold?.isOutdated === true ? [["cluster_settings_outdated", 1] as const] : []),
           ],
     Sentinel: () => (sentinel === undefined ? [] : sentinelFields(sentinel.state, steadyMs())),
   };

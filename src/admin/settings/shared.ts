@@ -1,0 +1,108 @@
+// Stores a change of users or settings as cluster state (config/shared/), if a majority of the masters takes part.
+import type { Version } from "../../catalog/catalog.ts";
+import { ignoreNodeFailure, isErrorReply, isRefused } from "../../client/errors.ts";
+import { RESERVATION, type SharedEntry } from "../../config/shared/entries.ts";
+import { writeWords } from "../../config/shared/messages.ts";
+import { nowMs } from "../../io/clock.ts";
+import { randomHex } from "../../io/random.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import type { LiveNode } from "../live-cluster.ts";
+import type { NodeView } from "../node-view.ts";
+import type { OperatorUi } from "../operator-ui.ts";
+import type { Rollout } from "./rollout.ts";
+
+const write = async (node: LiveNode, entries: readonly SharedEntry[]): Promise<number> =>
+  Number(await node.ask("REPLCONF", ...writeWords(node.id, entries).map(bytesOf)));
+
+/** A master counts only if it agrees with the view about its role. */
+function isMajority(nodes: readonly LiveNode[], view: NodeView): boolean {
+  const owners = new Set(view.nodes.filter(({ slots }) => slots.length > 0).map(({ id }) => id));
+  const voters = nodes.filter(({ id, initialView }) => owners.has(id) && initialView.myself.slots.length > 0);
+  return 2 * voters.length > owners.size;
+}
+
+export class SharedChange {
+  #stored: readonly LiveNode[] = [];
+
+  private constructor(
+    /** The nodes that will store the change. Without a majority, there are none. */
+    readonly nodes: readonly LiveNode[],
+    private readonly view: NodeView,
+    private readonly version: Version,
+    private readonly obstacle: string | undefined,
+  ) {}
+
+  /**
+   * Chooses a version, and lets a majority remember it. Every later change then gets a greater version, whatever its
+   * operator's clock shows, even if this change reaches only a minority.
+   */
+  static async reserve(nodes: readonly LiveNode[], view: NodeView): Promise<SharedChange> {
+    const errors: unknown[] = [];
+    const writeAll = async (
+      some: readonly LiveNode[],
+      entries: SharedEntry[],
+    ): Promise<[LiveNode[], number]> => {
+      const record = (error: unknown): undefined => ignoreNodeFailure((errors.push(error), error));
+      const counters = await Promise.all(some.map((node) => write(node, entries).catch(record)));
+      return [
+        some.filter((_, i) => counters[i] !== undefined),
+        Math.max(0, ...counters.map((each) => each ?? 0)),
+      ];
+    };
+    const [able, counter] = await writeAll(nodes, []);
+    const version = { counter: Math.max(nowMs(), counter + 1), origin: randomHex(8) };
+    const reservation = { name: RESERVATION, version, definition: undefined };
+    if (isMajority(able, view) && isMajority((await writeAll(able, [reservation]))[0], view))
+      return new SharedChange(able, view, version, undefined);
+    return new SharedChange([], view, version, obstacleOf(able, errors, view));
+  }
+
+  /** Adds the nodes that fail to the rollout, and returns the others. */
+  async store(
+    definitions: ReadonlyMap<string, readonly string[]>,
+    rollout: Rollout,
+  ): Promise<readonly LiveNode[]> {
+    const entries = Array.from(definitions, ([name, definition]) => ({
+      name,
+      version: this.version,
+      definition,
+    }));
+    this.#stored = await rollout.tryEach(this.nodes, "not stored", (node) =>
+      write(node, entries).then(() => node),
+    );
+    return this.#stored;
+  }
+
+  /** True if no restart and no returning node can undo the change. */
+  get isAgreed(): boolean {
+    return isMajority(this.#stored, this.view);
+  }
+
+  /** True if the node keeps the change without its configuration files. */
+  isKeptBy(node: object): boolean {
+    return this.isAgreed && this.#stored.some((each) => each === node);
+  }
+
+  report(rollout: Rollout, ui: OperatorUi): void {
+    if (this.obstacle !== undefined)
+      ui.printLine(`Warning: nodes that are down or join later will not get this change: ${this.obstacle}.`);
+    else if (this.isAgreed && rollout.failures.length > 0)
+      ui.printLine(
+        "A majority of the masters has stored the change. A slotmesh node that missed it adopts it when it returns.",
+      );
+    else if (this.nodes.length > 0 && !this.isAgreed)
+      ui.printLine("Warning: no majority of the masters has stored the change, so it may not last.");
+  }
+}
+
+/** Returns undefined for nodes that have no cluster state: those of other servers, or of no cluster yet. */
+function obstacleOf(
+  able: readonly LiveNode[],
+  errors: readonly unknown[],
+  view: NodeView,
+): string | undefined {
+  if (view.nodes.every(({ slots }) => slots.length === 0)) return undefined;
+  if (errors.some((error) => isErrorReply(error, "NOPERM"))) return "your user may not run REPLCONF";
+  if (able.length === 0 && errors.every(isRefused)) return undefined;
+  return "it needs a majority of the masters, which must be reachable slotmesh nodes with working disks";
+}

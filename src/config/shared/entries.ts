@@ -1,0 +1,77 @@
+// The users and settings that belong to a cluster, as entries of a catalog. All texts are byte strings.
+//
+//   name          definition
+//   acl:users     all users except the default user, one `NAME RULE ...` each. Passwords are hashes.
+//   acl:default   the default user, in the same form
+//   requirepass   the ACL rule for the password: `nopass` or a hash
+//   DIRECTIVE     the value
+//   reservation:  none. Its version is the greatest that an operator has reserved.
+import type { Entry } from "../../catalog/catalog.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { DIRECTIVES, findDirective, type Name } from "../directives.ts";
+
+export interface SharedEntry extends Entry<readonly string[]> {
+  /**
+   * Only between nodes: the users, or the directive, for which the sender's edited files have replaced the entry. The
+   * receiver keeps its own values too. Otherwise a new node would get a user or password that the operator has since
+   * removed from all files.
+   */
+  readonly overridden?: readonly string[];
+}
+
+export const USERS = "acl:users";
+export const DEFAULT_RULES = "acl:default";
+export const REQUIREPASS = "requirepass";
+export const RESERVATION = "reservation:";
+
+export const isSetting = ({ name }: Pick<SharedEntry, "name">): boolean => !name.includes(":");
+
+/** The directives that identify a node, or that name its addresses, ports or files. */
+const PER_NODE = [
+  /^(.+-)?port$/,
+  /^(cluster|replica)-announce-/,
+  /^(bind|bind-source-addr|rdma-bind|unixsocket)$/,
+  /^(dir|logfile|pidfile|cluster-config-file)$/,
+  /^(availability-zone|cluster-host-state|replicaof)$/,
+];
+
+export const isPerNode = (name: string): boolean => PER_NODE.some((pattern) => pattern.test(name));
+
+/** False for a protected directive, because an entry would bypass `enable-protected-configs`. */
+export const isShareable = (name: string): name is Name =>
+  findDirective(name) === name && DIRECTIVES[name as Name].change === "runtime" && !isPerNode(name);
+
+export const encodeEntry = ({ name, version, definition, overridden }: SharedEntry): string =>
+  JSON.stringify([
+    name,
+    version.counter,
+    version.origin,
+    definition ?? [],
+    ...(overridden ? [overridden] : []),
+  ]);
+
+const MALFORMED = new ReplyError("ERR malformed entry of the cluster's users and settings");
+
+const isByteText = (value: unknown): value is string =>
+  typeof value === "string" && !/[^\0-\xff]/.test(value);
+const isTextList = (value: unknown): value is string[] => Array.isArray(value) && value.every(isByteText);
+
+/** Accepts any name, because a later release may have more directives. Throws a ReplyError. */
+export function decodeEntry(text: string): SharedEntry {
+  let fields: unknown;
+  try {
+    fields = JSON.parse(text);
+  } catch {
+    throw MALFORMED;
+  }
+  const [name, counter, origin, definition, overridden = []] = Array.isArray(fields)
+    ? (fields as unknown[])
+    : [];
+  if (!isByteText(name) || !isByteText(origin) || !Number.isSafeInteger(counter)) throw MALFORMED;
+  const version = { counter: counter as number, origin };
+  if (name === RESERVATION) return { name, version, definition: undefined };
+  if (!isTextList(definition) || !isTextList(overridden)) throw MALFORMED;
+  if (isSetting({ name }) && definition.length !== 1) throw MALFORMED;
+  if (name === REQUIREPASS && !/^(nopass|#[0-9a-f]{64})$/.test(definition[0]!)) throw MALFORMED;
+  return { name, version, definition, ...(overridden.length > 0 && { overridden }) };
+}

@@ -1,0 +1,137 @@
+// Keeps clients waiting while this node may have outdated users or settings.
+//
+//   phase     when                                                    clients
+//   starting  until the masters have announced their versions         wait, except the nodes' user
+//   copying   until this node has the newest version                  wait; the nodes' user only for keys
+//   refusing  one of these waits has timed out                        get an error for keys
+//   outdated  this node has no login with which it could copy         are served, as without cluster state
+//
+// A refusing node accepts logins, because an operator must be able to repair it.
+import { DEFAULT_USER } from "../../acl/users.ts";
+import { RESTART_DELAY_MS } from "../../cluster/health.ts";
+import { flagBit } from "../../commands/flags.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
+import type { Args } from "../../engine/args.ts";
+import { after, monotonicMs, type Timer } from "../../io/clock.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Conditions } from "../base/conditions.ts";
+import { type Gates, NEEDS_SETTINGS, POSTPONE } from "../base/gates.ts";
+import type { ClientConnection } from "../connections/client.ts";
+import { PostponedClients } from "../connections/postponed-clients.ts";
+import type { NodeSettings } from "./settings.ts";
+import type { SettingsSync } from "./sync.ts";
+
+const COPY_TIMEOUT_MS = 5000;
+const POLL_MS = 10;
+const KEY_FLAGS = flagBit.write | flagBit.readonly | flagBit.may_replicate;
+
+const OUTDATED = new ReplyError(
+  "CLUSTERDOWN this node cannot get the cluster's current users and settings from the masters",
+);
+
+type Phase = "current" | "starting" | "copying" | "refusing" | "outdated";
+
+interface HoldParts {
+  readonly args: Args;
+  readonly conditions: Conditions;
+  readonly config: Config;
+  readonly gates: Gates;
+  readonly settings: NodeSettings;
+  readonly sync: SettingsSync;
+  readonly table: CommandTable;
+  /** Returns the user as which this node logs in to other nodes. */
+  readonly nodeUser: () => string;
+}
+
+export class SettingsHold {
+  #phase: Phase = "starting";
+  #startedAtMs: number | undefined;
+  #outdatedSinceMs: number | undefined;
+  /** True once at least half of the masters have announced their versions. A change reaches a majority. */
+  #isConfirmed = false;
+  #hasStarted = false;
+  #timer: Timer | undefined;
+  readonly #waiting = new PostponedClients();
+
+  constructor(private readonly parts: HoldParts) {}
+
+  /** True if the node needs an operator, or a master that it cannot reach. */
+  get isOutdated(): boolean {
+    return this.#phase === "refusing" || this.#phase === "outdated";
+  }
+
+  /** Called after each change of the cluster, and periodically. */
+  update(): void {
+    const { gates, settings } = this.parts;
+    const before = this.#phase;
+    const phase = (this.#phase = this.#currentPhase());
+    gates.set(NEEDS_SETTINGS, settings.hasPending || (phase !== "current" && phase !== "outdated"));
+    if (phase !== before || !settings.hasPending) this.#waiting.retryAll();
+    if (phase === "starting" || phase === "copying" || settings.hasPending)
+      this.#timer ??= after(POLL_MS, () => {
+        this.#timer = undefined;
+        this.tick();
+      });
+  }
+
+  tick(): void {
+    const { settings, sync } = this.parts;
+    if (settings.saveError !== undefined && this.#timer === undefined) settings.save();
+    sync.compare();
+    settings.applyPending();
+    this.update();
+  }
+
+  stop(): void {
+    this.#timer?.stop();
+  }
+
+  #currentPhase(): Phase {
+    const { config, settings, sync } = this.parts;
+    const nowMs = monotonicMs();
+    if (!this.#isConfirmed || !this.#hasStarted) {
+      const { heard } = sync;
+      this.#startedAtMs ??= nowMs;
+      this.#isConfirmed ||= heard !== "few";
+      this.#hasStarted ||= heard === "all" || nowMs - this.#startedAtMs >= RESTART_DELAY_MS;
+    }
+    this.#outdatedSinceMs = sync.isOutdated ? (this.#outdatedSinceMs ?? nowMs) : undefined;
+    if (this.#outdatedSinceMs !== undefined) {
+      if (sync.lacksAccess) return "outdated";
+      return nowMs - this.#outdatedSinceMs < COPY_TIMEOUT_MS ? "copying" : "refusing";
+    }
+    if (!this.#hasStarted) return "starting";
+    const mayBeOutdated = !this.#isConfirmed && settings.sum > 0;
+    return mayBeOutdated && !config.flag("cluster-allow-reads-when-down") ? "refusing" : "current";
+  }
+
+  /** Called for each request while the gate is closed. */
+  check(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
+    const { conditions, settings, table } = this.parts;
+    const { command } = table.rows[id]!;
+    const usesKeys = (table.flags[id]! & KEY_FLAGS) !== 0 || command.runs !== undefined;
+    const phase = this.#phase;
+    if (client.isReplica) return undefined;
+    if (phase === "refusing") return usesKeys ? OUTDATED : undefined;
+    const isBehind = phase === "copying" || (settings.hasPending && !conditions.isLoading);
+    const mustWait =
+      (isBehind && usesKeys) || ((phase === "starting" || phase === "copying") && !this.#isNode(id, client));
+    if (!mustWait) return undefined;
+    this.#waiting.add(client);
+    return POSTPONE;
+  }
+
+  /** True for a request of another node or of a supervisor, which a starting cluster depends on. */
+  #isNode(id: number, client: ClientConnection): boolean {
+    const { args, nodeUser, table } = this.parts;
+    const { fullName } = table.rows[id]!;
+    if (fullName === "acl|list") return false; // a host's proxy copies these users
+    let name = client.user.name;
+    if (fullName === "auth") name = args.count === 3 ? args.latin1(1) : DEFAULT_USER;
+    if (fullName !== "hello") return name === nodeUser();
+    for (let i = 2; i + 2 < args.count; i++)
+      if (args.is(i, "AUTH") && (name = args.latin1(i + 1)) !== nodeUser()) return false;
+    return name === nodeUser();
+  }
+}

@@ -1,0 +1,69 @@
+// Builds the settings layer: the users and settings that `slotmesh acl apply` and `config set` give a whole cluster.
+import { DEFAULT_USER } from "../../acl/users.ts";
+import type { Server } from "../../commands/context.ts";
+import { StoredSettings } from "../../config/shared/stored.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { BaseLayer } from "../base/layer.ts";
+import type { ConnectionsLayer } from "../connections/layer.ts";
+import type { WritesLayer } from "../writes/layer.ts";
+import type { ExecutionLayer } from "../execution/layer.ts";
+import type { ClusterLayer } from "../cluster/layer.ts";
+import { SettingsHold } from "./hold.ts";
+import { serveSettings } from "./requests.ts";
+import { NodeSettings } from "./settings.ts";
+import { SettingsSync } from "./sync.ts";
+
+interface LowerLayers {
+  readonly base: BaseLayer;
+  readonly connections: ConnectionsLayer;
+  readonly writes: WritesLayer;
+  readonly execution: ExecutionLayer;
+  readonly cluster: ClusterLayer;
+}
+
+export interface SettingsLayer {
+  readonly hold: SettingsHold;
+  readonly serve: NonNullable<Server["serveSettings"]>;
+  stop(): void;
+}
+
+/** Returns undefined when cluster mode is off. */
+export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
+  const { args, conditions, config, gates, links, log, table } = lower.base;
+  const { clients, tls, users } = lower.connections;
+  const { admission, scripting } = lower.execution;
+  const { cluster } = lower.cluster;
+  const { shared: stored } = config;
+  if (cluster === undefined || !(stored instanceof StoredSettings))
+    return void links.connect(admission, "settings", undefined);
+
+  const nodeUser = (): string => {
+    if (config.text("masterauth") !== "") return config.text("masteruser") || DEFAULT_USER;
+    const usesName = config.text("tls-auth-clients-user").toLowerCase() === "cn";
+    const name = fromUnicode((usesName && tls.contextFor("tls-cluster")?.commonName) || "");
+    return users.get(name)?.rules.isEnabled === true ? name : DEFAULT_USER;
+  };
+  const { frame } = lower.writes;
+  const settings = new NodeSettings({ clients, conditions, config, frame, log, scripting, stored, users });
+  const sync = new SettingsSync({ cluster, config, log, settings, tls });
+  const hold = new SettingsHold({ args, conditions, config, gates, nodeUser, settings, sync, table });
+
+  cluster.routesChanged.on(() => hold.update());
+  cluster.wasReset.on(() => {
+    sync.restart();
+    settings.forget();
+  });
+  settings.changed.on(() => {
+    sync.announce();
+    hold.update();
+  });
+  links.connect(admission, "settings", hold);
+  return {
+    hold,
+    serve: (...request) => serveSettings({ cluster, nodeUser, settings, table }, ...request),
+    stop: () => {
+      hold.stop();
+      sync.stop();
+    },
+  };
+}

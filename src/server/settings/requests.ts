@@ -1,0 +1,72 @@
+// Serves REPLCONF SETTINGS (config/shared/messages.ts). The command gives a user nothing that the user lacks.
+import type { User } from "../../acl/users.ts";
+import { supersedes } from "../../catalog/catalog.ts";
+import type { Client } from "../../commands/context.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import { decodeEntry, encodeEntry, isSetting, RESERVATION } from "../../config/shared/entries.ts";
+import { ReplyError, SYNTAX } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import { canRun } from "../search/cluster/access.ts";
+import type { NodeSettings } from "./settings.ts";
+
+/** Far above the number of directives. */
+const MAX_ENTRIES = 1024;
+
+const OTHER_NODE = new ReplyError("TRYAGAIN another node has replaced that node at this address");
+const NOT_ALLOWED = new ReplyError(
+  "ERR REPLCONF SETTINGS is not allowed in a transaction or a replication stream",
+);
+const TOO_MANY = new ReplyError(`ERR a cluster stores at most ${MAX_ENTRIES} settings`);
+const needs = (permission: string): ReplyError =>
+  new ReplyError(`NOPERM REPLCONF SETTINGS needs the permission to run ${permission}`);
+
+interface RequestParts {
+  readonly cluster: Cluster;
+  readonly nodeUser: () => string;
+  readonly settings: NodeSettings;
+  readonly table: CommandTable;
+}
+
+export function serveSettings(
+  parts: RequestParts,
+  client: Client,
+  [type, id, ...words]: readonly string[],
+  reply: Reply,
+): void {
+  if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
+  if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
+  if (type === "write") return reply.integer(write(parts, client.user, words));
+  if (type !== "compare" || words.length !== 1) throw SYNTAX;
+  const { nodeUser, settings, table } = parts;
+  const may = (name: string): boolean => canRun(table, client.user, name);
+  // The entries include `masterauth`, which only the nodes' own user knows already.
+  const isNode = client.user.name === nodeUser() && (!client.user.isRestricted || may("psync"));
+  if (!isNode && !(may("config|get") && may("acl|list"))) throw needs("CONFIG GET and ACL LIST");
+  const response = words[0] === settings.digest ? ["equal"] : ["entries", ...settings.offer.map(encodeEntry)];
+  reply.array(response.length);
+  for (const word of response) reply.bulkLatin1(word);
+}
+
+/** Returns the greatest version counter. */
+function write({ settings, table }: RequestParts, user: User, words: readonly string[]): number {
+  const [maySet, maySetUsers] = ["config|set", "acl|setuser"].map((name) => canRun(table, user, name));
+  if (!maySet && !maySetUsers) throw needs("CONFIG SET or ACL SETUSER");
+  if (words.length > MAX_ENTRIES) throw TOO_MANY;
+  const entries = words.map(decodeEntry);
+  const known = new Map(settings.entries.map((entry) => [entry.name, entry]));
+  if (new Set([...known.keys(), ...entries.map(({ name }) => name)]).size > MAX_ENTRIES) throw TOO_MANY;
+  if (!maySet && entries.some(isSetting)) throw needs("CONFIG SET");
+  if (!maySetUsers && entries.some((entry) => !isSetting(entry) && entry.name !== RESERVATION))
+    throw needs("ACL SETUSER");
+  for (const entry of entries.filter(isSetting)) {
+    const stored = known.get(entry.name);
+    if (stored !== undefined && supersedes(stored, entry)) settings.restore(entry.name);
+  }
+  settings.adopt(entries, false);
+  settings.applyPending();
+  if (settings.saveError !== undefined) settings.save();
+  if (settings.saveError !== undefined)
+    throw new ReplyError(`MISCONF cannot save the cluster's users and settings: ${settings.saveError}`);
+  return Math.max(0, ...settings.entries.map(({ version }) => version.counter));
+}

@@ -1,0 +1,137 @@
+// Copies the cluster's users and settings from a master that has newer ones.
+//
+// Every heartbeat announces the sender's version, so a node learns that it is outdated together with the cluster's
+// topology, and a cluster without such state has no traffic. A node reads only from masters with slots: a majority of
+// them has every change, and a node that has merely joined the bus can neither supply users nor obtain `masterauth`.
+import type { Comparison, Failure } from "../../catalog/messages.ts";
+import type { NodeId } from "../../cluster/bus/message.ts";
+import { type ClusterNode, hasFailed, isSuspectedOrFailed } from "../../cluster/node.ts";
+import type { Config } from "../../config/config.ts";
+import { comparisonWords, parseComparison, type SharedResponse } from "../../config/shared/messages.ts";
+import { steadyMs } from "../../io/clock.ts";
+import type { Log } from "../../io/serving/log.ts";
+import { AntiEntropy } from "../catalogs/anti-entropy.ts";
+import type { Protocol } from "../catalogs/peer-connection.ts";
+import { Peers } from "../catalogs/peers.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { NodeTls } from "../connections/tls.ts";
+import type { NodeSettings } from "./settings.ts";
+
+/** After a change, every master announces the new version, and one copy is enough. */
+const MAX_COMPARISONS = 2;
+
+const PROTOCOL: Protocol<Comparison, SharedResponse> = {
+  wordsOf: ({ to, request }) => comparisonWords(to, request.digest),
+  parse: parseComparison,
+  unsupported: { type: "refused", text: "does not support REPLCONF SETTINGS" },
+  denied: (reason): Failure => ({
+    type: "refused",
+    text: `denies access to this node (${reason}): set masteruser and masterauth as on the other nodes`,
+  }),
+};
+
+interface SyncParts {
+  readonly cluster: Cluster;
+  readonly config: Config;
+  readonly log: Log;
+  readonly settings: NodeSettings;
+  readonly tls: NodeTls;
+}
+
+const sumOf = ({ settingsVersion = "" }: ClusterNode): number => Number.parseFloat(settingsVersion) || 0;
+
+export class SettingsSync {
+  /** True if the masters have refused this node because it has no login or no permission, not a wrong password. */
+  lacksAccess = false;
+  readonly #peers: Peers<Comparison, SharedResponse>;
+  readonly #antiEntropy: AntiEntropy<readonly string[]>;
+  /** The version that each master announced when this node last asked, and whether it has answered. */
+  readonly #asked = new Map<NodeId, { readonly version: string; isAnswered: boolean }>();
+  readonly #startedAtMs = steadyMs();
+
+  constructor(private readonly parts: SyncParts) {
+    const { cluster, config, log, settings, tls } = parts;
+    const handle = (): never => {
+      throw new Error("a node compared its settings with its own");
+    };
+    this.#peers = new Peers({ config, handle, protocol: PROTOCOL, state: cluster.state, tls });
+    this.#antiEntropy = new AntiEntropy<readonly string[]>({
+      subject: "users and settings",
+      log,
+      shared: settings,
+      peers: {
+        ask: (peer, request, timeoutMs, done) => {
+          const asked = { version: peer.settingsVersion!, isAnswered: false };
+          this.#asked.set(peer.id, asked);
+          this.#peers.ask(peer, request, timeoutMs, (response) => {
+            asked.isAnswered = !("text" in response);
+            this.lacksAccess = response.type === "refused" && !/WRONGPASS/.test(response.text);
+            done(response);
+          });
+        },
+      },
+      adopted: (_peer, _theirs, done) => done({ type: "equal" }),
+    });
+    this.announce();
+  }
+
+  get #version(): string | undefined {
+    const { digest, sum } = this.parts.settings;
+    return sum === 0 ? undefined : `${sum}:${digest.slice(0, 16)}`;
+  }
+
+  get #owners(): ClusterNode[] {
+    return this.parts.cluster.state.nodes.all.filter(({ slotCount }) => slotCount > 0);
+  }
+
+  /** The reachable masters whose entries this node may lack, the newest first. */
+  get #sources(): ClusterNode[] {
+    const { myself } = this.parts.cluster.state;
+    const own = this.#version;
+    const isSource = (node: ClusterNode): boolean => {
+      const { settingsVersion: version = own } = node;
+      if (version === own || node === myself || isSuspectedOrFailed(node)) return false;
+      const asked = this.#asked.get(node.id);
+      return asked?.version !== version || !asked?.isAnswered;
+    };
+    return this.#owners.filter(isSource).toSorted((a, b) => sumOf(b) - sumOf(a));
+  }
+
+  /** True if a master is known to have a newer entry. */
+  get isOutdated(): boolean {
+    const [newest] = this.#sources;
+    return newest !== undefined && sumOf(newest) > this.parts.settings.sum;
+  }
+
+  /** How many of the masters with slots have announced their version since this node started. */
+  get heard(): "all" | "half" | "few" {
+    const { myself } = this.parts.cluster.state;
+    const owners = this.#owners;
+    const silent = owners.filter((node) => node !== myself && node.pongReceivedAtMs < this.#startedAtMs);
+    if (2 * silent.length > owners.length) return "few";
+    return silent.every(hasFailed) ? "all" : "half";
+  }
+
+  announce(): void {
+    this.parts.cluster.announceSettings(this.#version);
+  }
+
+  /** Asks all masters again, after the node has forgotten its entries. */
+  restart(): void {
+    this.#asked.clear();
+    this.#antiEntropy.restart();
+  }
+
+  compare(): void {
+    const antiEntropy = this.#antiEntropy;
+    const sources = this.#sources;
+    const running = sources.filter((node) => antiEntropy.phaseOf(node) === "comparing").length;
+    const due = sources.filter((node) => antiEntropy.isDue(node));
+    for (const node of due.slice(0, Math.max(0, MAX_COMPARISONS - running))) antiEntropy.compare(node, 0);
+    this.#peers.sweep(true);
+  }
+
+  stop(): void {
+    this.#peers.stop();
+  }
+}
