@@ -347,15 +347,21 @@ export const isVersionOf = (path: string, other: string): boolean =>
  * the directory. Throws DiskError.
  * @param isDurable false if the file need not survive a crash. The fsyncs are then skipped, and the old file
  * is deleted just before the rename.
+ * @param newMode the permission bits if the file does not exist yet
  */
-export function replaceFile(name: string, data: string | Uint8Array, isDurable = true): void {
+export function replaceFile(
+  name: string,
+  data: string | Uint8Array,
+  isDurable = true,
+  newMode = 0o644,
+): void {
   const path = replaceablePath(name);
   attempt(path, () => {
     const temporary = temporaryOf(path);
     const bytes = typeof data === "string" ? new TextEncoder().encode(data) : data;
     try {
       // A file with passwords must not become readable by other users.
-      const mode = fs.statSync(path, { throwIfNoEntry: false })?.mode ?? 0o644;
+      const mode = fs.statSync(path, { throwIfNoEntry: false })?.mode ?? newMode;
       const file = fs.openSync(temporary, "w", mode & 0o777);
       try {
         for (let at = 0; at < bytes.length;) at += fs.writeSync(file, bytes, at);

@@ -78,9 +78,7 @@ export class StoredSettings implements SharedOverlay {
 
   #read(): void {
     try {
-      const text = readByteText(this.path);
-      if (text === "") return;
-      const { format, entries, settings, users } = JSON.parse(text) as Content;
+      const { format, entries, settings, users } = JSON.parse(readByteText(this.path)) as Content;
       if (format !== FORMAT) throw new Error("its format is unknown");
       for (const entry of entries) this.catalog.put(decodeEntry(entry), "replayed");
       const records = new Map(settings);

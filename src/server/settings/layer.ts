@@ -54,6 +54,7 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
     settings.forget();
   });
   settings.changed.on(() => {
+    settings.applyPending();
     sync.announce();
     hold.update();
   });

@@ -19,11 +19,16 @@ export interface FaultContext {
   readonly random: Random;
   readonly period: Period;
   readonly workloads: readonly Workload[];
+  /** From now on, every period ends with a check that no node and no proxy accepts the contractor. */
+  markRevoked(): void;
   /** Waits until every workload succeeds again although the victim is away. */
   untilServedWithoutVictim(): Promise<void>;
 }
 
 export const BACKUP_USER = "user backup on >backup-password +psync +replconf +cluster|nodes +info";
+
+/** Stays in the hosts' files after its revocation. */
+export const CONTRACTOR = "user contractor on >contractor-password ~* &* +@all";
 
 export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>> = {
   async "kill a host"(context) {
@@ -60,6 +65,20 @@ export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<
   async "restart a host"(context) {
     const host = pickVictim(context);
     await host.stop();
+    await host.start().untilReady();
+  },
+
+  async "revoke a user while a host is down"(context) {
+    const { group } = context;
+    await operate(() => group.applyUsers((text) => text));
+    const host = pickVictim(context);
+    await host.stop();
+    const isStored = async (): Promise<boolean> =>
+      (await group.applyUsers((text) => text.replace(CONTRACTOR, ""))).output.includes(
+        "A majority of the masters has",
+      );
+    await eventually(isStored, SETTLE_MS, "a majority has stored the users");
+    context.markRevoked();
     await host.start().untilReady();
   },
 

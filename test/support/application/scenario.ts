@@ -23,7 +23,7 @@ import { HostGroup, SETTLE_MS } from "../hosts/host-group.ts";
 import { Relay } from "../hosts/relay.ts";
 import { Random } from "../random.ts";
 import { assertNone } from "./checks.ts";
-import { BACKUP_USER, type FaultContext, FAULTS } from "./faults.ts";
+import { BACKUP_USER, CONTRACTOR, type FaultContext, FAULTS } from "./faults.ts";
 import { Load } from "./load.ts";
 import { Period } from "./period.ts";
 import { RoutedClient } from "./routed-client.ts";
@@ -59,6 +59,7 @@ class Scenario {
   readonly #loads: Load[] = [];
   readonly #failure = Promise.withResolvers<never>();
   #periodCount = 0;
+  #isRevoked = false;
 
   constructor(
     private readonly group: HostGroup,
@@ -114,11 +115,16 @@ class Scenario {
       // A second failure may stop a shard until the victim returns (docs/operators/acknowledged-writes.md).
       const untilServedWithoutVictim = () => this.#untilProgress(() => period.hasUnplannedFailure);
       const random = new Random(this.random.below(2 ** 31));
-      await inject({ group, relay, random, period, workloads, untilServedWithoutVictim });
+      const markRevoked = () => void (this.#isRevoked = true);
+      await inject({ group, relay, random, period, workloads, markRevoked, untilServedWithoutVictim });
       await group.untilSafe(NODES_PER_HOST);
       await this.#untilProgress();
       await Promise.all(this.#loads.map((load) => load.pause()));
       await Promise.all(workloads.map((workload) => workload.verify(period)));
+      if (this.#isRevoked) {
+        const accepting = await group.accepting("contractor", "contractor-password");
+        assertNone(accepting.map((address) => `${address} accepts a revoked user`));
+      }
       // A supervisor restarts a process that has crashed, which would otherwise go unnoticed.
       assertNone(
         group.hosts.flatMap(({ child }) => child.output.match(/Restarting (node|the proxy).*/g) ?? []),
@@ -158,7 +164,11 @@ export async function runScenario(
     nodes: NODES_PER_HOST,
     isSecure: true,
     hasProxy: true,
-    users: [BACKUP_USER, ...WORKLOADS.map(({ name, rules }) => `user ${name} on >${name}-password ${rules}`)],
+    users: [
+      BACKUP_USER,
+      CONTRACTOR,
+      ...WORKLOADS.map(({ name, rules }) => `user ${name} on >${name}-password ${rules}`),
+    ],
     args: Object.entries(DIRECTIVES).flatMap(([name, value]) => [`--${name}`, String(value)]),
   });
   const nodePorts = Array.from({ length: NODES_PER_HOST }, (_, i) => group.port + i);

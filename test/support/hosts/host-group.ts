@@ -1,5 +1,5 @@
 // Several `slotmesh host` processes with the same command line, and the operator's view of them.
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "../cleanup.ts";
 import { Client, type ConnectOptions } from "../client.ts";
@@ -100,6 +100,8 @@ export class HostGroup {
   readonly access: ConnectOptions = {};
   /** The certificate of all nodes. Undefined without TLS. */
   readonly certificate: TestCertificate | undefined;
+  /** The ACL file of all nodes of a secure group. */
+  readonly aclFile: string;
   readonly #configFile: string;
   readonly #cliFlags: readonly string[] = [];
 
@@ -111,10 +113,11 @@ export class HostGroup {
   ) {
     const dir = tempDir(scope);
     const lines = [];
+    this.aclFile = join(dir, "users.acl");
     if (options.isSecure) {
       const certificate = (this.certificate = new TestCa(dir).issue("node", validDays(-1, 90)));
-      writeFileSync(join(dir, "users.acl"), USERS + (options.users ?? []).join("\n"));
-      lines.push("tls-cluster yes", "tls-auth-clients no", `aclfile ${join(dir, "users.acl")}`);
+      writeFileSync(this.aclFile, USERS + (options.users ?? []).join("\n"));
+      lines.push("tls-cluster yes", "tls-auth-clients no", `aclfile ${this.aclFile}`);
       lines.push("masteruser node", "masterauth node-password");
       lines.push(...Object.entries(certificate.flags).map((words) => words.join(" ")));
       const tls = { ca: certificate.pem.ca, checkServerIdentity: () => undefined };
@@ -173,6 +176,51 @@ export class HostGroup {
     const entry = ["--host", this.running[0]!.site.address, "--port", String(this.port)];
     const env = { REDISCLI_AUTH: this.access.password ?? "" };
     return run([process.execPath, MAIN, ...args, ...entry, ...this.#cliFlags], { env });
+  }
+
+  /**
+   * Runs `acl apply` with an edited copy of the ACL file. The nodes' own file then gets its content back, as a
+   * read-only mount would have kept it.
+   */
+  async applyUsers(edit: (text: string) => string): ReturnType<typeof run> {
+    const original = readFileSync(this.aclFile, "utf8");
+    writeFileSync(`${this.aclFile}.new`, edit(original));
+    const result = await this.cli("acl", "apply", `${this.aclFile}.new`, "--yes");
+    writeFileSync(this.aclFile, original);
+    return result;
+  }
+
+  /** Returns the addresses of the nodes and proxies that accept the login. */
+  async accepting(username: string, password: string, hosts = this.running): Promise<string[]> {
+    const { nodes = 2, hasProxy } = this.options;
+    const ports = [
+      ...Array.from({ length: nodes }, (_, i) => this.port + i),
+      ...(hasProxy ? [this.proxyPort] : []),
+    ];
+    const tryLogin = (host: string, port: number): Promise<string[]> =>
+      Client.open(port, { ...this.access, host, username, password }).then(
+        (client) => (client.close(), [`${host}:${port}`]),
+        () => [],
+      );
+    const results = hosts.flatMap(({ site }) => ports.map((port) => tryLogin(site.address, port)));
+    return (await Promise.all(results)).flat();
+  }
+
+  /** Starts the host, and rejects if it accepts the login at any time before it is ready. */
+  async startRefusing(host: Host, username: string, password: string): Promise<void> {
+    let isReady = false;
+    const ready = host
+      .start()
+      .untilReady()
+      .finally(() => (isReady = true));
+    const accepted: string[] = [];
+    const probe = async (): Promise<boolean> => {
+      const wasReady = isReady;
+      accepted.push(...(await this.accepting(username, password, [host])));
+      return wasReady;
+    };
+    await Promise.all([ready, eventually(probe, 2 * SETTLE_MS, "the host is ready")]);
+    if (accepted.length > 0) throw new Error(`${username} has logged in at ${accepted.join(", ")}`);
   }
 
   /** Sends one request to a node as the administrator, and rejects on an error reply. */
