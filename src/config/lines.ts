@@ -1,5 +1,6 @@
 // Splits the text of redis.conf, standard input or the command line into configuration lines.
-import { toUnicode } from "../resp/byte-text.ts";
+import { absolute, directoryOf } from "../io/disk.ts";
+import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import { splitWords } from "../resp/words.ts";
 import { fileLines } from "./file-text.ts";
 import { describeInvisibleMargin, describeLookalike } from "../resp/lookalikes.ts";
@@ -122,5 +123,15 @@ export function readFileLines(
     place: `${file}:${line}`,
     isIncluded,
   });
-  return readLines(fileLines(content), locate, refuse);
+  return readLines(fileLines(content), locate, refuse).map((line) => withOwnDirectory(line, file));
+}
+
+const OWN_DIRECTORY = "$CONFIG_DIR/";
+
+/** Replaces `$CONFIG_DIR` at the start of a path with the directory of `file`, so that a folder works in any place. */
+function withOwnDirectory(line: Line, file: string): Line {
+  const [name = "", path = "", ...more] = line.words;
+  if (!path.startsWith(OWN_DIRECTORY) || !/^(include|aclfile|tls-.*-(file|dir))$/i.test(name)) return line;
+  const directory = fromUnicode(directoryOf(absolute(file)));
+  return { ...line, words: [name, `${directory}/${path.slice(OWN_DIRECTORY.length)}`, ...more] };
 }
