@@ -18,6 +18,8 @@ export interface Target extends Endpoint {
   readonly role?: "source";
   /** How the operator switches TLS on or off for this server, if passing or omitting `--tls` is not the way. */
   readonly tlsAdvice?: string | undefined;
+  /** The connection profile that has supplied the password. */
+  readonly profile?: string;
 }
 
 export interface Failure {

@@ -20,7 +20,9 @@ export function withHint(error: unknown, target: Target): unknown {
 export const endsInLineBreak = (password: Target["password"]): boolean =>
   /[\r\n]$/.test(password instanceof Uint8Array ? byteText(password) : String(password));
 
-function hintFor(message: string, { tls, password, tlsAdvice }: Target): string {
+function hintFor(message: string, { tls, password, tlsAdvice, profile }: Target): string {
+  if (message.includes("WRONGPASS") && profile !== undefined)
+    return ` (check the user and the password in the profile ${profile})`;
   if (message.includes("WRONGPASS") && endsInLineBreak(password))
     return " (the password ends in a line break, which counts as a part of it: check REDISCLI_AUTH)";
   if (/\b(NOAUTH|WRONGPASS)\b/.test(message))

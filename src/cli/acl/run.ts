@@ -17,7 +17,7 @@ export async function runAcl(args: readonly string[]): Promise<void> {
   const [action, file, address, ...more] = flags.words;
   if (action !== "apply" || file === undefined || more.length > 0)
     throw usageError("acl", "expected apply, an ACL file and at most one address");
-  const entry = readEntry(flags, address);
+  const entry = await readEntry(flags, address);
   const path = toUnicode(file);
   const users = parseUsersFile(decodeFile(readByteText(path)), path, (text) =>
     printError(`Warning: ${text}\n`),

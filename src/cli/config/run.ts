@@ -26,6 +26,6 @@ export async function runConfig(args: readonly string[]): Promise<void> {
     throw usageError("config", "the word after the value is not an address: quote a value that has spaces");
   const options = readConfirmation(flags);
   const alwaysSaves = options.skipsConfirmation && !options.isDryRun;
-  await setEverywhere(readEntry(flags, address), { name, value, alwaysSaves }, new TerminalUi(options));
+  await setEverywhere(await readEntry(flags, address), { name, value, alwaysSaves }, new TerminalUi(options));
   exit(0); // standard input may still be open
 }

@@ -1,6 +1,10 @@
 // Distinguishes servers from paths among the arguments of the copy commands, and explains a mix-up.
+import { addressText } from "../../client/address.ts";
 import { exists } from "../../io/disk.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { readEntry } from "../command-line/connection.ts";
+import type { Flags } from "../command-line/flags.ts";
+import { profileOf } from "../command-line/profile.ts";
 import { isUrl } from "../command-line/server-url.ts";
 
 export type CopyCommand = "backup" | "restore" | "import" | "verify";
@@ -16,6 +20,16 @@ export const isServer = (word: string): boolean =>
 
 const isPath = (word: string): boolean =>
   !isUrl(word) && !ADDRESS.test(word) && (/\/|\.rdb$/.test(word) || exists(toUnicode(word)));
+
+/** Returns the positional arguments. If they omit the cluster, one of the profile's hosts takes its place. */
+export async function withProfileAddress(command: CopyCommand, flags: Flags): Promise<readonly string[]> {
+  const { words } = flags;
+  const takesOneServer = command === "backup" || command === "restore";
+  const isOmitted = words.length === 1 && !(takesOneServer && words.some(isServer));
+  if (!isOmitted || !profileOf(flags)?.addresses.length) return words;
+  const address = fromUnicode(addressText(await readEntry(flags)));
+  return command === "backup" ? [address, ...words] : [...words, address];
+}
 
 /** Returns advice if the arguments are swapped or suit another command. It quotes neither, since a URL may have a password. */
 export function mixUpOf(command: CopyCommand, first: string, second: string): string | undefined {

@@ -10,7 +10,7 @@ import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 import { provideEngine } from "../engine-build.ts";
-import { type CopyCommand, mixUpOf } from "./arguments.ts";
+import { type CopyCommand, mixUpOf, withProfileAddress } from "./arguments.ts";
 
 /** Pipelined requests outlive minor garbage collections, so their garbage would dominate the resident memory. */
 const GARBAGE_SLACK_BYTES = 24 * 2 ** 20;
@@ -54,7 +54,7 @@ async function start(
   run: (context: CopyContext) => Promise<Report>,
 ): Promise<Report> {
   const flags = new Flags(command, args);
-  const [first, second, ...more] = flags.words;
+  const [first, second, ...more] = await withProfileAddress(command, flags);
   if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
   const mixUp = mixUpOf(command, first, second);
   if (mixUp !== undefined) throw usageError(command, mixUp);

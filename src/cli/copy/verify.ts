@@ -6,6 +6,7 @@ import { exists } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { hasSourceLogin, readServer } from "../command-line/connection.ts";
 import type { Flags } from "../command-line/flags.ts";
+import { isInProfile, profileOf } from "../command-line/profile.ts";
 import { isUrl } from "../command-line/server-url.ts";
 import { isServer } from "./arguments.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
@@ -18,11 +19,12 @@ export function runVerify(args: readonly string[]): Promise<void> {
   });
 }
 
-/** Side A uses the login of side B, unless it has its own. */
+/** Side A uses the login flags of side B, unless it has its own. It uses a profile only if the profile lists it. */
 export function readPlaces(flags: Flags, first: string, second: string): [Place, Place] {
   const isShared = !hasSourceLogin(flags) && !isUrl(first);
-  const [a, b] = [readPlace(flags, first, isShared ? "" : "source-"), readPlace(flags, second, "")];
-  if (!isShared || !("server" in a && "server" in b)) return [a, b];
+  const a = readPlace(flags, first, isShared ? "" : "source-", isInProfile(flags, first));
+  const b = readPlace(flags, second, "", true);
+  if (!isShared || profileOf(flags) !== undefined || !("server" in a && "server" in b)) return [a, b];
   // Passing or omitting --tls would also change the other side.
   const [forA, forB] = flags.has("tls")
     ? ["write A as a redis:// URL", "pass --source-tls instead of --tls"]
@@ -33,8 +35,8 @@ export function readPlaces(flags: Flags, first: string, second: string): [Place,
   ];
 }
 
-function readPlace(flags: Flags, word: string, prefix: "" | "source-"): Place {
-  if (isServer(word)) return { server: readServer(flags, word, prefix) };
+function readPlace(flags: Flags, word: string, prefix: "" | "source-", usesProfile: boolean): Place {
+  if (isServer(word)) return { server: readServer(flags, word, prefix, usesProfile) };
   const path = toUnicode(word);
   if (exists(path)) return { path };
   throw new OperatorError(`${path} does not exist: name a backup directory, an RDB file, host:port or a URL`);

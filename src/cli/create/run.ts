@@ -5,8 +5,9 @@ import { OperatorError } from "../../client/errors.ts";
 import { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { exit, printError } from "../../io/process.ts";
-import { readEntry } from "../command-line/connection.ts";
+import { readEntries } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
+import { profileOf } from "../command-line/profile.ts";
 import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 
 const REPLY_TIMEOUT_MS = 10_000;
@@ -17,10 +18,12 @@ export async function runCreate(args: readonly string[]): Promise<void> {
   try {
     const flags = new Flags("create", args);
     const replicas = flags.text("replicas") ?? "1";
-    if (flags.words.length === 0) throw usageError("create", "expected the addresses of the nodes");
+    if (flags.words.length === 0 && !profileOf(flags)?.addresses.length)
+      throw usageError("create", "expected the addresses of the nodes");
     if (!/^\d{1,3}$/.test(replicas))
       throw usageError("create", `--replicas must be a count, not ${replicas}`);
-    nodes = flags.words.map((address) => readEntry(flags, address));
+    nodes =
+      flags.words.length === 0 ? readEntries(flags) : flags.words.flatMap((word) => readEntries(flags, word));
     const { ask } = new LinkPool(() => nodes[0]!, REPLY_TIMEOUT_MS);
     const ui = new TerminalUi(readConfirmation(flags));
     await createCluster(ask, { nodes, replicas: Number(replicas) }, ui);

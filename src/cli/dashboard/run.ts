@@ -12,7 +12,7 @@ export async function runDashboard(args: readonly string[]): Promise<void> {
   const [address, ...more] = flags.words;
   if (more.length > 0) throw usageError("dashboard", "expected at most one address");
   const options = { port: readHttpPort(flags), canChange: flags.has("allow-changes") };
-  const deployment = await discover(readEntry(flags, address), readSentinelCredentials(flags));
+  const deployment = await discover(await readEntry(flags, address), readSentinelCredentials(flags));
   const dashboard = await Dashboard.start(deployment, options);
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     onSignal(signal, () => void dashboard.stop().then(() => exit(0)));

@@ -16,7 +16,7 @@ export async function runDoctor(args: readonly string[]): Promise<void> {
   const flags = new Flags("doctor", args);
   const [address, ...more] = flags.words;
   if (more.length > 0) throw usageError("doctor", "expected at most one address");
-  const report = diagnose(await survey(readEntry(flags, address)));
+  const report = diagnose(await survey(await readEntry(flags, address)));
   const status = report.ok ? 0 : 1;
   onOutputClosed(() => exit(status));
   print(flags.has("json") ? `${JSON.stringify(report)}\n` : reportText(report));

@@ -33,7 +33,7 @@ async function showHotKeys(flags: Flags): Promise<number> {
   const seconds = positiveInteger(flags, "duration", MAX_TRACKING_SECONDS) ?? 5;
   const limit = positiveInteger(flags, "count", MAX_HOT_KEYS) ?? 10;
   const field = FIELDS[flags.value("by") ?? "cpu"]!;
-  const { isCluster, nodes, unreachable } = await findNodes(readEntry(flags, flags.words[0]));
+  const { isCluster, nodes, unreachable } = await findNodes(await readEntry(flags, flags.words[0]));
 
   const interrupt = new AbortController();
   onSignal("SIGINT", () => interrupt.abort());

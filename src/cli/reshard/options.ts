@@ -5,7 +5,8 @@ import type { Target } from "../../client/resp-client.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { MEASURES, type Options } from "../../admin/reshard/operation.ts";
 import type { Operation } from "../command-line/commands.ts";
-import { readEntry } from "../command-line/connection.ts";
+import { readEntries } from "../command-line/connection.ts";
+import { profileOf } from "../command-line/profile.ts";
 import { type Confirmation, readConfirmation } from "../terminal-ui.ts";
 
 const MIN_WINDOW_SECONDS = 0.1;
@@ -15,6 +16,8 @@ const SLOT_FLAGS = ["by", "weight", "window", "watch"] as const;
 export interface CommandOptions extends Options, Confirmation {
   /** The node to connect to first. Any node of the cluster will do. */
   readonly entry: Target;
+  /** The further hosts of a profile. */
+  readonly otherEntries: readonly Target[];
   /** Replaces an unreachable default `entry`: the node to drain or promote, if it is given as `host:port`. */
   readonly fallback: Target | undefined;
   /** True with `--watch`. */
@@ -35,11 +38,14 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
   const slotFlag = SLOT_FLAGS.find((name) => flags.has(name));
   if (isPlacement && slotFlag !== undefined)
     throw usageError(operation, `--placement moves no slots, so it cannot be combined with --${slotFlag}`);
-  const hasEntry = address !== undefined || flags.has("port") || flags.has("host");
+  const hasEntry =
+    address !== undefined || flags.has("port") || flags.has("host") || !!profileOf(flags)?.addresses.length;
+  const [entry, ...otherEntries] = readEntries(flags, address);
   const isMemberAddress = operation !== "add-node" && /^([^:]+|\[.+\]):\d+$/.test(node);
   const options: CommandOptions = {
-    entry: readEntry(flags, address),
-    fallback: !hasEntry && isMemberAddress ? readEntry(flags, node) : undefined,
+    entry,
+    otherEntries,
+    fallback: !hasEntry && isMemberAddress ? readEntries(flags, node)[0] : undefined,
     node: toUnicode(node),
     by: MEASURES.find((known) => known === flags.value("by")) ?? (isWatching ? "load" : "slots"),
     windowMs: readWindowMs(flags.text("window")),

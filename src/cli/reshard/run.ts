@@ -8,6 +8,7 @@ import { drain } from "../../admin/membership/drain.ts";
 import { failover } from "../../admin/failover.ts";
 import { exclusively } from "../../admin/host/operation-lock.ts";
 import { connectCluster } from "../command-line/connection.ts";
+import { chooseEntry } from "../command-line/entry-choice.ts";
 import type { Operation } from "../command-line/commands.ts";
 import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
@@ -21,7 +22,8 @@ export async function runOperation(operation: Operation, args: readonly string[]
   const options = readOptions(operation, args);
   const ui = new TerminalUi(options);
   if (options.isWatching) onOutputClosed(() => ui.interrupt());
-  const cluster = await connectCluster(options.entry).catch((error: unknown) =>
+  const entry = await chooseEntry([options.entry, ...options.otherEntries]);
+  const cluster = await connectCluster(entry).catch((error: unknown) =>
     error instanceof ConnectionError && options.fallback
       ? connectCluster(options.fallback)
       : Promise.reject(error),

@@ -8,7 +8,7 @@ import { environmentBytes } from "../../io/process.ts";
 import { TlsContext } from "../../io/tls/context.ts";
 import { TlsSettingError } from "../../io/tls/settings.ts";
 import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
-import { readEntry, readServer } from "../command-line/connection.ts";
+import { readEntries, readServer } from "../command-line/connection.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
 import { isUrl } from "../command-line/server-url.ts";
 
@@ -24,8 +24,8 @@ export function readBackend(flags: Flags): RestBackend {
     throw usageError("rest", "--port would be the server's port; --http-port sets the port of the API");
   if (others.some(isUrl)) throw usageError("rest", "only the first address may be a URL");
   const url = first !== undefined && isUrl(first) ? first : undefined;
-  const entry =
-    url === undefined ? readEntry(flags, first) : readServer(flags, url.replace(URL_DATABASE, ""));
+  const [entry, ...listed] =
+    url === undefined ? readEntries(flags, first) : [readServer(flags, url.replace(URL_DATABASE, ""))];
   const { host, port, tls, tlsServerName } = entry;
   const masterName = flags.text("master");
   if (masterName === undefined && flags.has("sentinel-user"))
@@ -36,7 +36,11 @@ export function readBackend(flags: Flags): RestBackend {
   };
   return {
     ...accessOf(entry),
-    addresses: [{ host, port }, ...others.map((address) => parseAddress(toUnicode(address), host))],
+    addresses: [
+      { host, port },
+      ...listed.map((each) => ({ host: each.host, port: each.port })),
+      ...others.map((address) => parseAddress(toUnicode(address), host)),
+    ],
     sentinel: masterName === undefined ? undefined : { ...sentinelLogin, tls, tlsServerName, masterName },
     database: readNumber(flags, "db", 0, MAX_COUNT) ?? Number(URL_DATABASE.exec(url ?? "")?.[1] ?? 0),
   };

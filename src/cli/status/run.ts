@@ -16,7 +16,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
   const flags = new Flags("status", args);
   const [address, ...more] = flags.words;
   if (more.length > 0) throw usageError("status", "expected at most one address");
-  const cluster = await connectCluster(readEntry(flags, address), REPLY_TIMEOUT_MS);
+  const cluster = await connectCluster(await readEntry(flags, address), REPLY_TIMEOUT_MS);
   const collector = new StatusCollector(cluster);
   const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
   onOutputClosed(() => exit(0));

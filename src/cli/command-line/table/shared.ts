@@ -13,6 +13,10 @@ export const NODE_FLAGS = {
 
 /** Flags for authentication and TLS. */
 export const LOGIN_FLAGS = {
+  profile: {
+    value: "file",
+    about: "connection profile with the addresses and these settings (default: SLOTMESH_PROFILE)",
+  },
   user: {
     value: "name",
     about: "ACL user to authenticate as (default: the default user)",
