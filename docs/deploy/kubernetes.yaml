@@ -1,5 +1,5 @@
 # A slotmesh cluster of three pods with two nodes each. It needs the Secret `slotmesh` with the key `secrets.conf`.
-# See docs/operators/deploy.md.
+# `slotmesh init DIR --kubernetes NAMESPACE` writes that Secret. See docs/operators/deploy.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -39,6 +39,7 @@ const operate =
 const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = {
   cluster: async (args) => (await import("./cluster/supervisor.ts")).runCluster(args),
   host: async (args) => (await import("./host/run.ts")).runHost(args),
+  init: async (args) => (await import("./init/run.ts")).runInit(args),
   create: async (args) => (await import("./create/run.ts")).runCreate(args),
   doctor: async (args) => (await import("./doctor/run.ts")).runDoctor(args),
   config: async (args) => (await import("./config/run.ts")).runConfig(args),

@@ -8,7 +8,7 @@ export interface CliAccess {
   readonly user?: string | undefined;
 }
 
-const shellWord = (text: string): string =>
+export const shellWord = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
 /** Returns `redis-cli` with its TLS and user flags. Never includes a password. */

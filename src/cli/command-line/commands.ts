@@ -29,7 +29,7 @@ export const COMMAND_GROUPS = {
   "inspect a running cluster": ["dashboard", "status", "doctor", "hotkeys"],
   "change a running cluster": ["create", "rebalance", "add-node", "drain", "failover", "acl", "config"],
   "copy data": ["backup", "restore", "import", "verify"],
-  "other tools": ["chaos", "check-config", "completion"],
+  "other tools": ["init", "chaos", "check-config", "completion"],
 } as const satisfies Record<string, readonly CommandName[]>;
 
 /** Subcommands that change the topology of a running cluster. */

@@ -21,18 +21,25 @@ export interface CertificateRequest {
   readonly hosts?: readonly string[];
   readonly validFromMs: number;
   readonly validToMs: number;
+  /** The private key to certify, from `generateKey`. Default: a new key. */
+  readonly key?: string;
 }
 
 const bufferOf = (bytes: Uint8Array): ArrayBuffer => new Uint8Array(bytes).buffer;
 
+/** Returns a private key as PEM. */
+export const generateKey = (): string =>
+  builtin("node:crypto").generateKeyPairSync("ec", {
+    namedCurve: "P-256",
+    publicKeyEncoding: { type: "spki", format: "pem" },
+    privateKeyEncoding: { type: "pkcs8", format: "pem" },
+  }).privateKey;
+
 /** @param issuer the CA that signs the certificate. Default: the certificate is self-signed. */
 export function issueCertificate(request: CertificateRequest, issuer?: KeyPair): KeyPair {
   const crypto = builtin("node:crypto");
-  const { publicKey, privateKey: key } = crypto.generateKeyPairSync("ec", {
-    namedCurve: "P-256",
-    publicKeyEncoding: { type: "spki", format: "der" },
-    privateKeyEncoding: { type: "pkcs8", format: "pem" },
-  });
+  const { key = generateKey() } = request;
+  const publicKey = crypto.createPublicKey(key).export({ type: "spki", format: "der" });
   const own = {
     subject: nameOf(request.commonName),
     subjectPublicKeyInfo: AsnConvert.parse(publicKey, x509.SubjectPublicKeyInfo),

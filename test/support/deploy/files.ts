@@ -48,9 +48,13 @@ export function dockerInstruction(name: string): string {
 /** Returns the arguments that the systemd unit passes to slotmesh. */
 export function unitArguments(environment: Variables): string[] {
   const [, line] = /^ExecStart=\S+ (.*)$/m.exec(read("slotmesh.service").replaceAll("\\\n", " ")) ?? [];
-  return found(line, "ExecStart")
+  const defaults = unitSetting("slotmesh.service", "Environment").map((word) => word.split("="));
+  const variables: Variables = { ...Object.fromEntries(defaults), ...environment };
+  // systemd splits the value of a variable without braces into words.
+  return expand(found(line, "ExecStart"), /\$(\w+)/g, variables)
+    .trim()
     .split(/ +/)
-    .map((word) => expand(word, /\$\{(\w+)\}/g, environment));
+    .map((word) => expand(word, /\$\{(\w+)\}/g, variables));
 }
 
 /** Returns the words of all lines of a systemd unit that assign this setting. */

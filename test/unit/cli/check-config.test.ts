@@ -1,12 +1,11 @@
 // Tests the report of `slotmesh check-config`.
 import { afterAll, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { checkConfig } from "../../../src/cli/check-config.ts";
 import { Scope } from "../../support/cleanup.ts";
-import { ROOT } from "../../support/servers.ts";
+import { filesIn, mustInit } from "../../support/deploy/init.ts";
 import { tempDir } from "../../support/temp.ts";
-import { TestCa } from "../../support/tls.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -18,7 +17,7 @@ afterAll(() => scope.close());
 async function check(files: Readonly<Record<string, string>>, ...args: string[]): Promise<[string, boolean]> {
   const dir = tempDir(scope);
   for (const [name, text] of Object.entries(files))
-    writeFileSync(join(dir, name), text.replaceAll("DIR", dir));
+    writeFileSync(join(dir, name), text.replaceAll(/\bDIR\b/g, dir));
   const { report, isValid } = await checkConfig([join(dir, "a.conf"), ...args]);
   const plain = report.replaceAll(`${dir}/`, "").replaceAll(dir, "DIR");
   return [plain.replaceAll(/(?<=\S) {2,}/g, "  "), isValid]; // Column widths depend on the path length.
@@ -134,17 +133,12 @@ test("the report does not show the password of a user line", async () => {
   expect([report.includes("s3cret"), isValid]).toEqual([false, true]);
 });
 
-test("the file of the security page, which leaves tls-port to the host, is valid", async () => {
-  const page = readFileSync(`${ROOT}docs/operators/security.md`, "utf8");
-  const [conf = "", acl = ""] = Array.from(page.matchAll(/^```conf\n(.*?)^```/gms), ([, text]) => text!);
-  const { cert, key, ca } = new TestCa(tempDir(scope)).issue().pem;
-  const files = {
-    "a.conf": conf.replaceAll("/etc/slotmesh", "DIR"),
-    "users.acl": acl,
-    "node.crt": cert,
-    "ca.crt": ca,
-  };
-  const [report, isValid] = await check({ ...files, "node.key": key });
+test("a host's files from slotmesh init, which leave tls-port to the host, are valid", async () => {
+  const directory = tempDir(scope);
+  await mustInit(directory, "--hosts", "127.0.0.11");
+  const { "slotmesh.conf": conf, "node.key": key, ...others } = filesIn(join(directory, "hosts/127.0.0.11"));
+  const files = { "a.conf": conf!, ...others };
+  const [report, isValid] = await check({ ...files, "node.key": key! });
   expect(report).toContain("tls-port is not set: slotmesh host and slotmesh cluster set it");
   expect(report).not.toContain("7000");
   expect(isValid).toBe(true);

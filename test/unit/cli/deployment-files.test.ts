@@ -1,5 +1,6 @@
 // Checks the command lines and configuration files in docs/deploy/ with the parser of `slotmesh host`.
 import { expect, test } from "bun:test";
+import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { requireAuthentication } from "../../../src/cli/host/exposure.ts";
@@ -16,6 +17,7 @@ import {
   unitArguments,
   unitSetting,
 } from "../../support/deploy/files.ts";
+import { environmentOf, filesIn, mustInit, secretIn } from "../../support/deploy/init.ts";
 import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -46,6 +48,35 @@ test("the systemd unit passes its environment to a host", () => {
   });
   expect(config.text("bind")).toBe("10.0.0.11");
   expect(peers).toHaveLength(3);
+});
+
+test("the systemd unit runs a folder of slotmesh init, with its port and further flags", async () => {
+  const directory = tempDir(scope);
+  await mustInit(directory, "--hosts", "a=127.0.0.11,b=127.0.0.12,c=127.0.0.13", "--port", "7100");
+  const files = filesIn(join(directory, "hosts/b"));
+  const { config, peers, ports, proxyPort, tls } = plan({
+    args: unitArguments({ ...environmentOf(files["host.env"]!), FLAGS: "--proxy-port 6379" }),
+    files,
+    volumePath: "/var/lib/slotmesh",
+    memoryLimitBytes: 2 ** 33,
+  });
+  expect([config.text("bind"), ports[0], proxyPort, tls?.hasCertificate]).toEqual(["b", 7100, 6379, true]);
+  expect(peers).toEqual(["a", "b", "c"].map((host) => ({ host, port: 7100 })));
+});
+
+test("the Secret of slotmesh init configures the pods, and its certificate has their names", async () => {
+  const directory = tempDir(scope);
+  await mustInit(directory, "--kubernetes", "shop");
+  const secret = secretIn(directory);
+  const fields = { "metadata.name": "slotmesh-7", "metadata.namespace": "shop", "status.podIP": "10.0.0.11" };
+  const { config, peers } = plan(podContainer(fields, { slotmesh: secret }));
+  expect(config.value("cluster-preferred-endpoint-type")).toBe("hostname");
+  const certificate = new X509Certificate(secret["node.crt"]!);
+  for (const name of [config.text("cluster-announce-hostname"), "slotmesh", "slotmesh-proxy.shop.svc"])
+    expect(certificate.checkHost(name)).toBeDefined();
+  for (const { host, port } of peers) expect(secret["admin.profile"]).toContain(`address ${host}:${port}\n`);
+  const { "ca.key": key, "admin.password": password } = filesIn(directory);
+  for (const text of [key!, password!]) expect(Object.values(secret).join()).not.toContain(text.trim());
 });
 
 test("each Compose service binds its own name, lists all services and publishes its proxy", () => {

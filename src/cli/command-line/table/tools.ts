@@ -2,6 +2,29 @@
 import { type Command, USAGE_ERROR } from "./model.ts";
 
 export const TOOL_COMMANDS = {
+  init: {
+    summary: "write the certificates, secrets, users and configuration of a cluster, one folder per host",
+    synopsis: "directory [--hosts a,b,c] [--kubernetes namespace] [--renew]",
+    flags: {
+      hosts: {
+        value: "list",
+        about: "hosts to add, as in a,10.0.0.12,c:7100; a=IP or a=IP+IP sets the addresses of a certificate",
+      },
+      port: { value: "port", about: "first port of the hosts that are listed without one (default: 7000)" },
+      names: {
+        value: "list",
+        about: "further names or IP addresses for all certificates, such as a load balancer's",
+      },
+      kubernetes: { value: "namespace", about: "write the Secret of kubernetes.yaml for this namespace" },
+      "dns-domain": { value: "name", about: "DNS domain of the Kubernetes cluster (default: cluster.local)" },
+      renew: { about: "issue new certificates for all hosts, with the same keys and CA" },
+      days: { value: "count", about: "days for which the hosts' new certificates are valid (default: 730)" },
+    },
+    exits: {
+      0: "the files are complete",
+      1: "an argument or a file is invalid, or a file cannot be written",
+    },
+  },
   chaos: {
     summary: "inject node and network faults into a running `slotmesh cluster`",
     synopsis: "<fault> <port>... | heal | --for <seconds>",

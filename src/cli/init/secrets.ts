@@ -1,0 +1,73 @@
+// The passwords, the users and the configuration that all hosts share. The operator edits them after the first run.
+import { configuredPeerLogin, isAccepted } from "../../admin/users/login.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { commandTable } from "../../commands/families.ts";
+import type { Config } from "../../config/config.ts";
+import { configure } from "../../config/start.ts";
+import { configuredUsers } from "../../config/users.ts";
+import { digest } from "../../io/hash.ts";
+import { randomHex } from "../../io/random.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { InitDirectory } from "./directory.ts";
+
+const SECRET_BYTES = 32;
+const ALL_RULES = "~* &* +@all";
+const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info`;
+
+export const REDIRECT_TO_NAMES = "cluster-preferred-endpoint-type hostname";
+
+/** @param usesNames true to redirect clients to the hosts' names instead of their IP addresses */
+export function createSecrets(directory: InitDirectory, usesNames: boolean): void {
+  directory.keep("shared.conf", () =>
+    [
+      "# The settings of all hosts. Edit the file beside ca.key: slotmesh init replaces the copies in the hosts' folders.",
+      "tls-cluster yes",
+      "tls-replication yes",
+      "tls-cert-file $CONFIG_DIR/node.crt",
+      "tls-key-file $CONFIG_DIR/node.key",
+      "tls-ca-cert-file $CONFIG_DIR/ca.crt",
+      "# Clients use passwords. The bus always requires a certificate.",
+      "tls-auth-clients no",
+      "aclfile $CONFIG_DIR/users.acl",
+      "masteruser node",
+      `masterauth ${randomHex(SECRET_BYTES)}`,
+      `cluster-bus-secret ${randomHex(SECRET_BYTES)}`,
+      ...(usesNames ? [REDIRECT_TO_NAMES] : []),
+      "",
+    ].join("\n"),
+  );
+  const passwordOf = (user: string): string =>
+    directory.keep(`${user}.password`, () => `${randomHex(SECRET_BYTES)}\n`).trim();
+  const lineOf = (user: string, password: string, rules: string): string =>
+    `user ${user} on #${digest("sha256", password)} ${rules}\n`;
+  directory.keep("users.acl", () =>
+    [
+      "user default off\n",
+      lineOf("admin", passwordOf("admin"), ALL_RULES),
+      // A host's proxy forwards all requests as this user.
+      lineOf("node", readSharedConfig(directory).text("masterauth"), ALL_RULES),
+      lineOf("app", passwordOf("app"), APP_RULES),
+    ].join(""),
+  );
+}
+
+function readSharedConfig(directory: InitDirectory): Config {
+  directory.require("shared.conf");
+  return configure([fromUnicode(directory.pathOf("shared.conf")), "--tls-port 7000"]);
+}
+
+/** Returns undefined if there is no configuration yet. */
+export function redirectsToNames(directory: InitDirectory): boolean | undefined {
+  if (directory.read("shared.conf") === undefined) return undefined;
+  return readSharedConfig(directory).value("cluster-preferred-endpoint-type") === "hostname";
+}
+
+/** Throws if a host could not start with the files as the operator has left them. */
+export function checkSharedFiles(directory: InitDirectory): void {
+  directory.require("users.acl");
+  const config = readSharedConfig(directory);
+  if (isAccepted(configuredUsers(config, commandTable), configuredPeerLogin(config))) return;
+  throw new OperatorError(
+    `${directory.pathOf("users.acl")} rejects the masteruser and masterauth of shared.conf: give both files the nodes' current password`,
+  );
+}
