@@ -26,7 +26,7 @@ export async function runConfig(args: readonly string[]): Promise<void> {
   if (address !== undefined && !/(^|:)\d+$/.test(address))
     throw usageError("config", "the word after the value is not an address: quote a value that has spaces");
   const options = readConfirmation(flags);
-  const ifUnchanged = ifUnchangedFor(options);
-  await setEverywhere(readEntry(flags, address), { name, value, ifUnchanged }, new TerminalUi(options));
+  const request = { name, value, ifUnchanged: ifUnchangedFor(options) };
+  await setEverywhere(await readEntry(flags, address), request, new TerminalUi(options));
   exit(0); // standard input may still be open
 }
