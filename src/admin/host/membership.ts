@@ -199,7 +199,7 @@ function chooseSeed({ peers }: HostSurvey, own: readonly NodeReport[]): NodeRepo
   return `${addressText(seed.address)} and ${addressText(foreign.address)} belong to different clusters: check --peers and --dir`;
 }
 
-/** The cluster may have got its value from `slotmesh config set`, which leaves the operator's file unchanged. */
+/** The cluster may have a value that is neither in this host's file nor cluster state. */
 async function findWeakerAcks(ask: Ask, node: NodeReport, seed: NodeReport): Promise<string | undefined> {
   const name = "cluster-write-acks";
   const read = async ({ address }: NodeReport): Promise<number> =>

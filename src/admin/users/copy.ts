@@ -1,4 +1,5 @@
-// Copies a cluster's users to a node that joins it. Neither the cluster bus nor replication propagates users.
+// Copies a cluster's users to a node that joins it. Redis and Valkey nodes have no cluster state, and a slotmesh node
+// adopts only the users that `acl apply` has stored.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";

@@ -117,11 +117,11 @@ for (const product of ["Redis 7.0", "redis", "valkey"] as const)
         "serious too-few-masters",
         "serious memory-low",
         "serious certificate-expiring",
+        "serious users-differ",
         "warning replica-lagging",
         "warning no-persistence",
         "warning no-masterauth",
         "warning settings-differ",
-        "warning users-differ",
       ]);
     },
   );

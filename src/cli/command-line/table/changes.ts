@@ -5,7 +5,7 @@ import { CONFIRMATION_FLAGS, CONNECTION_FLAGS, RESHARD_EXITS, RESHARD_FLAGS } fr
 export const CHANGE_COMMANDS = {
   create: {
     summary: "form a cluster from running, empty nodes, with each shard's nodes in different failure domains",
-    synopsis: "host:port... [--replicas 1]",
+    synopsis: "[host:port...] [--replicas 1]",
     flags: {
       ...CONNECTION_FLAGS,
       replicas: { value: "count", about: "number of replicas per master (default: 1)" },
@@ -49,7 +49,7 @@ export const CHANGE_COMMANDS = {
     exits: { ...RESHARD_EXITS, 0: "success" },
   },
   acl: {
-    summary: "apply an ACL file to every node of a running cluster",
+    summary: "give a running cluster the users of an ACL file, including nodes that return or join later",
     synopsis: "apply users.acl [host:port] [--dry-run] [--yes]",
     words: {
       apply:
@@ -62,9 +62,9 @@ export const CHANGE_COMMANDS = {
     },
   },
   config: {
-    summary: "change a setting on every node of a running cluster, and persist it",
+    summary: "change a setting of a running cluster, including nodes that return or join later",
     synopsis: "set name value [host:port] [--dry-run] [--yes]",
-    words: { set: "run CONFIG SET and CONFIG REWRITE on every node" },
+    words: { set: "run CONFIG SET on every node, store the value as cluster state, and run CONFIG REWRITE" },
     flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
     exits: {
       ...RESHARD_EXITS,

@@ -419,7 +419,7 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ],
   ],
   "users-differ": [
-    ["one node", safe({ "c:2": { differingUsers: ["app"] } }), "warning", "c:2"],
+    ["one node", safe({ "c:2": { differingUsers: ["app"] } }), "serious", "c:2"],
     ["none", safe({})],
   ],
   "versions-differ": [
