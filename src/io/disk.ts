@@ -101,6 +101,10 @@ export function exists(path: string): boolean {
 export const isFile = (path: string): boolean =>
   exists(path) && attempt(path, () => fs.statSync(path).isFile());
 
+/** Returns true if the path is a directory or a symbolic link to a directory. Throws DiskError. */
+export const isDirectory = (path: string): boolean =>
+  exists(path) && attempt(path, () => fs.statSync(path).isDirectory());
+
 /**
  * Returns the modification time in Unix milliseconds, or 0 if `stat` fails. The error is not reported here,
  * because the caller gets it when reading the file.

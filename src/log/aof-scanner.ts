@@ -1,6 +1,7 @@
 // Incremental scanner for an AOF, which contains RESP commands and annotation lines that start with `#`.
 // Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
 // be cut after its last complete command. A transaction is complete only after its EXEC.
+import { byteText } from "../resp/byte-text.ts";
 
 /** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
 export class AofError extends Error {
@@ -23,6 +24,8 @@ const ZERO = 48;
 /** Maximum length of an annotation line, in bytes. */
 const LINE_LIMIT = 1024;
 const MAX_NUMBER = 2 ** 32;
+/** `onRecord` receives at most this many bytes of a word. */
+const WORD_LIMIT = 24;
 
 /** What the scanner expects next. `end` is the CRLF after an argument. */
 type ScanState = "request" | "annotation" | "count" | "length" | "argument" | "end";
@@ -45,6 +48,13 @@ export class AofScanner {
    */
   #commandName: string | undefined;
   #isInTransaction = false;
+  /** The words for `onRecord` so far. */
+  #words = [""];
+  /**
+   * Called after each command with the start of its name and of its first argument, and after each annotation with
+   * `#` and the start of its text. `completeOffset` is up to date.
+   */
+  onRecord: ((name: string, argument: string) => void) | undefined;
 
   /**
    * @param onCommandBytes receives the input in order, without annotation lines. Each call passes a view into
@@ -83,11 +93,13 @@ export class AofScanner {
       if (this.#state === "request" && byte === HASH) {
         emit(i);
         taken = i + 1;
+        this.#words = ["#", ""];
         this.#enter("annotation");
       } else if (this.#state === "annotation") {
         taken = i + 1;
         if (byte === LF) this.#endRequest();
         else if (++this.#lineLength > LINE_LIMIT) throw this.#error("annotation line is too long");
+        else this.#collect(bytes, i, 1);
       } else {
         this.#structure(byte);
       }
@@ -130,8 +142,9 @@ export class AofScanner {
         if (byte !== (this.#lineLength++ === 0 ? CR : LF))
           throw this.#error("expected CRLF after an argument");
         if (byte !== LF) return;
-        if (--this.#argumentsLeft > 0) return this.#enter("length");
-        return this.#endRequest();
+        if (--this.#argumentsLeft === 0) return this.#endRequest();
+        if (this.onRecord !== undefined && this.#words.length <= 2) this.#words.push("");
+        return this.#enter("length");
     }
   }
 
@@ -139,9 +152,17 @@ export class AofScanner {
     const length = Math.min(this.#bytesLeft, bytes.length - from);
     if (this.#commandName !== undefined)
       for (let i = 0; i < length; i++) this.#commandName += String.fromCharCode(bytes[from + i]!);
+    this.#collect(bytes, from, length);
     this.#bytesLeft -= length;
     this.#at += length;
     if (this.#bytesLeft === 0) this.#enter("end");
+  }
+
+  #collect(bytes: Uint8Array, from: number, length: number): void {
+    const last = this.#words.length - 1;
+    if (this.onRecord === undefined || last > 1) return;
+    const word = this.#words[last]!;
+    this.#words[last] = word + byteText(bytes, from, from + Math.min(length, WORD_LIMIT - word.length));
   }
 
   /** Consumes one byte of a number line (digits, then CRLF). Returns true at the end of the line. */
@@ -175,6 +196,9 @@ export class AofScanner {
     if (word === "EXEC") this.#isInTransaction = false;
     if (!this.#isInTransaction) this.completeOffset = this.#at + 1;
     this.#enter("request");
+    if (this.onRecord === undefined) return;
+    this.onRecord(this.#words[0]!, this.#words[1] ?? "");
+    this.#words = [""];
   }
 
   #error(reason: string): AofError {

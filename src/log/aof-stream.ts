@@ -36,6 +36,7 @@ export class AofStream extends RecordStream {
   begin(): void {
     this.#file ??= this.open("append-only file");
     this.forgetDatabase();
+    this.#stampedSecond = 0; // `restore --until` needs a time for the first record of each file
   }
 
   /** Stops buffering and discards the buffered records. */

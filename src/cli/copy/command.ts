@@ -10,7 +10,7 @@ import { INTERRUPTED } from "../command-line/commands.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
 import { readConfirmation, TerminalUi } from "../terminal-ui.ts";
 import { provideEngine } from "../engine-build.ts";
-import { type CopyCommand, mixUpOf } from "./arguments.ts";
+import { type CopyCommand, isServer, mixUpOf } from "./arguments.ts";
 
 /** Pipelined requests outlive minor garbage collections, so their garbage would dominate the resident memory. */
 const GARBAGE_SLACK_BYTES = 24 * 2 ** 20;
@@ -20,6 +20,8 @@ export interface CopyContext {
   readonly flags: Flags;
   /** The two positional arguments, as byte strings. */
   readonly words: readonly [string, string];
+  /** The arguments between those two, which only `restore` accepts. */
+  readonly morePaths: readonly string[];
   /** With `--json`, the UI uses standard error. */
   readonly ui: TerminalUi;
 }
@@ -54,8 +56,10 @@ async function start(
   run: (context: CopyContext) => Promise<Report>,
 ): Promise<Report> {
   const flags = new Flags(command, args);
-  const [first, second, ...more] = flags.words;
-  if (!first || !second || more.length > 0) throw usageError(command, "expected two arguments");
+  const [first, ...morePaths] = flags.words;
+  const second = morePaths.pop();
+  if (!first || !second || morePaths.some((word) => command !== "restore" || !word || isServer(word)))
+    throw usageError(command, "expected two arguments");
   const mixUp = mixUpOf(command, first, second);
   if (mixUp !== undefined) throw usageError(command, mixUp);
   provideEngine("release");
@@ -64,7 +68,7 @@ async function start(
     ui.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
   const limiter = every(GARBAGE_CHECK_MS, toolGarbageLimiter(GARBAGE_SLACK_BYTES));
   try {
-    const report = await run({ flags, words: [first, second], ui });
+    const report = await run({ flags, words: [first, second], morePaths, ui });
     if (flags.has("dry-run")) ui.printLine("Dry run: nothing was changed.");
     return report;
   } finally {

@@ -4,14 +4,17 @@ import { toUnicode } from "../../resp/byte-text.ts";
 import { readServer } from "../command-line/connection.ts";
 import { usageError } from "../command-line/flags.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
+import { readStopPoint } from "./stop-point.ts";
 
 /** @param args the arguments after `restore`, as byte strings (one character per byte) */
 export function runRestore(args: readonly string[]): Promise<void> {
-  return runCopyCommand("restore", args, ({ flags, words: [path, address], ui }) => {
+  return runCopyCommand("restore", args, ({ flags, words: [path, address], morePaths, ui }) => {
     if (flags.has("replace") && flags.has("keep-existing"))
       throw usageError("restore", "--replace and --keep-existing exclude each other");
     const options = {
       path: toUnicode(path),
+      morePaths: morePaths.map(toUnicode),
+      stop: readStopPoint(flags, "restore"),
       entry: readServer(flags, address),
       selection: readSelection(flags),
       replaces: flags.has("replace"),

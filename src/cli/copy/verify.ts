@@ -9,12 +9,21 @@ import type { Flags } from "../command-line/flags.ts";
 import { isUrl } from "../command-line/server-url.ts";
 import { isServer } from "./arguments.ts";
 import { readSelection, runCopyCommand } from "./command.ts";
+import { readStopPoint } from "./stop-point.ts";
 
 /** @param args the arguments after `verify`, as byte strings (one character per byte) */
 export function runVerify(args: readonly string[]): Promise<void> {
   return runCopyCommand("verify", args, ({ flags, words: [first, second], ui }) => {
     const [a, b] = readPlaces(flags, first, second);
-    return verify(a, b, { selection: readSelection(flags), limit: readLimit(flags) }, ui);
+    const stop = readStopPoint(flags, "verify");
+    if (stop !== undefined && "server" in a)
+      throw new OperatorError("--before-flush and --until apply to A, which must be a directory with AOFs");
+    return verify(
+      "path" in a ? { ...a, stop } : a,
+      b,
+      { selection: readSelection(flags), limit: readLimit(flags) },
+      ui,
+    );
   });
 }
 

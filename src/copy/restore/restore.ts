@@ -1,4 +1,4 @@
-// Loads a backup or an RDB file into a deployment. The source is read twice: the first pass checks and measures it,
+// Loads a backup, an RDB file or AOFs into a deployment. The source is read twice: the first pass checks and measures it,
 // so that damaged files and an unsuitable target are refused before the first write.
 import { OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
@@ -12,7 +12,8 @@ import { type KeySink, type KeySource, warningLine } from "../model.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
-import { openStored } from "../source/stored/open.ts";
+import type { StopPoint } from "../source/stored/aof/cut.ts";
+import { openPaths } from "../source/stored/open.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { type CountCheck, prepareDestination } from "../target/destination.ts";
@@ -24,8 +25,12 @@ import { checkSource, sourceWarnings } from "./source-check.ts";
 import { indexPlanLines, requireSearch, TargetIndexes } from "../target/indexes.ts";
 
 export interface RestoreOptions {
-  /** A backup directory or an RDB file. */
+  /** A backup directory, an RDB file, or a directory with AOFs. */
   readonly path: string;
+  /** Further directories with AOFs. Default: none. */
+  readonly morePaths?: readonly string[] | undefined;
+  /** Where the replay of AOFs stops. Default: at their end. */
+  readonly stop?: StopPoint | undefined;
   readonly entry: Target;
   readonly selection: Selection;
   /** True to accept a target that has data. */
@@ -70,7 +75,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const startedAtMs = monotonicMs();
   const splitter = new StreamSplitter(options.largeStreamBytes);
   const decoder = new ValueDecoder(splitter);
-  const source = openStored(path, decoder);
+  const source = await openPaths([path, ...(options.morePaths ?? [])], options.stop, decoder, ui);
   const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
   const check = await checkSource(source, selection, deployment, ui);

@@ -17,11 +17,10 @@ import { asOperatorError, newerVersionWarning, type ValueDecoder } from "./value
 /** `redis-cli --rdb -` leaves the end marker of a diskless transfer, 40 hexadecimal digits, after the RDB. */
 const END_MARKER = /^[0-9a-f]{0,40}$/;
 
-export const AOF_ADVICE =
-  "To copy an AOF, start slotmesh server on a copy of it with --appendonly yes, and use slotmesh import.";
+export const AOF_ADVICE = "To read the whole AOF, name the directory that contains its manifest.";
 /** These AUX fields describe the server or the file, and contain no data. */
 const DESCRIPTIVE_AUX =
-  /^(\w+-ver|redis-bits|ctime|\w+-mem|(repl|aof|shard|slotmesh)-.*|newer-than-aof|slot-info|mvcc-tstamp)$/;
+  /^(\w+-ver|redis-bits|\w+-mem|(repl|aof|shard|slotmesh)-.*|newer-than-aof|slot-info|mvcc-tstamp)$/;
 
 /** All methods throw an OperatorError that names the input, or the sink's error. */
 export class RdbKeys {
@@ -29,6 +28,10 @@ export class RdbKeys {
   /** 1 for each slot that Valkey was importing. Undefined if there is none. */
   #importedSlots: Uint8Array | undefined;
   #trailer = "";
+  /** The time of the snapshot in Unix seconds, once its AUX field has been read. */
+  createdAtSecond: number | undefined;
+  /** Receives the bytes after the RDB. Default: they are an error. */
+  onRest = (bytes: Uint8Array): void => this.#checkTrailer(bytes);
 
   /**
    * @param name the input as errors call it, such as a path
@@ -40,7 +43,7 @@ export class RdbKeys {
     private readonly name: string,
     sizeBytes?: number,
   ) {
-    this.#reader = new RdbReader(this.#rdbSink(), decoder.codec, true, (rest) => this.#checkTrailer(rest));
+    this.#reader = new RdbReader(this.#rdbSink(), decoder.codec, true, (rest) => this.onRest(rest));
     if (sizeBytes !== undefined) this.#reader.expect(sizeBytes);
   }
 
@@ -112,7 +115,8 @@ export class RdbKeys {
 
   #aux(name: string, value: string): void {
     const { sink } = this;
-    if (name === "aof-base" && value === "1")
+    if (name === "ctime") this.createdAtSecond = /^\d{1,11}$/.test(value) ? Number(value) : undefined;
+    else if (name === "aof-base" && value === "1")
       sink.warning?.(
         `${this.name} is the base file of an AOF, and lacks the writes in the AOF's incremental files. ${AOF_ADVICE}`,
       );

@@ -1,4 +1,5 @@
 // Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
+import type { OperatorUi } from "../../admin/operator-ui.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { withClocks } from "../clocks.ts";
 import { readDatasetBytes } from "../connected-masters.ts";
@@ -9,20 +10,27 @@ import { KeyReader } from "../source/key-reader.ts";
 import { readLibraries } from "../source/live/libraries.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { scanSource } from "../source/scan.ts";
-import { openStored } from "../source/stored/open.ts";
+import type { StopPoint } from "../source/stored/aof/cut.ts";
+import { openPaths } from "../source/stored/open.ts";
 import type { ValueDecoder } from "../source/values.ts";
 import type { Side } from "./model.ts";
 import { readIndexNames } from "../source/live/indexes.ts";
 
 const KEYS_PER_READ = 1000;
 
-/** A backup directory or an RDB file, or any node of a deployment. */
-export type Place = { readonly path: string } | { readonly server: Target };
+/** A backup directory, an RDB file or AOFs, or any node of a deployment. */
+export type Place =
+  { readonly path: string; readonly stop?: StopPoint | undefined } | { readonly server: Target };
 
 /** Rejects with an OperatorError. Leaves no connection open. */
-export async function openSide(place: Place, selection: Selection, decoder: ValueDecoder): Promise<Side> {
+export async function openSide(
+  place: Place,
+  selection: Selection,
+  decoder: ValueDecoder,
+  ui: OperatorUi,
+): Promise<Side> {
   if ("path" in place) {
-    const source = openStored(place.path, decoder);
+    const source = await openPaths([place.path], place.stop, decoder, ui);
     return { description: source.description, source, selection };
   }
   const deployment = await withClocks(await surveyDeployment(place.server, { allowsUnassigned: true }));

@@ -34,8 +34,8 @@ export async function verify(
   if (selection.options.skipsUnsupported === true && "server" in b)
     await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));
   const sides = {
-    A: await openSide(a, selection, decoder),
-    B: await openSide(b, selectionOfB(selection), decoder),
+    A: await openSide(a, selection, decoder, ui),
+    B: await openSide(b, selectionOfB(selection), decoder, ui),
   };
   for (const [name, { description }] of Object.entries(sides)) ui.printLine(`${name}: ${description}`);
 

@@ -30,7 +30,7 @@ export function sizeWithoutZeroTail(path: string): number {
   });
 }
 
-function withFile<T>(path: string, flags: string, use: (file: number, chunk: Uint8Array) => T): T {
+export function withFile<T>(path: string, flags: string, use: (file: number, chunk: Uint8Array) => T): T {
   return attempt(path, () => {
     const file = fs.openSync(path, flags);
     try {

@@ -19,7 +19,7 @@ import { journalOf } from "../journal.ts";
 import { crc32a } from "../hash.ts";
 import { builtin } from "../runtime.ts";
 import { fs } from "../files/file-system.ts";
-import { rewriteInPlace } from "./repair.ts";
+import { rewriteInPlace, withFile } from "./repair.ts";
 
 /**
  * Journal size in bytes. When the journal is full, clients must wait for a sync of the main file. A larger
@@ -188,12 +188,25 @@ export function recoverFromJournal(path: string): void {
     if (isWritableFile(path)) attempt(path, () => restore(path, []));
     return;
   }
-  refuseSpecialFile(journal);
-  const bytes = attempt(journal, () => fs.readFileSync(journal));
-  const records = isEdited(path, bytes) ? [] : readRecords(bytes);
+  const records = journalRecordsOf(path);
   attempt(path, () => restore(path, records));
   // The file is complete now, so a journal that cannot be removed is harmless.
   problemOf(() => attempt(journal, () => syncDirectory(journal, () => fs.rmSync(journal))));
+}
+
+function journalRecordsOf(path: string): readonly JournalRecord[] {
+  const journal = journalOf(path);
+  refuseSpecialFile(journal);
+  const bytes = attempt(journal, () => fs.readFileSync(journal));
+  return isEdited(path, bytes) ? [] : readRecords(bytes);
+}
+
+/** Returns the data that `recoverFromJournal` would write to the file, and changes nothing. Throws DiskError. */
+export function readJournalTail(path: string): JournalRecord | undefined {
+  const records = exists(journalOf(path)) ? journalRecordsOf(path) : [];
+  if (records.length === 0) return undefined;
+  const tail = { from: records[0]!.from, bytes: Buffer.concat(records.map(({ bytes }) => bytes)) };
+  return withFile(path, "r", (file) => (matchesFile(file, tail.from, tail.bytes) ? tail : undefined));
 }
 
 function isWritableFile(path: string): boolean {
@@ -243,7 +256,7 @@ function readBootId(): string | undefined {
   }
 }
 
-interface JournalRecord {
+export interface JournalRecord {
   readonly from: number;
   readonly bytes: Uint8Array;
 }

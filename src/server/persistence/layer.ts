@@ -8,6 +8,7 @@ import type { WritesLayer } from "../writes/layer.ts";
 import type { PubSubLayer } from "../pubsub/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
 import { NodeAof } from "./aof/aof.ts";
+import type { AofReplayParts } from "./aof/aof-replay.ts";
 import { DataDirectory } from "./data-directory.ts";
 import { NodeDatabases } from "./databases.ts";
 import { NodePersistence } from "./persistence.ts";
@@ -31,6 +32,8 @@ export interface PersistenceLayer {
   readonly storedCatalog: StoredCatalog;
   readonly dataDirectory: DataDirectory;
   readonly aof: NodeAof;
+  /** What an `AofReplay` needs. */
+  readonly replay: AofReplayParts;
   readonly persistence: NodePersistence;
   readonly databases: NodeDatabases;
   /** Emitted for each control record that is replayed from the AOF. */
@@ -69,6 +72,17 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     storedCatalog,
   };
   const controlRecord = new Emitter<[ClientConnection, string]>();
+  const replay = {
+    changes,
+    clients,
+    config,
+    controlRecord,
+    dispatcher,
+    functions,
+    keyspace,
+    log,
+    storedCatalog,
+  };
   const aof = new NodeAof({
     changes,
     conditions,
@@ -77,7 +91,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     latencyMonitor,
     log,
     pauses,
-    replay: { changes, clients, config, controlRecord, dispatcher, functions, keyspace, log, storedCatalog },
+    replay,
     replyBarrier,
     role,
     scripting,
@@ -129,5 +143,15 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   links.connect(preparations, "slotFlushes", slotFlushes);
   links.declare(aof, "onSyncStart", "onSynced", "bus");
   links.declare(persistence, "currentHistory");
-  return { keyspace, snapshots, storedCatalog, dataDirectory, aof, persistence, databases, controlRecord };
+  return {
+    keyspace,
+    snapshots,
+    storedCatalog,
+    dataDirectory,
+    aof,
+    replay,
+    persistence,
+    databases,
+    controlRecord,
+  };
 }

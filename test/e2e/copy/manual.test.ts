@@ -3,20 +3,15 @@ import { beforeAll, expect, test } from "bun:test";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import type { Target } from "../../../src/client/resp-client.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { info } from "../../support/cluster.ts";
 import { mustRunCli, reportOf } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { Following } from "../../support/copy/imports.ts";
 import { backupScripts } from "../../support/deploy/files.ts";
-import { eventually } from "../../support/eventually.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { parseSteps, type Step, Terminal } from "../../support/install/transcript.ts";
-import { slotOf, tagsFor } from "../../support/load/slots.ts";
-import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { run } from "../../support/process.ts";
-import { encodeRequest } from "../../support/resp.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -40,7 +35,6 @@ beforeAll(async () => {
   terminal = await Terminal.open(scope, [
     [7001, 1],
     [8001, 3],
-    [9001, 3],
   ]);
   await shell(`export PATH='${BIN}':$PATH`);
   [cluster, single] = await Promise.all([
@@ -51,9 +45,7 @@ beforeAll(async () => {
       flags: {
         appendonly: "yes",
         appendfsync: "always",
-        "aof-timestamp-enabled": "yes",
         save: "3600 1",
-        "search-timeout": 600_000,
       },
     }),
     startDeployment(scope, { ports: [terminal.port(7001)] }),
@@ -133,68 +125,22 @@ test("the backup service deletes old backups only after a success, and counts on
   expect(readdirSync(`${cwd}/${names[1]}`)).toContain("manifest.json");
 });
 
-/** Gives each AOF a base with data, and then commands with values that resemble a FLUSHALL. Also migrates a slot. */
-async function writeHistory(): Promise<void> {
-  const [first, second] = cluster.masters;
-  await cluster.onMasters("BGREWRITEAOF");
-  for (const { port } of cluster.masters)
-    await eventually(async () => {
-      const fields = await info(port, "persistence");
-      return fields["aof_rewrite_in_progress"] === "0" && fields["aof_rewrite_scheduled"] === "0";
-    });
+test("the runbook undoes a FLUSHALL in place, and keeps the newer writes", async () => {
   await fillDeployment(cluster, { hasLargeValues: false });
-  for (const tag of tagsFor([0, 8000, 16_000]))
-    await cluster.client.must("RPUSH", tag, "FLUSHALL", `\r\n${encodeRequest(["FLUSHALL"]).toString()}`);
-
-  // The later import must not bring back the old value of a slot that has left.
-  const moved = tagsFor([8001])[0]!;
-  await cluster.client.must("SET", moved, "before the migration");
-  await migrateAtomically(await second!.connect(), await first!.connect(), slotOf(moved));
-  await cluster.client.must("SET", moved, "after the migration");
-}
-
-/** A rewrite that is running during the copy has added such a file. */
-const ADD_LATER_FILE = String.raw`
-  printf '*2\r\n$4\r\nINCR\r\n$5\r\nlater\r\n' > rescue/8001/appendonlydir/appendonly.aof.9.incr.aof &&
-  echo 'file appendonly.aof.9.incr.aof seq 9 type i' >> rescue/8001/appendonlydir/appendonly.aof.manifest`;
-
-test("the runbook undoes a FLUSHALL on every master, alone or in a transaction or script", async () => {
-  await writeHistory();
-  await cluster.client.mustAll([
+  const newer = [
     ["SET", "rewritten", "new"],
     ["SET", "created", "new"],
-  ]);
+  ] as const;
+  await cluster.client.mustAll(newer);
   const expected = await readContents(cluster);
   await cluster.client.mustAll([
     ["SET", "rewritten", "old"],
     ["DEL", "created"],
   ]);
+  await cluster.onMasters("FLUSHALL");
+  await cluster.client.mustAll(newer);
 
-  const [first, second, third] = await Promise.all(cluster.masters.map((master) => master.connect()));
-  const [inSecond, inThird] = tagsFor([8000, 16_000]);
-  const indexes = ["a b", "c"];
-  for (const name of indexes) await first!.must("FT.CREATE", name, "PREFIX", 1, name, "SCHEMA", "n", "TAG");
-  await first!.mustAll([["flushall", "async"], ["FLUSHALL"]]);
-  // Now only the first AOF has the definitions, up to the records that precede its FLUSHALL.
-  for (const other of [second!, third!])
-    await eventually(async () => Bun.deepEquals(await other.must("FT._LIST"), []));
-  await second!.mustAll([["MULTI"], ["DEL", inSecond!], ["FLUSHALL"], ["EXEC"]]);
-  await third!.must("EVAL", "redis.call('DEL', KEYS[1]) redis.call('FLUSHALL')", 1, inThird!);
-  await cluster.client.must("SET", "rewritten", "new");
-  await cluster.client.must("SET", "created", "new");
-  expect(await cluster.keyCount()).toBe(2);
-
-  await shell(`cp '${ROOT}docs/operators/find-flushes.pl' .`);
-  for (const step of stepsOf("Undo a FLUSHALL")) {
-    await terminal.run(step, "once");
-    if (step.command.includes("cp -a")) await shell(ADD_LATER_FILE);
-  }
+  await shell(`mkdir data && ln -s ${cluster.servers.map(({ dir }) => `'${dir}'`).join(" ")} data`);
+  for (const step of stepsOf("Undo a FLUSHALL")) await terminal.run(step, "once");
   expect(await differences(expected, cluster, { ignoredFacts: ["entries read"] })).toEqual([]);
-  await eventually(async () =>
-    Bun.deepEquals(((await first!.must("FT._LIST")) as string[]).toSorted(), indexes),
-  );
-  await eventually(async () => {
-    const digests = await cluster.onServers("DEBUG", "DIGEST");
-    return Bun.deepEquals(digests.slice(0, 3), digests.slice(3));
-  }, "the replicas have the data of their masters");
 });

@@ -39,12 +39,11 @@ const entry = (type: number, key: string): number[] => [type, ...text(key), ...t
 const verifyFile = (path: string, ui = new RecordingUi()): ReturnType<typeof verify> =>
   verify({ path }, { server: target.target }, { selection: new Selection() }, ui);
 
-test("an AOF is recognized by its directory and by each of its files", async () => {
+test("a single file of an AOF is not taken for the whole AOF", async () => {
   await redis.client.must("SET", "k", 1);
-  const { dir } = redis.masters[0]!;
-  const aof = join(dir, "appendonlydir");
-  for (const path of [dir, aof, join(aof, "appendonly.aof.1.incr.aof"), join(aof, "appendonly.aof.manifest")])
-    expect(await failureOf(restoreFile(path, target))).toMatch(/an AOF.*slotmesh import/);
+  const aof = join(redis.masters[0]!.dir, "appendonlydir");
+  const increment = join(aof, "appendonly.aof.1.incr.aof");
+  expect(await failureOf(restoreFile(increment, target))).toMatch(/a part of an AOF.*name the directory/);
   const base = join(aof, "appendonly.aof.1.base.rdb");
   const warning = expect.stringContaining("is the base file of an AOF");
   expect(await restoreFile(base, target)).toMatchObject({ ok: true, warnings: [warning] });

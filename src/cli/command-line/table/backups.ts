@@ -1,6 +1,12 @@
 // The subcommands that write and load backups.
-import { type Command } from "./model.ts";
+import { type Command, type Flag } from "./model.ts";
 import { CONFIRMATION_FLAGS, COPY_FLAGS, LOAD_FLAGS, RESHARD_EXITS } from "./shared.ts";
+
+export const AOF_FLAGS = {
+  "before-flush": { about: "replay each AOF up to its last FLUSHALL or FLUSHDB" },
+  flushes: { value: "count", about: "with --before-flush: the number of flushes to undo (default: 1)" },
+  until: { value: "time", about: "replay each AOF up to this time: 2026-05-04T13:30:00Z, or Unix seconds" },
+} as const satisfies Record<string, Flag>;
 
 export const BACKUP_COMMANDS = {
   backup: {
@@ -14,13 +20,14 @@ export const BACKUP_COMMANDS = {
     exits: { ...RESHARD_EXITS, 0: "the backup is complete", 1: "the backup failed" },
   },
   restore: {
-    summary: "load a backup or an RDB file into a cluster or server",
-    synopsis: "directory|file.rdb host:port [--match pattern] [--replace|--keep-existing]",
+    summary: "load a backup, an RDB file or AOFs into a cluster or server",
+    synopsis: "directory...|file.rdb host:port [--match pattern] [--replace|--keep-existing]",
     flags: {
       ...COPY_FLAGS,
       "keep-existing": {
         about: "accept a target that is in use: add only the keys, functions and indexes that it lacks",
       },
+      ...AOF_FLAGS,
       ...LOAD_FLAGS,
     },
     exits: { ...RESHARD_EXITS, 0: "the keys were restored and counted" },

@@ -1,4 +1,5 @@
 // The subcommands that copy and compare two deployments.
+import { AOF_FLAGS } from "./backups.ts";
 import { type Command } from "./model.ts";
 import { COPY_FLAGS, LOAD_FLAGS, RESHARD_EXITS, SELECTION_FLAGS, SOURCE_FLAGS } from "./shared.ts";
 
@@ -27,12 +28,13 @@ export const IMPORT_COMMANDS = {
     },
   },
   verify: {
-    summary: "compare the values and expiries of A and B: deployments, backups or RDB files",
+    summary: "compare the values and expiries of A and B: deployments, backups, RDB files or AOFs",
     synopsis: "A B [--match pattern]",
     flags: {
       ...COPY_FLAGS,
       ...SOURCE_FLAGS,
       ...SELECTION_FLAGS,
+      ...AOF_FLAGS,
       limit: { value: "count", about: "number of differing keys to list (default: 100)" },
     },
     exits: { ...RESHARD_EXITS, 0: "both sides are equal", 1: "the sides differ, or one could not be read" },

@@ -20,7 +20,6 @@ import { quoteIfNeeded } from "../../../resp/words.ts";
 import { count, grouped, sizeText, sum } from "../../../admin/text/numbers.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
-import { AOF_ADVICE } from "../rdb-keys.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
 import { type BackupFile, DRAFT_NAME, type Manifest, MANIFEST_NAME, parseManifest } from "./manifest.ts";
 import type { ValueDecoder } from "../values.ts";
@@ -169,7 +168,7 @@ function explainNoManifest(directory: string): string {
   if (names.includes(DRAFT_NAME))
     return "is an incomplete backup, which is still running or was killed. Wait for it, or use another one.";
   if (names.some((name) => AOF_NAME.test(name)))
-    return `contains an AOF, whose RDB file lacks the later writes. ${AOF_ADVICE}`;
+    return "contains files of an AOF, but not its manifest. Copy the whole appendonlydir of the node.";
   const child = names.toSorted().findLast((name) => hasManifest(join(directory, name)));
   if (child !== undefined)
     return `is not a backup, but contains backups. Name one of them, such as ${join(directory, child)}.`;

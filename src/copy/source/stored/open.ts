@@ -1,6 +1,7 @@
-// Opens stored data as a source of keys: a backup directory or a single RDB file.
+// Opens stored data as a source of keys: a backup directory, a single RDB file, or AOFs.
 import { basename, dirname } from "node:path";
 import { sizeText } from "../../../admin/text/numbers.ts";
+import type { OperatorUi } from "../../../admin/operator-ui.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import {
   DiskError,
@@ -16,6 +17,8 @@ import { byteText } from "../../../resp/byte-text.ts";
 import type { KeySink, StoredSource } from "../../model.ts";
 import { AOF_ADVICE } from "../rdb-keys.ts";
 import type { ValueDecoder } from "../values.ts";
+import type { StopPoint } from "./aof/cut.ts";
+import { findAofs } from "./aof/discovery.ts";
 import { StoredBackup } from "./backup.ts";
 import { MANIFEST_NAME } from "./manifest.ts";
 import { isGzip, readHead, readRdbFile } from "./rdb-file.ts";
@@ -25,6 +28,28 @@ const CHECKSUM_VERSION = 5;
 const CHECKSUM_BYTES = 8;
 /** A command, a timestamp annotation, or a line of a manifest. */
 const AOF_START = /^(\*\d+\r\n|#TS:|(\xef\xbb\xbf)?file \S.* seq \d)/;
+
+/**
+ * Like `openStored`, but also accepts AOFs, which it replays. Rejects with an OperatorError or a DiskError.
+ * @param stop default: each AOF is replayed to its end
+ */
+export async function openPaths(
+  paths: readonly string[],
+  stop: StopPoint | undefined,
+  decoder: ValueDecoder,
+  ui: OperatorUi,
+): Promise<StoredSource> {
+  const found = paths.map(findAofs);
+  const other = paths.find((_, i) => found[i]!.length === 0);
+  if (other === undefined) {
+    const { openAofs } = await import("./aof/source.ts"); // loads the whole server
+    return openAofs(found.flat(), stop, decoder, ui);
+  }
+  const source = openStored(other, decoder);
+  if (paths.length === 1 && stop === undefined) return source;
+  const feature = stop === undefined ? "several sources" : "--before-flush and --until";
+  throw new OperatorError(`${feature} work only with AOFs, and ${other} is a backup or an RDB file`);
+}
 
 /** Throws an OperatorError if the path is neither an RDB file nor a complete backup. */
 export function openStored(path: string, decoder: ValueDecoder): StoredSource {

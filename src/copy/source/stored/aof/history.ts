@@ -1,0 +1,142 @@
+// Scans an AOF for the places at which a replay can stop. Each place lies between two transactions or scripts.
+import { OperatorError } from "../../../../client/errors.ts";
+import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
+import { hasRdbSignature } from "../../../../rdb/header.ts";
+import { nameSink } from "../../../sinks.ts";
+import { RdbKeys } from "../../rdb-keys.ts";
+import type { ValueDecoder } from "../../values.ts";
+import type { AofFile, OpenAof } from "./open-aof.ts";
+
+/** A base with another name was a single-file AOF, which includes a history. */
+const BASE_NAME = /\.base\.(rdb|aof)$/;
+
+export interface AofPosition {
+  readonly file: AofFile;
+  readonly offset: number;
+  /** The number of logged writes before this position. */
+  readonly writes: number;
+}
+
+export interface Flush extends AofPosition {
+  /** Undefined without timestamps. */
+  readonly second: number | undefined;
+}
+
+/** All times are Unix seconds. */
+export class AofHistory {
+  /** After the last complete command or transaction. */
+  end: AofPosition;
+  /** True if an incomplete command or transaction follows `end`. */
+  isTorn = false;
+  /** Oldest first. A flush that only repeats the previous one is not listed. */
+  readonly flushes: Flush[] = [];
+  /** The position of the first timestamp after `untilSecond`. */
+  afterUntil: AofPosition | undefined;
+  /** When the base file's snapshot was taken. */
+  baseSecond: number | undefined;
+  isBaseEmpty = true;
+  /** The earliest time whose data is known. Undefined if the AOF has writes, but no timestamps. */
+  firstSecond: number | undefined;
+  lastSecond: number | undefined;
+  #writes = 0;
+  #database = "0";
+  /** What the previous write has flushed: a database's number, or `all`. */
+  #flushed: string | undefined;
+  /** The flush in the current transaction. */
+  #pendingFlush: Flush | undefined;
+
+  constructor(
+    readonly aof: OpenAof,
+    private readonly untilSecond = Infinity,
+  ) {
+    this.end = { file: aof.files[0]!, offset: 0, writes: 0 };
+  }
+
+  /** Rejects with an OperatorError or a DiskError. */
+  async scan(decoder: ValueDecoder, onRead: (bytes: number) => void): Promise<void> {
+    for (const file of this.aof.files.filter(({ isBase, sizeBytes }) => isBase || sizeBytes > 0)) {
+      // Only the last file can be incomplete after a crash.
+      if (this.isTorn) throw damaged(this.end.file, this.end.offset, "the file is truncated");
+      try {
+        await this.#scanFile(file, decoder, onRead);
+      } catch (error) {
+        if (!(error instanceof AofError)) throw error;
+        if (this.afterUntil === undefined) throw damaged(file, error.offset, error.message);
+        return; // the replay ends before the damage
+      }
+    }
+  }
+
+  async #scanFile(file: AofFile, decoder: ValueDecoder, onRead: (bytes: number) => void): Promise<void> {
+    let rdb: RdbKeys | undefined;
+    let scanner: AofScanner | undefined;
+    let readBytes = 0;
+    const scan = (bytes: Uint8Array): void =>
+      (scanner ??= this.#createScanner(file, readBytes - bytes.length)).feed(bytes);
+    this.#database = "0";
+    for await (const chunk of file.chunks()) {
+      if (readBytes === 0 && hasRdbSignature(chunk)) {
+        rdb = new RdbKeys(
+          decoder,
+          nameSink(() => (this.isBaseEmpty = false)),
+          file.path,
+          file.sizeBytes,
+        );
+        rdb.onRest = scan;
+      }
+      readBytes += chunk.length;
+      onRead(chunk.length);
+      if (rdb === undefined || scanner !== undefined) scan(chunk);
+      else rdb.feed(chunk);
+    }
+    rdb?.finish();
+    this.end = { file, offset: scanner?.completeOffset ?? readBytes, writes: this.end.writes };
+    this.isTorn = this.end.offset < readBytes;
+    if (!file.isBase || !BASE_NAME.test(file.path)) return;
+    if (this.isTorn) throw damaged(file, this.end.offset, "the file is truncated");
+    // Commands in a base file are a snapshot, not a history.
+    this.firstSecond = this.baseSecond = rdb?.createdAtSecond ?? this.lastSecond ?? file.changedAtSecond;
+    this.lastSecond = undefined;
+    this.isBaseEmpty &&= this.#writes === 0;
+    this.end = { ...this.end, writes: (this.#writes = 0) };
+  }
+
+  #createScanner(file: AofFile, from: number): AofScanner {
+    const scanner = new AofScanner(() => {}, from);
+    this.end = { file, offset: from, writes: this.#writes };
+    scanner.onRecord = (name, argument) => {
+      if (name === "#") this.#onAnnotation(argument);
+      else this.#onCommand(name.toUpperCase(), argument);
+      if (scanner.isInTransaction) return;
+      if (this.#pendingFlush !== undefined) this.flushes.push(this.#pendingFlush);
+      this.#pendingFlush = undefined;
+      this.end = { file, offset: scanner.completeOffset, writes: this.#writes };
+    };
+    return scanner;
+  }
+
+  #onAnnotation(text: string): void {
+    const second = Number(/^TS:(\d{1,11})\r?$/.exec(text)?.[1]);
+    if (Number.isNaN(second)) return;
+    this.lastSecond = second;
+    this.firstSecond ??= second;
+    if (second > this.untilSecond) this.afterUntil ??= this.end;
+  }
+
+  #onCommand(name: string, argument: string): void {
+    if (name === "SELECT") this.#database = argument;
+    // ECHO carries the control records, such as the tombstones of the indexes that a flush drops.
+    if (name === "SELECT" || name === "MULTI" || name === "EXEC" || name === "ECHO") return;
+    this.#writes++;
+    if (this.lastSecond === undefined) this.firstSecond = undefined;
+    const flushed = name === "FLUSHALL" ? "all" : name === "FLUSHDB" ? this.#database : undefined;
+    if (flushed !== undefined && (this.#flushed === "all" || this.#flushed === flushed)) return;
+    if (flushed !== undefined) this.#pendingFlush ??= { ...this.end, second: this.lastSecond };
+    this.#flushed = flushed;
+  }
+}
+
+const damaged = ({ path }: AofFile, offset: number, reason: string): OperatorError =>
+  new OperatorError(
+    `${path} is damaged at byte ${offset}: ${reason}. Use the AOF of a replica, or a backup.`,
+  );

@@ -1,0 +1,101 @@
+// Converts the start of an AOF to an RDB file. A node in this process runs the commands with its own loader. The node
+// is never started, so it opens no port, and no key expires.
+import { join } from "node:path";
+import { DATABASE_COUNT, SLOT_COUNT } from "../../../../../assembly/abi.ts";
+import { OperatorError } from "../../../../client/errors.ts";
+import type { SlotBitmap } from "../../../../cluster/bus/message.ts";
+import { addSlot, bitmapOf, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
+import { configure } from "../../../../config/start.ts";
+import { DiskError, readText } from "../../../../io/disk.ts";
+import { AofError } from "../../../../log/aof-scanner.ts";
+import { parseControlRecord } from "../../../../migration/control-records.ts";
+import type { StoredIndex } from "../../../../rdb/indexes/stored-index.ts";
+import { fromUnicode } from "../../../../resp/byte-text.ts";
+import { Node } from "../../../../server/node.ts";
+import { AofReplay } from "../../../../server/persistence/aof/aof-replay.ts";
+import { describeDataError, isDataError } from "../../../../server/persistence/load-errors.ts";
+import type { Cut } from "./cut.ts";
+import type { AofFile } from "./open-aof.ts";
+
+export interface ReplayedShard {
+  readonly cut: Cut;
+  readonly rdbPath: string;
+  /** The slots that have keys. */
+  readonly slots: SlotBitmap;
+  /** The slots that another shard had taken, or was about to take, while their keys were still here. */
+  readonly leavingSlots: SlotBitmap;
+  readonly indexes: readonly StoredIndex[];
+  readonly failedCommands: number;
+}
+
+/** `compat-version 8` keeps the active times of consumers. The source may have accepted strings of any length. */
+const SETTINGS =
+  "--cluster-enabled no --compat-version 8 --proto-max-bulk-len 4gb --loglevel warning --logfile log";
+
+class FileReplay extends AofReplay {
+  protected onTruncated(validBytes: number): void {
+    throw new AofError("the file has changed since it was scanned", validBytes);
+  }
+}
+
+/** Rejects with an OperatorError or a DiskError. `directory` receives the RDB file. */
+export async function replay(
+  cut: Cut,
+  directory: string,
+  onRead: (chunk: Uint8Array) => void,
+): Promise<ReplayedShard> {
+  const node = new Node(configure([...SETTINGS.split(" "), "--dir", fromUnicode(directory)]), false);
+  const { base, migration, persistence } = node.layers;
+  try {
+    base.conditions.isStarting.value = true;
+    const { files } = cut.history.aof;
+    for (const file of files.slice(0, files.indexOf(cut.end.file) + 1))
+      await replayFile(node, file, file === cut.end.file ? cut.end.offset : file.sizeBytes, onRead);
+    if (!node.persistence.save(false))
+      throw new OperatorError(
+        `cannot write a temporary file. Set TMPDIR to a directory with more room.\n${readText(join(directory, "log")).trimEnd().split("\n").at(-1)}`,
+      );
+    const records = migration.exportTracker.controlRecords.map(parseControlRecord);
+    return {
+      cut,
+      rdbPath: node.persistence.path,
+      slots: usedSlots(node),
+      leavingSlots: bitmapOf(records.flatMap((record) => (record && "slots" in record ? record.slots : []))),
+      indexes: persistence.storedCatalog.indexes,
+      failedCommands: base.stats.totals.replayErrors,
+    };
+  } finally {
+    node.stop();
+  }
+}
+
+async function replayFile(
+  node: Node,
+  file: AofFile,
+  end: number,
+  onRead: (chunk: Uint8Array) => void,
+): Promise<void> {
+  const reader = new FileReplay(node.layers.persistence.replay);
+  try {
+    reader.expect(end);
+    for await (const chunk of file.chunks(end)) {
+      onRead(chunk);
+      reader.feed(chunk);
+    }
+    reader.finish();
+  } catch (error) {
+    if (error instanceof DiskError || !(error instanceof AofError || isDataError(error))) throw error;
+    const position = error instanceof AofError ? `, at byte ${error.offset}` : "";
+    throw new OperatorError(`cannot replay ${file.path}${position}: ${describeDataError(error)}`);
+  } finally {
+    reader.abandon();
+  }
+}
+
+function usedSlots({ keys }: Node): SlotBitmap {
+  const slots = emptyBitmap();
+  for (let database = 0; database < DATABASE_COUNT; database++)
+    for (let slot = 0; slot < SLOT_COUNT; slot++)
+      if (keys.slots.countInSlot(slot, database) > 0) addSlot(slots, slot);
+  return slots;
+}

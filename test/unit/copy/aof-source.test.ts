@@ -1,0 +1,303 @@
+// Reads AOFs that the tests write by hand, so that times, roles and damage are exact.
+import { expect, test } from "bun:test";
+import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { Flags } from "../../../src/cli/command-line/flags.ts";
+import { readStopPoint } from "../../../src/cli/copy/stop-point.ts";
+import { NO_VALUES } from "../../../src/copy/sinks.ts";
+import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
+import { openPaths } from "../../../src/copy/source/stored/open.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { decoder, failureOf, readStrings } from "../../support/copy/backups.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
+import { slotOf } from "../../support/load/slots.ts";
+import { text } from "../../support/rdb/rdbforms.ts";
+import { encodeRequest } from "../../support/resp.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const LAST_FLUSH = { flushes: 1 };
+const INCREMENT = "appendonlydir/appendonly.aof.1.incr.aof";
+
+/** Commands are separated by `;`, and `_` is a space inside an argument. `@N` is the timestamp N. */
+const logOf = (commands: string): Buffer =>
+  Buffer.concat(
+    commands
+      .split(/ *; */)
+      .filter((command) => command !== "")
+      .map((command) =>
+        command.startsWith("@")
+          ? Buffer.from(`#TS:${command.slice(1)}\r\n`)
+          : encodeRequest(command.split(" ").map((word) => word.replaceAll("_", " "))),
+      ),
+  );
+
+/** An RDB without a checksum, in which each key has the value `base`. */
+function rdbOf(second: number, keys: readonly string[]): Buffer {
+  const fields = [250, ...text("ctime"), ...text(String(second)), 250, ...text("aof-base"), ...text("1")];
+  const entries = keys.flatMap((key) => [0, ...text(key), ...text("base")]);
+  return Buffer.concat([
+    Buffer.from("REDIS0010"),
+    Buffer.from([...fields, ...entries, 255]),
+    Buffer.alloc(8),
+  ]);
+}
+
+interface NodeFiles {
+  /** The time of a rewrite. Default: the AOF began at second 100. */
+  readonly rewrittenAt?: number;
+  readonly baseKeys?: readonly string[];
+  readonly nodesConf?: string;
+}
+
+/** Returns the node's directory. Each element of `logs` is an incremental file. */
+function nodeWith(
+  logs: string | readonly string[],
+  { rewrittenAt, baseKeys = [], nodesConf }: NodeFiles = {},
+): string {
+  const dir = tempDir(scope);
+  const write = (name: string, content: Buffer | string): void =>
+    writeFileSync(join(dir, "appendonlydir", name), content);
+  mkdirSync(join(dir, "appendonlydir"));
+  const seq = rewrittenAt === undefined ? 1 : 2;
+  let manifest = `file appendonly.aof.${seq}.base.rdb seq ${seq} type b\n`;
+  write(`appendonly.aof.${seq}.base.rdb`, rdbOf(rewrittenAt ?? 100, baseKeys));
+  for (const [i, log] of [logs].flat().entries()) {
+    manifest += `file appendonly.aof.${i + 1}.incr.aof seq ${i + 1} type i\n`;
+    write(`appendonly.aof.${i + 1}.incr.aof`, logOf(log));
+  }
+  write("appendonly.aof.manifest", manifest);
+  if (nodesConf !== undefined) writeFileSync(join(dir, "nodes.conf"), nodesConf);
+  return dir;
+}
+
+/** `nodes` maps a hexadecimal digit to `EPOCH SLOTS` for a master, or to the digit of its master. */
+function confOf(myself: string, nodes: Readonly<Record<string, string>>): { nodesConf: string } {
+  const lines = Object.entries(nodes).map(([id, role]) => {
+    const [epoch, slots] = role.split(" ");
+    const rest =
+      slots === undefined
+        ? `slave ${role.repeat(40)} 0 0 0 connected`
+        : `master - 0 0 ${epoch} connected ${slots}`;
+    return `${id.repeat(40)} 127.0.0.1:1@2 ${id === myself ? "myself," : ""}${rest}\n`;
+  });
+  return { nodesConf: `${lines.join("")}vars currentEpoch 9 lastVoteEpoch 0\n` };
+}
+/** Key `b` is in the first shard, and key `a` in the second. */
+const TWO_SHARDS = { a: "1 0-8191", b: "2 8192-16383", c: "a" };
+
+async function read(paths: string | readonly string[], stop?: StopPoint) {
+  const source = await openPaths([paths].flat(), stop, decoder, new RecordingUi());
+  const warnings: string[] = [];
+  await source.read({ ...NO_VALUES, warning: (warning) => void warnings.push(warning) });
+  const { description, fingerprint } = source;
+  return { keys: Object.fromEntries(await readStrings(source)), warnings, description, fingerprint };
+}
+const keysOf = async (...args: Parameters<typeof read>): Promise<object> => (await read(...args)).keys;
+
+test.each([
+  ["the last flush", "SET a 1; FLUSHALL; SET b 2; flushdb async; SET c 3", 1, { b: "2" }],
+  ["two flushes", "SET a 1; FLUSHALL; SET b 2; FLUSHALL", 2, { a: "1" }],
+  ["a repeated flush", "SET a 1; FLUSHALL; SELECT 2; FLUSHDB; FLUSHALL", 1, { a: "1" }],
+  ["a flush of another database", "SET a 1; SELECT 1; SET b 2; FLUSHDB; SELECT 0; FLUSHDB", 1, { a: "1" }],
+  ["a transaction", "SET a 1; MULTI; DEL a; FLUSHALL; SET b 2; FLUSHALL; EXEC", 1, { a: "1" }],
+  ["a flush, but not an unfinished one", "SET a 1; FLUSHALL; SET b 2; MULTI; FLUSHALL", 1, { a: "1" }],
+  ["a flush, but not a value", "SET a 1; FLUSHALL; SET flushall FLUSHALL", 1, { a: "1" }],
+  ["a flush in an earlier file", ["SET a 1; FLUSHALL", "SET later 1"], 1, { a: "1" }],
+  ["a flush at the start of a file", ["SET a 1", "FLUSHALL"], 1, { a: "1" }],
+] as const)("--before-flush stops before %s", async (_, logs, flushes, expected) => {
+  expect(await keysOf(nodeWith(logs), { flushes })).toEqual(expected);
+});
+
+test("commands see the keys that have expired since", async () => {
+  const dir = nodeWith("SET a 1 PXAT 5000; INCR a; PERSIST a; SET b 1 PXAT 5000; INCR b; FLUSHALL");
+  const source = await openPaths([dir], LAST_FLUSH, decoder, new RecordingUi());
+  const expiries: (number | undefined)[] = [];
+  await source.read({ ...NO_VALUES, wants: ({ expireAtMs }) => (expiries.push(expireAtMs), false) });
+  expect(expiries.toSorted()).toEqual([5000, undefined]);
+  expect((await readStrings(source)).get("a")).toBe("2");
+});
+
+test("the fingerprint ignores later writes, so that an interrupted restore can run again", async () => {
+  const dir = nodeWith("SET a 1; FLUSHALL");
+  const { fingerprint } = await read(dir, LAST_FLUSH);
+  appendFileSync(join(dir, INCREMENT), logOf("SET b 2"));
+  expect(await read(dir, LAST_FLUSH)).toMatchObject({ fingerprint });
+  expect((await read(dir)).fingerprint).not.toBe(fingerprint);
+});
+
+test("--until includes its second, splits no transaction, and names the available times", async () => {
+  const dir = nodeWith("@200; SET a 1; @201; SET a 2; MULTI; SET a 3; @202; SET b 3; EXEC", {
+    rewrittenAt: 180,
+    baseKeys: ["a"],
+  });
+  const available = "Times from 1970-01-01T00:03:00Z to 1970-01-01T00:03:22Z are available.";
+  expect(await failureOf(read(dir, { untilSecond: 179 }))).toContain(
+    `a rewrite has removed the history before 1970-01-01T00:03:00Z. ${available}`,
+  );
+  expect(await keysOf(dir, { untilSecond: 180 })).toEqual({ a: "base" });
+  expect(await keysOf(dir, { untilSecond: 200 })).toEqual({ a: "1" });
+  expect(await read(dir, { untilSecond: 201 })).toMatchObject({
+    keys: { a: "2" },
+    description: expect.stringContaining(
+      "(1970-01-01T00:03:00Z to 1970-01-01T00:03:22Z): leaving out 2 writes",
+    ),
+  });
+  expect(await read(dir, { untilSecond: 203 })).toMatchObject({
+    keys: { a: "3", b: "3" },
+    warnings: [expect.stringContaining(available)],
+  });
+});
+
+test("--until refuses the times at which timestamps were off", async () => {
+  expect(await failureOf(read(nodeWith("SET a 1"), { untilSecond: 150 }))).toContain("aof-timestamp-enabled");
+  const dir = nodeWith("SET a 1; @200; SET a 2");
+  expect(await failureOf(read(dir, { untilSecond: 199 }))).toContain("Times from 1970-01-01T00:03:20Z");
+});
+
+test("an incomplete end is left out and stays in the file, and other damage is refused", async () => {
+  const dir = nodeWith("SET a 1");
+  appendFileSync(join(dir, INCREMENT), "*3\r\n$3\r\nSE\0\0\0");
+  const before = readFileSync(join(dir, INCREMENT));
+  expect(await read(dir)).toMatchObject({
+    keys: { a: "1" },
+    warnings: [expect.stringContaining("incomplete command")],
+  });
+  expect(readFileSync(join(dir, INCREMENT))).toEqual(before);
+
+  const garbled = nodeWith("@200; SET a 1; @201");
+  appendFileSync(join(garbled, INCREMENT), "garbage");
+  expect(await failureOf(read(garbled))).toContain("is damaged at byte 45");
+  expect(await keysOf(garbled, { untilSecond: 200 })).toEqual({ a: "1" });
+  expect(await failureOf(read(nodeWith(["MULTI; SET a 1", "SET b 2"])))).toContain("the file is truncated");
+  expect(await failureOf(read(nodeWith("TS.ADD a 1 1")))).toContain("the unknown command 'TS.ADD'");
+  rmSync(join(dir, "appendonlydir/appendonly.aof.manifest"));
+  expect(await failureOf(read(dir))).toContain("but not its manifest");
+});
+
+test("the writes that a machine crash has left only in the journal are read", async () => {
+  const dir = nodeWith("SET a 1");
+  const record = Buffer.concat([Buffer.alloc(24), logOf("SET b 2")]);
+  record.writeUInt32LE(record.length - 24, 4);
+  record.writeDoubleLE(1, 8);
+  record.writeDoubleLE(logOf("SET a 1").length, 16);
+  record.writeUInt32LE(crc32(record.subarray(4)), 0);
+  writeFileSync(join(dir, `${INCREMENT}.journal`), Buffer.concat([Buffer.alloc(64), record]));
+  expect(await keysOf(dir)).toEqual({ a: "1", b: "2" });
+});
+
+test.each([0, 1, 20_000])("a single-file AOF is read, with %d keys in an RDB preamble", async (length) => {
+  const path = join(tempDir(scope), "appendonly.aof");
+  const preamble =
+    length === 0
+      ? []
+      : [
+          rdbOf(
+            100,
+            Array.from({ length }, (_, i) => `key${i}`),
+          ),
+        ];
+  writeFileSync(path, Buffer.concat([...preamble, logOf("SET a 1; FLUSHALL")]));
+  expect(Object.keys(await keysOf(path, LAST_FLUSH))).toHaveLength(length + 1);
+});
+
+test("the current master's AOF wins over those of its replica and its predecessor", async () => {
+  const after = { a: "c", b: "2 8192-16383", c: "3 0-8191", d: "c" };
+  const [failed, promoted, replica, other] = [
+    nodeWith("SET b old; SET {b}deleted 1", confOf("a", TWO_SHARDS)),
+    nodeWith("SET b new", confOf("c", after)),
+    nodeWith("SET b late", confOf("d", after)),
+    nodeWith("SET a 1", confOf("b", after)),
+  ];
+  const { keys, warnings } = await read([failed, replica, other, promoted, promoted]);
+  expect({ keys, warnings }).toEqual({ keys: { a: "1", b: "new" }, warnings: [] });
+  expect(await read([failed, replica])).toMatchObject({
+    keys: { b: "late" },
+    warnings: [expect.stringContaining("may lack the latest writes"), expect.stringContaining("8,192 slots")],
+  });
+  expect(await failureOf(read([other, nodeWith("", confOf("b", after))]))).toContain("from the same node");
+});
+
+test("without nodes.conf, AOFs must not share a slot", async () => {
+  expect(await keysOf([nodeWith("SET a 1"), nodeWith("SET b 2")])).toEqual({ a: "1", b: "2" });
+  expect(await failureOf(read([nodeWith("SET a 1"), nodeWith("SET a 2")]))).toContain("the same slots");
+});
+
+test("a slot keeps its keys although it has moved after the flush", async () => {
+  const paths = [
+    nodeWith("SET a 1; FLUSHALL", confOf("a", TWO_SHARDS)),
+    nodeWith("", confOf("b", TWO_SHARDS)),
+  ];
+  expect(await keysOf(paths, LAST_FLUSH)).toEqual({ a: "1" });
+});
+
+test("each key of a migrating slot is read once", async () => {
+  const source = "SET {b}1 source; SET {b}2 source";
+  const target = nodeWith("SET {b}2 target; SET {b}3 target", confOf("b", TWO_SHARDS));
+  expect(await keysOf([target, nodeWith(source, confOf("a", TWO_SHARDS))])).toEqual({
+    "{b}1": "source",
+    "{b}2": "source",
+    "{b}3": "target",
+  });
+  const leaving = nodeWith(
+    `${source}; ECHO slotmesh:leaving_${"b".repeat(40)}_${slotOf("b")}`,
+    confOf("a", TWO_SHARDS),
+  );
+  expect(await keysOf([target, leaving])).toEqual({ "{b}2": "target", "{b}3": "target" });
+  expect(await keysOf(leaving)).toEqual({ "{b}1": "source", "{b}2": "source" });
+});
+
+test("a shard without a flush is read to its end, unless a rewrite has removed its history", async () => {
+  const flushed = nodeWith("@200; SET a 1; FLUSHALL", confOf("b", TWO_SHARDS));
+  const masterOf = (rewrittenAt: number, baseKeys = ["b"]): string =>
+    nodeWith("", { rewrittenAt, baseKeys, ...confOf("a", TWO_SHARDS) });
+  const replica = nodeWith("@150; SET b replica; FLUSHALL", confOf("c", TWO_SHARDS));
+  const removed = "the rewrite has removed the history";
+
+  expect(await read([flushed, masterOf(199), replica], LAST_FLUSH)).toMatchObject({
+    keys: { a: "1", b: "base" },
+    warnings: [],
+  });
+  expect((await read([flushed, masterOf(200)], LAST_FLUSH)).warnings).toEqual([
+    expect.stringContaining(removed),
+  ]);
+  for (const paths of [[flushed, masterOf(200, [])], [flushed, masterOf(201)], [masterOf(150)]])
+    expect(await failureOf(read(paths, LAST_FLUSH))).toContain(removed);
+  expect(await read([flushed, masterOf(201), replica], LAST_FLUSH)).toMatchObject({
+    keys: { a: "1", b: "replica" },
+    warnings: [expect.stringContaining(`so ${replica}`)],
+  });
+  expect(await failureOf(read(nodeWith("SET a 1"), LAST_FLUSH))).toContain("no AOF has a FLUSHALL");
+});
+
+test("--until uses a replica only if its AOF reaches the time", async () => {
+  const master = nodeWith("", { rewrittenAt: 300, ...confOf("a", TWO_SHARDS) });
+  const paths = [master, nodeWith("@150; SET b 1; @200; SET b 2", confOf("c", TWO_SHARDS))];
+  expect(await keysOf(paths, { untilSecond: 199 })).toEqual({ b: "1" });
+  expect(await failureOf(read(paths, { untilSecond: 250 }))).toContain("a rewrite has removed the history");
+});
+
+test("flushes at distant times cause a warning", async () => {
+  const { warnings } = await read([nodeWith("@200; FLUSHALL"), nodeWith("@261; FLUSHALL")], LAST_FLUSH);
+  expect(warnings).toEqual([expect.stringContaining("flushed at different times")]);
+});
+
+test("an RDB file takes neither a stop point nor a second source", async () => {
+  const path = join(tempDir(scope), "dump.rdb");
+  writeFileSync(path, rdbOf(100, []));
+  expect(await failureOf(read(path, LAST_FLUSH))).toContain("work only with AOFs");
+  expect(await failureOf(read([nodeWith(""), path]))).toContain("work only with AOFs");
+});
+
+test("the flags of a stop point are validated", () => {
+  const parse = (args: string): StopPoint | undefined =>
+    readStopPoint(new Flags("restore", args.split(" ")), "restore");
+  for (const time of ["200", "1970-01-01T00:03:20.9Z", "1970-01-01T01:03:20+01:00"])
+    expect(parse(`--until ${time}`)).toEqual({ untilSecond: 200 });
+  expect(parse("--before-flush --flushes 2")).toEqual({ flushes: 2 });
+  for (const time of ["yesterday", "2026-02-30T10:00Z", "2026-05-04T25:00Z", "2026-05-04", "1767225600000"])
+    expect(() => parse(`--until ${time}`)).toThrow("--until needs a time");
+  for (const args of ["--flushes 2", "--before-flush --flushes 0", "--before-flush --until 200"])
+    expect(() => parse(args)).toThrow("see slotmesh restore --help");
+});
