@@ -59,7 +59,10 @@ async function start(
   const [first, ...morePaths] = flags.words;
   const second = morePaths.pop();
   if (!first || !second || morePaths.some((word) => command !== "restore" || !word || isServer(word)))
-    throw usageError(command, "expected two arguments");
+    throw usageError(
+      command,
+      command === "restore" ? "expected one or more paths, and then a server" : "expected two arguments",
+    );
   const mixUp = mixUpOf(command, first, second);
   if (mixUp !== undefined) throw usageError(command, mixUp);
   provideEngine("release");

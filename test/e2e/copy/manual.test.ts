@@ -46,6 +46,7 @@ beforeAll(async () => {
         appendonly: "yes",
         appendfsync: "always",
         save: "3600 1",
+        "search-timeout": 600_000,
       },
     }),
     startDeployment(scope, { ports: [terminal.port(7001)] }),
@@ -137,10 +138,13 @@ test("the runbook undoes a FLUSHALL in place, and keeps the newer writes", async
     ["SET", "rewritten", "old"],
     ["DEL", "created"],
   ]);
+  const first = await cluster.masters[0]!.connect();
+  await first.must("FT.CREATE", "books", "PREFIX", 1, "book:", "SCHEMA", "n", "TAG");
   await cluster.onMasters("FLUSHALL");
   await cluster.client.mustAll(newer);
 
   await shell(`mkdir data && ln -s ${cluster.servers.map(({ dir }) => `'${dir}'`).join(" ")} data`);
   for (const step of stepsOf("Undo a FLUSHALL")) await terminal.run(step, "once");
   expect(await differences(expected, cluster, { ignoredFacts: ["entries read"] })).toEqual([]);
+  expect(await first.must("FT._LIST")).toEqual(["books"]);
 });

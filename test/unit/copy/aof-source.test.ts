@@ -1,4 +1,4 @@
-// Reads AOFs that the tests write by hand, so that times, roles and damage are exact.
+// Reads synthetic AOFs, so that times, roles and damage are exact.
 import { expect, test } from "bun:test";
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
