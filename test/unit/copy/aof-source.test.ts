@@ -1,5 +1,5 @@
 // Reads synthetic AOFs, so that times, roles and damage are exact.
-import { expect, test } from "bun:test";
+import { afterAll, beforeAll, expect, test } from "bun:test";
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
@@ -19,6 +19,14 @@ import { tempDir } from "../../support/temp.ts";
 const scope = fileScope();
 const LAST_FLUSH = { flushes: 1 };
 const INCREMENT = "appendonlydir/appendonly.aof.1.incr.aof";
+
+// The replay's files are removed by an exit hook, which the test runner does not call.
+const { TMPDIR } = process.env;
+beforeAll(() => void (process.env["TMPDIR"] = tempDir(scope)));
+afterAll(() => {
+  if (TMPDIR === undefined) delete process.env["TMPDIR"];
+  else process.env["TMPDIR"] = TMPDIR;
+});
 
 /** Commands are separated by `;`, and `_` is a space inside an argument. `@N` is the timestamp N. */
 const logOf = (commands: string): Buffer =>
