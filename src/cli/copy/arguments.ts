@@ -25,7 +25,8 @@ const isPath = (word: string): boolean =>
 export async function withProfileAddress(command: CopyCommand, flags: Flags): Promise<readonly string[]> {
   const { words } = flags;
   const takesOneServer = command === "backup" || command === "restore";
-  const isOmitted = words.length === 1 && !(takesOneServer && words.some(isServer));
+  const hasRoom = words.length === 1 || (command === "restore" && words.length > 1);
+  const isOmitted = hasRoom && !(takesOneServer && words.some(isServer));
   if (!isOmitted || !profileOf(flags)?.addresses.length) return words;
   const address = fromUnicode(addressText(await readEntry(flags)));
   return command === "backup" ? [address, ...words] : [...words, address];
