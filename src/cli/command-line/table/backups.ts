@@ -21,7 +21,7 @@ export const BACKUP_COMMANDS = {
   },
   restore: {
     summary: "load a backup, an RDB file or AOFs into a cluster or server",
-    synopsis: "directory...|file.rdb host:port [--match pattern] [--replace|--keep-existing]",
+    synopsis: "directory...|file.rdb [host:port] [--match pattern] [--replace|--keep-existing]",
     flags: {
       ...COPY_FLAGS,
       "keep-existing": {
