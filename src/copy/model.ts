@@ -18,7 +18,7 @@ export const qualifiedName = ({ database, key }: SourceKey): string => `${databa
 /** The types whose large values travel in pieces. */
 export type SplittableType = "string" | "list" | "set" | "zset" | "hash";
 
-/** Only restore and verify also split streams (see source/stream-pieces.ts). */
+/** Streams are split only if they are stored (source/stream-pieces.ts) or read without DUMP (source/plain/). */
 export type PiecesType = SplittableType | "stream";
 
 /** Receives one value in pieces, so that its size does not affect memory usage. */
@@ -53,7 +53,7 @@ export interface KeySink {
   string(key: SourceKey, value: Uint8Array): void;
   /** Receives a DUMP payload in the oldest RDB version that can hold the value. The sink owns the blocks. */
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void;
-  /** Starts a large value, or a hash with field expiries. The value replaces an existing key. */
+  /** Starts a large value, a hash with field expiries, or a collection that was read without DUMP. The value replaces an existing key. */
   pieces(key: SourceKey, type: PiecesType): PieceSink;
   /**
    * @param description names the type, such as "a module's value (type TSDB-TYPE)"

@@ -43,6 +43,13 @@ export function moduleTypeName(id: Uint8Array): string {
   return name;
 }
 
+/** Returns the ID of a module type in one of its encoding versions. */
+export function moduleIdFor(name: string, version: number): bigint {
+  let bits = 0n;
+  for (const character of name) bits = (bits << 6n) | BigInt(NAME_CHARACTERS.indexOf(character));
+  return (bits << 10n) | BigInt(version);
+}
+
 /** Returns the encoding version in the ID of a module type. */
 export const moduleVersionOf = (id: Uint8Array): number =>
   Number((moduleIdOf(id) ?? 0n) & MODULE_VERSION_MASK);
@@ -71,6 +78,12 @@ export function unsupportedName(type: number, value: Uint8Array): string {
   // Of these types, only some encodings are unsupported.
   const known = MODULE_TYPES.find((one) => one.name === name);
   if (known !== undefined) return `a ${known.noun} in encoding ${moduleVersionOf(value)} (type ${name})`;
+  return unsupportedTypeName(name);
+}
+
+/** @param name the reply of TYPE */
+export function unsupportedTypeName(name: string): string {
+  if (name === "array") return "an array";
   return name === "vectorset" ? "a vector set" : `a module's value (type ${name})`;
 }
 

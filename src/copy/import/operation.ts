@@ -1,21 +1,23 @@
 // Imports a live deployment into another: plan, first copy, optional following, and count check.
 import { OperatorError } from "../../client/errors.ts";
 import { monotonicMs } from "../../io/clock.ts";
+import { keyText, RdbError } from "../../rdb/errors.ts";
 import { indexCountText, sum } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, ExpiryShift, withClocks } from "../clocks.ts";
 import { followUntilStopped, type LoopOptions, staysIdle } from "../follow/loop.ts";
 import { followWithPsync } from "../follow/psync/replicator.ts";
 import { followWithTracking } from "../follow/tracking/replicator.ts";
-import { type KeySource, warningLine } from "../model.ts";
+import { type KeySink, type KeySource, warningLine } from "../model.ts";
 import { nonZero, type Skipped, skippedLines } from "../omissions.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
-import { Meter, shiftedSink } from "../sinks.ts";
+import { Meter, overrideSink, shiftedSink } from "../sinks.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { psyncSource } from "../source/psync.ts";
 import { PsyncRefused } from "../source/replica-link.ts";
 import { scanSource } from "../source/scan.ts";
+import { isDecodingError, isUnknownFormat } from "../source/values.ts";
 import type { CountCheck, ExpectedKeys } from "../target/destination.ts";
 import { UNFINISHED_SOURCE } from "../target/marker.ts";
 import type { TargetWriter } from "../target/writer.ts";
@@ -58,13 +60,17 @@ export async function importData(options: ImportOptions, ui: OperatorUi): Promis
     writer.close();
     throw error;
   });
+  const run = new ImportRun(plan, options, writer, ui);
   try {
-    return { ...report, ...(await new ImportRun(plan, options, writer, ui).run()) };
+    return { ...report, ...(await run.run()) };
   } catch (error) {
     if (error instanceof OperatorError && plan.destination.isReleased)
       throw new OperatorError(`${error.message}\n${AFTER_RELEASE}`);
-    if (!(error instanceof PsyncRefused) || options.method !== undefined) throw error;
-    ui.printLine(`Starting over without PSYNC: ${error.message}`);
+    if (options.method !== undefined) throw error;
+    if (error instanceof PsyncRefused) ui.printLine(`Starting over without PSYNC: ${error.message}`);
+    else if (plan.method === "psync" && !run.isCopied && isDecodingError(error))
+      ui.printLine("Starting over without PSYNC: the snapshot has a format that slotmesh cannot read.");
+    else throw error;
     await writer.flushed();
   } finally {
     writer.close();
@@ -72,7 +78,22 @@ export async function importData(options: ImportOptions, ui: OperatorUi): Promis
   return await importData({ ...options, method: "scan" }, ui);
 }
 
+/** Replaces the advice to skip a key of a snapshot if a scan can read the key. */
+const preferringScan = (sink: KeySink): KeySink =>
+  overrideSink(sink, {
+    unsupported(key, description, server) {
+      if (!isUnknownFormat(description)) return sink.unsupported(key, description, server);
+      const cause = new RdbError(`key ${keyText(key.key)} is ${description}`);
+      throw new OperatorError(
+        `${cause.message}, which slotmesh cannot decode. Pass --method scan to read it with ordinary commands.`,
+        { cause },
+      );
+    },
+  });
+
 class ImportRun {
+  /** True once the first copy is complete. */
+  isCopied = false;
   readonly #sink: SelectingSink;
   readonly #meter: Meter;
   readonly #indexes: TargetIndexes;
@@ -86,7 +107,8 @@ class ImportRun {
     private readonly ui: OperatorUi,
   ) {
     this.#sink = new SelectingSink(plan.selection, writer);
-    this.#meter = new Meter(shiftedSink(this.#sink, plan.shift));
+    const prefersScan = plan.method === "psync" && plan.selection.options.skipsUnsupported !== true;
+    this.#meter = new Meter(shiftedSink(prefersScan ? preferringScan(this.#sink) : this.#sink, plan.shift));
     this.#indexes = new TargetIndexes(plan.target, this.#sink.indexes, options.replaces === true);
   }
 
@@ -242,6 +264,7 @@ class ImportRun {
       obstacle: plan.method === "psync" && meter.keys === 0 ? AWAITING_SNAPSHOT : undefined,
     });
     await withProgress(ui, "importing", position, () => copied.then(() => writer.flushed()));
+    this.isCopied = true;
     await this.#updateIndexes();
     const indexes = this.#indexes.count;
     const elapsedMs = Math.round(monotonicMs() - startedAtMs);

@@ -1,8 +1,10 @@
 // Surveys both sides of an import, chooses the method, and runs every check that precedes the first write.
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { isRefusal } from "../../client/replies.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { addCount, count, sum } from "../../admin/text/numbers.ts";
 import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
+import { withMasters } from "../connected-masters.ts";
 import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
@@ -19,6 +21,7 @@ import { DATABASES_DENIED } from "../source/scan.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { type Destination, prepareDestination } from "../target/destination.ts";
 import { Libraries } from "../target/libraries.ts";
+import { MARKER_KEY } from "../target/marker.ts";
 import type { Needs } from "../target/needs.ts";
 import { type KeyStats, readKeyStats, totalKeys } from "./key-stats.ts";
 import { refuseSharedKeys } from "./merged-keys.ts";
@@ -52,7 +55,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const source = assumeClocks(surveyed, target);
   const shift = new ExpiryShift(source.shards, target.shards);
   await refuseOverlap(source, target);
-  const { method, reason } = await chooseMethod(source, options.method);
+  const { method, reason } = await chooseMethod(source, options);
   const tracks = options.follow !== undefined && method === "scan";
   if (tracks) await requireTracking(source);
   else if (options.follow !== undefined) await requireFollowable(source);
@@ -136,16 +139,38 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
 
 async function chooseMethod(
   source: Deployment,
-  forced?: Method,
+  { method: forced, follow }: ImportOptions,
 ): Promise<{ method: Method; reason: string }> {
-  if (forced === "scan") return { method: "scan", reason: "SCAN with DUMP" };
-  if (await canPsync(source)) return { method: "psync", reason: "PSYNC, which the source allows" };
-  if (forced === undefined)
-    return { method: "scan", reason: "SCAN with DUMP, because the source refuses PSYNC" };
-  throw new OperatorError(
-    "the source refuses PSYNC. Allow +psync +replconf for the user, or omit --method psync.",
-  );
+  const plain = "SCAN with ordinary commands, because the source refuses";
+  if (forced === "scan")
+    return { method: "scan", reason: (await refusesDump(source)) ? `${plain} DUMP` : "SCAN with DUMP" };
+  if (await canPsync(source)) {
+    // Following with PSYNC copies some keys again with DUMP.
+    const needsScan = forced === undefined && follow !== undefined && (await refusesDump(source));
+    return needsScan && (await allowsTracking(source))
+      ? { method: "scan", reason: `${plain} DUMP` }
+      : { method: "psync", reason: "PSYNC, which the source allows" };
+  }
+  if (forced === "psync")
+    throw new OperatorError(
+      "the source refuses PSYNC. Allow +psync +replconf for the user, or omit --method psync.",
+    );
+  if (await refusesDump(source)) return { method: "scan", reason: `${plain} PSYNC and DUMP` };
+  return { method: "scan", reason: "SCAN with DUMP, because the source refuses PSYNC" };
 }
+
+/** A server checks the permission for the command before that for the key, and both before it redirects. */
+const refusesDump = (source: Deployment): Promise<boolean> =>
+  withMasters(source, async (masters) => {
+    const replies = await Promise.all(masters.map((master) => master.askRaw("DUMP", MARKER_KEY)));
+    return replies.some((reply) => isRefusal(reply) && !reply.message.includes(" to access "));
+  });
+
+const allowsTracking = (source: Deployment): Promise<boolean> =>
+  requireTracking(source).then(
+    () => true,
+    () => false,
+  );
 
 interface Estimate extends Pick<ImportPlan, "unselected"> {
   readonly needs: Needs;

@@ -1,5 +1,6 @@
 // Reads given keys of a live deployment: each value with its absolute expiry. The reader asks for the sizes first.
-// It then reads small values with pipelined DUMPs of a bounded total size, and large values in pieces.
+// It then reads small values in pipelines of a bounded total size, and large values in pieces. A small value is read
+// with DUMP, or with ordinary commands (plain/) if the server refuses DUMP or returns an unknown format.
 import { addressText } from "../../client/address.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { parseRedirect } from "../../client/redirect.ts";
@@ -8,19 +9,22 @@ import { monotonicMs, pause } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { Deployment } from "../deployment.ts";
-import type { KeySink, SplittableType } from "../model.ts";
-import { NO_VALUES } from "../sinks.ts";
+import type { KeySink, PiecesType, SourceKey } from "../model.ts";
+import { NO_VALUES, overrideSink } from "../sinks.ts";
+import { type Steps, stepsOf, type ValueQueries } from "./live/elements.ts";
 import { KeyRoutes } from "./live/key-routes.ts";
 import { type Dialect, expireAtOf, isSameExpiry, KeyServer, NO_KEY } from "./live/key-server.ts";
 import { isSplittable, LargeValue } from "./live/large-value.ts";
 import type { Request } from "../../client/command-link.ts";
-import { bulkOf, isError } from "../../client/replies.ts";
-import type { ValueDecoder } from "./values.ts";
+import { bulkOf, isError, isRefusal } from "../../client/replies.ts";
+import { PlainReader } from "./plain/reader.ts";
+import { streamSteps } from "./plain/streams.ts";
+import { isDecodingError, isUnknownFormat, type ValueDecoder } from "./values.ts";
 
 const LARGE_VALUE_BYTES = 4_194_304;
 /** The estimated size of the values that one pipeline requests. */
 const BATCH_BYTES = 2_097_152;
-/** Up to this size, a value that changed between its pieces is read again with one DUMP. */
+/** Up to this size, a value that changed between its pieces is read again with one command. */
 const MAX_DUMP_BYTES = 33_554_432;
 const MAX_PIECEWISE_READS = 3;
 const MAX_ATTEMPTS = 30;
@@ -40,23 +44,27 @@ interface Item {
   isAsking: boolean;
   state: "new" | "wanted" | "done" | "missing";
   sizeBytes: number;
+  /** False once the server has refused DUMP, or has returned the value in an unknown format. */
+  usesDump: boolean;
   /** The type of each value that the sink has received in pieces. */
-  piecewiseReads: readonly SplittableType[];
+  piecewiseReads: readonly PiecesType[];
 }
 
 export class KeyReader {
   /** An upper bound of the values that sinks received and that a later value has replaced or deleted. */
   supersededValues = 0;
   readonly #routes: KeyRoutes;
-  readonly #dialect: Dialect = { hasMemoryUsage: true, hasExpireTime: true };
+  readonly #dialect: Dialect = { hasMemoryUsage: true, hasExpireTime: true, hasDump: true };
+  readonly #plain: PlainReader;
 
   /** Connects on demand. */
   constructor(
     private readonly deployment: Deployment,
-    private readonly decoder: Pick<ValueDecoder, "dump">,
+    private readonly decoder: ValueDecoder,
     private readonly options: ReaderOptions = {},
   ) {
     this.#routes = new KeyRoutes(deployment);
+    this.#plain = new PlainReader(decoder);
   }
 
   /** False once a server has refused PEXPIRETIME. Expiries are then derived from PTTL, and are slightly late. */
@@ -76,7 +84,7 @@ export class KeyReader {
   async read(database: number, keys: readonly Uint8Array[], sink: KeySink): Promise<Uint8Array[]> {
     const items = keys.map((key): Item => {
       const target = this.#routes.ownerOf(key);
-      return { key, target, isAsking: false, state: "new", sizeBytes: 0, piecewiseReads: [] };
+      return { key, target, isAsking: false, state: "new", sizeBytes: 0, usesDump: true, piecewiseReads: [] };
     });
     for (let open = items, attempt = 0; open.length > 0; open = open.filter(isOpen), attempt++) {
       if (attempt === MAX_ATTEMPTS)
@@ -112,14 +120,15 @@ export class KeyReader {
     let [batch, batchBytes]: [Item[], number] = [[], 0];
     for (const [i, item] of wanted.entries()) {
       item.sizeBytes = sizes[i]!;
+      item.usesDump &&= this.#dialect.hasDump;
       if (this.#isLarge(item) && (await this.#readInPieces(server, item, sink))) continue;
       batch.push(item);
       batchBytes += item.sizeBytes;
       if (batchBytes < BATCH_BYTES) continue;
-      await this.#dump(server, batch, sink);
+      await this.#readBatch(server, batch, sink);
       [batch, batchBytes] = [[], 0];
     }
-    if (batch.length > 0) await this.#dump(server, batch, sink);
+    await this.#readBatch(server, batch, sink);
   }
 
   /** Returns the items that exist on the server and that the sink wants. */
@@ -137,6 +146,28 @@ export class KeyReader {
     });
   }
 
+  async #readBatch(server: KeyServer, batch: readonly Item[], sink: KeySink): Promise<void> {
+    const [dumped, plain] = [batch.filter((item) => item.usesDump), batch.filter((item) => !item.usesDump)];
+    if (dumped.length > 0) await this.#dump(server, dumped, sink);
+    if (plain.length > 0) await this.#readPlain(server, plain, sink);
+  }
+
+  async #readPlain(server: KeyServer, batch: readonly Item[], sink: KeySink): Promise<void> {
+    await sink.ready();
+    const keys = batch.map(({ key }) => key);
+    const results = await this.#plain.read(server, keys, sink);
+    this.#routes.requireOpen();
+    for (const [i, item] of batch.entries()) {
+      const result = results[i]!;
+      if (result.kind === "error") this.#redirect(server, item, result.command, result.error);
+      else if (result.kind === "missing") item.state = "missing";
+      else if (result.kind === "value") {
+        result.deliver();
+        item.state = "done";
+      }
+    }
+  }
+
   /** Reads the expiry before and after each value, because a read-only user may not run MULTI. */
   async #dump(server: KeyServer, batch: readonly Item[], sink: KeySink): Promise<void> {
     await sink.ready();
@@ -147,15 +178,18 @@ export class KeyReader {
     const replies = await server.pipeline(requests);
     const elapsedMs = monotonicMs() - startedAtMs;
     this.#routes.requireOpen();
+    const decode = decodeInto(this.decoder, sink);
     for (const [i, item] of batch.entries()) {
       const [before, payload, after] = [replies[3 * i], replies[3 * i + 1], replies[3 * i + 2]];
       const error = [payload, before, after].find(isError);
-      if (error !== undefined) this.#redirect(server, item, error === payload ? "DUMP" : command, error);
+      if (isRefusal(payload) && !isError(before)) this.#dialect.hasDump = false;
+      else if (error !== undefined) this.#redirect(server, item, error === payload ? "DUMP" : command, error);
       else if (payload === null) item.state = "missing";
       else if (after !== NO_KEY && isSameExpiry(command, Number(before), Number(after), elapsedMs)) {
         const expireAtMs = expireAtOf(command, Number(after), server.clockOffsetMs);
-        this.decoder.dump({ database: server.database, key: item.key, expireAtMs }, bulkOf(payload), sink);
-        item.state = "done";
+        if (decode({ database: server.database, key: item.key, expireAtMs }, bulkOf(payload)))
+          item.state = "done";
+        else item.usesDump = false;
       }
     }
   }
@@ -168,19 +202,22 @@ export class KeyReader {
   /** Returns false if the value's type cannot be split. */
   async #readInPieces(server: KeyServer, item: Item, sink: KeySink): Promise<boolean> {
     const [type] = await server.pipeline([["TYPE", item.key]]);
-    if (!isSplittable(type)) return false;
+    if (!isSplittable(type) && (type !== "stream" || item.usesDump)) return false;
     const { database, isAsking, clockOffsetMs } = server;
+    const steps = (value: ValueQueries): Steps =>
+      type === "stream" ? streamSteps(value, this.decoder, sink, clockOffsetMs) : stepsOf(type, value);
+    if (type === "set" || type === "zset" || type === "hash") await this.#plain.warnOfExpiries(server, sink);
     const outcome = await this.#routes.withOwnLink(item.target, (link) =>
       new LargeValue(
         new KeyServer(link, database, isAsking, this.#dialect, clockOffsetMs),
         item.key,
         type,
-      ).read(sink),
+      ).read(sink, steps),
     );
     // One for this value, and one for the empty value that the sink receives if the key turns out to be deleted.
     if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
-    // Like SCAN, HSCAN returns every element that exists throughout. Indexes and offsets have no such guarantee.
+    // Like SCAN, HSCAN and XRANGE return every element that exists throughout. Indexes and offsets have no such guarantee.
     const isUsable = outcome === "changed" && type !== "list" && type !== "string" && this.#isLarge(item);
     const isLastRead = item.piecewiseReads.length >= MAX_PIECEWISE_READS;
     if (
@@ -191,7 +228,7 @@ export class KeyReader {
       item.state = "done";
     else if (isLastRead)
       throw new OperatorError(
-        `key ${keyText(item.key)} is too large for one DUMP, and keeps changing while it is read in pieces. Stop its writers, then run the command again.`,
+        `key ${keyText(item.key)} is too large for one reply, and keeps changing while it is read in pieces. Stop its writers, then run the command again.`,
       );
     return true;
   }
@@ -210,6 +247,27 @@ export class KeyReader {
     item.target = this.#routes.follow(link.target, item.key, redirect);
     item.isAsking = redirect.kind === "ASK";
   }
+}
+
+/** Returns a function that passes a DUMP payload to the sink, or returns false if its format is unknown. */
+function decodeInto(decoder: ValueDecoder, sink: KeySink): (key: SourceKey, payload: Uint8Array) => boolean {
+  let isKnown: boolean;
+  const checked = overrideSink(sink, {
+    unsupported(key, description, server) {
+      isKnown = !isUnknownFormat(description);
+      if (isKnown) sink.unsupported(key, description, server);
+    },
+  });
+  return (key, payload) => {
+    isKnown = true;
+    try {
+      decoder.dump(key, payload, checked);
+    } catch (error) {
+      if (!isDecodingError(error)) throw error;
+      return false;
+    }
+    return isKnown;
+  };
 }
 
 const isOpen = ({ state }: Item): boolean => state === "new" || state === "wanted";

@@ -1,4 +1,4 @@
-// Reads a live deployment with SCAN and DUMP, which need no privileges of a replica.
+// Reads a live deployment with SCAN, which needs no privileges of a replica.
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Deployment } from "../deployment.ts";
 import type { KeySink, KeySource } from "../model.ts";

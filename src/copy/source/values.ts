@@ -59,6 +59,17 @@ const hasProducers = (type: number, blocks: readonly Uint8Array[]): boolean =>
 export const newerVersionWarning = (version: number): string =>
   `RDB version ${version} is newer than slotmesh knows. Only the types of version ${knownVersion(version)} are read.`;
 
+/**
+ * Returns true if the description of an unsupported value blames its format, so that ordinary commands may still read
+ * the value: an unknown RDB type, a type of Dragonfly, or another encoding of a supported module type.
+ */
+export const isUnknownFormat = (description: string): boolean =>
+  /RDB type \d| in encoding \d/.test(description);
+
+/** Returns true if `asOperatorError` has made the error from a malformed or unknown format. */
+export const isDecodingError = (error: unknown): error is OperatorError =>
+  error instanceof OperatorError && error.cause instanceof RdbError;
+
 export class ValueDecoder extends ValueEngine {
   /**
    * The newest RDB version that a stream's payload may have. Version 10 lacks the active times of consumers, and
@@ -120,21 +131,24 @@ export class ValueDecoder extends ValueEngine {
     return discarded(this.open(key, type, false));
   }
 
+  /** Passes the complete RDB value of a supported module type to the sink. Throws an RdbError if it is corrupt. */
+  module(key: SourceKey, blocks: readonly Uint8Array[], sink: KeySink): void {
+    const bytes = joinBytes(blocks);
+    const missing = this.#missingTypes.get(moduleTypeName(bytes));
+    if (missing !== undefined) return sink.unsupported(key, missing.description, missing.server);
+    let payload: Uint8Array[];
+    try {
+      payload = this.#modulePayload(key.key, bytes);
+    } catch (error) {
+      if (!(error instanceof UnsupportedValueError)) throw error;
+      return sink.unsupported(key, error.description);
+    }
+    sink.payload(key, payload);
+  }
+
   /** Collects the value before decoding it, so that an unsupported value can be skipped. */
   #moduleValue(key: SourceKey, sink: KeySink): RdbValue {
-    const onComplete = (blocks: readonly Uint8Array[]): void => {
-      const bytes = joinBytes(blocks);
-      const missing = this.#missingTypes.get(moduleTypeName(bytes));
-      if (missing !== undefined) return sink.unsupported(key, missing.description, missing.server);
-      let payload: Uint8Array[];
-      try {
-        payload = this.#modulePayload(key.key, bytes);
-      } catch (error) {
-        if (!(error instanceof UnsupportedValueError)) throw error;
-        return sink.unsupported(key, error.description);
-      }
-      sink.payload(key, payload);
-    };
+    const onComplete = (blocks: readonly Uint8Array[]): void => this.module(key, blocks, sink);
     return new CollectedValue(new ValueParser(skipModuleValue), onComplete, always);
   }
 
@@ -193,7 +207,6 @@ export class ValueDecoder extends ValueEngine {
   #dump(key: SourceKey, payload: Uint8Array, sink: KeySink): void {
     const found = this.#checkFooter(payload);
     const version = knownVersion(found);
-    if (found > version) sink.warning?.(newerVersionWarning(found));
     const type = this.rdb.typeOfByte(payload[0]!, version);
     const bytes = payload.subarray(1, -RDB_PAYLOAD_FOOTER);
     if (isUnsupportedType(type, version) && !isExtendedValue(this.rdb, type, bytes))

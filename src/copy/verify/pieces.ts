@@ -37,7 +37,7 @@ export function digestStreamPieces(
 ): PieceSink {
   const entries = new Digest();
   let lastId: Uint8Array;
-  let skeleton: Uint8Array;
+  let skeleton: Uint8Array | undefined;
   const run: CommandDigester["run"] = (command, cursor, words) => {
     const first = cursor.nextBulk().bulk();
     if (command === "XSETID") lastId = first;
@@ -48,7 +48,12 @@ export function digestStreamPieces(
       else if (command === "RESTORE") skeleton = bytes.subarray(from, to);
     }
   };
-  return piecesInto({ run, finish: () => payloads.digest(name, [skeleton], { lastId, entries }) }, onEnd);
+  // A live stream that was deleted while it was read has no pieces.
+  const finish = (): ValueDigest =>
+    skeleton
+      ? payloads.digest(name, [skeleton], { lastId, entries })
+      : { type: "stream", content: undefined };
+  return piecesInto({ run, finish }, onEnd);
 }
 
 function piecesInto(digester: CommandDigester, onEnd: (value: ValueDigest) => void): PieceSink {

@@ -1,4 +1,4 @@
-// Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN and DUMP.
+// Opens a side of the comparison: stored data, or a live deployment, which is read with SCAN.
 import type { Target } from "../../client/resp-client.ts";
 import { withClocks } from "../clocks.ts";
 import { readDatasetBytes } from "../connected-masters.ts";

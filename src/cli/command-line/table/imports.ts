@@ -13,7 +13,7 @@ export const IMPORT_COMMANDS = {
       method: {
         value: "name",
         choices: ["psync", "scan"],
-        about: "how to read the source: psync, or scan with DUMP (default: psync if the source allows it)",
+        about: "how to read the source: psync or scan (default: psync if the source allows it)",
       },
       prune: {
         about: "let a rerun or a new scan delete keys that the source lacks, on a target that was empty",

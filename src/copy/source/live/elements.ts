@@ -1,4 +1,4 @@
-// Reads the elements of a large value in steps, and converts them to the commands that recreate the value.
+// Reads the elements of a large value in steps, and converts elements to the commands that recreate a value.
 import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { SplittableType } from "../../model.ts";
@@ -8,7 +8,7 @@ import type { RawReply } from "../../../resp/reply-reader.ts";
 
 /** The size that one step aims at. */
 const STEP_BYTES = 524_288;
-const MAX_STEP_ELEMENTS = 4096;
+export const MAX_STEP_ELEMENTS = 4096;
 
 export interface ValueQueries {
   readonly key: Uint8Array;
@@ -19,7 +19,7 @@ export interface ValueQueries {
 }
 
 /** Yields encoded commands. */
-type Steps = AsyncGenerator<Uint8Array>;
+export type Steps = AsyncGenerator<Uint8Array>;
 
 export function stepsOf(type: SplittableType, value: ValueQueries): Steps {
   if (type === "string") return stringSteps(value);
@@ -27,7 +27,7 @@ export function stepsOf(type: SplittableType, value: ValueQueries): Steps {
 }
 
 /** Adapts the number of elements per step to the size of the last reply. */
-function nextCount(count: number, elements: readonly Uint8Array[]): number {
+export function nextCount(count: number, elements: readonly Uint8Array[]): number {
   const bytes = elements.reduce((sum, { length }) => sum + length, 1);
   return Math.min(MAX_STEP_ELEMENTS, 2 * count, Math.ceil((count * STEP_BYTES) / bytes));
 }
@@ -43,7 +43,7 @@ async function* stringSteps({ key, ask }: ValueQueries): Steps {
 async function* listSteps({ key, ask }: ValueQueries): Steps {
   for (let at = 0, count = 1; ;) {
     const elements = itemsOf(await ask(["LRANGE", key, at, at + count - 1])).map(bulkOf);
-    if (elements.length > 0) yield encodeRequest(["RPUSH", key, ...elements]);
+    if (elements.length > 0) yield addition("list", key, elements);
     if (elements.length < count) return;
     at += count;
     count = nextCount(count, elements);
@@ -61,24 +61,38 @@ async function* scanSteps(type: keyof typeof SCAN_COMMANDS, value: ValueQueries)
     cursor = textOf(next);
     count = nextCount(count, elements);
     if (elements.length === 0) continue;
-    if (type === "hash") yield await hashRequests(value, elements);
-    else if (type === "set") yield encodeRequest(["SADD", key, ...elements]);
-    // ZSCAN returns each member before its score, and ZADD takes the score first.
-    else yield encodeRequest(["ZADD", key, ...elements.map((_, i) => elements[i ^ 1]!)]);
+    if (type !== "hash") yield addition(type, key, elements);
+    else yield hashAddition(key, elements, await value.fieldExpiries(fieldsIn(elements)));
   } while (cursor !== "0");
 }
 
-/** @param pairs alternating fields and values */
-async function hashRequests(
-  { key, fieldExpiries }: ValueQueries,
+export function addition(
+  type: "list" | "set" | "zset",
+  key: Uint8Array,
+  elements: readonly Uint8Array[],
+): Uint8Array {
+  if (type !== "zset") return encodeRequest([type === "list" ? "RPUSH" : "SADD", key, ...elements]);
+  // A reply has each member before its score, and ZADD takes the score first.
+  return encodeRequest(["ZADD", key, ...elements.map((_, i) => elements[i ^ 1]!)]);
+}
+
+export const fieldsIn = (pairs: readonly Uint8Array[]): Uint8Array[] => pairs.filter((_, i) => i % 2 === 0);
+
+/**
+ * Returns no bytes if none of the fields exists any longer.
+ * @param pairs alternating fields and values
+ * @param reply the reply to HPEXPIRETIME for these fields
+ */
+export function hashAddition(
+  key: Uint8Array,
   pairs: readonly Uint8Array[],
-): Promise<Uint8Array> {
-  const fields = pairs.filter((_, i) => i % 2 === 0);
-  const expiries = ((await fieldExpiries(fields)) ?? []).map(Number);
-  // -2 marks a field that has expired or was deleted since HSCAN.
+  reply: readonly RawReply[] = [],
+): Uint8Array {
+  const expiries = reply.map(Number);
+  // -2 marks a field that has expired or was deleted since its value was read.
   const kept = pairs.filter((_, i) => expiries[i >> 1] !== -2);
   const expiring = expiries.flatMap((atMs, i) =>
-    atMs < 0 ? [] : encodeRequest(["HPEXPIREAT", key, atMs, "FIELDS", 1, fields[i]!]),
+    atMs < 0 ? [] : encodeRequest(["HPEXPIREAT", key, atMs, "FIELDS", 1, pairs[2 * i]!]),
   );
   return joinBytes(kept.length === 0 ? [] : [encodeRequest(["HSET", key, ...kept]), ...expiring]);
 }

@@ -16,6 +16,10 @@ export const LENGTH_COMMANDS: Readonly<Record<string, string>> = {
   hash: "HLEN",
   stream: "XLEN",
 };
+/** Returns true for the error of a command whose key or consumer group was deleted, or now has another type. */
+export const isChangeError = (reply: string): boolean =>
+  /^(WRONGTYPE|NOGROUP|ERR no such key|ERR not found)|wrong Redis type/.test(reply);
+
 /** The assumed size of an element, or of an unknown value, on a server that denies MEMORY USAGE. */
 const GUESSED_BYTES = 16_384;
 /** The default of 5 samples can overlook the large elements of a collection. */
@@ -25,6 +29,7 @@ const SAMPLES = 1000;
 export interface Dialect {
   hasMemoryUsage: boolean;
   hasExpireTime: boolean;
+  hasDump: boolean;
 }
 
 /** A database of one server. */

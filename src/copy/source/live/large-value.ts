@@ -2,9 +2,16 @@
 import { NodeReplyError } from "../../../client/errors.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import { monotonicMs } from "../../../io/clock.ts";
-import type { KeySink, SplittableType } from "../../model.ts";
-import { stepsOf, type ValueQueries } from "./elements.ts";
-import { expireAtOf, isSameExpiry, type KeyServer, LENGTH_COMMANDS, NO_KEY } from "./key-server.ts";
+import type { KeySink, PiecesType, SplittableType } from "../../model.ts";
+import { type Steps, type ValueQueries } from "./elements.ts";
+import {
+  expireAtOf,
+  isChangeError,
+  isSameExpiry,
+  type KeyServer,
+  LENGTH_COMMANDS,
+  NO_KEY,
+} from "./key-server.ts";
 import type { Request } from "../../../client/command-link.ts";
 import { isUnknownCommand, itemsOf, textOf } from "../../../client/replies.ts";
 
@@ -24,16 +31,16 @@ export class LargeValue implements ValueQueries {
   constructor(
     private readonly server: KeyServer,
     readonly key: Uint8Array,
-    private readonly type: SplittableType,
+    private readonly type: PiecesType,
   ) {}
 
   /** Ends the value in the sink, whatever the outcome. */
-  async read(sink: KeySink): Promise<Outcome> {
+  async read(sink: KeySink, stepsOf: (value: ValueQueries) => Steps): Promise<Outcome> {
     try {
-      return await this.#read(sink);
+      return await this.#read(sink, stepsOf(this));
     } catch (error) {
       const reply = error instanceof NodeReplyError ? error.reply : "";
-      if (reply.startsWith("WRONGTYPE") || parseRedirect(reply) !== undefined) return "replaced";
+      if (isChangeError(reply) || parseRedirect(reply) !== undefined) return "replaced";
       throw error;
     }
   }
@@ -50,7 +57,7 @@ export class LargeValue implements ValueQueries {
     return this.#hasFieldExpiries ? itemsOf(this.server.link.checked("HPEXPIRETIME", reply)) : undefined;
   };
 
-  async #read(sink: KeySink): Promise<Outcome> {
+  async #read(sink: KeySink, steps: Steps): Promise<Outcome> {
     const { server, key, type } = this;
     const command = server.expiryCommand;
     const startedAtMs = monotonicMs();
@@ -61,7 +68,7 @@ export class LargeValue implements ValueQueries {
     const outline = await this.#outline();
     const pieces = sink.pieces({ database: server.database, key, expireAtMs }, type);
     try {
-      for await (const requests of stepsOf(type, this)) {
+      for await (const requests of steps) {
         if (requests.length > 0) pieces.add(requests);
         await sink.ready();
       }

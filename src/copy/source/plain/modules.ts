@@ -1,0 +1,71 @@
+// Reads a JSON document or a Bloom filter, and encodes it as the RDB value of its module.
+import {
+  RDB_MODULE_DOUBLE,
+  RDB_MODULE_END,
+  RDB_MODULE_INTEGER,
+  RDB_MODULE_TEXT,
+} from "../../../../assembly/rdb/format.ts";
+import { bulkOf, itemsOf } from "../../../client/replies.ts";
+import { BLOOM_TYPE, JSON_TYPE } from "../../../rdb/module-types.ts";
+import { moduleIdFor } from "../../../rdb/unsupported.ts";
+import { joinBytes } from "../../../resp/copies.ts";
+import type { ValueDecoder } from "../values.ts";
+import { asUnsupported, type Delivery, longLength, type Reading } from "./model.ts";
+
+const JSON_ID = moduleIdFor(JSON_TYPE.name, 3);
+const BLOOM_ID = moduleIdFor(BLOOM_TYPE.name, 4);
+
+// The sizes in the first chunk of BF.SCANDUMP. See header.ts and rdb.ts in assembly/extended/bloom/ for both layouts.
+const CHAIN_BYTES = 20;
+const SUB_FILTER_BYTES = 53;
+
+/** An opcode with its encoded content. */
+type Field = readonly [opcode: number, content: Uint8Array];
+
+const integer = (value: number | bigint): Field => [RDB_MODULE_INTEGER, longLength(value)];
+
+function asModule(decoder: ValueDecoder, id: bigint, fields: readonly Field[]): Delivery {
+  const blocks = fields.flatMap(([opcode, content]) => [Uint8Array.of(opcode), content]);
+  return (key, sink) => decoder.module(key, [longLength(id), ...blocks, Uint8Array.of(RDB_MODULE_END)], sink);
+}
+
+export function* readJson(key: Uint8Array, decoder: ValueDecoder): Reading {
+  const text = yield ["JSON.GET", key];
+  if (text === null) return "missing";
+  return asModule(decoder, JSON_ID, [[RDB_MODULE_TEXT, decoder.rdb.text(bulkOf(text))]]);
+}
+
+/** An add between the chunks only sets bits, so the filter contains every item that its header counts. */
+export function* readBloom(key: Uint8Array, decoder: ValueDecoder): Reading {
+  let [iterator, chunk] = itemsOf(yield ["BF.SCANDUMP", key, 0]);
+  const header = bulkOf(chunk);
+  const view = new DataView(header.buffer, header.byteOffset, header.length);
+  if (
+    header.length < CHAIN_BYTES ||
+    header.length !== CHAIN_BYTES + SUB_FILTER_BYTES * view.getUint32(8, true)
+  )
+    return asUnsupported("a Bloom filter whose BF.SCANDUMP is not in RedisBloom's format");
+  const u32 = (at: number): Field => integer(view.getUint32(at, true));
+  const u64 = (at: number): Field => integer(view.getBigUint64(at, true));
+  const f64 = (at: number): Field => [RDB_MODULE_DOUBLE, header.subarray(at, at + 8)];
+  const fields = [u64(0), u32(8), u32(12), u32(16)];
+  for (let at = CHAIN_BYTES; at < header.length; at += SUB_FILTER_BYTES) {
+    const chunks: Uint8Array[] = [];
+    for (let left = Number(view.getBigUint64(at, true)); left > 0; left -= chunks.at(-1)!.length) {
+      [iterator, chunk] = itemsOf(yield ["BF.SCANDUMP", key, Number(iterator)]);
+      // No chunk spans two bitmaps, unless another filter has replaced this one.
+      if (iterator === 0 || bulkOf(chunk).length === 0 || bulkOf(chunk).length > left) return "changed";
+      chunks.push(bulkOf(chunk));
+    }
+    fields.push(
+      u64(at + 44),
+      f64(at + 24),
+      u32(at + 40),
+      f64(at + 32),
+      u64(at + 8),
+      integer(header[at + 52]!),
+    );
+    fields.push([RDB_MODULE_TEXT, decoder.rdb.text(joinBytes(chunks))], u64(at + 16));
+  }
+  return asModule(decoder, BLOOM_ID, fields);
+}
