@@ -12,13 +12,7 @@ const MAX_COUNTER = 2n ** 63n - 1n;
 const NO_PRODUCERS = Uint8Array.of(1, 1, 0, 0, 0);
 
 /** A pending entry as XINFO STREAM FULL lists it: ID, consumer, time of the last delivery, delivery count. */
-export type PendingRow = readonly RawReply[];
-
-export interface Group {
-  /** The group's part of the reply. */
-  readonly info: RawReply;
-  readonly pending: PendingRow[];
-}
+type PendingRow = readonly RawReply[];
 
 /** Returns a stream ID as one number of 128 bits. */
 export function idOf(reply: RawReply | undefined): bigint {
@@ -28,56 +22,101 @@ export function idOf(reply: RawReply | undefined): bigint {
 
 export const idText = (id: bigint): string => `${id >> 64n}-${BigInt.asUintN(64, id)}`;
 
-export function counterOf(reply: RawReply | undefined): bigint {
-  return Number(reply) >= Number(MAX_COUNTER) ? MAX_COUNTER : BigInt(Number(reply));
-}
+export const counterOf = (reply: RawReply | undefined): bigint =>
+  Number(reply) >= Number(MAX_COUNTER) ? MAX_COUNTER : BigInt(Number(reply));
 
-/** True for an entry that XNACK has released. A consumer can also have the empty name. */
-export const isReleased = ([, consumer, deliveredAtMs]: PendingRow): boolean =>
-  deliveredAtMs === 0 && bulkOf(consumer).length === 0;
-
-function rawId([id]: PendingRow): Uint8Array {
-  const [view, bits] = [new DataView(new ArrayBuffer(16)), idOf(id)];
-  view.setBigUint64(0, bits >> 64n);
-  view.setBigUint64(8, bits);
+function rawId(id: bigint): Uint8Array {
+  const view = new DataView(new ArrayBuffer(16));
+  view.setBigUint64(0, id >> 64n);
+  view.setBigUint64(8, id);
   return new Uint8Array(view.buffer);
 }
 
 const rawTime = (atMs: RawReply | undefined): Uint8Array =>
   new Uint8Array(BigInt64Array.of(counterOf(atMs)).buffer);
 const string = (bytes: Uint8Array): Uint8Array => joinBytes([longLength(bytes.length), bytes]);
-const list = (items: readonly Uint8Array[]): Uint8Array => joinBytes([longLength(items.length), ...items]);
+
+/** A count with that many encoded items. It joins the items early, because each array has a large overhead. */
+class EncodedList {
+  count = 0;
+  readonly #blocks: Uint8Array[] = [];
+  readonly #recent: Uint8Array[] = [];
+
+  add(...parts: Uint8Array[]): void {
+    this.count++;
+    if (this.#recent.push(...parts) > 64) this.#blocks.push(joinBytes(this.#recent.splice(0)));
+  }
+
+  encode(): Uint8Array {
+    return joinBytes([longLength(this.count), ...this.#blocks, ...this.#recent]);
+  }
+}
+
+export class Group {
+  readonly name: Uint8Array;
+  readonly pending = new EncodedList();
+  /** The IDs that XNACK has released. */
+  readonly released = new EncodedList();
+  /** The greatest pending ID so far, or -1. */
+  lastPendingId = -1n;
+  /** By name, as a byte string. */
+  readonly #consumers = new Map<string, { readonly times: Uint8Array[]; readonly ids: EncodedList }>();
+
+  /** @param info the group's part of the reply */
+  constructor(private readonly info: RawReply) {
+    this.name = bulkOf(fieldOf(info, "name"));
+    for (const consumer of itemsOf(fieldOf(info, "consumers")))
+      this.#consumer(
+        fieldOf(consumer, "name"),
+        fieldOf(consumer, "seen-time"),
+        fieldOf(consumer, "active-time"),
+      );
+    for (const row of itemsOf(fieldOf(info, "pending"))) this.addPending(itemsOf(row));
+  }
+
+  /** The number of pending entries that the reply has counted, and that have not been added. */
+  get missingCount(): number {
+    return Number(fieldOf(this.info, "pel-count")) - this.pending.count;
+  }
+
+  addPending([id, consumer, deliveredAtMs, deliveries]: PendingRow): void {
+    const raw = rawId((this.lastPendingId = idOf(id)));
+    this.pending.add(raw, rawTime(deliveredAtMs), longLength(counterOf(deliveries)));
+    // The name alone does not show a released entry, because a consumer can have the empty name.
+    const isReleased = deliveredAtMs === 0 && textOf(consumer) === "";
+    (isReleased ? this.released : this.#consumer(consumer, deliveredAtMs)).add(raw);
+  }
+
+  encode(): Uint8Array {
+    const consumers = new EncodedList();
+    for (const [name, { times, ids }] of this.#consumers)
+      consumers.add(string(bytesOf(name)), ...times, ids.encode());
+    const lastId = idOf(fieldOf(this.info, "last-delivered-id"));
+    const counters = [lastId >> 64n, lastId, counterOf(fieldOf(this.info, "entries-read") ?? -1)].map(
+      longLength,
+    );
+    const lists = [this.pending, consumers, this.released].map((list) => list.encode());
+    return joinBytes([string(this.name), ...counters, ...lists]);
+  }
+
+  /** Returns the consumer's pending IDs. Adds the consumer if it is new, as it can be on a later page of XPENDING. */
+  #consumer(name: RawReply | undefined, seenAtMs: RawReply | undefined, activeAtMs = seenAtMs): EncodedList {
+    const text = textOf(name);
+    if (!this.#consumers.has(text))
+      this.#consumers.set(text, { times: [seenAtMs, activeAtMs].map(rawTime), ids: new EncodedList() });
+    return this.#consumers.get(text)!.ids;
+  }
+}
 
 /** @param added the stream's `entries-added`, against which servers check the groups' counters */
-export const encodeSkeleton = (added: bigint, groups: readonly Group[]): Uint8Array =>
+export function encodeSkeleton(added: bigint, groups: readonly Group[]): Uint8Array {
+  const encoded = groups.map((group) => group.encode());
   // The node count, the length and the three IDs are 0.
-  joinBytes([new Uint8Array(8), longLength(added), list(groups.map(encodeGroup)), NO_PRODUCERS]);
-
-function encodeGroup({ info, pending }: Group): Uint8Array {
-  const consumers = new Map<string, { seenAtMs: RawReply; activeAtMs: RawReply; ids: Uint8Array[] }>();
-  for (const consumer of itemsOf(fieldOf(info, "consumers"))) {
-    const seenAtMs = fieldOf(consumer, "seen-time") ?? 0;
-    const activeAtMs = fieldOf(consumer, "active-time") ?? seenAtMs;
-    consumers.set(textOf(fieldOf(consumer, "name")), { seenAtMs, activeAtMs, ids: [] });
-  }
-  for (const row of pending.filter((each) => !isReleased(each))) {
-    const [name, atMs] = [textOf(row[1]), row[2]!];
-    // A later page of XPENDING can name a new consumer.
-    if (!consumers.has(name)) consumers.set(name, { seenAtMs: atMs, activeAtMs: atMs, ids: [] });
-    consumers.get(name)!.ids.push(rawId(row));
-  }
-  const lastId = idOf(fieldOf(info, "last-delivered-id"));
   return joinBytes([
-    string(bulkOf(fieldOf(info, "name"))),
-    longLength(lastId >> 64n),
-    longLength(lastId),
-    longLength(counterOf(fieldOf(info, "entries-read") ?? -1)),
-    list(pending.map((row) => joinBytes([rawId(row), rawTime(row[2]), longLength(counterOf(row[3]))]))),
-    list(
-      Array.from(consumers, ([name, { seenAtMs, activeAtMs, ids }]) =>
-        joinBytes([string(bytesOf(name)), rawTime(seenAtMs), rawTime(activeAtMs), list(ids)]),
-      ),
-    ),
-    list(pending.filter(isReleased).map(rawId)),
+    new Uint8Array(8),
+    longLength(added),
+    longLength(groups.length),
+    ...encoded,
+    NO_PRODUCERS,
   ]);
 }

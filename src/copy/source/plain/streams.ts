@@ -10,7 +10,7 @@ import type { KeySink } from "../../model.ts";
 import { MAX_STEP_ELEMENTS, nextCount, type Steps, type ValueQueries } from "../live/elements.ts";
 import { asOperatorError, type ValueDecoder } from "../values.ts";
 import { inPieces, type Reading } from "./model.ts";
-import { counterOf, encodeSkeleton, type Group, idOf, idText, isReleased } from "./stream-skeleton.ts";
+import { counterOf, encodeSkeleton, Group, idOf, idText } from "./stream-skeleton.ts";
 
 const GREATEST_ID = 2n ** 128n - 1n;
 
@@ -29,18 +29,14 @@ class StreamInfo {
     private readonly reply: RawReply,
   ) {
     this.lastId = idOf(fieldOf(reply, "last-generated-id"));
-    this.groups = itemsOf(fieldOf(reply, "groups")).map((info) => ({
-      info,
-      pending: itemsOf(fieldOf(info, "pending")).map(itemsOf),
-    }));
+    this.groups = itemsOf(fieldOf(reply, "groups")).map((info) => new Group(info));
   }
 
   /** Returns the first command, and warns of what that command lacks. */
   restore(decoder: ValueDecoder, sink: KeySink): Uint8Array {
     const { key, groups } = this;
     if (Number(fieldOf(this.reply, "pids-tracked")) > 0) sink.warning?.(PRODUCERS_LOST);
-    if (groups.some(({ pending }) => pending.filter(isReleased).length > 1))
-      sink.warning?.(RELEASE_ORDER_LOST);
+    if (groups.some(({ released }) => released.count > 1)) sink.warning?.(RELEASE_ORDER_LOST);
     try {
       const skeleton = encodeSkeleton(this.#added, groups);
       const payload = decoder.convert(key, RDB_TYPE_STREAM_5, [skeleton], decoder.streamVersion)!;
@@ -100,20 +96,18 @@ export async function* streamSteps(
   clockOffsetMs = 0,
 ): Steps {
   const info = new StreamInfo(key, await ask(["XINFO", "STREAM", key, "FULL", "COUNT", 1]));
-  for (const { info: group, pending } of info.groups) {
-    const name = bulkOf(fieldOf(group, "name"));
-    const count = Number(fieldOf(group, "pel-count"));
-    for (let last = pending.at(-1); last !== undefined && pending.length < count;) {
-      const afterId = idOf(last[0]);
-      if (afterId === GREATEST_ID) break;
-      const rows = itemsOf(await ask(["XPENDING", key, name, idText(afterId + 1n), "+", MAX_STEP_ELEMENTS]));
+  for (const group of info.groups)
+    while (group.missingCount > 0 && group.lastPendingId < GREATEST_ID) {
+      const count = Math.min(group.missingCount, MAX_STEP_ELEMENTS);
+      const rows = itemsOf(
+        await ask(["XPENDING", key, group.name, idText(group.lastPendingId + 1n), "+", count]),
+      );
+      if (rows.length === 0) break;
       const serverNowMs = nowMs() + clockOffsetMs;
       // XPENDING returns idle times, and -1 for an entry that XNACK has released.
-      for (const [id, consumer, idleMs, deliveries] of rows.slice(0, count - pending.length).map(itemsOf))
-        pending.push([id!, consumer!, idleMs === -1 ? 0 : serverNowMs - Number(idleMs), deliveries!]);
-      last = rows.length === 0 ? undefined : pending.at(-1);
+      for (const [id, consumer, idleMs, deliveries] of rows.map(itemsOf))
+        group.addPending([id!, consumer!, idleMs === -1 ? 0 : serverNowMs - Number(idleMs), deliveries!]);
     }
-  }
   yield info.restore(decoder, sink);
   let length = 0;
   for (let [fromId, count] = [0n, 1]; fromId <= info.lastId;) {
