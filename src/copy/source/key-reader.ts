@@ -217,7 +217,7 @@ export class KeyReader {
     // One for this value, and one for the empty value that the sink receives if the key turns out to be deleted.
     if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
-    // Like SCAN, HSCAN and XRANGE return every element that exists throughout. Indexes and offsets have no such guarantee.
+    // HSCAN and XRANGE return every element that exists throughout. Indexes and offsets have no such guarantee.
     const isUsable = outcome === "changed" && type !== "list" && type !== "string" && this.#isLarge(item);
     const isLastRead = item.piecewiseReads.length >= MAX_PIECEWISE_READS;
     if (

@@ -23,7 +23,7 @@ export function idOf(reply: RawReply | undefined): bigint {
 export const idText = (id: bigint): string => `${id >> 64n}-${BigInt.asUintN(64, id)}`;
 
 export const counterOf = (reply: RawReply | undefined): bigint =>
-  Number(reply) >= Number(MAX_COUNTER) ? MAX_COUNTER : BigInt(Number(reply));
+  Number(reply) >= Number(MAX_COUNTER) ? MAX_COUNTER : BigInt(Number(reply ?? 0));
 
 function rawId(id: bigint): Uint8Array {
   const view = new DataView(new ArrayBuffer(16));
