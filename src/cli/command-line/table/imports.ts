@@ -6,7 +6,7 @@ import { COPY_FLAGS, LOAD_FLAGS, RESHARD_EXITS, SELECTION_FLAGS, SOURCE_FLAGS } 
 export const IMPORT_COMMANDS = {
   import: {
     summary: "copy the data of a running Redis, Valkey or slotmesh into a cluster or server",
-    synopsis: "redis://source:port host:port [--follow] [--replace]",
+    synopsis: "redis://source:port [host:port] [--follow] [--replace]",
     flags: {
       ...COPY_FLAGS,
       ...SOURCE_FLAGS,
@@ -14,7 +14,7 @@ export const IMPORT_COMMANDS = {
       method: {
         value: "name",
         choices: ["psync", "scan"],
-        about: "how to read the source: psync, or scan with DUMP (default: psync if the source allows it)",
+        about: "how to read the source: psync or scan (default: psync if the source allows it)",
       },
       prune: {
         about: "let a rerun or a new scan delete keys that the source lacks, on a target that was empty",
@@ -29,7 +29,7 @@ export const IMPORT_COMMANDS = {
   },
   verify: {
     summary: "compare the values and expiries of A and B: deployments, backups, RDB files or AOFs",
-    synopsis: "A B [--match pattern]",
+    synopsis: "A [B] [--match pattern]",
     flags: {
       ...COPY_FLAGS,
       ...SOURCE_FLAGS,
