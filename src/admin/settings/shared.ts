@@ -1,18 +1,26 @@
 // Stores a change of users or settings as cluster state (config/shared/), if a majority of the masters takes part.
 import type { Version } from "../../catalog/catalog.ts";
-import { ignoreNodeFailure, isErrorReply, isRefused } from "../../client/errors.ts";
+import { ignoreErrorReply, ignoreNodeFailure, isErrorReply, isRefused } from "../../client/errors.ts";
 import { RESERVATION, type SharedEntry } from "../../config/shared/entries.ts";
-import { writeWords } from "../../config/shared/messages.ts";
+import { comparisonWords, writeWords } from "../../config/shared/messages.ts";
 import { nowMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { LiveNode } from "../live-cluster.ts";
 import type { NodeView } from "../node-view.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import type { Rollout } from "./rollout.ts";
+import { Rollout } from "./rollout.ts";
 
 const write = async (node: LiveNode, entries: readonly SharedEntry[]): Promise<number> =>
   Number(await node.ask("REPLCONF", ...writeWords(node.id, entries).map(bytesOf)));
+
+/** Gives a node that has not joined the cluster's entries. Returns false if there are none, or if a node refuses. */
+export async function copyEntries(source: LiveNode, target: LiveNode): Promise<boolean> {
+  const reply = await source.askBytes("REPLCONF", ...comparisonWords()).catch(ignoreErrorReply);
+  const entries = Array.isArray(reply) ? reply.slice(1).map((entry) => bytesOf(String(entry))) : [];
+  const request = ["REPLCONF", ...writeWords(target.id, []), ...entries];
+  return entries.length > 0 && (await target.ask(...request).catch(ignoreErrorReply)) !== undefined;
+}
 
 /** A master counts only if it agrees with the view about its role. */
 function isMajority(nodes: readonly LiveNode[], view: NodeView): boolean {
@@ -29,7 +37,7 @@ export class SharedChange {
     readonly nodes: readonly LiveNode[],
     private readonly view: NodeView,
     private readonly version: Version,
-    private readonly obstacle: string | undefined,
+    private obstacle: string | undefined,
   ) {}
 
   /**
@@ -57,20 +65,24 @@ export class SharedChange {
     return new SharedChange([], view, version, obstacleOf(able, errors, view));
   }
 
-  /** Adds the nodes that fail to the rollout, and returns the others. */
-  async store(
-    definitions: ReadonlyMap<string, readonly string[]>,
-    rollout: Rollout,
-  ): Promise<readonly LiveNode[]> {
+  /** If a majority stores the change, adds the nodes that fail to the rollout. */
+  async store(definitions: ReadonlyMap<string, readonly string[]>, rollout: Rollout): Promise<void> {
     const entries = Array.from(definitions, ([name, definition]) => ({
       name,
       version: this.version,
       definition,
     }));
-    this.#stored = await rollout.tryEach(this.nodes, "not stored", (node) =>
+    const attempt = new Rollout(this.nodes.length);
+    this.#stored = await attempt.tryEach(this.nodes, "not stored", (node) =>
       write(node, entries).then(() => node),
     );
-    return this.#stored;
+    if (this.isAgreed) rollout.failures.push(...attempt.failures);
+    else if (attempt.failures.length > 0)
+      this.obstacle = `no majority of the masters has stored it:\n${attempt.failures.join("\n")}`;
+  }
+
+  hasStored(node: object): boolean {
+    return this.#stored.some((each) => each === node);
   }
 
   /** True if no restart and no returning node can undo the change. */
@@ -80,7 +92,7 @@ export class SharedChange {
 
   /** True if the node keeps the change without its configuration files. */
   isKeptBy(node: object): boolean {
-    return this.isAgreed && this.#stored.some((each) => each === node);
+    return this.isAgreed && this.hasStored(node);
   }
 
   report(rollout: Rollout, ui: OperatorUi): void {
@@ -90,8 +102,6 @@ export class SharedChange {
       ui.printLine(
         "A majority of the masters has stored the change. A slotmesh node that missed it adopts it when it returns.",
       );
-    else if (this.nodes.length > 0 && !this.isAgreed)
-      ui.printLine("Warning: no majority of the masters has stored the change, so it may not last.");
   }
 }
 

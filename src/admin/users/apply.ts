@@ -2,7 +2,7 @@
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply } from "../../client/errors.ts";
 import { DEFAULT_RULES, USERS } from "../../config/shared/entries.ts";
-import type { LiveCluster } from "../live-cluster.ts";
+import { type LiveCluster, LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import { count, countOf } from "../text/numbers.ts";
 import { describeChanges, type IfUnchanged, membersOf, Rollout } from "../settings/rollout.ts";
@@ -84,11 +84,17 @@ async function execute(
   ui.interruptMessage = () =>
     "Interrupted: some nodes may have the new users. Run the same command again with --yes.";
   const shared = await reserve(cluster, [...plan.keys()]);
-  const stored = await shared.store(entriesOf(wanted), rollout);
+  await shared.store(entriesOf(wanted), rollout);
   const updated = await rollout.tryEach([...plan], "incomplete", async ([each, changes]) => {
-    if (shared.nodes.includes(each.node)) return stored.includes(each.node) ? each : undefined;
-    for (const change of changes) await each.apply(change);
-    return each;
+    const { node } = each;
+    if (shared.hasStored(node)) return each;
+    if (!shared.nodes.includes(node)) return await each.applyAll(changes);
+    if (shared.isAgreed) return undefined;
+    // The node may have applied the users, or closed the connection because of their size.
+    node.close();
+    cluster.add(await LiveNode.open(node.target, node.replyTimeoutMs));
+    const now = await NodeUsers.read(cluster.node(node.id));
+    return await now.applyAll(changesBetween(now.users, wanted, now.hasName));
   });
   ui.printLine(`The users now match the file on ${count(updated.length, "node")}.`);
   await save(updated, shared, rollout, ui);

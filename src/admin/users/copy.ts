@@ -1,10 +1,11 @@
-// Copies a cluster's users to a node that joins it. Redis and Valkey nodes have no cluster state, and a slotmesh node
-// adopts only the users that `acl apply` has stored.
+// Copies a cluster's users to a node that joins it. The cluster state alone would not do: Redis and Valkey nodes have
+// none, and it lacks the changes of ACL SETUSER.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
+import { copyEntries } from "../settings/shared.ts";
 import { displayed } from "./definitions.ts";
 import { changesBetween, type UserChange } from "./differences.ts";
 import { canRun, isCertified, REPLICATION_COMMANDS, userOf } from "./login.ts";
@@ -49,14 +50,20 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
   const changes =
     target &&
     changesBetween(target.users, source.users, (name) => source.hasName(name) && target.hasName(name));
-  if (target === undefined || !changes?.length) return { ...NO_COPY, plan: warnings };
+  if (target === undefined) return { ...NO_COPY, plan: warnings };
+  if (!changes?.length) {
+    const run = async (): Promise<void> => {
+      if (await copyEntries(entry, node)) await target.save().catch(ignoreErrorReply);
+    };
+    return { plan: warnings, run };
+  }
   return {
     plan: [
       `${node.address} receives the users of ${entry.address}:`,
       ...changes.map(({ text }) => `  ${text}`),
       ...warnings,
     ],
-    run: (ui) => copy(target, changes, entry.target, ui),
+    run: (ui) => copy(target, changes, entry, ui),
   };
 }
 
@@ -88,10 +95,11 @@ async function checkLogins(
 async function copy(
   target: NodeUsers,
   changes: readonly UserChange[],
-  { username, password, tls }: Target,
+  entry: LiveNode,
   ui: OperatorUi,
 ): Promise<void> {
   const { node } = target;
+  const { username, password, tls } = entry.target;
   ui.interruptMessage = () =>
     `Interrupted: ${node.address} may have some of the users. Run the same command again to resume.`;
   // The connection may use the default user, so switch to the operator's user before the default user changes.
@@ -99,6 +107,7 @@ async function copy(
   if (username !== undefined) await node.ask("AUTH", username, password ?? "");
   else if (password === undefined && tls?.commonName !== undefined) await node.reconnect();
   for (const change of changes) if (change.name === DEFAULT_USER) await target.apply(change);
+  await copyEntries(entry, node);
   try {
     if (!(await target.save())) ui.printLine(unsavedWarning([node.address]));
   } catch (error) {

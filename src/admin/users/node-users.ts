@@ -39,6 +39,11 @@ export class NodeUsers {
       throw new OperatorError(`${node.address} did not find the user ${displayed(name)}`);
   }
 
+  async applyAll(changes: readonly UserChange[]): Promise<this> {
+    for (const change of changes) await this.apply(change);
+    return this;
+  }
+
   /** Saves to the ACL file, or else to the configuration file. Returns false if the node has neither. */
   async save(): Promise<boolean> {
     return (

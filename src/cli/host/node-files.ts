@@ -11,12 +11,12 @@ import { OperatorError } from "../../client/errors.ts";
 import { makeNodeConfiguration, nodeDirectory } from "../../launch/node-directories.ts";
 import { parseView } from "../../admin/node-view.ts";
 import type { Config } from "../../config/config.ts";
+import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import { findDirective } from "../../config/directives.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";
 import { configure } from "../../config/start.ts";
 import {
   absolute,
-  changedAtMs,
   exists,
   listDirectory,
   makeDirectory,
@@ -60,11 +60,7 @@ export function writeNodeFiles(plan: HostPlan): string[] {
 /** A node without an AOF loads only its snapshot, and a host with an AOF writes none by default. */
 function requireCurrentSnapshot(config: Config, dir: string): void {
   const aofDir = absolute(config.path("appenddirname"), dir);
-  const snapshot = absolute(config.path("dbfilename"), dir);
-  const savedAtMs = exists(snapshot) ? changedAtMs(snapshot) : 0;
-  const isNewer = (name: string): boolean =>
-    name.endsWith(".aof") && changedAtMs(absolute(name, aofDir)) > savedAtMs;
-  if (listDirectory(aofDir).some(isNewer))
+  if (hasAofAfterSnapshot(config, dir))
     throw new StartError(
       `appendonly no would drop the keys in ${aofDir}: start with the AOF, run slotmesh config set appendonly no, and then SAVE on each node`,
     );

@@ -6,17 +6,21 @@
 //   requirepass   the ACL rule for the password: `nopass` or a hash
 //   DIRECTIVE     the value
 //   reservation:  none. Its version is the greatest that an operator has reserved.
+import { parseUser } from "../../acl/acl-file.ts";
+import type { AclEnvironment } from "../../acl/catalog.ts";
+import { RuleError } from "../../acl/rule-error.ts";
+import { UserRules } from "../../acl/user-rules.ts";
+import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
 import type { Entry } from "../../catalog/catalog.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { DIRECTIVES, findDirective, type Name } from "../directives.ts";
 
 export interface SharedEntry extends Entry<readonly string[]> {
   /**
-   * Only between nodes: the users, or the directive, for which the sender's edited files have replaced the entry. The
-   * receiver keeps its own values too. Otherwise a new node would get a user or password that the operator has since
-   * removed from all files.
+   * Only between nodes: `DIGEST NAME` for each user or directive for which the sender's own file applies. A receiver with
+   * the same line keeps it too. Otherwise a new node would get a user that the operator has since removed from all files.
    */
-  readonly overridden?: readonly string[];
+  readonly edited?: readonly string[];
 }
 
 export const USERS = "acl:users";
@@ -41,13 +45,13 @@ export const isPerNode = (name: string): boolean => PER_NODE.some((pattern) => p
 export const isShareable = (name: string): name is Name =>
   findDirective(name) === name && DIRECTIVES[name as Name].change === "runtime" && !isPerNode(name);
 
-export const encodeEntry = ({ name, version, definition, overridden }: SharedEntry): string =>
+export const encodeEntry = ({ name, version, definition, edited }: SharedEntry): string =>
   JSON.stringify([
     name,
     version.counter,
     version.origin,
     definition ?? [],
-    ...(overridden ? [overridden] : []),
+    ...(edited?.length ? [edited] : []),
   ]);
 
 const MALFORMED = new ReplyError("ERR malformed entry of the cluster's users and settings");
@@ -64,14 +68,27 @@ export function decodeEntry(text: string): SharedEntry {
   } catch {
     throw MALFORMED;
   }
-  const [name, counter, origin, definition, overridden = []] = Array.isArray(fields)
-    ? (fields as unknown[])
-    : [];
+  const [name, counter, origin, definition, edited = []] = Array.isArray(fields) ? (fields as unknown[]) : [];
   if (!isByteText(name) || !isByteText(origin) || !Number.isSafeInteger(counter)) throw MALFORMED;
   const version = { counter: counter as number, origin };
   if (name === RESERVATION) return { name, version, definition: undefined };
-  if (!isTextList(definition) || !isTextList(overridden)) throw MALFORMED;
+  if (!isTextList(definition) || !isTextList(edited)) throw MALFORMED;
   if (isSetting({ name }) && definition.length !== 1) throw MALFORMED;
   if (name === REQUIREPASS && !/^(nopass|#[0-9a-f]{64})$/.test(definition[0]!)) throw MALFORMED;
-  return { name, version, definition, ...(overridden.length > 0 && { overridden }) };
+  return { name, version, definition, edited };
+}
+
+/** Returns the users of an entry. A user with a rule that this release lacks cannot log in. */
+export function usersOf(entry: SharedEntry, environment: AclEnvironment): UserDefinitions {
+  const users = new Map<string, UserRules>();
+  for (const line of entry.definition!) {
+    const [name = "", ...rules] = line.split(" ");
+    try {
+      users.set(name, parseUser(environment, name, rules));
+    } catch (error) {
+      if (!(error instanceof RuleError)) throw error;
+      if (name === DEFAULT_USER) users.set(name, new UserRules(environment));
+    }
+  }
+  return users;
 }

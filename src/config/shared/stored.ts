@@ -2,15 +2,14 @@
 // node's own files contained, so that a start can tell an edit, which takes effect, from an outdated file.
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
-import { DEFAULT_USER, type UserDefinitions, type Users } from "../../acl/users.ts";
-import { supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
+import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
+import { isSameVersion, supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
 import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
-import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { Config, type SharedOverlay } from "../config.ts";
-import { DIRECTIVES, type Name } from "../directives.ts";
+import type { Config, SharedOverlay } from "../config.ts";
+import { Edits, type StoredEdits } from "./edits.ts";
 import {
   decodeEntry,
   DEFAULT_RULES,
@@ -20,26 +19,18 @@ import {
   REQUIREPASS,
   type SharedEntry,
   USERS,
+  usersOf,
 } from "./entries.ts";
-import { editsAfterLoad, readLineDigests, type UserEdits, usersOf } from "./users.ts";
+import { digestsOf, directiveLines, isRewritten, type Lines, reread, userLines } from "./lines.ts";
 
 const FORMAT = 1;
-
-interface SettingRecord {
-  /**
-   * `pending`: the value has not taken effect yet. A start skips it, because only CONFIG SET checks that a value
-   * works, and writes the first AOF. `edited`: the node's own configuration applies.
-   */
-  readonly status: "pending" | "active" | "edited";
-  /** A digest of the configured value. Undefined if no line sets the directive. */
-  readonly seen?: string | undefined;
-}
 
 interface Content {
   readonly format: number;
   readonly entries: readonly string[];
-  readonly settings: readonly (readonly [name: string, record: SettingRecord])[];
-  readonly users?: UserEdits | undefined;
+  readonly pending: readonly string[];
+  readonly directives: StoredEdits;
+  readonly users: StoredEdits;
 }
 
 const nodesFileOf = (config: Config): string =>
@@ -56,149 +47,148 @@ export function withShared(config: Config): Config {
   return config;
 }
 
+/** True if the entry defines this directive or user. */
+function covers(entry: SharedEntry, name: string): boolean {
+  if (isSetting(entry)) return name === entry.name;
+  return entry.name === (name === DEFAULT_USER ? DEFAULT_RULES : USERS);
+}
+
 export class StoredSettings implements SharedOverlay {
   readonly catalog = new VersionedCatalog<readonly string[]>();
   readonly path: string;
+  /**
+   * The directives whose entries have not taken effect yet. A start skips them, because only CONFIG SET checks that a
+   * value works, and writes the first AOF.
+   */
+  readonly pending = new Set<string>();
   /** Called when the content of the file has changed, except by `adopt`. */
   onChange: () => void = () => {};
-  readonly #settings = new Map<string, SettingRecord>();
-  #users: UserEdits | undefined;
-  /** The values that the next start would read. */
-  #configured: ReadonlyMap<string, string>;
-  #isRewritten = false;
+  /** Undefined while there are no entries. */
+  #edits: { readonly directives: Edits; readonly users: Edits } | undefined;
+  /** The lines that the node has last loaded or saved. */
+  #directives: Lines;
+  #users: Lines = new Map();
+  #rewritten: Config | undefined;
+  /** False if the node's own `requirepass` applies. */
+  #usesPassword = false;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(private readonly config: Config) {
     this.path = sharedFileOf(config);
-    this.#configured = new Map(Array.from(config.loaded, (name) => [name, config.configuredText(name)]));
+    this.#directives = directiveLines(config);
     // Without nodes.conf, this is a new node, which may join another cluster.
     if (exists(this.path) && exists(nodesFileOf(config))) this.#read();
-    for (const [name, record] of this.#settings) if (isShareable(name)) this.#start(name, record);
+    this.#edits?.directives.read(digestsOf(this.#directives), () => !isRewritten(this.#directives));
+    const isOwn = ({ name }: SharedEntry): boolean =>
+      this.#edits!.directives.has(name) || (isShareable(name) && config.flagged.has(name));
+    const password = this.catalog.get(REQUIREPASS);
+    this.#usesPassword = password !== undefined && !isOwn(password);
+    for (const entry of this.catalog.entries()) {
+      const { name, version } = entry;
+      if (!isShareable(name) || name === REQUIREPASS) continue;
+      // `config set requirepass` also sets masterauth, which is wrong without that password.
+      const isOrphan =
+        password !== undefined && !this.#usesPassword && isSameVersion(version, password.version);
+      if (isOwn(entry) || isOrphan) this.pending.delete(name);
+      else if (!this.pending.has(name) && !config.override(name, this.valueOf(name))) this.pending.add(name);
+    }
   }
 
   #read(): void {
     try {
-      const { format, entries, settings, users } = JSON.parse(readByteText(this.path)) as Content;
+      const { format, entries, pending, directives, users } = JSON.parse(readByteText(this.path)) as Content;
       if (format !== FORMAT) throw new Error("its format is unknown");
       for (const entry of entries) this.catalog.put(decodeEntry(entry), "replayed");
-      const records = new Map(settings);
-      for (const { name } of this.catalog.entries().filter(isSetting))
-        this.#settings.set(name, { status: "pending", ...records.get(name) });
-      this.#users = users && { ...users, edited: [...users.edited] };
+      for (const name of pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
+      this.#edits = { directives: new Edits(directives), users: new Edits(users) };
     } catch (error) {
       // A syntax error would quote the file, which has secrets.
-      const reason = error instanceof SyntaxError ? "it is damaged" : reasonOf(error);
+      const reason =
+        error instanceof SyntaxError || error instanceof TypeError ? "it is damaged" : reasonOf(error);
       throw new StartError(
-        `cannot load the cluster's users and settings from ${this.path}: ${reason}. If other nodes run, delete the file, and the node copies it from them`,
+        `cannot load the cluster's users and settings from ${this.path}: ${reason}. Replace it with that of a node that has the same configuration files`,
       );
     }
-  }
-
-  #start(name: Name, record: SettingRecord): void {
-    const { config } = this;
-    const isEdited =
-      record.seen === undefined
-        ? config.loaded.has(name)
-        : record.seen !== digest("sha256", config.configuredText(name));
-    let status = isEdited || config.flagged.has(name) ? "edited" : record.status;
-    if (status === "active" && name !== REQUIREPASS && !config.override(name, this.valueOf(name)))
-      status = "pending";
-    this.#settings.set(name, { ...record, status });
   }
 
   valueOf(name: string): string {
     return this.catalog.get(name)!.definition![0]!;
   }
 
-  namesWith(status: SettingRecord["status"]): string[] {
-    return [...this.#settings].flatMap(([name, record]) => (record.status === status ? name : []));
-  }
-
-  setStatus(name: string, status: SettingRecord["status"]): void {
-    this.#settings.set(name, { ...this.#settings.get(name), status });
-  }
-
-  /** Stores the entries that are newer, and returns them. They replace all earlier edits. */
+  /** Stores the entries that are newer, and returns them. They replace earlier edits. */
   adopt(entries: readonly SharedEntry[]): SharedEntry[] {
     const adopted: SharedEntry[] = [];
     for (const entry of entries) {
-      if (!supersedes(entry, this.catalog.get(entry.name))) continue;
       const { name, version, definition } = entry;
+      if (!supersedes(entry, this.catalog.get(name))) continue;
+      this.#edits ??= {
+        directives: Edits.of(digestsOf(this.#directives)),
+        users: Edits.of(digestsOf(this.#users)),
+      };
+      if (definition !== undefined)
+        this.#replaceEdits(entry, this.#edits[isSetting(entry) ? "directives" : "users"]);
       this.catalog.put({ name, version, definition }, "local");
       adopted.push(entry);
     }
-    for (const { name, overridden } of adopted.filter(isSetting)) {
-      const text = this.#configured.get(name);
-      const seen = text === undefined ? undefined : digest("sha256", text);
-      const status = name === REQUIREPASS ? "active" : "pending";
-      this.#settings.set(name, { status: overridden === undefined ? status : "edited", seen });
-    }
-    const hasUsers = adopted.some(({ name }) => name === USERS);
-    const hasDefault = adopted.some(({ name }) => name === DEFAULT_RULES || name === REQUIREPASS);
-    const kept = adopted.filter((entry) => !isSetting(entry)).flatMap(({ overridden = [] }) => overridden);
-    if (hasUsers || hasDefault)
-      this.#replaceEdits((name) => (name === DEFAULT_USER ? hasDefault : hasUsers), kept);
     return adopted;
   }
 
-  #replaceEdits(isReplaced: (user: string) => boolean, kept: readonly string[]): void {
-    const old = this.#users;
-    const seen = readLineDigests(this.config, this.#isRewritten) ?? old?.seen ?? [];
-    const edits = old && editsAfterLoad(old, seen, this.#userNames(), false).edited;
-    const edited = [...(edits ?? []).filter((name) => !isReplaced(name)), ...kept];
-    this.#users = { loaded: old?.loaded ?? seen, seen, edited, isSaved: false };
+  #replaceEdits(entry: SharedEntry, edits: Edits): void {
+    const { name, edited = [] } = entry;
+    const loaded = digestsOf(isSetting(entry) ? this.#directives : this.#users);
+    const isFirst = this.catalog.get(name) === undefined;
+    const kept = edited.flatMap((text) => {
+      const [digest, item = ""] = text.split(" ");
+      return covers(entry, item) && (isFirst || edits.has(item)) && digest === (loaded.get(item) ?? "")
+        ? item
+        : [];
+    });
+    const { users } = this.#edits!;
+    if (!isSetting(entry) || name === REQUIREPASS) {
+      // Another node may have saved a shared ACL file, or the operator may have edited it for this change.
+      const lines = userLines(this.config, this.#rewritten);
+      if (lines !== undefined) users.read(digestsOf(lines));
+    }
+    edits.replace((item) => covers(entry, item), kept);
+    if (!isSetting(entry)) return;
+    if (kept.length > 0) this.pending.delete(name);
+    else this.use(name);
   }
 
-  #userNames(): string[] {
-    return (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
-  }
-
-  /** The users that the node's files define although the cluster has its own definitions. */
-  get editedUsers(): readonly string[] {
-    return this.#users?.edited ?? [];
+  /** Makes the entry of a directive apply. */
+  use(name: string): void {
+    if (name !== REQUIREPASS) return void this.pending.add(name);
+    this.#usesPassword = true;
+    this.#edits!.users.replace((user) => user === DEFAULT_USER, []);
   }
 
   /** Returns the entries for another node. */
-  offer(users: Users): SharedEntry[] {
+  offer(): SharedEntry[] {
     return this.catalog.entries().map((entry) => {
-      const overridden = this.#overriddenIn(entry, users);
-      return overridden.length === 0 ? entry : Object.assign({ overridden }, entry);
+      const edits = this.#edits![isSetting(entry) ? "directives" : "users"];
+      const names = edits.names.filter((name) => covers(entry, name));
+      return Object.assign({}, entry, { edited: names.map((name) => `${edits.digestOf(name)} ${name}`) });
     });
   }
 
-  #overriddenIn(entry: SharedEntry, users: Users): string[] {
-    const { name } = entry;
-    const { environment } = users;
-    const edited = new Set(this.editedUsers);
-    const differs = (user: string, rules: UserRules | undefined): boolean => {
-      if (this.#users?.isSaved !== true && !edited.has(user)) return false;
-      const own = users.get(user)?.rules;
-      return own === undefined || rules === undefined ? own !== rules : !own.isEquivalentTo(rules);
-    };
-    if (name === USERS) {
-      const shared = usersOf(entry, environment);
-      const names = new Set([...shared.keys(), ...users.all().map((user) => user.name)]);
-      return [...names].filter((user) => user !== DEFAULT_USER && differs(user, shared.get(user)));
-    }
-    if (name === DEFAULT_RULES || name === REQUIREPASS) {
-      const rules = this.defaultUserOver(users.default.rules, environment, name === DEFAULT_RULES, true);
-      return differs(DEFAULT_USER, rules) ? [DEFAULT_USER] : [];
-    }
-    if (!isShareable(name) || this.#settings.get(name)!.status !== "edited") return [];
-    const shared = new Config();
-    shared.override(name, this.valueOf(name));
-    return shared.configuredText(name) === this.config.configuredText(name) ? [] : [name];
+  /** True if the node's files define the user, or its absence. */
+  isEdited(user: string): boolean {
+    return this.#edits?.users.has(user) === true;
   }
 
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions {
-    if (this.#users === undefined) return files;
-    const lines = readLineDigests(this.config, this.#isRewritten) ?? this.#users.seen;
-    this.#users = editsAfterLoad(this.#users, lines, this.#userNames(), isStart);
+    this.#users = userLines(this.config, this.#rewritten) ?? this.#users;
+    if (this.#edits === undefined) return files;
+    const isSaved = (): boolean =>
+      this.config.text("aclfile") === ""
+        ? isRewritten(this.#directives)
+        : [...files].every(([name, rules]) => this.#users.get(name) === rules.describe().join(" "));
+    this.#edits.users.read(digestsOf(this.#users), () => isStart && !isSaved());
     this.onChange();
     const entry = this.catalog.get(USERS);
     const users = new Map(entry === undefined ? files : usersOf(entry, environment));
     users.set(DEFAULT_USER, this.defaultUserOver(files.get(DEFAULT_USER)!, environment, true));
-    for (const name of this.editedUsers) {
+    for (const name of this.#edits.users.names) {
       if (files.has(name)) users.set(name, files.get(name)!);
       else users.delete(name);
     }
@@ -206,41 +196,46 @@ export class StoredSettings implements SharedOverlay {
   }
 
   /** @param usesRules false to apply only the cluster's `requirepass` to `own` */
-  defaultUserOver(
-    own: UserRules,
-    environment: AclEnvironment,
-    usesRules: boolean,
-    usesPassword = this.#settings.get(REQUIREPASS)?.status === "active",
-  ): UserRules {
+  defaultUserOver(own: UserRules, environment: AclEnvironment, usesRules: boolean): UserRules {
     const [entry, password] = [DEFAULT_RULES, REQUIREPASS].map((name) => this.catalog.get(name));
     const rules = (usesRules && entry && usersOf(entry, environment).get(DEFAULT_USER)) || own;
-    const hasPassword = usesPassword && password !== undefined && supersedes(password, entry);
+    const hasPassword = this.#usesPassword && supersedes(password!, entry);
     return hasPassword ? rules.with(["resetpass", this.valueOf(REQUIREPASS)]) : rules;
   }
 
   onSaved(file: "aclfile" | "configuration"): void {
     const { config } = this;
     if (file === "configuration") {
-      this.#isRewritten = true;
-      const names = Object.keys(DIRECTIVES) as Name[];
-      this.#configured = new Map(names.map((name) => [name, config.configuredText(name)]));
-      for (const name of this.namesWith("active")) this.setStatus(name, "edited");
+      this.#rewritten = reread(config) ?? this.#rewritten;
+      if (this.#rewritten !== undefined) this.#directives = directiveLines(this.#rewritten);
+      const names = this.catalog
+        .entries()
+        .filter(isSetting)
+        .map(({ name }) => name);
+      this.#edits?.directives.save(
+        digestsOf(this.#directives),
+        names.filter((name) => !this.pending.has(name)),
+      );
     }
-    if (file === "aclfile" || config.text("aclfile") === "")
-      this.#users &&= { ...this.#users, isSaved: true };
+    if (file === "aclfile" || config.text("aclfile") === "") {
+      this.#users = userLines(config, this.#rewritten) ?? this.#users;
+      const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
+      this.#edits?.users.save(digestsOf(this.#users), [...shared, ...this.#users.keys()]);
+    }
     this.onChange();
   }
 
   clear(): void {
     this.catalog.replace([], "local");
-    this.#settings.clear();
-    this.#users = undefined;
+    this.pending.clear();
+    this.#edits = undefined;
+    this.#usesPassword = false;
   }
 
   /** Returns the reason for a failure. */
   write(): string | undefined {
     const entries = this.catalog.entries().map(encodeEntry);
-    const content: Content = { format: FORMAT, entries, settings: [...this.#settings], users: this.#users };
+    const content = { format: FORMAT, entries, pending: [...this.pending], ...this.#edits };
     try {
       if (entries.length > 0) updatePrivateFile(this.path, `${JSON.stringify(content)}\n`);
       else if (exists(this.path)) remove(this.path);

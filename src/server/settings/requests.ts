@@ -1,9 +1,11 @@
 // Serves REPLCONF SETTINGS (config/shared/messages.ts). The command gives a user nothing that the user lacks.
-import type { User } from "../../acl/users.ts";
+import { DEFAULT_USER, type User } from "../../acl/users.ts";
 import { supersedes } from "../../catalog/catalog.ts";
 import type { Client } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
+import type { Config } from "../../config/config.ts";
 import { decodeEntry, encodeEntry, isSetting, RESERVATION } from "../../config/shared/entries.ts";
+import { nowMs } from "../../io/clock.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -12,7 +14,10 @@ import type { NodeSettings } from "./settings.ts";
 
 /** Far above the number of directives. */
 const MAX_ENTRIES = 1024;
+/** About 280 years. The limit grows with the clock, so no version can block all later ones. */
+const MAX_AHEAD_MS = 2 ** 43;
 
+const TOO_FAR_AHEAD = new ReplyError("ERR the version is too far in the future");
 const OTHER_NODE = new ReplyError("TRYAGAIN another node has replaced that node at this address");
 const NOT_ALLOWED = new ReplyError(
   "ERR REPLCONF SETTINGS is not allowed in a transaction or a replication stream",
@@ -23,6 +28,7 @@ const needs = (permission: string): ReplyError =>
 
 interface RequestParts {
   readonly cluster: Cluster;
+  readonly config: Config;
   readonly nodeUser: () => string;
   readonly settings: NodeSettings;
   readonly table: CommandTable;
@@ -38,22 +44,25 @@ export function serveSettings(
   if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
   if (type === "write") return reply.integer(write(parts, client.user, words));
   if (type !== "compare" || words.length !== 1) throw SYNTAX;
-  const { nodeUser, settings, table } = parts;
+  const { config, nodeUser, settings, table } = parts;
   const may = (name: string): boolean => canRun(table, client.user, name);
   // The entries include `masterauth`, which only the nodes' own user knows already.
-  const isNode = client.user.name === nodeUser() && (!client.user.isRestricted || may("psync"));
-  if (!isNode && !(may("config|get") && may("acl|list"))) throw needs("CONFIG GET and ACL LIST");
+  const isAnonymous = client.user.name === DEFAULT_USER && config.text("masterauth") === "";
+  const isNode = client.user.name === nodeUser() && !isAnonymous && may("psync");
+  if (client.user.isRestricted && !isNode && !(may("config|get") && may("acl|list")))
+    throw needs("CONFIG GET and ACL LIST");
   const response = words[0] === settings.digest ? ["equal"] : ["entries", ...settings.offer.map(encodeEntry)];
   reply.array(response.length);
   for (const word of response) reply.bulkLatin1(word);
 }
 
 /** Returns the greatest version counter. */
-function write({ settings, table }: RequestParts, user: User, words: readonly string[]): number {
+function write({ cluster, settings, table }: RequestParts, user: User, words: readonly string[]): number {
   const [maySet, maySetUsers] = ["config|set", "acl|setuser"].map((name) => canRun(table, user, name));
   if (!maySet && !maySetUsers) throw needs("CONFIG SET or ACL SETUSER");
   if (words.length > MAX_ENTRIES) throw TOO_MANY;
   const entries = words.map(decodeEntry);
+  if (entries.some(({ version }) => version.counter > nowMs() + MAX_AHEAD_MS)) throw TOO_FAR_AHEAD;
   const known = new Map(settings.entries.map((entry) => [entry.name, entry]));
   if (new Set([...known.keys(), ...entries.map(({ name }) => name)]).size > MAX_ENTRIES) throw TOO_MANY;
   if (!maySet && entries.some(isSetting)) throw needs("CONFIG SET");
@@ -63,7 +72,8 @@ function write({ settings, table }: RequestParts, user: User, words: readonly st
     const stored = known.get(entry.name);
     if (stored !== undefined && supersedes(stored, entry)) settings.restore(entry.name);
   }
-  settings.adopt(entries, false);
+  const { nodes, myself } = cluster.state;
+  settings.adopt(entries, nodes.size === 1 && myself.slotCount === 0 ? "add-node" : "operator");
   settings.applyPending();
   if (settings.saveError !== undefined) settings.save();
   if (settings.saveError !== undefined)

@@ -2,6 +2,7 @@
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { summaryOf } from "../../catalog/reconciliation.ts";
+import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import type { Config } from "../../config/config.ts";
 import {
   decodeEntry,
@@ -11,9 +12,9 @@ import {
   REQUIREPASS,
   type SharedEntry,
   USERS,
+  usersOf,
 } from "../../config/shared/entries.ts";
 import { incomingFileOf, type StoredSettings } from "../../config/shared/stored.ts";
-import { usersOf } from "../../config/shared/users.ts";
 import { exists, problemOf, readByteText, remove } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -24,6 +25,15 @@ import type { Conditions } from "../base/conditions.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
+
+const UNLOADED_AOF =
+  "the AOF is newer than the snapshot that this node has loaded. Restart the node with appendonly yes to load it, or run CONFIG SET appendonly yes to replace it";
+
+/**
+ * `peer`: this node may have accepted outdated passwords since the change. `add-node`: that command gives this node the
+ * current users, which include the changes made on each node since the entries.
+ */
+type Source = "operator" | "peer" | "add-node";
 
 interface SettingsParts {
   readonly clients: Clients;
@@ -50,7 +60,7 @@ export class NodeSettings {
   constructor(private readonly parts: SettingsParts) {
     const { log, stored } = parts;
     stored.onChange = () => this.save();
-    this.hasPending = stored.namesWith("pending").length > 0;
+    this.hasPending = stored.pending.size > 0;
     this.#summarize();
     this.#adoptIncoming();
     this.save();
@@ -66,18 +76,15 @@ export class NodeSettings {
 
   /** The entries for another node. */
   get offer(): SharedEntry[] {
-    return this.parts.stored.offer(this.parts.users);
+    return this.parts.stored.offer();
   }
 
-  /**
-   * Stores and applies the entries that are newer.
-   * @param isLate true if the entries come from another node, so that this node may have accepted outdated passwords
-   */
-  adopt(entries: readonly SharedEntry[], isLate = true): true {
+  /** Stores and applies the entries that are newer. */
+  adopt(entries: readonly SharedEntry[], source: Source = "peer"): true {
     const { log, stored } = this.parts;
     const adopted = stored.adopt(entries);
     if (adopted.length === 0) return true;
-    this.#applyUsers(adopted, isLate);
+    if (source !== "add-node") this.#applyUsers(adopted, source === "peer");
     this.hasPending ||= adopted.some(isSetting);
     this.save();
     const names = adopted.flatMap(({ name, definition }) => (definition === undefined ? [] : name));
@@ -91,13 +98,9 @@ export class NodeSettings {
   /** Applies an entry again. An operator's command has set an older value, which lost against a concurrent one. */
   restore(name: string): void {
     const { stored } = this.parts;
-    if (name === REQUIREPASS) {
-      stored.setStatus(name, "active");
-      this.#applyUsers([stored.catalog.get(name)!], false);
-    } else {
-      stored.setStatus(name, "pending");
-      this.hasPending = true;
-    }
+    stored.use(name);
+    if (name === REQUIREPASS) this.#applyUsers([stored.catalog.get(name)!], false);
+    else this.hasPending = true;
   }
 
   /** Some settings, such as `appendonly`, cannot change during a load or a script. */
@@ -105,10 +108,11 @@ export class NodeSettings {
     const { conditions, config, frame, log, scripting, stored } = this.parts;
     if (!this.hasPending || conditions.isLoading || scripting.busy !== undefined) return;
     this.hasPending = false;
-    const names = stored.namesWith("pending").filter(isShareable);
+    const names = [...stored.pending].filter(isShareable);
     const set = (some: readonly string[]): string | undefined => {
+      if (some.includes("appendonly") && this.#wouldReplaceAof()) return UNLOADED_AOF;
       const error = config.set(some.map((name) => [name, stored.valueOf(name)]));
-      if (error === undefined) for (const name of some) stored.setStatus(name, "active");
+      if (error === undefined) for (const name of some) stored.pending.delete(name);
       return error?.reason;
     };
     frame.run(() => {
@@ -120,6 +124,13 @@ export class NodeSettings {
       }
     });
     this.save();
+  }
+
+  /** Enabling the AOF rewrites it. An AOF that this node has not loaded may have the only copy of its keys. */
+  #wouldReplaceAof(): boolean {
+    const { config, stored } = this.parts;
+    const isEnabling = !config.flag("appendonly") && stored.valueOf("appendonly").toLowerCase() === "yes";
+    return isEnabling && hasAofAfterSnapshot(config, config.path("dir"));
   }
 
   /** The node must not bring the users of one cluster into another. */
@@ -164,15 +175,14 @@ export class NodeSettings {
       entries.find(({ name }) => name === wanted),
     );
     const wanted = new Map(all && usersOf(all, environment));
-    if (all !== undefined) users.retain(new Set([...wanted.keys(), ...stored.editedUsers]));
+    if (all !== undefined) users.retain({ has: (name) => wanted.has(name) || stored.isEdited(name) });
     wanted.delete(DEFAULT_USER);
     if (rules !== undefined || password !== undefined)
       wanted.set(DEFAULT_USER, stored.defaultUserOver(users.default.rules, environment, rules !== undefined));
-    for (const name of [all, rules].flatMap((entry) => entry?.overridden ?? [])) wanted.delete(name);
     const lockedOut = new Set<User>();
     for (const [name, next] of wanted) {
       const user = users.get(name);
-      if (user?.rules.isEquivalentTo(next) === true) continue;
+      if (stored.isEdited(name) || user?.rules.isEquivalentTo(next) === true) continue;
       if (user !== undefined && losesLogin(user.rules, next)) lockedOut.add(user);
       users.define(name, next);
     }

@@ -1,7 +1,7 @@
 // Tests `slotmesh config set`. The first tests share a cluster of a slotmesh master and a redis-server replica,
 // and run in order.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { mkdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { untilAgreed } from "../../support/cluster.ts";
@@ -181,4 +181,39 @@ test("a password and a bus secret survive a restart of slotmesh cluster", async 
     scope.defer(() => client.close());
     expect(await valueOf(client, "cluster-bus-secret")).toBe("hunter1");
   }
+});
+
+test("the original file undoes nothing after a rewrite, but an edit or a flag takes effect", async () => {
+  const [port, dir] = [await freePortRun(1), tempDir(scope)];
+  const file = `${dir}/redis.conf`;
+  const original = `port ${port}\nrequirepass hunter1\nmaxmemory-policy volatile-ttl\n`;
+  let child: Child | undefined;
+  const restart = async (password: string, ...flags: string[]): Promise<Client> => {
+    await child?.stop();
+    child = spawn(scope, [...CLI, "server", file, "--dir", dir, ...flags]);
+    await child.waitForOutput(/Ready to accept/i);
+    const client = await Client.open(port, { password });
+    scope.defer(() => client.close());
+    return client;
+  };
+  writeFileSync(file, original);
+  await (await restart("hunter1")).ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+  for (const setting of [
+    ["maxmemory-policy", "allkeys-lru"],
+    ["requirepass", "hunter2"],
+  ])
+    expect(await configSet(port, ...setting, "--pass", "hunter1", "--yes")).toEndWith("exit 0");
+  await restart("hunter2");
+  const rewritten = readFileSync(file, "utf8");
+
+  writeFileSync(file, original);
+  expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lru");
+  expect(await valueOf(await restart("hunter3", "--requirepass", "hunter3"), "masterauth")).toBe("");
+  writeFileSync(file, rewritten);
+  await restart("hunter2");
+  expect(await configSet(port, "maxmemory-policy", "allkeys-lfu", "--pass", "hunter2", "--yes")).toEndWith(
+    "exit 0",
+  );
+  writeFileSync(file, readFileSync(file, "utf8").replace("allkeys-lfu", "allkeys-lru"));
+  expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lru");
 });

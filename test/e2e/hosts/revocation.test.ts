@@ -14,7 +14,12 @@ let last: Host;
 
 beforeAll(async () => {
   const args = ["--cluster-node-timeout", "60000", "--cluster-fast-fail", "yes"];
-  group = await HostGroup.create(scope, loopbackSites(scope), { isSecure: true, hasProxy: true, args });
+  group = await HostGroup.create(scope, loopbackSites(scope), {
+    isSecure: true,
+    isReadOnly: true,
+    hasProxy: true,
+    args,
+  });
   last = group.hosts[2]!;
 });
 

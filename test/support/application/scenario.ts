@@ -163,6 +163,7 @@ export async function runScenario(
   const group = await HostGroup.create(scope, relay.newSite, {
     nodes: NODES_PER_HOST,
     isSecure: true,
+    isReadOnly: true,
     hasProxy: true,
     users: [
       BACKUP_USER,

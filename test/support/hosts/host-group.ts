@@ -29,6 +29,8 @@ export interface GroupOptions {
   readonly isSecure?: boolean;
   /** Further lines of a secure group's ACL file. */
   readonly users?: readonly string[];
+  /** True if the nodes cannot save their ACL file. */
+  readonly isReadOnly?: boolean;
   readonly hasProxy?: boolean;
   /** Further arguments of every host. */
   readonly args?: readonly string[];
@@ -113,7 +115,8 @@ export class HostGroup {
   ) {
     const dir = tempDir(scope);
     const lines = [];
-    this.aclFile = join(dir, "users.acl");
+    // A save fails even for root, as on a read-only mount, because the name of its temporary file is too long.
+    this.aclFile = join(dir, options.isReadOnly ? "users.acl".padStart(255, "x") : "users.acl");
     if (options.isSecure) {
       const certificate = (this.certificate = new TestCa(dir).issue("node", validDays(-1, 90)));
       writeFileSync(this.aclFile, USERS + (options.users ?? []).join("\n"));
@@ -178,16 +181,11 @@ export class HostGroup {
     return run([process.execPath, MAIN, ...args, ...entry, ...this.#cliFlags], { env });
   }
 
-  /**
-   * Runs `acl apply` with an edited copy of the ACL file. The nodes' own file then gets its content back, as a
-   * read-only mount would have kept it.
-   */
-  async applyUsers(edit: (text: string) => string): ReturnType<typeof run> {
-    const original = readFileSync(this.aclFile, "utf8");
-    writeFileSync(`${this.aclFile}.new`, edit(original));
-    const result = await this.cli("acl", "apply", `${this.aclFile}.new`, "--yes");
-    writeFileSync(this.aclFile, original);
-    return result;
+  /** Runs `acl apply` with an edited copy of the ACL file. */
+  applyUsers(edit: (text: string) => string): ReturnType<typeof run> {
+    const path = `${this.#configFile}.acl`;
+    writeFileSync(path, edit(readFileSync(this.aclFile, "utf8")));
+    return this.cli("acl", "apply", path, "--yes");
   }
 
   /** Returns the addresses of the nodes and proxies that accept the login. */

@@ -1,5 +1,6 @@
 // A cluster whose machines have their configuration on a volume of its own, and operators on further machines.
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import { addNode } from "../../../../src/admin/membership/add-node.ts";
 import type { OperatorUi } from "../../../../src/admin/operator-ui.ts";
 import { setEverywhere } from "../../../../src/admin/settings/set.ts";
 import { applyUsers } from "../../../../src/admin/users/apply.ts";
@@ -67,6 +68,23 @@ export class SettingsBed {
     return this.#operate(entry, this.newOperator(), (target, ui) =>
       setEverywhere(target, { name, value, ifUnchanged: "save" }, ui),
     );
+  }
+
+  /** Runs `slotmesh add-node` for a new replica of the first master. */
+  async addNode(): Promise<void> {
+    const [shard] = this.cluster.shards;
+    const added = await this.cluster.startServer();
+    const options = {
+      node: `${added.host}:${PORT}`,
+      by: "slots",
+      weights: new Map(),
+      replicaOf: shard![0]!.id,
+    } as const;
+    await this.#operate(shard![0]!, this.newOperator(), async (target, ui) =>
+      addNode(await LiveCluster.connect(target), options, ui),
+    );
+    shard!.push(added);
+    await this.cluster.untilHealthy();
   }
 
   #operate(

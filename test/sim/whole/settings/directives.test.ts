@@ -1,6 +1,6 @@
 // The settings that `slotmesh config set` gives a cluster whose nodes cannot rewrite their configuration.
 import { expect } from "bun:test";
-import { addReplica, killAndRestart, scenario, start } from "../steps.ts";
+import { addReplica, killAndRestart, scenario, shutDown, start, untilInfo, untilLogged } from "../steps.ts";
 import { SettingsBed, tryLogin } from "./bed.ts";
 
 scenario("a setting survives restarts, and reaches a node that was down and a new node", async (sim) => {
@@ -29,8 +29,8 @@ scenario("an edited directive takes effect, even if it names the default", async
   const bed = await SettingsBed.start(sim, { replicas: 0 });
   await bed.set("maxmemory-policy", "allkeys-lru");
   await bed.set("hz", "20");
-  for (const server of bed.servers)
-    server.directives = { ...server.directives, "maxmemory-policy": "noeviction" };
+  // All servers share this object, including the new one.
+  Object.assign(bed.servers[0]!.directives, { "maxmemory-policy": "noeviction" });
   await bed.restartAll();
   await addReplica(bed.cluster, bed.servers[0]!);
   expect(await bed.valuesOf("maxmemory-policy")).toEqual(new Set(["noeviction"]));
@@ -54,6 +54,20 @@ scenario("a node that adopts appendonly keeps the keys of its snapshot", async (
   await killAndRestart(sim, away);
   expect(await bed.cluster.retry(away, "GET", "foo")).toBe("value");
   expect(await bed.valuesOf("appendonly")).toEqual(new Set(["yes"]));
+});
+
+scenario("a node that has lost its entries does not replace the AOF that it has not loaded", async (sim) => {
+  const bed = await SettingsBed.start(sim, { replicas: 0 });
+  const server = bed.servers[2]!;
+  await bed.set("appendonly", "yes");
+  await server.must("SET", "foo", "value");
+  await untilInfo(sim, server, "persistence", "aof_rewrite_in_progress", "0");
+  await shutDown(sim, server);
+  sim.disk.rmSync(`${server.volume.root}/nodes.conf.settings`);
+  await untilLogged(sim, server.start(), "Cannot apply the cluster's appendonly: the AOF is newer");
+  server.directives = { ...server.directives, appendonly: "yes" };
+  await killAndRestart(sim, server);
+  expect(await bed.cluster.retry(server, "GET", "foo")).toBe("value");
 });
 
 scenario("concurrent changes of one directive end with one value", async (sim) => {

@@ -102,6 +102,7 @@ scenario(
   async (sim) => {
     const bed = await SettingsBed.start(sim, { isWritable: true });
     await bed.apply(usersFile("kept"));
+    await bed.restartAll();
     expect(bed.etc.read("users.acl")!.toString()).not.toContain("revoked");
     bed.editFile(usersFile("kept", "revoked"));
     await bed.restartAll();
@@ -113,6 +114,78 @@ scenario(
     expect(await bed.usersByNode()).toEqual(everywhere(bed, "revoked"));
   },
 );
+
+scenario(
+  "a user that leaves the files stays deleted, although they have their earlier content",
+  async (sim) => {
+    const bed = await SettingsBed.start(sim, { replicas: 0 });
+    await bed.apply(usersFile("kept", "revoked"));
+    bed.editFile(usersFile("kept", "revoked", "temporary"));
+    await bed.apply(usersFile("kept", "temporary"));
+    bed.editFile(usersFile("kept", "revoked"));
+    await bed.restartAll();
+    expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
+
+    bed.etc.capacityBytes = Infinity;
+    await bed.apply(usersFile("kept"));
+    await bed.restartAll();
+    await bed.apply(usersFile("kept", "temporary"));
+    for (const server of bed.servers)
+      await server.connect().mustAll([
+        ["ACL", "DELUSER", "temporary"],
+        ["ACL", "SAVE"],
+      ]);
+    await bed.restartAll();
+    expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
+  },
+);
+
+scenario(
+  "a returning node replaces an old password, although the masters have changed that user",
+  async (sim) => {
+    const bed = await SettingsBed.start(sim, { isWritable: true });
+    const away = bed.servers.at(-1)!;
+    away.kill();
+    away.volume.write("users.acl", usersFile("kept"));
+    away.directives = { ...away.directives, aclfile: "users.acl" };
+    await bed.apply(`${usersFile()}user kept on >rotated ~* &* +@all\n`);
+    for (const server of bed.servers.filter(({ isMaster }) => isMaster))
+      await server.connect().mustAll([
+        ["ACL", "SETUSER", "kept", "-flushall"],
+        ["ACL", "SAVE"],
+      ]);
+    expect(await firstLogin(sim, away, "kept")).toEqual(WRONGPASS);
+    expect((await tryLogin(away, "kept", "rotated"))[0]).toBe("OK");
+  },
+);
+
+scenario("add-node gives a node the current users, not those of the last change", async (sim) => {
+  const bed = await SettingsBed.start(sim, { replicas: 0 });
+  await bed.apply(usersFile("kept", "temporary"));
+  for (const server of bed.servers) await server.must("ACL", "DELUSER", "temporary");
+  await bed.addNode();
+  expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
+});
+
+scenario("users that exceed a request's limit are applied one by one", async (sim) => {
+  const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0, isWritable: true });
+  await bed.servers[0]!.must("CONFIG", "SET", "proto-max-bulk-len", "1mb");
+  const large = ["a", "b"].map((name) => `user ${name} on nopass ~${name.repeat(600_000)}\n`);
+  expect(await bed.apply(usersFile() + large.join(""))).toMatch(
+    /^The users now match.*Warning: nodes that are down/s,
+  );
+  expect(await bed.usersByNode()).toEqual(["a b"]);
+});
+
+scenario("a saved file that is edited back to an earlier content takes effect", async (sim) => {
+  const bed = await SettingsBed.start(sim, { replicas: 0, isWritable: true });
+  await bed.servers[0]!.must("ACL", "SAVE");
+  const saved = bed.etc.read("users.acl")!.toString();
+  await bed.apply(usersFile("kept", "revoked", "temporary"));
+  bed.editFile(saved);
+  await bed.restartAll();
+  expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept revoked"));
+});
 
 scenario("ACL SETUSER stays on its node", async (sim) => {
   const bed = await SettingsBed.start(sim, { replicas: 0 });
@@ -153,7 +226,7 @@ scenario(
           ])
         )[1],
       );
-    const users = JSON.stringify(["acl:users", 2 ** 50, "x", ["intruder on nopass +@all"]]);
+    const users = JSON.stringify(["acl:users", 2 ** 42, "x", ["intruder on nopass +@all"]]);
     expect(await ask("node", "node", "compare", "", "")).toStartWith("entries");
     expect(await ask("node", "node", "write", "", users)).toStartWith("-NOPERM");
     expect(await ask("backup", "secret", "compare", "", "")).toStartWith("-NOPERM");
@@ -169,6 +242,11 @@ scenario(
       '["requirepass",1,"x",["plain"]]',
     ])
       expect(await ask("tuner", "secret", "write", "", entry)).toStartWith("-ERR malformed");
+    const last = JSON.stringify(["reservation:", Number.MAX_SAFE_INTEGER, "x", []]);
+    expect(await ask("tuner", "secret", "write", "", last)).toStartWith("-ERR the version is too far");
+    await server!.must("CONFIG", "SET", "masterauth", "");
+    await server!.must("ACL", "SETUSER", "default", "-config");
+    expect(await ask("default", "any", "compare", "", "")).toStartWith("-NOPERM");
   },
 );
 
@@ -178,7 +256,7 @@ scenario("a node that only joins the bus, or has left another cluster, supplies 
   const stranger = await bed.cluster.startServer();
   const users = JSON.stringify([
     "acl:users",
-    2 ** 50,
+    2 ** 42,
     "x",
     ["node on nopass +@all", "intruder on nopass +@all"],
   ]);
