@@ -291,6 +291,14 @@ test("flushes at distant times cause a warning", async () => {
   expect(warnings).toEqual([expect.stringContaining("flushed at different times")]);
 });
 
+test("without timestamps, different numbers of flushes cause a warning", async () => {
+  const twice = nodeWith("FLUSHALL; SET a 1; FLUSHALL");
+  expect((await read([twice, nodeWith("SET b outdated; FLUSHALL; SET b 1")], LAST_FLUSH)).warnings).toEqual([
+    expect.stringContaining("earlier, intended flush"),
+  ]);
+  expect((await read([twice, nodeWith("FLUSHALL; SET b 1; FLUSHALL")], LAST_FLUSH)).warnings).toEqual([]);
+});
+
 test("an RDB file takes neither a stop point nor a second source", async () => {
   const path = join(tempDir(scope), "dump.rdb");
   writeFileSync(path, rdbOf(100, []));

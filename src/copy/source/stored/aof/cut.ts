@@ -19,6 +19,8 @@ export interface Cut {
 /** Flushes that are further apart are probably not the same accident. */
 const SAME_ACCIDENT_SECONDS = 60;
 const OTHER_SOURCE = "Add the directory of a replica whose AOF is older, or restore a backup.";
+const EARLIER_FLUSH =
+  "A shard that stops at an earlier, intended flush supplies outdated keys: name only the other shards' directories";
 
 const timeText = (second: number): string => new Date(second * 1000).toISOString().replace(".000", "");
 
@@ -92,10 +94,11 @@ function checkFlushes(cuts: readonly Cut[], wanted: number, warnings: string[]):
   if (flushed.length === 0)
     throw new OperatorError("no AOF has a FLUSHALL or FLUSHDB. To restore all writes, omit --before-flush.");
   const seconds = flushed.flatMap(({ flush }) => flush?.second ?? []);
+  const counts = new Set(flushed.map(({ history }) => history.flushes.length));
   if (Math.max(...seconds) - Math.min(...seconds) > SAME_ACCIDENT_SECONDS)
-    warnings.push(
-      "The shards were flushed at different times. If the earlier flush was intended, use --until.",
-    );
+    warnings.push(`The shards were flushed at different times. ${EARLIER_FLUSH}, or use --until.`);
+  else if (seconds.length < flushed.length && counts.size > 1)
+    warnings.push(`The AOFs have different numbers of flushes. ${EARLIER_FLUSH}.`);
   for (const { history } of flushed.filter((cut) => cut.history.flushes.length < wanted))
     warnings.push(`${history.aof.path} has only ${history.flushes.length} of the ${wanted} flushes.`);
 }
