@@ -299,6 +299,17 @@ test("without timestamps, different numbers of flushes cause a warning", async (
   expect((await read([twice, nodeWith("FLUSHALL; SET b 1; FLUSHALL")], LAST_FLUSH)).warnings).toEqual([]);
 });
 
+test.each([`ECHO slotmesh:arrived_${slotOf("b")}`, "RESTORE-ASKING b 0 value"])(
+  "an import from an intact shard after the flush causes a warning: %s",
+  async (record) => {
+    const flushed = nodeWith(`SET a 1; FLUSHALL; ${record}`);
+    expect((await read([flushed, nodeWith("SET b 1; DEL b")], LAST_FLUSH)).warnings).toEqual([
+      expect.stringContaining("has imported slots since the flush"),
+    ]);
+    expect((await read([flushed, nodeWith("SET b 1; FLUSHALL")], LAST_FLUSH)).warnings).toEqual([]);
+  },
+);
+
 test("an RDB file takes neither a stop point nor a second source", async () => {
   const path = join(tempDir(scope), "dump.rdb");
   writeFileSync(path, rdbOf(100, []));

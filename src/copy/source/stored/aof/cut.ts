@@ -99,8 +99,14 @@ function checkFlushes(cuts: readonly Cut[], wanted: number, warnings: string[]):
     warnings.push(`The shards were flushed at different times. ${EARLIER_FLUSH}, or use --until.`);
   else if (seconds.length < flushed.length && counts.size > 1)
     warnings.push(`The AOFs have different numbers of flushes. ${EARLIER_FLUSH}.`);
-  for (const { history } of flushed.filter((cut) => cut.history.flushes.length < wanted))
-    warnings.push(`${history.aof.path} has only ${history.flushes.length} of the ${wanted} flushes.`);
+  for (const { history, end } of flushed) {
+    const { aof, flushes, lastImportWrites } = history;
+    if (flushes.length < wanted)
+      warnings.push(`${aof.path} has only ${flushes.length} of the ${wanted} flushes.`);
+    // A shard that is replayed to its end no longer has the slots that it has exported.
+    if (flushed.length < cuts.length && lastImportWrites > end.writes)
+      warnings.push(`${aof.path} has imported slots since the flush. Their keys are only in the cluster.`);
+  }
 }
 
 function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): void {

@@ -32,6 +32,8 @@ export class AofHistory {
   readonly flushes: Flush[] = [];
   /** The position of the first timestamp after `untilSecond`. */
   afterUntil: AofPosition | undefined;
+  /** The number of writes before the last import of a slot or of a migrating key. */
+  lastImportWrites = 0;
   /** When the base file's snapshot was taken. */
   baseSecond: number | undefined;
   isBaseEmpty = true;
@@ -125,6 +127,8 @@ export class AofHistory {
 
   #onCommand(name: string, argument: string): void {
     if (name === "SELECT") this.#database = argument;
+    if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived ")))
+      this.lastImportWrites = this.#writes;
     // ECHO carries the control records, such as the tombstones of the indexes that a flush drops.
     if (name === "SELECT" || name === "MULTI" || name === "EXEC" || name === "ECHO") return;
     this.#writes++;
