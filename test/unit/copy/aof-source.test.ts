@@ -310,6 +310,13 @@ test.each([`ECHO slotmesh:arrived_${slotOf("b")}`, "RESTORE-ASKING b 0 value"])(
   },
 );
 
+test("temporary and hidden files beside a manifest are ignored", async () => {
+  const dir = nodeWith("SET a 1");
+  for (const prefix of ["temp-", "._"])
+    writeFileSync(join(dir, `appendonlydir/${prefix}appendonly.aof.manifest`), "");
+  expect(await keysOf(dir)).toEqual({ a: "1" });
+});
+
 test("an RDB file takes neither a stop point nor a second source", async () => {
   const path = join(tempDir(scope), "dump.rdb");
   writeFileSync(path, rdbOf(100, []));

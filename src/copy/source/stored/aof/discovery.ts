@@ -21,6 +21,8 @@ const MAX_DEPTH = 3;
 const PART_NAME = /\.\d+\.(base|incr)\.aof$/;
 /** A command, an annotation, or the AUX field that marks an RDB as the start of an AOF. */
 const SINGLE_FILE_START = /^[*#]|aof-(preamble|base)/;
+/** Includes the manifest that Redis is writing, file system snapshots, and the `._` files that macOS adds to copies. */
+const IGNORED_NAME = /^(\.|temp-.*\.(aof|manifest)$|lost\+found$)/;
 const HEAD_BYTES = 256;
 
 /** Returns the path of each manifest and each single-file AOF. Throws DiskError. */
@@ -31,7 +33,7 @@ export function findAofs(path: string): string[] {
 function findBelow(directory: string, depth: number): string[] {
   const names = isDirectory(directory) ? listDirectory(directory) : [];
   if (names.includes(MANIFEST_NAME) || names.includes(DRAFT_NAME)) return []; // a backup
-  const paths = names.filter((name) => name !== "lost+found").map((name) => join(directory, name));
+  const paths = names.filter((name) => !IGNORED_NAME.test(name)).map((name) => join(directory, name));
   const below = depth === 0 ? [] : paths.flatMap((path) => findBelow(path, depth - 1));
   // A node ignores a single-file AOF once it has a manifest.
   const isReplaced = (path: string): boolean =>
