@@ -317,6 +317,9 @@ test("temporary and hidden files beside a manifest are ignored", async () => {
   expect(await keysOf(dir)).toEqual({ a: "1" });
 });
 
+test("the directory of a node without an AOF is explained", async () =>
+  expect(await failureOf(read(tempDir(scope), LAST_FLUSH))).toContain("needs appendonly yes"));
+
 test("an RDB file takes neither a stop point nor a second source", async () => {
   const path = join(tempDir(scope), "dump.rdb");
   writeFileSync(path, rdbOf(100, []));

@@ -172,7 +172,7 @@ function explainNoManifest(directory: string): string {
   const child = names.toSorted().findLast((name) => hasManifest(join(directory, name)));
   if (child !== undefined)
     return `is not a backup, but contains backups. Name one of them, such as ${join(directory, child)}.`;
-  return `is not a complete backup: it has no ${MANIFEST_NAME}. To read an RDB file, name the file itself.`;
+  return `is not a complete backup: it has no ${MANIFEST_NAME}. It has no AOF either, which needs appendonly yes. To read an RDB file, name the file itself.`;
 }
 
 /** Returns false for a directory that cannot be read, such as lost+found. */
