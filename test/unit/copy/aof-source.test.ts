@@ -1,6 +1,6 @@
 // Reads synthetic AOFs, so that times, roles and damage are exact.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
@@ -170,7 +170,7 @@ test("an incomplete end is left out and stays in the file, and other damage is r
   const before = readFileSync(join(dir, INCREMENT));
   expect(await read(dir)).toMatchObject({
     keys: { a: "1" },
-    warnings: [expect.stringContaining("incomplete command")],
+    warnings: [expect.stringContaining("incomplete command or transaction of 10 bytes")],
   });
   expect(readFileSync(join(dir, INCREMENT))).toEqual(before);
 
@@ -319,6 +319,12 @@ test("temporary and hidden files beside a manifest are ignored", async () => {
 
 test("the directory of a node without an AOF is explained", async () =>
   expect(await failureOf(read(tempDir(scope), LAST_FLUSH))).toContain("needs appendonly yes"));
+
+test("the plan shows the age of an AOF without timestamps", async () => {
+  const dir = nodeWith("SET a 1");
+  utimesSync(join(dir, INCREMENT), 200, 200);
+  expect((await read(dir)).description).toContain("(up to 1970-01-01T00:03:20Z): to its end");
+});
 
 test("an RDB file takes neither a stop point nor a second source", async () => {
   const path = join(tempDir(scope), "dump.rdb");

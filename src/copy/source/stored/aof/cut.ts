@@ -52,7 +52,9 @@ export async function chooseCuts(
   }
   for (const { shard, history, end } of cuts) {
     if (history.isTorn && end === history.end)
-      warnings.push(`${end.file.path} ends with an incomplete command or transaction, which is left out.`);
+      warnings.push(
+        `${end.file.path} ends with an incomplete command or transaction of ${count(end.file.sizeBytes - end.offset, "byte")}, which is left out.`,
+      );
     if (history.aof !== shard.aofs[0])
       warnings.push(`${shard.aofs[0]!.path} lacks the requested history, so ${history.aof.path} is used.`);
     else if (!shard.hasMaster && end === history.end)
@@ -131,7 +133,8 @@ function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): v
 /** The line of a plan. */
 export function cutText({ history, end, flush }: Cut): string {
   const { aof, firstSecond, flushes, lastSecond } = history;
-  const times = lastSecond === undefined ? "" : ` (${timeText(firstSecond!)} to ${timeText(lastSecond)})`;
+  const start = lastSecond === undefined ? "up" : timeText(firstSecond!);
+  const times = ` (${start} to ${timeText(lastSecond ?? history.end.file.changedAtSecond)})`;
   const leftOut = `leaving out ${count(history.end.writes - end.writes, "write")}`;
   if (flush === undefined) return `${aof.path}${times}: ${end === history.end ? "to its end" : leftOut}`;
   const time = flush.second === undefined ? "" : ` at ${timeText(flush.second)}`;
