@@ -2,7 +2,7 @@
 import type { StopPoint } from "../../copy/source/stored/aof/cut.ts";
 import { type Flags, usageError } from "../command-line/flags.ts";
 
-const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)?)$/;
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?$/;
 
 /** Throws an OperatorError if a flag is invalid. */
 export function readStopPoint(flags: Flags, command: "restore" | "verify"): StopPoint | undefined {
@@ -25,8 +25,8 @@ export function readStopPoint(flags: Flags, command: "restore" | "verify"): Stop
 /** Returns Unix seconds, or NaN. A time without a zone is local. */
 function parseSecond(text: string): number {
   if (/^\d{1,11}$/.test(text)) return Number(text);
-  const [, day = "", time] = ISO_TIME.exec(text) ?? [];
+  const [, day = "", time, zone = ""] = ISO_TIME.exec(text) ?? [];
   // `Date` would take February 30 for a day in March.
   const isDay = new Date(day).getUTCDate() === Number(day.slice(8));
-  return isDay ? Math.floor(Date.parse(`${day}T${time}`) / 1000) : NaN;
+  return isDay ? Math.floor(Date.parse(`${day}T${time}${zone.replace("UTC", "Z")}`) / 1000) : NaN;
 }

@@ -338,6 +338,8 @@ test("the flags of a stop point are validated", () => {
     readStopPoint(new Flags("restore", args.split(" ")), "restore");
   for (const time of ["200", "1970-01-01T00:03:20.9Z", "1970-01-01T01:03:20+01:00"])
     expect(parse(`--until ${time}`)).toEqual({ untilSecond: 200 });
+  for (const time of ["1970-01-01 00:03:20 UTC", "1970-01-01T01:03:20+0100", "1969-12-31 18:33:20 -0530"])
+    expect(readStopPoint(new Flags("restore", ["--until", time]), "restore")).toEqual({ untilSecond: 200 });
   expect(parse("--before-flush --flushes 2")).toEqual({ flushes: 2 });
   for (const time of ["yesterday", "2026-02-30T10:00Z", "2026-05-04T25:00Z", "2026-05-04", "1767225600000"])
     expect(() => parse(`--until ${time}`)).toThrow("--until needs a time");
