@@ -1,5 +1,6 @@
 // Splits the text of redis.conf, standard input or the command line into configuration lines.
 import { absolute, directoryOf } from "../io/disk.ts";
+import { escapePattern } from "../io/glob.ts";
 import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import { splitWords } from "../resp/words.ts";
 import { fileLines } from "./file-text.ts";
@@ -135,5 +136,6 @@ function withOwnDirectory(line: Line, file: string): Line {
   const [name = "", path = "", ...more] = line.words;
   if (!path.startsWith(OWN_DIRECTORY) || !/^(include|aclfile|tls-.*-(file|dir))$/i.test(name)) return line;
   const directory = fromUnicode(directoryOf(absolute(file)));
-  return { ...line, words: [name, `${directory}/${path.slice(OWN_DIRECTORY.length)}`, ...more] };
+  const start = name.toLowerCase() === "include" ? escapePattern(directory) : directory;
+  return { ...line, words: [name, `${start}/${path.slice(OWN_DIRECTORY.length)}`, ...more] };
 }

@@ -6,6 +6,9 @@ import { fs } from "./files/file-system.ts";
 const SPECIAL = /[*?[\\]/;
 const MARKS = /\\(.)|\*|\?|\[([!^]?)(\]?[^\]]*)\]|[^]/g;
 
+/** Returns a pattern that matches only `path`. */
+export const escapePattern = (path: string): string => path.replaceAll(/[*?[]/g, "[$&]");
+
 /** Returns the sorted paths that match a pattern, or an empty array. */
 export function expand(path: string): readonly string[] {
   // On Windows a backslash separates folders and escapes nothing.

@@ -5,6 +5,7 @@ import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
+import { escapePattern } from "../../io/glob.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
@@ -53,7 +54,7 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
 
 function readSharedConfig(directory: InitDirectory): Config {
   directory.require("shared.conf");
-  return configure([fromUnicode(directory.pathOf("shared.conf")), "--tls-port 7000"]);
+  return configure([escapePattern(fromUnicode(directory.pathOf("shared.conf"))), "--tls-port 7000"]);
 }
 
 /** Returns undefined if there is no configuration yet. */

@@ -5,6 +5,9 @@ import { appendFileSync, cpSync, existsSync, rmSync, statSync, writeFileSync } f
 import { join } from "node:path";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { folderOf, type InitPlan, planText, readPlan } from "../../../src/cli/init/plan.ts";
+import { configure } from "../../../src/config/start.ts";
+import { escapePattern } from "../../../src/io/glob.ts";
+import { digest } from "../../../src/io/hash.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { filesIn, mustInit, runInit } from "../../support/deploy/init.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -131,6 +134,14 @@ test("a cluster that redirects to names refuses a host without one", async () =>
   const directory = copy();
   expect((await runInit(directory, "--hosts", "127.0.0.14")).output).toContain("needs a name");
   expect(changedIn(directory)).toEqual([]);
+});
+
+test("a directory works although its name looks like a pattern", async () => {
+  const directory = join(tempDir(scope), "cluster [new]");
+  await mustInit(directory, ...HOSTS);
+  const config = configure([escapePattern(join(directory, "hosts/a/slotmesh.conf")), "--tls-port 7000"]);
+  expect(config.text("aclfile")).toBe(join(directory, "hosts/a/users.acl"));
+  expect(filesIn(directory)["users.acl"]).toContain(digest("sha256", config.text("masterauth")));
 });
 
 test("a directory with other files stays as it is, and invalid flags create none", async () => {
