@@ -6,6 +6,7 @@ import { fileLines, isComment } from "../../config/file-text.ts";
 import { absolute, directoryOf, isFile, pathAndReasonOf, readByteText, realPath } from "../../io/disk.ts";
 import { environment } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
+import { decodeFile } from "../../resp/file-encoding.ts";
 import { splitWords } from "../../resp/words.ts";
 import type { Flags } from "./flags.ts";
 
@@ -58,12 +59,14 @@ function readProfile(name: string): Profile {
     else if (key === "pass") password = bytes;
     else settings.set(key, PATHS.includes(key) ? absolute(value, directory) : value);
   }
+  if (addresses.length + settings.size === 0 && password === undefined)
+    throw new OperatorError(`the profile ${name} is empty`);
   const isTls = settings.get("tls") === "yes";
   const unused = [...TLS_PATHS, "sni"].find((key) => !isTls && settings.has(key));
   if (unused !== undefined) throw new OperatorError(`${name}: ${unused} needs the line 'tls yes'`);
   const file = settings.get("pass-file");
   const readPassword = (): string | undefined =>
-    file && readOrExplain(file, `the pass-file of ${name}`).replace(/\r?\n$/, "");
+    file && decodeFile(readOrExplain(file, `the pass-file of ${name}`)).split(/[\r\n]/)[0];
   return { name, addresses, isTls, settings, password: () => (password ??= readPassword()) };
 }
 

@@ -82,6 +82,16 @@ test("paths are relative to the profile, also through a symbolic link", () => {
   );
 });
 
+test.each([
+  ["blank lines", Buffer.from("secret\r\n\r\n  ")],
+  ["a byte order mark", Buffer.from("\ufeffsecret")],
+  ["UTF-16", Buffer.from("\ufeffsecret\r\n", "utf16le")],
+])("a pass-file may have %s", (_, content) => {
+  const profile = profileWith("address a:1\npass-file saved");
+  writeFileSync(join(dirname(profile), "saved"), content);
+  expect(readEntries(flagsOf("status", "", profile)).map(summaryOf)).toEqual(["a:1 secret"]);
+});
+
 test("rest gets all addresses", () =>
   expect(readBackend(flagsOf("rest")).addresses.map(addressText)).toEqual(["a:7000", "b:7100"]));
 
@@ -105,6 +115,7 @@ test.each([
   ["tls secret", "yes or no"],
   ["cacert ca.crt", "needs the line 'tls yes'"],
   ["tls yes\ncacert missing", "profile: cacert: "],
+  ["# secret\n", "is empty"],
   ["pass-file missing", "cannot read the pass-file"],
 ])("rejects the profile %j without quoting it", (text, message) => {
   const read = (): unknown => readEntries(flagsOf("status", "", profileWith(text)));
