@@ -7,7 +7,8 @@ const SPECIAL = /[*?[\\]/;
 const MARKS = /\\(.)|\*|\?|\[([!^]?)(\]?[^\]]*)\]|[^]/g;
 
 /** Returns a pattern that matches only `path`. */
-export const escapePattern = (path: string): string => path.replaceAll(/[*?[]/g, "[$&]");
+export const escapePattern = (path: string): string =>
+  /[*?[]/.test(path) ? path.replaceAll(process.platform === "win32" ? /[*?[]/g : /[*?[\\]/g, "[$&]") : path;
 
 /** Returns the sorted paths that match a pattern, or an empty array. */
 export function expand(path: string): readonly string[] {

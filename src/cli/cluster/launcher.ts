@@ -9,6 +9,7 @@ import { configure, withStartError } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
 import { problemOf, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
+import { escapePattern } from "../../io/glob.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsContext } from "../../io/tls/context.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
@@ -122,8 +123,7 @@ export class Launcher {
     if (!this.#secretFiles.has(path)) remove(path); // a file of an earlier run may have other permissions
     this.#secretFiles.add(path);
     updatePrivateFile(path, lines.join(""));
-    const include = path.replaceAll(/[*?[]/g, "[$&]"); // `include` expands patterns
-    return [...flags.filter((flag) => !isSecretFlag(flag)), ...flagsOf({ include })];
+    return [...flags.filter((flag) => !isSecretFlag(flag)), ...flagsOf({ include: escapePattern(path) })];
   }
 }
 

@@ -137,7 +137,7 @@ test("a cluster that redirects to names refuses a host without one", async () =>
 });
 
 test("a directory works although its name looks like a pattern", async () => {
-  const directory = join(tempDir(scope), "cluster [new]");
+  const directory = join(tempDir(scope), "cluster\\ [new]");
   await mustInit(directory, ...HOSTS);
   const config = configure([escapePattern(join(directory, "hosts/a/slotmesh.conf")), "--tls-port 7000"]);
   expect(config.text("aclfile")).toBe(join(directory, "hosts/a/users.acl"));
