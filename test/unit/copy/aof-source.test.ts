@@ -1,6 +1,6 @@
 // Reads synthetic AOFs, so that times, roles and damage are exact.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
@@ -170,7 +170,7 @@ test("an incomplete end is left out and stays in the file, and other damage is r
   const before = readFileSync(join(dir, INCREMENT));
   expect(await read(dir)).toMatchObject({
     keys: { a: "1" },
-    warnings: [expect.stringContaining("incomplete command")],
+    warnings: [expect.stringContaining("incomplete command or transaction of 10 bytes")],
   });
   expect(readFileSync(join(dir, INCREMENT))).toEqual(before);
 
@@ -291,6 +291,41 @@ test("flushes at distant times cause a warning", async () => {
   expect(warnings).toEqual([expect.stringContaining("flushed at different times")]);
 });
 
+test("without timestamps, different numbers of flushes cause a warning", async () => {
+  const twice = nodeWith("FLUSHALL; SET a 1; FLUSHALL");
+  expect((await read([twice, nodeWith("SET b outdated; FLUSHALL; SET b 1")], LAST_FLUSH)).warnings).toEqual([
+    expect.stringContaining("earlier, intended flush"),
+  ]);
+  expect((await read([twice, nodeWith("FLUSHALL; SET b 1; FLUSHALL")], LAST_FLUSH)).warnings).toEqual([]);
+});
+
+test.each([`ECHO slotmesh:arrived_${slotOf("b")}`, "RESTORE-ASKING b 0 value"])(
+  "an import from an intact shard after the flush causes a warning: %s",
+  async (record) => {
+    const flushed = nodeWith(`SET a 1; FLUSHALL; ${record}`);
+    expect((await read([flushed, nodeWith("SET b 1; DEL b")], LAST_FLUSH)).warnings).toEqual([
+      expect.stringContaining("has imported slots since the flush"),
+    ]);
+    expect((await read([flushed, nodeWith("SET b 1; FLUSHALL")], LAST_FLUSH)).warnings).toEqual([]);
+  },
+);
+
+test("temporary and hidden files beside a manifest are ignored", async () => {
+  const dir = nodeWith("SET a 1");
+  for (const prefix of ["temp-", "._"])
+    writeFileSync(join(dir, `appendonlydir/${prefix}appendonly.aof.manifest`), "");
+  expect(await keysOf(dir)).toEqual({ a: "1" });
+});
+
+test("the directory of a node without an AOF is explained", async () =>
+  expect(await failureOf(read(tempDir(scope), LAST_FLUSH))).toContain("needs appendonly yes"));
+
+test("the plan shows the age of an AOF without timestamps", async () => {
+  const dir = nodeWith("SET a 1");
+  utimesSync(join(dir, INCREMENT), 200, 200);
+  expect((await read(dir)).description).toContain("(up to 1970-01-01T00:03:20Z): to its end");
+});
+
 test("an RDB file takes neither a stop point nor a second source", async () => {
   const path = join(tempDir(scope), "dump.rdb");
   writeFileSync(path, rdbOf(100, []));
@@ -303,6 +338,8 @@ test("the flags of a stop point are validated", () => {
     readStopPoint(new Flags("restore", args.split(" ")), "restore");
   for (const time of ["200", "1970-01-01T00:03:20.9Z", "1970-01-01T01:03:20+01:00"])
     expect(parse(`--until ${time}`)).toEqual({ untilSecond: 200 });
+  for (const time of ["1970-01-01 00:03:20 UTC", "1970-01-01T01:03:20+0100", "1969-12-31 18:33:20 -0530"])
+    expect(readStopPoint(new Flags("restore", ["--until", time]), "restore")).toEqual({ untilSecond: 200 });
   expect(parse("--before-flush --flushes 2")).toEqual({ flushes: 2 });
   for (const time of ["yesterday", "2026-02-30T10:00Z", "2026-05-04T25:00Z", "2026-05-04", "1767225600000"])
     expect(() => parse(`--until ${time}`)).toThrow("--until needs a time");

@@ -19,6 +19,8 @@ export interface Cut {
 /** Flushes that are further apart are probably not the same accident. */
 const SAME_ACCIDENT_SECONDS = 60;
 const OTHER_SOURCE = "Add the directory of a replica whose AOF is older, or restore a backup.";
+const EARLIER_FLUSH =
+  "A shard that stops at an earlier, intended flush supplies outdated keys: name only the other shards' directories";
 
 const timeText = (second: number): string => new Date(second * 1000).toISOString().replace(".000", "");
 
@@ -50,7 +52,9 @@ export async function chooseCuts(
   }
   for (const { shard, history, end } of cuts) {
     if (history.isTorn && end === history.end)
-      warnings.push(`${end.file.path} ends with an incomplete command or transaction, which is left out.`);
+      warnings.push(
+        `${end.file.path} ends with an incomplete command or transaction of ${count(end.file.sizeBytes - end.offset, "byte")}, which is left out.`,
+      );
     if (history.aof !== shard.aofs[0])
       warnings.push(`${shard.aofs[0]!.path} lacks the requested history, so ${history.aof.path} is used.`);
     else if (!shard.hasMaster && end === history.end)
@@ -92,12 +96,19 @@ function checkFlushes(cuts: readonly Cut[], wanted: number, warnings: string[]):
   if (flushed.length === 0)
     throw new OperatorError("no AOF has a FLUSHALL or FLUSHDB. To restore all writes, omit --before-flush.");
   const seconds = flushed.flatMap(({ flush }) => flush?.second ?? []);
+  const counts = new Set(flushed.map(({ history }) => history.flushes.length));
   if (Math.max(...seconds) - Math.min(...seconds) > SAME_ACCIDENT_SECONDS)
-    warnings.push(
-      "The shards were flushed at different times. If the earlier flush was intended, use --until.",
-    );
-  for (const { history } of flushed.filter((cut) => cut.history.flushes.length < wanted))
-    warnings.push(`${history.aof.path} has only ${history.flushes.length} of the ${wanted} flushes.`);
+    warnings.push(`The shards were flushed at different times. ${EARLIER_FLUSH}, or use --until.`);
+  else if (seconds.length < flushed.length && counts.size > 1)
+    warnings.push(`The AOFs have different numbers of flushes. ${EARLIER_FLUSH}.`);
+  for (const { history, end } of flushed) {
+    const { aof, flushes, lastImportWrites } = history;
+    if (flushes.length < wanted)
+      warnings.push(`${aof.path} has only ${flushes.length} of the ${wanted} flushes.`);
+    // A shard that is replayed to its end no longer has the slots that it has exported.
+    if (flushed.length < cuts.length && lastImportWrites > end.writes)
+      warnings.push(`${aof.path} has imported slots since the flush. Their keys are only in the cluster.`);
+  }
 }
 
 function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): void {
@@ -122,7 +133,8 @@ function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): v
 /** The line of a plan. */
 export function cutText({ history, end, flush }: Cut): string {
   const { aof, firstSecond, flushes, lastSecond } = history;
-  const times = lastSecond === undefined ? "" : ` (${timeText(firstSecond!)} to ${timeText(lastSecond)})`;
+  const start = lastSecond === undefined ? "up" : timeText(firstSecond!);
+  const times = ` (${start} to ${timeText(lastSecond ?? history.end.file.changedAtSecond)})`;
   const leftOut = `leaving out ${count(history.end.writes - end.writes, "write")}`;
   if (flush === undefined) return `${aof.path}${times}: ${end === history.end ? "to its end" : leftOut}`;
   const time = flush.second === undefined ? "" : ` at ${timeText(flush.second)}`;
