@@ -29,6 +29,10 @@ const MAX_DUMP_BYTES = 33_554_432;
 const MAX_PIECEWISE_READS = 3;
 const MAX_ATTEMPTS = 30;
 const RETRY_MS = 10;
+const MAX_EMPTIED_READS = 5;
+
+const EMPTIED_HASH =
+  "The fields of a hash are deleted faster than ordinary commands can read them, so the hash counts as missing. Stop its writers, or allow DUMP.";
 
 export interface ReaderOptions {
   /** A value with a larger estimated size is read in pieces. Default: 4 MiB. */
@@ -48,6 +52,7 @@ interface Item {
   usesDump: boolean;
   /** The type of each value that the sink has received in pieces. */
   piecewiseReads: readonly PiecesType[];
+  emptiedReads?: number;
 }
 
 export class KeyReader {
@@ -164,6 +169,11 @@ export class KeyReader {
       else if (result.kind === "value") {
         result.deliver();
         item.state = "done";
+      } else if (result.kind === "emptied") {
+        item.emptiedReads = (item.emptiedReads ?? 0) + 1;
+        if (item.emptiedReads < MAX_EMPTIED_READS) continue;
+        item.state = "missing";
+        if (!this.options.toleratesChanges) sink.warning?.(EMPTIED_HASH);
       }
     }
   }

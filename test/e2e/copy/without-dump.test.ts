@@ -225,6 +225,23 @@ test.each([
   expect(await differences(source, target)).toEqual([]);
 });
 
+test("a hash whose fields are replaced in every round trip is left out with a warning", async () => {
+  await source.client.must("HSET", "jobs", 0, "running");
+  let job = 0;
+  const relay = await viaRelay(async ([command]) => {
+    if (command === "HGETALL")
+      await source.client.mustAll([
+        ["HSET", "jobs", job + 1, "running"],
+        ["HDEL", "jobs", job++],
+      ]);
+    return undefined;
+  });
+  const login = await source.addUser("reader", `${RULES} +info`);
+  const report = await runImport(source, target, { source: { ...relay.source, ...login } });
+  expect(report.countCheck.result).toBe("source-changed");
+  expect(report.warnings.join()).toContain("counts as missing");
+});
+
 describe("an unknown format", () => {
   const NEWER_JSON = jsonForm(9, "?");
   const snapshotOf = (version: string, [type, ...value]: readonly number[]): Buffer => {

@@ -31,10 +31,10 @@ export function* readHash(key: Uint8Array, hasFieldExpiries: boolean): Reading {
   const fields = fieldsIn(pairs);
   const reply = hasFieldExpiries ? yield ["HPEXPIRETIME", key, "FIELDS", fields.length, ...fields] : [];
   // For a key that has been deleted, some servers do not reply with one number per field.
-  if (hasFieldExpiries && (reply === null || itemsOf(reply).length !== fields.length)) return "changed";
+  if (hasFieldExpiries && (reply === null || itemsOf(reply).length !== fields.length)) return "emptied";
   const expiries = chunksOf(itemsOf(reply), MAX_STEP_ELEMENTS / 2);
   const requests = chunksOf(pairs)
     .map((chunk, i) => hashAddition(key, chunk, expiries[i]))
     .filter(({ length }) => length > 0);
-  return requests.length === 0 ? "changed" : inPieces("hash", requests);
+  return requests.length === 0 ? "emptied" : inPieces("hash", requests);
 }

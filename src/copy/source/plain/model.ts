@@ -9,9 +9,9 @@ export type Delivery = (key: SourceKey, sink: KeySink) => void;
 
 /**
  * Yields each request and receives its reply, which is never an error. Returns `changed` if a write between two
- * requests has made the replies unusable.
+ * requests has made the replies unusable, and `emptied` if it has deleted all fields that were read.
  */
-export type Reading = Generator<Request, Delivery | "missing" | "changed", RawReply>;
+export type Reading = Generator<Request, Delivery | "missing" | "changed" | "emptied", RawReply>;
 
 export const inPieces =
   (type: PiecesType, requests: readonly Uint8Array[]): Delivery =>

@@ -20,10 +20,10 @@ import { readStream } from "./streams.ts";
 const MEMBER_EXPIRIES_LOST =
   "The server can expire fields or members in a way that ordinary commands cannot read. A copy keeps such elements forever, and verify ignores their expiry times.";
 
-/** `changed`: the key was written during the read, and must be read again. */
+/** `changed` and `emptied`: the key was written during the read, and must be read again. */
 export type Result =
   | { readonly kind: "value"; deliver(): void }
-  | { readonly kind: "missing" | "changed" }
+  | { readonly kind: "missing" | "changed" | "emptied" }
   | { readonly kind: "error"; readonly command: string; readonly error: ReplyError };
 
 /** How a server expires the elements of a collection. */
