@@ -228,7 +228,9 @@ export class KeyReader {
     if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
     // HSCAN and XRANGE return every element that exists throughout. Indexes and offsets have no such guarantee.
-    const isUsable = outcome === "changed" && type !== "list" && type !== "string" && this.#isLarge(item);
+    // A stream is not read again whole: XINFO STREAM FULL blocks the server, and its reply is many times the stream's size.
+    const isScanned = type !== "list" && type !== "string";
+    const isUsable = outcome === "changed" && isScanned && (type === "stream" || this.#isLarge(item));
     const isLastRead = item.piecewiseReads.length >= MAX_PIECEWISE_READS;
     if (
       outcome === "intact" ||

@@ -203,7 +203,6 @@ test.each([
   ["XINFO STREAM stream", "DEL stream"],
   ["XINFO STREAM stream", "XGROUP DESTROY stream g"],
   ["XRANGE stream", "SET stream string"],
-  ["XRANGE stream", "XTRIM stream MAXLEN 2"],
   ["BF.SCANDUMP filter", "DEL filter"],
   ["BF.SCANDUMP filter", "SET filter string"],
 ])("after %s, the write %s leaves no torn value", async (trigger, write) => {
@@ -240,6 +239,35 @@ test("a hash whose fields are replaced in every round trip is left out with a wa
   const report = await runImport(source, target, { source: { ...relay.source, ...login } });
   expect(report.countCheck.result).toBe("source-changed");
   expect(report.warnings.join()).toContain("counts as missing");
+});
+
+test("a busy stream is never read whole, and has no pending entry beyond its end", async () => {
+  await source.client.mustAll([
+    ...numbered(300).map((element, i) => ["XADD", "stream", `${i + 1}-0`, "field", element]),
+    ["XGROUP", "CREATE", "stream", "g", 0],
+    ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "stream", ">"],
+  ]);
+  const counts: string[] = [];
+  const relay = await viaRelay(async (words) => {
+    if (words[0] === "XINFO" && counts.push(words.at(-1)!) === 1)
+      await source.client.mustAll([
+        ["XADD", "stream", "301-0", "field", "later"],
+        ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "stream", ">"],
+        ["XACK", "stream", "g", "300-0"],
+        ["EXPIRE", "stream", 10_000],
+      ]);
+    return undefined;
+  });
+  const login = await source.addUser("reader", RULES);
+  await runImport(source, target, { source: { ...relay.source, ...login }, largeValueBytes: 2000 });
+  expect(counts).toEqual(["1"]);
+  expect(await target.client.must("XLEN", "stream")).toBe(300);
+  expect(await target.client.must("XPENDING", "stream", "g")).toEqual([
+    299,
+    "1-0",
+    "299-0",
+    [["ann", "299"]],
+  ]);
 });
 
 describe("an unknown format", () => {

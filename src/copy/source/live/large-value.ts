@@ -17,7 +17,7 @@ import { isUnknownCommand, itemsOf, textOf } from "../../../client/replies.ts";
 
 /**
  * `changed`: the elements were written meanwhile. `replaced`: the key was deleted or moved, or has another type
- * or expiry.
+ * or expiry. A stream's new expiry counts as `changed`, because writers often extend it with each entry.
  */
 export type Outcome = "intact" | "changed" | "replaced";
 
@@ -76,7 +76,8 @@ export class LargeValue implements ValueQueries {
       pieces.end();
     }
     const lastExpiry = Number(await this.ask([command, key]));
-    if (!isSameExpiry(command, expiry, lastExpiry, monotonicMs() - startedAtMs)) return "replaced";
+    if (!isSameExpiry(command, expiry, lastExpiry, monotonicMs() - startedAtMs))
+      return type === "stream" && lastExpiry !== NO_KEY ? "changed" : "replaced";
     if (outline !== (await this.#outline())) return "changed";
     const isTouched = watched === "OK" && (await server.link.pipeline([["MULTI"], ["EXEC"]]))[1] === null;
     return isTouched ? "changed" : "intact";

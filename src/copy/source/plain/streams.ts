@@ -12,8 +12,6 @@ import { asOperatorError, type ValueDecoder } from "../values.ts";
 import { inPieces, type Reading } from "./model.ts";
 import { counterOf, encodeSkeleton, Group, idOf, idText } from "./stream-skeleton.ts";
 
-const GREATEST_ID = 2n ** 128n - 1n;
-
 const PRODUCERS_LOST =
   "A stream has idempotent producers (XADD IDMP). Ordinary commands cannot read their state, and verify ignores it.";
 const RELEASE_ORDER_LOST =
@@ -97,10 +95,17 @@ export async function* streamSteps(
 ): Steps {
   const info = new StreamInfo(key, await ask(["XINFO", "STREAM", key, "FULL", "COUNT", 1]));
   for (const group of info.groups)
-    while (group.missingCount > 0 && group.lastPendingId < GREATEST_ID) {
+    while (group.missingCount > 0 && group.lastPendingId < info.lastId) {
       const count = Math.min(group.missingCount, MAX_STEP_ELEMENTS);
       const rows = itemsOf(
-        await ask(["XPENDING", key, group.name, idText(group.lastPendingId + 1n), "+", count]),
+        await ask([
+          "XPENDING",
+          key,
+          group.name,
+          idText(group.lastPendingId + 1n),
+          idText(info.lastId),
+          count,
+        ]),
       );
       if (rows.length === 0) break;
       const serverNowMs = nowMs() + clockOffsetMs;
