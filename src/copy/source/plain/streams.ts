@@ -97,16 +97,8 @@ export async function* streamSteps(
   for (const group of info.groups)
     while (group.missingCount > 0 && group.lastPendingId < info.lastId) {
       const count = Math.min(group.missingCount, MAX_STEP_ELEMENTS);
-      const rows = itemsOf(
-        await ask([
-          "XPENDING",
-          key,
-          group.name,
-          idText(group.lastPendingId + 1n),
-          idText(info.lastId),
-          count,
-        ]),
-      );
+      const range = [group.lastPendingId + 1n, info.lastId].map(idText);
+      const rows = itemsOf(await ask(["XPENDING", key, group.name, ...range, count]));
       if (rows.length === 0) break;
       const serverNowMs = nowMs() + clockOffsetMs;
       // XPENDING returns idle times, and -1 for an entry that XNACK has released.
