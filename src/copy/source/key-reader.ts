@@ -29,6 +29,10 @@ const MAX_DUMP_BYTES = 33_554_432;
 const MAX_PIECEWISE_READS = 3;
 const MAX_ATTEMPTS = 30;
 const RETRY_MS = 10;
+const MAX_EMPTIED_READS = 5;
+
+const EMPTIED_HASH =
+  "The fields of a hash are deleted faster than ordinary commands can read them, so the hash counts as missing. Stop its writers, or allow DUMP.";
 
 export interface ReaderOptions {
   /** A value with a larger estimated size is read in pieces. Default: 4 MiB. */
@@ -48,6 +52,7 @@ interface Item {
   usesDump: boolean;
   /** The type of each value that the sink has received in pieces. */
   piecewiseReads: readonly PiecesType[];
+  emptiedReads?: number;
 }
 
 export class KeyReader {
@@ -164,6 +169,11 @@ export class KeyReader {
       else if (result.kind === "value") {
         result.deliver();
         item.state = "done";
+      } else if (result.kind === "emptied") {
+        item.emptiedReads = (item.emptiedReads ?? 0) + 1;
+        if (item.emptiedReads < MAX_EMPTIED_READS) continue;
+        item.state = "missing";
+        if (!this.options.toleratesChanges) sink.warning?.(EMPTIED_HASH);
       }
     }
   }
@@ -218,7 +228,9 @@ export class KeyReader {
     if (outcome !== "intact") this.supersededValues += 2;
     item.piecewiseReads = [...item.piecewiseReads, type];
     // HSCAN and XRANGE return every element that exists throughout. Indexes and offsets have no such guarantee.
-    const isUsable = outcome === "changed" && type !== "list" && type !== "string" && this.#isLarge(item);
+    // A stream is not read again whole: XINFO STREAM FULL blocks the server, and its reply is many times the stream's size.
+    const isScanned = type !== "list" && type !== "string";
+    const isUsable = outcome === "changed" && isScanned && (type === "stream" || this.#isLarge(item));
     const isLastRead = item.piecewiseReads.length >= MAX_PIECEWISE_READS;
     if (
       outcome === "intact" ||
