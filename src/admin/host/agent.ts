@@ -20,7 +20,7 @@ const IDLE_INTERVAL_MS = 1000;
 const BUSY_INTERVAL_MS = 100;
 /** Each further this many nodes in the cluster add an idle interval, because every view lists them all. */
 const NODES_PER_INTERVAL = 100;
-/** A starting host delays its readiness for at most this long while another host repairs or stops. */
+/** A host delays its readiness for at most this long while another host repairs or stops. */
 const MAX_REPAIR_WAIT_MS = 30_000;
 const STARTING = "the nodes are starting";
 
@@ -44,8 +44,11 @@ export class HostAgent {
   #nodeProblem: string | undefined = STARTING;
   #checks: readonly NodeCheck[] = [];
   #runningCheck: Promise<void> | undefined;
-  /** The first repair precedes the readiness, so that a rolling restart stops the next host only after it. */
-  #awaitsFirstRepair = true;
+  /**
+   * After a start or a disk error, a repair precedes the readiness, so that a rolling restart stops the next host
+   * only when this one has its masters back.
+   */
+  #awaitsRepair = true;
   #firstAttemptAtMs: number | undefined;
   #repairError: string | undefined;
   #clusterSize = 0;
@@ -59,7 +62,7 @@ export class HostAgent {
 
   /** The reason why the host is not ready, or undefined if it is. */
   get problem(): string | undefined {
-    const repairing = this.#awaitsFirstRepair ? "repairing the placement" : undefined;
+    const repairing = this.#awaitsRepair ? "repairing the placement" : undefined;
     return this.#membershipProblem ?? this.#nodeProblem ?? repairing;
   }
 
@@ -121,6 +124,8 @@ export class HostAgent {
     if (failing.length === 0 || this.#isStopped) return;
     onChange();
     this.#schedule.isDue = true; // the masters return when the disk works again
+    this.#awaitsRepair = true;
+    this.#firstAttemptAtMs = undefined;
     await failOverUnhealthy(pool, settings, failing, log);
   }
 
@@ -135,11 +140,10 @@ export class HostAgent {
     if (status.kind === "joining") return await this.#finishJoining(status.nodes);
     this.#membershipProblem = undefined;
     if (!this.#schedule.isDue || this.#nodeProblem !== undefined) return;
-    this.#firstAttemptAtMs ??= monotonicMs();
+    const firstAttemptAtMs = (this.#firstAttemptAtMs ??= monotonicMs());
     const isCalm = this.#schedule.findObstacle(entry.view, monotonicMs(), false) === undefined;
     const isOver = isCalm ? (await this.#tryRepair(entry, false)) !== "busy" : this.#schedule.hasFailedNodes;
-    if (isOver || monotonicMs() - this.#firstAttemptAtMs > MAX_REPAIR_WAIT_MS)
-      this.#awaitsFirstRepair = false;
+    if (isOver || monotonicMs() - firstAttemptAtMs > MAX_REPAIR_WAIT_MS) this.#awaitsRepair = false;
   }
 
   async #finishJoining(nodes: readonly NodeReport[]): Promise<void> {
@@ -152,7 +156,7 @@ export class HostAgent {
     if ((await this.#tryRepair(entry, true)) !== "done") return;
     const joinedIds = [...new Set([...record.current.joinedIds, ...nodes.map(idOf)])];
     record.update({ joinedIds, newMasterIds: undefined });
-    this.#awaitsFirstRepair = false;
+    this.#awaitsRepair = false;
   }
 
   async #tryRepair(entry: NodeReport, isJoining: boolean): Promise<"done" | "busy" | "failed"> {

@@ -71,6 +71,17 @@ scenario("a host whose disk is full is not ready, and hands its master over", as
   await writes.verify();
 });
 
+scenario("a host whose disk works again is ready only when it has its master back", async (sim) => {
+  const [group, host] = await startHosts(sim);
+  const writes = new Writes(group);
+  await whileDiskIsFull(sim, host, () =>
+    sim.until("the master is handed over", () => host.masters.length === 0),
+  );
+  await sim.until("the host is ready", async () => (await host.probe()) === undefined, 60_000);
+  expect(host.masters).toHaveLength(1);
+  await writes.verify();
+});
+
 scenario("a host that stops just after it has received a master hands that master over", async (sim) => {
   const [group, host] = await startHosts(sim);
   const index = host.servers.findIndex(({ isMaster }) => !isMaster);
