@@ -4,6 +4,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Address } from "../client/address.ts";
 import { OperatorError } from "../client/errors.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import { UNFILLED } from "../cluster/slot-table.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { printableLine } from "../resp/printable.ts";
 
@@ -131,6 +132,18 @@ export function isBlank({ myself, nodes }: NodeView): boolean {
 /** True if the node has neither slots nor a master. */
 export const hasNoRole = ({ masterId, slots }: NodeLine): boolean =>
   masterId === undefined && slots.length === 0;
+
+/** Returns the slots that a node has taken in an unfinished recovery, and does not serve yet. */
+export const unfilledSlotsOf = ({ migratingSlots }: Pick<NodeLine, "migratingSlots">): number[] =>
+  migratingSlots.flatMap(({ slot, targetId }) => (targetId === UNFILLED ? slot : []));
+
+/** Throws an OperatorError if the node's own line shows an unfinished recovery. */
+export function requireFilled(myself: NodeLine): void {
+  if (unfilledSlotsOf(myself).length > 0)
+    throw new OperatorError(
+      "a recovery of the cluster has not finished: wait for slotmesh recover, or run it again",
+    );
+}
 
 const UNHEALTHY_FLAGS = ["fail", "fail?", "handshake", "noaddr"];
 

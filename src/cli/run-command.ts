@@ -47,6 +47,7 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   "add-node": operate("add-node"),
   drain: operate("drain"),
   failover: operate("failover"),
+  recover: async (args) => (await import("./recover/run.ts")).runRecover(args),
   dashboard: async (args) => (await import("./dashboard/run.ts")).runDashboard(args),
   rest: async (args) => (await import("./rest/run.ts")).runRest(args),
   acl: async (args) => (await import("./acl/run.ts")).runAcl(args),

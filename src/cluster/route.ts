@@ -6,6 +6,7 @@ import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { emptyBitmap, forEachSlotNotIn, fullBitmap, hasSlot } from "./bus/slot-bitmap.ts";
 import { type ClientOrigin, hostFor, portFor } from "./requests/client-address.ts";
+import { UNFILLED } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
 /** The part of the cluster state that routing reads. */
@@ -49,6 +50,8 @@ export interface RouteRequest extends Redirectable {
   readonly write: boolean;
   /** True if the client sent ASKING just before, or the command implies it (RESTORE-ASKING). */
   readonly asking: boolean;
+  /** True if the client sent CLUSTER RECOVER FILL. */
+  readonly fills?: boolean;
   /** True if the client sent READONLY. */
   readonly readonly: boolean;
   /** True for MIGRATE, which is never redirected while its slot is migrating or importing. */
@@ -82,6 +85,8 @@ export function route(state: RoutingState, request: RouteRequest): Verdict {
   const owner = state.slots.owner(slot);
   if (owner === undefined) return { type: "unbound" };
   if (request.crossSlot) return { type: "crossSlot" };
+  if (state.slots.migrating.get(slot) === UNFILLED)
+    return request.fills === true ? HERE : { type: "unbound" };
   const down = reasonDown(state, request);
   if (down !== undefined) return down;
   return routeOpen(state, owner, request) ?? routeStable(state, owner, request);

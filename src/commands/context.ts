@@ -187,6 +187,8 @@ export interface Client {
   isMonitor: boolean;
   /** True after READONLY: a cluster replica may serve this client's reads. */
   readsReplica: boolean;
+  /** True after CLUSTER RECOVER FILL: the client may use unfilled slots, and its writes need no replica. */
+  fillsSlots: boolean;
   /** True after CLIENT CAPA REDIRECT: a standalone replica redirects this client to its master. */
   followsRedirects: boolean;
   /** True after ASKING: the next request may access a slot that is being imported. */

@@ -20,7 +20,13 @@ import { printableLine } from "../resp/printable.ts";
 import { withHint } from "../admin/text/connection-hints.ts";
 import { count } from "../admin/text/numbers.ts";
 import { isAlive, LiveCluster } from "../admin/live-cluster.ts";
-import { ALL_SLOTS, countSlots as countRanges, type NodeLine, viewOf } from "../admin/node-view.ts";
+import {
+  ALL_SLOTS,
+  countSlots as countRanges,
+  type NodeLine,
+  requireFilled,
+  viewOf,
+} from "../admin/node-view.ts";
 
 /** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
@@ -165,6 +171,7 @@ async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<CopiedS
   const node = await cluster.connectTo(line);
   const [{ myself }, info] = await Promise.all([viewOf(node), readOptionalInfo(node)]);
   if (myself.masterId !== undefined) return undefined;
+  requireFilled(myself);
   const { id: nodeId, slots, openSlots, migratingSlots } = myself;
   const { address, target } = node;
   return { nodeId, address, target, slots, openSlots, migratingSlots, ...releaseIn(info) };

@@ -232,7 +232,7 @@ export function removeDirectory(path: string): void {
 export const directoryOf = (path: string): string => dirname(path);
 
 /** Resolves the symbolic links in an existing path. Throws DiskError. */
-export const realPath = (path: string): string => attempt(path, () => realpathSync(path));
+export const realPath = (path: string): string => attempt(path, () => fs.realpathSync(path));
 
 /**
  * Returns the total size of the files in a directory whose names end with `ending`, or 0 if the directory

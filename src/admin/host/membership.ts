@@ -12,7 +12,7 @@ import { advanceFormation, initialReplicas, MEETING } from "./formation.ts";
 import type { HostLog, HostSettings, RecordStore } from "./host.ts";
 import { findPredecessors, findUnlistedLostHost, planForgetting } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
-import { type Network, type PeerReport, seesSlots, survey, type HostSurvey } from "./survey.ts";
+import { type Network, type PeerReport, seesSlots, survey, type HostSurvey, tryReport } from "./survey.ts";
 
 /** A member queries this many peers in a step, in rotation. */
 const PEERS_PER_STEP = 5;
@@ -54,7 +54,7 @@ export class Membership {
         return waiting(await advanceFormation({ ...this.parts, ask: network.ask }, found, state.current));
       record.update({ hasSeenCluster: true, replicas: replicasOfCluster(settings, found) });
     }
-    this.#findRemoved(found);
+    await this.#findRemoved(found);
     const nodes = found.own.filter(({ address }) => !this.removedPorts.has(address.port));
     const phase = nodes.length === 0 ? "removed" : isJoining ? "joining" : "member";
     await state.change({ phase, replicas: settings.replicas ?? record.current.replicas });
@@ -94,17 +94,28 @@ export class Membership {
   }
 
   /** A removed node keeps its old view, so only other nodes can show that it was removed. */
-  #findRemoved({ own, peers }: HostSurvey): void {
+  async #findRemoved({ own, peers }: HostSurvey): Promise<void> {
     const members = peers.filter(isMember);
     const owners = own.filter(({ view }) => view.myself.slots.length > 0);
     const witnesses = this.parts.settings.peers.length > 1 ? members : [...members, ...owners];
-    const isRemoved = (node: NodeReport): boolean => {
+    const isRemoved = async (node: NodeReport): Promise<boolean> => {
       const known = witnesses.filter((witness) => knows(node, witness));
       if (known.length === 0) return !seesSlots(node) || this.removedPorts.has(node.address.port);
-      return 2 * known.filter((witness) => knows(witness, node)).length < known.length;
+      if (known.every((witness) => knows(witness, node))) return false;
+      // Hosts that a recovery has removed together still know each other, so the masters are asked too.
+      return isUnknownToMost(node, known) || isUnknownToMost(node, await this.#askMasters(node));
     };
-    const removed = own.filter((node) => this.#hasJoined(node) && isRemoved(node));
-    this.removedPorts = new Set(removed.map(({ address }) => address.port));
+    const verdicts = await Promise.all(own.map((node) => this.#hasJoined(node) && isRemoved(node)));
+    this.removedPorts = new Set(own.filter((_, i) => verdicts[i]).map(({ address }) => address.port));
+  }
+
+  /** Returns the reports of the masters with slots that the node can reach. */
+  async #askMasters({ address, view }: NodeReport): Promise<NodeReport[]> {
+    const masters = view.nodes.filter((line) => line.slots.length > 0 && !isUnreachable(line));
+    const reports = masters.map(({ ip, port }) =>
+      tryReport(this.parts.network.ask, { host: ip || address.host, port }),
+    );
+    return (await Promise.all(reports)).filter((report) => report !== undefined);
   }
 
   /** Introduces the new nodes and removes the nodes that they replace. Returns what the host waits for. */
@@ -169,6 +180,9 @@ export class Membership {
   }
 }
 
+const isUnknownToMost = (node: NodeReport, witnesses: readonly NodeReport[]): boolean =>
+  2 * witnesses.filter((witness) => knows(witness, node)).length < witnesses.length;
+
 const isMember = (peer: PeerReport): boolean =>
   seesSlots(peer) && (peer.state?.phase ?? "member") === "member";
 
@@ -212,6 +226,6 @@ async function findWeakerAcks(ask: Ask, node: NodeReport, seed: NodeReport): Pro
 
 function describeLostMaster({ id }: NodeLine, { nodes }: NodeView): string {
   return nodes.some((line) => line.masterId === id && !isUnreachable(line))
-    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters and, with cluster-write-acks, enough in-sync replicas`
-    : `the lost master ${id} has no running replica, and an empty node does not take its slots`;
+    ? `waiting for a replica to replace the lost master ${id}, which needs a majority of the masters and, with cluster-write-acks, enough in-sync replicas; otherwise run slotmesh recover`
+    : `the lost master ${id} has no running replica, and an empty node does not take its slots: see slotmesh recover`;
 }

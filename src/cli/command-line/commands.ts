@@ -27,7 +27,16 @@ export type Shell = keyof typeof COMMANDS.completion.words;
 export const COMMAND_GROUPS = {
   "run servers": ["server", "cluster", "host", "sentinel", "proxy", "rest"],
   "inspect a running cluster": ["dashboard", "status", "doctor", "hotkeys"],
-  "change a running cluster": ["create", "rebalance", "add-node", "drain", "failover", "acl", "config"],
+  "change a running cluster": [
+    "create",
+    "rebalance",
+    "add-node",
+    "drain",
+    "failover",
+    "recover",
+    "acl",
+    "config",
+  ],
   "copy data": ["backup", "restore", "import", "verify"],
   "other tools": ["chaos", "check-config", "completion"],
 } as const satisfies Record<string, readonly CommandName[]>;

@@ -1,7 +1,7 @@
 // What `slotmesh backup`, `restore`, `import` and `verify` share: flags, output, errors and the exit status.
 import { OperatorError } from "../../client/errors.ts";
 import { Selection } from "../../copy/selection.ts";
-import { every } from "../../io/clock.ts";
+import { every, type Timer } from "../../io/clock.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { exit, exitWhenFlushed, print, printError } from "../../io/process.ts";
 import { toolGarbageLimiter } from "../../io/memory/garbage.ts";
@@ -15,6 +15,8 @@ import { type CopyCommand, mixUpOf } from "./arguments.ts";
 /** Pipelined requests outlive minor garbage collections, so their garbage would dominate the resident memory. */
 const GARBAGE_SLACK_BYTES = 24 * 2 ** 20;
 const GARBAGE_CHECK_MS = 100;
+
+export const limitGarbage = (): Timer => every(GARBAGE_CHECK_MS, toolGarbageLimiter(GARBAGE_SLACK_BYTES));
 
 export interface CopyContext {
   readonly flags: Flags;
@@ -62,7 +64,7 @@ async function start(
   const ui = new TerminalUi(readConfirmation(flags), flags.has("json") ? "stderr" : "stdout");
   if (flags.has("json"))
     ui.onInterrupt = (message) => printJson({ ok: false, error: `Interrupted. ${message}` });
-  const limiter = every(GARBAGE_CHECK_MS, toolGarbageLimiter(GARBAGE_SLACK_BYTES));
+  const limiter = limitGarbage();
   try {
     const report = await run({ flags, words: [first, second], ui });
     if (flags.has("dry-run")) ui.printLine("Dry run: nothing was changed.");

@@ -19,6 +19,7 @@ import {
   type Answer,
   type ClusterRequest,
 } from "./request.ts";
+import { claimLostSlots, finishRecovery } from "./recover.ts";
 import { publish } from "../bus/pubsub.ts";
 import { cancelReservations, greatestEpoch, reserveEpoch } from "./reservations.ts";
 import { becomeMaster, becomeReplicaOf } from "../roles.ts";
@@ -87,6 +88,10 @@ function answerChange(
       return setSlot(step, request);
     case "failover":
       return failover(step, request.how);
+    case "claimLostSlots":
+      return claimLostSlots(step, request);
+    case "finishRecovery":
+      return finishRecovery(step);
     case "freezeSlots":
       return freezeSlots(step, request);
     case "releaseSlots":

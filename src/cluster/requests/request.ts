@@ -16,9 +16,10 @@ export type ClusterRequest =
       readonly type: "addSlots" | "delSlots";
       readonly ranges: readonly SlotRange[];
       /** Parse error in the arguments after `ranges`. Returned only if `ranges` itself causes no error. */
-      readonly refusal?: Answer;
+      readonly refusal?: Refusal;
     }
-  | { readonly type: "replicateNoOne" | "flushSlots" | "bumpEpoch" | "saveConfig" }
+  | { readonly type: "replicateNoOne" | "flushSlots" | "bumpEpoch" | "saveConfig" | "finishRecovery" }
+  | { readonly type: "claimLostSlots"; readonly epoch: number; readonly ranges: readonly SlotRange[] }
   | { readonly type: "setConfigEpoch"; readonly epoch: number }
   | {
       readonly type: "setSlot";
@@ -155,6 +156,8 @@ export function parseRequest(typed: string, args: readonly string[]): ClusterReq
       return parseSetSlot(withoutTimeout(args));
     case "failover":
       return parseFailover(args);
+    case "recover":
+      return parseRecover(args);
     default:
       return undefined;
   }
@@ -216,7 +219,10 @@ function parseSlots(type: "addSlots" | "delSlots", args: readonly string[]): Clu
  * Parses start and end slot pairs up to the first invalid pair. Its error is deferred, because errors in
  * earlier ranges take precedence.
  */
-function parseRanges(type: "addSlots" | "delSlots", args: readonly string[]): ClusterRequest {
+function parseRanges(
+  type: "addSlots" | "delSlots",
+  args: readonly string[],
+): ClusterRequest & { readonly type: typeof type } {
   const ranges: SlotRange[] = [];
   for (let i = 0; i < args.length; i += 2) {
     const start = parseSlot(args[i] ?? "");
@@ -228,7 +234,7 @@ function parseRanges(type: "addSlots" | "delSlots", args: readonly string[]): Cl
   return { type, ranges };
 }
 
-function parseEpoch(text: string): ClusterRequest | Refusal {
+function parseEpoch(text: string): (ClusterRequest & { readonly type: "setConfigEpoch" }) | Refusal {
   const epoch = parseInteger(text);
   if (epoch === undefined) return NOT_INTEGER;
   if (epoch < 0 || epoch > MAX_EPOCH_JUMP)
@@ -268,4 +274,15 @@ function parseFailover(args: readonly string[]): ClusterRequest | Refusal {
   return how === "force" || how === "takeover" || args.length === 0
     ? { type: "failover", how: how as "normal" | "force" | "takeover" }
     : SYNTAX;
+}
+
+function parseRecover([action = "", epochText, ...words]: readonly string[]): ClusterRequest | Refusal {
+  if (action.toLowerCase() === "finish" && epochText === undefined) return { type: "finishRecovery" };
+  if (action.toLowerCase() !== "claim" || epochText === undefined) return SYNTAX;
+  const parsed = parseEpoch(epochText);
+  if (isRefusal(parsed)) return parsed;
+  const { ranges, refusal } = parseRanges("addSlots", words);
+  // Ascending ranges bound the work for any number of arguments.
+  const isAscending = ranges.every(({ start }, i) => i === 0 || start > ranges[i - 1]!.end);
+  return refusal ?? (isAscending ? { type: "claimLostSlots", epoch: parsed.epoch, ranges } : SYNTAX);
 }

@@ -51,6 +51,14 @@ export function failover(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
+/** CLUSTER RECOVER. `FILL` changes only the connection. */
+export function recover(ctx: Context, args: Args, reply: Reply): void {
+  if (args.count !== 3 || !args.is(2, "FILL")) return changeCluster(ctx, args, reply);
+  clusterOf(ctx);
+  ctx.client.fillsSlots = true;
+  reply.ok();
+}
+
 function execute(
   cluster: ClusterApi,
   subcommand: string,

@@ -1,7 +1,7 @@
 // Command table entries for CLUSTER and its subcommands, and for the other commands of cluster mode.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
-import { changeCluster, failover, meet, asking, readOnly, readWrite, setSlot } from "./cluster.ts";
+import { changeCluster, failover, meet, asking, readOnly, readWrite, recover, setSlot } from "./cluster.ts";
 import { migration } from "./redis-migrations.ts";
 import { syncSlots } from "./slot-migrations.ts";
 import { cancelSlotMigrations, getSlotMigrations, migrateSlots } from "./valkey-migrations.ts";
@@ -146,6 +146,17 @@ const mutatingSubcommands: readonly Command[] = [
     history: [["4.0.0", "`cluster_bus_port` names the other node's bus port."]],
     syntax: "ip port [cluster_bus_port:integer ^4.0.0]",
     run: meet,
+  },
+  {
+    name: "recover",
+    arity: -3,
+    flags: adminWriteFlags,
+    since: "9.0.0",
+    complexity: perRange,
+    summary: "Runs a step of slotmesh recover on this node.",
+    syntax: "action(CLAIM | FILL | FINISH) [argument:integer...]",
+    waitsForFailover: true,
+    run: recover,
   },
   {
     name: "replicate",

@@ -35,6 +35,7 @@ export interface FileSystem {
   rmSync(path: string, options?: nodeFs.RmOptions): void;
   mkdirSync(path: string, options: { recursive: true; mode?: number }): unknown;
   readdirSync(path: string): string[];
+  realpathSync(path: string): string;
   /** Replacements for the libc calls in lock.ts and limited-sync.ts. Undefined on the real file system. */
   readonly kernel?: {
     tryLock(file: number): boolean;

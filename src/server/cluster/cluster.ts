@@ -63,6 +63,8 @@ export class Cluster implements ClusterApi {
   readonly routesChanged = new Emitter();
   /** Emitted after CLUSTER RESET. */
   readonly wasReset = new Emitter();
+  /** Emitted after CLUSTER RECOVER FINISH. */
+  readonly wasRecovered = new Emitter();
   readonly #machine: ClusterMachine;
   readonly bus: ClusterBus;
   readonly #busPort: BusPort;
@@ -221,6 +223,7 @@ export class Cluster implements ClusterApi {
     const error = this.bus.perform(effects);
     if (error !== undefined) return saveFailedError(error);
     if (request.type === "reset" && !("error" in answer)) this.wasReset.emit();
+    if (request.type === "finishRecovery" && !("error" in answer)) this.wasRecovered.emit();
     return answer;
   }
 

@@ -66,6 +66,7 @@ export class SlotRouting implements SlotAuthority {
       multipleKeys: hasDifferentKeys(memory, eachKey),
       write: (flags & flagBit.write) !== 0,
       asking: client.asking || (flags & flagBit.asking) !== 0,
+      fills: client.fillsSlots,
       readonly: client.readsReplica,
       migrate: row.command.migratesKeys === true,
       shardPubsub: hasOnlyChannels,

@@ -39,6 +39,8 @@ export abstract class ClientSession {
   closedGates = 0;
   /** Set by READONLY. */
   readsReplica = false;
+  /** Set by CLUSTER RECOVER FILL. */
+  fillsSlots = false;
   /** Set by ASKING, for the next request. */
   asking = false;
   /** The replication stream from this node's master. Its requests are never rejected or redirected. */

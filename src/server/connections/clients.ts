@@ -221,7 +221,7 @@ export class Clients implements ClientHost {
   /** Called before a client uses a key. */
   requireAcksFor(client: ClientConnection): void {
     client.setGate(NEEDS_ACKS, false);
-    client.output.waitsForAcks = this.parts.replyBarrier.acks.hasCondition;
+    client.output.waitsForAcks = this.parts.replyBarrier.acks.hasCondition && !client.fillsSlots;
   }
 
   closeAll(): void {

@@ -122,7 +122,7 @@ export class Admission {
     if (diskError !== undefined) return diskError;
     if ((closed & NEEDS_WRITABLE) !== 0 && conditions.isReadOnlyReplica && !this.#goesToMasters(id))
       return errors.READ_ONLY_REPLICA;
-    if (this.#lacksReplicas(closed)) return errors.NO_REPLICAS;
+    if (this.#lacksReplicas(closed) && !client.fillsSlots) return errors.NO_REPLICAS;
     if ((closed & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2)
       return errors.subscribedModeError(table.rows[id]!.fullName);
     if (this.wouldReadStale(closed)) return errors.MASTER_DOWN;

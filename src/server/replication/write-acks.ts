@@ -209,6 +209,15 @@ export class WriteAcks implements ReplyCondition {
     this.parts.pauses.end("promotion");
   }
 
+  /** Call when a recovery ends. The data set is then readable, although no replica may have it yet. */
+  onRecovered(): void {
+    if (!this.#hasTooFewReplicas) return;
+    this.#abandon("the cluster was recovered without the replicas (cluster-write-acks)");
+    this.parts.changes.flush();
+    this.#writes.committedOffset = this.parts.backlog.end;
+    this.refresh();
+  }
+
   /** Announces nothing more: a replica must not get past the position that the node saves. */
   stop(): void {
     this.#isStopped = true;

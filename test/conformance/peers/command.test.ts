@@ -18,6 +18,8 @@ const WIDENED_BY_VALKEY: ReadonlySet<string> = new Set(["cluster|replicate"]);
 const EXCEPTIONS: Readonly<Record<string, Plain[]>> = {
   // Each server has its own protocol behind this command.
   "cluster|syncslots": ["cluster|syncslots", -3, ["admin", "stale", "no_async_loading"], 0, 0, 0, ["@admin", "@slow", "@dangerous"], [], []],
+  // Only slotmesh has this command.
+  "cluster|recover": ["cluster|recover", -3, ["admin", "stale", "no_async_loading"], 0, 0, 0, ["@admin", "@slow", "@dangerous"], [], []],
   // As in Redis 7.2. With @blocking, existing ACL rules would grant or deny the command differently.
   waitaof: ["waitaof", 4, ["noscript"], 0, 0, 0, ["@slow", "@connection"], ["request_policy:all_shards", "response_policy:agg_min"], []],
 }; // prettier-ignore

@@ -16,11 +16,12 @@ import { type DiskEnvironment, type Handle, Volume } from "./disk/volume.ts";
 
 export type { DiskEnvironment, Volume };
 
-const { O_APPEND, O_CREAT, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY, S_IFDIR, S_IFREG } = constants;
+const { O_APPEND, O_CREAT, O_EXCL, O_RDONLY, O_RDWR, O_TRUNC, O_WRONLY, S_IFDIR, S_IFREG } = constants;
 const FLAGS: Readonly<Record<string, number>> = {
   r: O_RDONLY,
   "r+": O_RDWR,
   w: O_WRONLY | O_CREAT | O_TRUNC,
+  wx: O_WRONLY | O_CREAT | O_EXCL,
   "w+": O_RDWR | O_CREAT | O_TRUNC,
   a: O_WRONLY | O_CREAT | O_APPEND,
   "a+": O_RDWR | O_CREAT | O_APPEND,
@@ -80,6 +81,7 @@ export class SimulatedDisk implements FileSystem {
     const bits = typeof flags === "number" ? flags : FLAGS[flags];
     if (bits === undefined) throw new Error(`The simulated disk does not support the open flags "${flags}"`);
     const { volume, path } = this.#locate(name, "open");
+    if ((bits & O_EXCL) !== 0 && this.#findEntry(name, "open")) throw systemError("EEXIST", "open", name);
     this.#handles.set(this.#nextDescriptor, volume.open(path, bits));
     return this.#nextDescriptor++;
   }
@@ -240,6 +242,11 @@ export class SimulatedDisk implements FileSystem {
   mkdirSync(name: string): void {
     const { volume, path } = this.#locate(name, "mkdir");
     volume.makeDirectory(path);
+  }
+
+  realpathSync(name: string): string {
+    this.#entry(name, "realpath");
+    return this.#locate(name, "realpath").path;
   }
 
   readdirSync(path: string): string[] {

@@ -1,6 +1,6 @@
 // The output of a check, and phrases that several checks use.
 import { count } from "../../text/numbers.ts";
-import type { NodeFacts } from "../facts.ts";
+import { isRunning, type NodeFacts } from "../facts.ts";
 import type { Finding } from "../model.ts";
 
 /** One finding for all nodes that have the same problem. A draft without nodes is dropped. */
@@ -30,3 +30,6 @@ export const subject = (
 ): string => `${count(length, noun)} ${length === 1 ? singular : plural}`;
 
 export const ADD_REPLICA = "slotmesh add-node NEW_HOST:PORT --replica-of fewest";
+
+export const recoverCommand = (nodes: readonly NodeFacts[]): string =>
+  `slotmesh recover ${nodes.find(isRunning)?.address ?? "HOST:PORT"} --backup DIR`;

@@ -3,9 +3,7 @@ import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
-import { type Draft, listOf, subject } from "./draft.ts";
-
-const START = "Start the missing nodes with their data.";
+import { type Draft, recoverCommand, subject } from "./draft.ts";
 
 export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
   const masters = nodes.filter(({ hasSlots }) => hasSlots);
@@ -24,23 +22,13 @@ export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
     if (acks === 0 || replicas.length - running.length < acks) return undefined;
     return `with cluster-write-acks ${acks}, an acknowledged write may be only on the master and ${count(acks, "missing replica")}`;
   };
-  const offsetOf = ({ info }: NodeFacts): number => numberIn(info, "slave_repl_offset");
   for (const [cause, group] of groupBy(down, causeOf)) {
     if (cause === undefined) continue;
-    const best = group.flatMap((master) =>
-      replicasOf(master)
-        .filter(isRunning)
-        .toSorted((a, b) => offsetOf(b) - offsetOf(a))
-        .slice(0, 1),
-    );
     yield {
       id: "failover-blocked",
       severity: "serious",
       message: `${subject(group, "master", "is", "are")} down and cannot be replaced: ${cause}.`,
-      remedy:
-        best.length === 0
-          ? `${START} If their disks are lost, so are the keys: follow the runbook "A lost majority" from step 4.`
-          : `${START} If their disks are lost, give up the writes that only they had: run CLUSTER FAILOVER TAKEOVER on ${listOf(best.map(({ address }) => address))}.`,
+      remedy: `Start the missing nodes with their data. If their disks are lost, give up the writes that only they had: ${recoverCommand(nodes)}`,
       nodes: group,
     };
   }

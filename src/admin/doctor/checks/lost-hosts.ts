@@ -2,7 +2,7 @@
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { FindingId } from "../model.ts";
-import { type Draft, listOf } from "./draft.ts";
+import { type Draft, listOf, recoverCommand } from "./draft.ts";
 
 /** The usual remedies of these findings add or move nodes, which is needless once the host is back. */
 const CONSEQUENCES: ReadonlySet<FindingId> = new Set<FindingId>([
@@ -35,7 +35,7 @@ export function withLostHosts({ nodes }: DoctorSurvey, drafts: readonly Draft[])
     message: `${lost.length === 1 ? `Host ${names} is down: none of its` : `Hosts ${names} are down: none of their`} nodes answers.`,
     remedy: hasMajority
       ? 'Start the host with its data, and stop no other host meanwhile. If its disk is lost, start slotmesh host with an empty directory under the same address. See the runbook "A lost host".'
-      : 'Start the hosts with their data, or repair the network: no replica can be elected without them. If they cannot return, see the runbook "A lost majority".',
+      : `Start the hosts with their data, or repair the network: no replica can be elected without them. If they cannot return, run: ${recoverCommand(nodes)}`,
     nodes: lost.flat(),
   };
   const deferred = (draft: Draft): Draft => ({

@@ -2,10 +2,10 @@
 import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { count } from "../../text/numbers.ts";
 import { ownersOf } from "../../slot-owners.ts";
-import { countSlots, rangesText } from "../../node-view.ts";
+import { countSlots, rangesText, unfilledSlotsOf } from "../../node-view.ts";
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
-import { type Draft, listOf, subject } from "./draft.ts";
+import { type Draft, listOf, recoverCommand, subject } from "./draft.ts";
 
 export function* checkTopology(survey: DoctorSurvey): Iterable<Draft> {
   if (!survey.isCluster) return;
@@ -15,8 +15,7 @@ export function* checkTopology(survey: DoctorSurvey): Iterable<Draft> {
     id: "cluster-down",
     severity: "serious",
     message: `${subject(down, "node", "reports", "report")} cluster_state:fail, so clients get CLUSTERDOWN.`,
-    remedy:
-      "Restore the network, or start the missing masters with their data. If a master has lost its data, leave it stopped and run CLUSTER FAILOVER TAKEOVER on its replica.",
+    remedy: `Restore the network, or start the missing masters with their data. If a master has lost its data, leave it stopped and run: ${recoverCommand(nodes)}`,
     nodes: down,
   };
   yield* checkReachability(nodes);
@@ -70,7 +69,18 @@ function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {
         : "Form the cluster with: slotmesh create HOST:PORT...",
       nodes: answering,
     };
-  const migrating = answering.filter(({ view }) => view!.myself.openSlots.length > 0);
+  const filling = answering.filter(({ view }) => unfilledSlotsOf(view!.myself).length > 0);
+  const unfilled = filling.flatMap(({ view }) => unfilledSlotsOf(view!.myself));
+  yield {
+    id: "slots-uncovered",
+    severity: "serious",
+    message: `${subject(unfilled, "slot", "is", "are")} not served, because a recovery has not finished: ${rangesText(rangesOf(unfilled))}.`,
+    remedy: `Wait if the recovery is running. Otherwise finish it with: ${recoverCommand(nodes)}`,
+    nodes: filling,
+  };
+  const migrating = answering.filter(
+    (node) => node.view!.myself.openSlots.length > 0 && !filling.includes(node),
+  );
   const open = [...new Set(migrating.flatMap(({ view }) => view!.myself.openSlots))];
   yield {
     id: "slots-open",

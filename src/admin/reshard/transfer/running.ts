@@ -6,7 +6,7 @@ import { monotonicMs } from "../../../io/clock.ts";
 import { attributesIn } from "../../../resp/info-fields.ts";
 import type { OperatorUi } from "../../operator-ui.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
-import type { NodeView } from "../../node-view.ts";
+import { type NodeView, requireFilled } from "../../node-view.ts";
 import { redisCliFor } from "../../text/redis-cli.ts";
 import { activeTasksOf, type Job, jobsIn, MAX_IMPORT_RETRIES } from "../jobs.ts";
 import { MoveList, type SlotMove } from "../slot-plan.ts";
@@ -36,6 +36,7 @@ export async function untilNoMigrations(
       .filter((line) => line.masterId === undefined && isAlive(line))
       .map(({ id }) => cluster.node(id));
     const states = await Promise.all(masters.map(readSlotStates));
+    for (const { view } of states) requireFilled(view.myself);
     const jobs = await Promise.all(masters.map((node) => runningJobsOf(node, nameOf)));
     const waits = jobs
       .flat()

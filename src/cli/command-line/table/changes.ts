@@ -48,6 +48,21 @@ export const CHANGE_COMMANDS = {
     flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
     exits: { ...RESHARD_EXITS, 0: "success" },
   },
+  recover: {
+    summary:
+      "make the surviving nodes a working cluster after a majority of the masters or a whole shard is lost",
+    synopsis: "[host:port] [--backup dir] [--dry-run] [--yes]",
+    flags: {
+      ...CONNECTION_FLAGS,
+      backup: { value: "dir", about: "fill the slots that have no surviving copy from this backup" },
+      "skip-memory-check": { about: "only warn if the keys of the backup do not seem to fit" },
+      ...CONFIRMATION_FLAGS,
+    },
+    exits: {
+      ...RESHARD_EXITS,
+      1: "a lost master still answers, the backup was rejected, the plan was not confirmed, or a step failed",
+    },
+  },
   acl: {
     summary: "apply an ACL file to every node of a running cluster",
     synopsis: "apply users.acl [host:port] [--dry-run] [--yes]",

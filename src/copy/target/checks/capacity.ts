@@ -54,13 +54,19 @@ interface CapacityOptions {
   /** False if the copy may overwrite keys, and so reuse their memory. */
   readonly isEmpty: boolean;
   readonly skipsMemoryCheck?: boolean | undefined;
+  /** What to do if the data does not fit. Default: the remedies of a restore. */
+  readonly remedy?: string;
 }
 
 /** Returns lines for the plan. Rejects with an OperatorError if the source cannot fit. */
 export async function checkCapacity(
   masters: readonly ConnectedMaster[],
   needs: Needs,
-  { isEmpty, skipsMemoryCheck = false }: CapacityOptions,
+  {
+    isEmpty,
+    skipsMemoryCheck = false,
+    remedy = "Raise that limit, add masters, or select fewer keys with --match",
+  }: CapacityOptions,
 ): Promise<string[]> {
   const rooms = await Promise.all(
     masters.map(async (master) => {
@@ -79,7 +85,7 @@ export async function checkCapacity(
   if (!skipsMemoryCheck && full !== undefined && (needs.bySlot !== undefined || isTotalTooLarge))
     throw new OperatorError(
       `the data does not fit: ${full.master.address} needs an estimated ${sizeText(full.low)} of memory or more, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
-        `${evicts(full.memory) ? ", and would evict keys" : ""}. Raise that limit, add masters, or select fewer keys with --match. If the estimate is too high, pass --skip-memory-check.`,
+        `${evicts(full.memory) ? ", and would evict keys" : ""}. ${remedy}. If the estimate is too high, pass --skip-memory-check.`,
     );
   const lines = rooms
     .filter(({ high, freeBytes }) => high > freeBytes)

@@ -4,6 +4,8 @@ import { expect } from "bun:test";
 import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
 import { ClusterSurveyor } from "../../../../src/admin/doctor/survey.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import { recover } from "../../../../src/admin/recovery/recover.ts";
+import { RecordingUi } from "../../../support/copy/operator-ui.ts";
 import { variants } from "../../../support/repetitions.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
@@ -74,10 +76,8 @@ for (const [hosts, replicas, acks, cause] of variants(
     expect(isLogged).toBe(cause.includes("cluster-write-acks"));
     expect(sim.lines.filter((line) => line.includes("may have taken over"))).toEqual([]);
 
-    for (const [, ip, port] of remedy.matchAll(/([\d.]+):(\d+)/g)) {
-      const host = group.hosts.find((each) => each.ip === ip)!;
-      expect(await host.call(Number(port) - FIRST_PORT, "CLUSTER", "FAILOVER", "TAKEOVER")).toBe("OK");
-    }
+    expect(remedy).toContain("slotmesh recover ");
+    await recover(cluster, undefined, new RecordingUi());
     await group.untilSafe();
     await writes.untilProgress();
   });

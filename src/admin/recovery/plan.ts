@@ -1,0 +1,174 @@
+// Plans a recovery from a survey. The plan of an interrupted recovery has the steps that remain.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
+import { MAX_EPOCH_JUMP } from "../../cluster/packet-validation.ts";
+import { namesOf } from "../live-cluster.ts";
+import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
+import { firstBy, groupBy } from "../placement/model.ts";
+import { sum } from "../text/numbers.ts";
+import type { RecoverySurvey, Survivor } from "./survey.ts";
+
+/**
+ * The lost nodes may have held elections that no survivor has seen. The survivors therefore skip at least this many
+ * epochs, and a lost node that returns gives up its slots.
+ */
+const EPOCH_GAP = 2 ** 22;
+
+/** A node that is a master after the recovery. */
+export interface PlannedMaster {
+  readonly node: Survivor;
+  /** The lost master that this replica replaces. */
+  readonly replaces: NodeLine | undefined;
+  /** The slots of which the node has a copy. */
+  readonly kept: readonly number[];
+  /** The slots without a copy that the node takes, or has taken in an interrupted run. */
+  readonly unfilled: number[];
+}
+
+export interface RecoveryPlan {
+  readonly masters: readonly PlannedMaster[];
+  /** The replicas of lost masters that never received the data. They become empty masters. */
+  readonly detached: readonly Survivor[];
+  /** The key-by-key migrations that continue between the new masters. */
+  readonly migrations: readonly { readonly slot: number; readonly source: string; readonly target: string }[];
+  readonly survivorIds: readonly string[];
+  readonly lost: readonly NodeLine[];
+  /** The configEpoch of the first master. Each further master takes the next one. */
+  readonly firstEpoch: number;
+  readonly nameOf: (id: string) => string;
+}
+
+/** The nodes may resolve this obstacle by themselves within seconds. */
+export class UnsettledError extends OperatorError {}
+
+/** Returns undefined if there is nothing to recover. Throws an OperatorError if a recovery is not safe. */
+export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
+  const { survivors, lost } = survey;
+  const lines = survivors.flatMap(({ nodes }) => nodes);
+  const nameOf = namesOf(lines.filter(({ ip }) => ip !== ""));
+  if (!lines.some(({ slots }) => slots.length > 0)) return undefined;
+  requireClearLoss(survey, nameOf);
+  const { masters, detached } = chooseCopies(survey);
+  const owners: (PlannedMaster | undefined)[] = Array.from({ length: SLOT_COUNT });
+  for (const master of masters)
+    for (const slot of [...master.kept, ...master.unfilled]) {
+      if (owners[slot] !== undefined)
+        throw new UnsettledError(`the nodes disagree about the owner of slot ${slot}`);
+      owners[slot] = master;
+    }
+  const spares = [...detached, ...survivors.filter(({ myself }) => hasNoRole(myself))];
+  const importers = [
+    ...masters.map(({ node }) => node),
+    ...spares.filter((node) => !detached.includes(node)),
+  ];
+  const migrations = [...new Set(importers.flatMap(({ myself }) => myself.openSlots))].flatMap((slot) => {
+    const source = owners[slot]?.node;
+    const target = importers.find((node) => node !== source && node.keys.has(slot));
+    return source && target ? { slot, source: source.myself.id, target: target.myself.id } : [];
+  });
+  const orphans = [...owners.keys()].filter((slot) => owners[slot] === undefined);
+  assignOrphans(orphans, masters, { importers, spares, lost });
+  const gapsOf = (epoch: number): number => Math.floor(epoch / EPOCH_GAP);
+  // The last step of a recovery forgets the lost masters, whose epochs are from before the gap.
+  const isInterrupted = lost.some(
+    ({ masterId, configEpoch }) =>
+      masterId === undefined &&
+      masters.every(({ node }) => gapsOf(node.myself.configEpoch) > gapsOf(configEpoch)),
+  );
+  if (!isInterrupted && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
+    return undefined;
+  const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
+  // An empty node rejects the packets of a cluster whose epoch exceeds MAX_EPOCH_JUMP.
+  const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_EPOCH_JUMP / 2);
+  const survivorIds = survivors.map(({ myself }) => myself.id);
+  return { masters, detached, migrations, survivorIds, lost, firstEpoch, nameOf };
+}
+
+/** Throws unless the tool and the survivors agree about which nodes are lost. */
+function requireClearLoss({ survivors, lost }: RecoverySurvey, nameOf: (id: string) => string): void {
+  const lostIds = new Set(lost.map(({ id }) => id));
+  const entryId = survivors[0]!.myself.id;
+  for (const { myself, nodes } of survivors) {
+    const viewer = nameOf(myself.id);
+    if (myself.slots.length > 0 && !nodes.some(({ id }) => id === entryId))
+      throw new UnsettledError(
+        `${viewer} does not know ${nameOf(entryId)}. Give the address of a node that has not been removed from the cluster.`,
+      );
+    for (const line of nodes.filter((each) => !hasNoRole(each))) {
+      const name = `the ${line.masterId === undefined ? "master" : "replica"} ${nameOf(line.id)}`;
+      if (isUnreachable(line) && !lostIds.has(line.id))
+        throw new UnsettledError(
+          `${name} still answers, although ${viewer} cannot reach it. Repair the network, or stop that node for good.`,
+        );
+      if (!isUnreachable(line) && lostIds.has(line.id))
+        throw new UnsettledError(
+          `${name} does not answer, but ${viewer} has a link to it. Check this machine's network, or wait for cluster-node-timeout.`,
+        );
+    }
+  }
+}
+
+/** Returns the surviving masters, and the most current replica of each lost master. */
+function chooseCopies({ survivors, lost }: RecoverySurvey): {
+  masters: PlannedMaster[];
+  detached: Survivor[];
+} {
+  const masters: PlannedMaster[] = [];
+  const detached: Survivor[] = [];
+  for (const node of survivors.filter(({ myself }) => myself.slots.length > 0)) {
+    const unfilled = new Set(unfilledSlotsOf(node.myself));
+    const kept = slotsIn(node.myself.slots).filter((slot) => !unfilled.has(slot));
+    masters.push({ node, replaces: undefined, kept, unfilled: [...unfilled] });
+  }
+  for (const { id } of lost) {
+    const copies: PlannedMaster[] = [];
+    for (const node of survivors.filter(({ myself }) => myself.masterId === id)) {
+      const replaces = node.nodes.find((line) => line.id === id);
+      const kept = slotsIn(replaces?.slots ?? []);
+      if (kept.length === 0) continue;
+      if (node.isEmptyCopy || kept.some((slot) => node.keys.has(slot)))
+        copies.push({ node, replaces, kept, unfilled: [] });
+      else detached.push(node);
+    }
+    // A replica that has restarted may not know its offset.
+    const best = firstBy(copies, ({ node }) => [-node.offset, -sum(node.keys.values())]);
+    if (best !== undefined) masters.push(best);
+  }
+  return { masters, detached };
+}
+
+/**
+ * Adds the slots without a copy to `masters`. A slot goes to the master that has imported some of its keys. The
+ * other slots of a lost shard go to a spare node, or else in equal parts to all masters.
+ */
+function assignOrphans(
+  orphans: readonly number[],
+  masters: PlannedMaster[],
+  {
+    importers,
+    spares,
+    lost,
+  }: Record<"importers" | "spares", readonly Survivor[]> & Pick<RecoverySurvey, "lost">,
+): void {
+  const add = (node: Survivor): PlannedMaster =>
+    masters.find((master) => master.node === node) ??
+    masters[masters.push({ node, replaces: undefined, kept: [], unfilled: [] }) - 1]!;
+  const formerOwners = new Map(lost.flatMap(({ id, slots }) => slotsIn(slots).map((slot) => [slot, id])));
+  const empty = orphans.filter((slot) => {
+    const importer = importers.find(({ keys }) => keys.has(slot));
+    if (importer !== undefined) add(importer).unfilled.push(slot);
+    return importer === undefined;
+  });
+  for (const slots of groupBy(empty, (slot) => formerOwners.get(slot)).values()) {
+    const free = spares.filter((spare) => !masters.some(({ node }) => node === spare));
+    const spare = firstBy(free, ({ myself }) => [
+      masters.filter(({ node }) => node.myself.ip === myself.ip).length,
+    ]);
+    const receivers = spare === undefined ? masters : [add(spare)];
+    if (receivers.length === 0)
+      throw new OperatorError("no surviving node can take the slots. Add an empty node with CLUSTER MEET.");
+    for (const [i, slot] of slots.entries())
+      receivers[Math.floor((i * receivers.length) / slots.length)]!.unfilled.push(slot);
+  }
+}

@@ -1,0 +1,158 @@
+// Implements `slotmesh recover`: survey, plan, confirm, apply. The nodes store all progress, so running it again
+// finishes an interrupted recovery.
+//
+// 1. Each master of the new cluster claims its slots with an epoch that no lost node can have reached. A slot without
+//    a copy is claimed as unfilled: its master does not serve it, and the hosts do not repair the placement.
+// 2. The survivors forget the lost nodes, and so ignore their packets from then on.
+// 3. The unfilled slots get their keys from the backup, and are then served.
+import { ignoreRefused, OperatorError } from "../../client/errors.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { rangesOf, rangeWords, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
+import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
+import { pollUntil, retryWhile } from "../../io/time/polling.ts";
+import { copyFunctions } from "../functions.ts";
+import type { LiveCluster } from "../live-cluster.ts";
+import { type NodeView, viewOf } from "../node-view.ts";
+import type { OperatorUi } from "../operator-ui.ts";
+import { forget } from "../placement/forget.ts";
+import { readClusterInfo } from "../../client/info.ts";
+import { isClusterOk } from "../../resp/info-fields.ts";
+import { planRecovery, type RecoveryPlan, UnsettledError } from "./plan.ts";
+import { surveySurvivors } from "./survey.ts";
+import { closingLines, planLines } from "./texts.ts";
+
+const UNSETTLED_WAIT = { intervalMs: 250, timeoutMs: 3000 };
+const AGREEMENT_WAIT = { intervalMs: 50, timeoutMs: 30_000 };
+const RERUN = "The recovery has not finished. Run the same command again to finish it.";
+
+/** A master, and the slots that it receives from the backup. */
+export interface FillTarget {
+  readonly nodeId: string;
+  readonly target: Target;
+  readonly slots: readonly SlotRange[];
+}
+
+export interface Fill {
+  readonly planLines: readonly string[];
+  /** Writes the keys that the slots lack. */
+  run(): Promise<void>;
+}
+
+/** Checks a backup without changing anything. Rejects with an OperatorError or a DiskError. */
+export type PrepareFill = (targets: readonly FillTarget[]) => Promise<Fill>;
+
+/**
+ * Rejects with an OperatorError or a DiskError.
+ * @param prepareFill undefined to leave the slots without a copy empty
+ */
+export async function recover(
+  cluster: LiveCluster,
+  prepareFill: PrepareFill | undefined,
+  ui: OperatorUi,
+): Promise<void> {
+  const readPlan = (): Promise<RecoveryPlan | undefined> =>
+    retryWhile(
+      (error) => error instanceof UnsettledError,
+      async () => planRecovery(await surveySurvivors(cluster)),
+      UNSETTLED_WAIT,
+    );
+  const plan = await readPlan();
+  if (plan === undefined) return ui.printLine("There is nothing to recover: no master with slots is lost.");
+  await requireSupport(cluster, plan);
+  const targets = plan.masters
+    .filter(({ unfilled }) => unfilled.length > 0)
+    .map(({ node: { myself }, unfilled }) => ({
+      nodeId: myself.id,
+      target: cluster.node(myself.id).target,
+      slots: rangesOf(unfilled),
+    }));
+  const fill = targets.length > 0 ? await prepareFill?.(targets) : undefined;
+  if (!(await ui.confirm(planLines(plan, fill?.planLines).join("\n"), "Recover the cluster?"))) return;
+  // A lost node may have returned during the check of the backup, or before the confirmation.
+  const current = await readPlan();
+  if (current === undefined || signatureOf(current) !== signatureOf(plan))
+    throw new OperatorError(
+      "the cluster has changed since the plan was made. Nothing was changed. Run the command again.",
+    );
+  ui.interruptMessage = () => RERUN;
+  try {
+    await claimSlots(cluster, current, ui);
+    await removeLostNodes(cluster, current);
+    await fill?.run();
+    await serveSlots(cluster, current);
+  } catch (error) {
+    if (!(error instanceof OperatorError || error instanceof DiskError)) throw error;
+    throw new OperatorError(`${pathAndReasonOf(error)}\n${RERUN}`);
+  }
+  ui.interruptMessage = undefined;
+  for (const line of closingLines(current)) ui.printLine(line);
+}
+
+const signatureOf = ({ masters }: RecoveryPlan): string =>
+  masters
+    .map(({ node, kept, unfilled }) => JSON.stringify([node.myself.id, rangesOf(kept), rangesOf(unfilled)]))
+    .toSorted()
+    .join();
+
+/** The request also lets this connection load function libraries on a master without replicas. */
+async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
+  for (const node of masters.map((master) => cluster.node(master.node.myself.id)))
+    if ((await node.ask("CLUSTER", "RECOVER", "FILL").catch(ignoreRefused)) === undefined)
+      throw new OperatorError(
+        `${node.address} rejects CLUSTER RECOVER. Use an administrator's login. On Redis, Valkey or an earlier slotmesh, run CLUSTER FAILOVER TAKEOVER on a replica of each lost master.`,
+      );
+}
+
+async function claimSlots(
+  cluster: LiveCluster,
+  { masters, detached, firstEpoch }: RecoveryPlan,
+  ui: OperatorUi,
+): Promise<void> {
+  for (const { myself } of detached) await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
+  const donor = masters.find(({ kept }) => kept.length > 0);
+  // The surviving masters come first, so each has its new epoch before the cluster accepts writes again.
+  for (const [i, { node, kept, unfilled }] of masters.entries()) {
+    const link = cluster.node(node.myself.id);
+    if (donor !== undefined && kept.length === 0)
+      await copyFunctions(cluster.node(donor.node.myself.id), link, (text) => ui.printLine(text), "keep");
+    await link.ask("CLUSTER", "RECOVER", "CLAIM", firstEpoch + i, ...rangeWords(rangesOf(unfilled)));
+  }
+}
+
+async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promise<void> {
+  const { survivorIds, lost, migrations } = plan;
+  const nodes = survivorIds.map((id) => cluster.node(id));
+  const lostIds = new Set(lost.map(({ id }) => id));
+  const hasNewOwners = ({ nodes: lines }: NodeView): boolean =>
+    lines.every(({ id, slots }) => slots.length === 0 || !lostIds.has(id));
+  const agreed = async (): Promise<NodeView[] | false> => {
+    const views = await Promise.all(nodes.map(viewOf));
+    return views.every(hasNewOwners) && views;
+  };
+  const views = await pollUntil(agreed, AGREEMENT_WAIT);
+  if (views === undefined) throw new OperatorError("some nodes have not learned the new owners of the slots");
+  for (const { slot, source, target } of migrations) {
+    await cluster.node(target).ask("CLUSTER", "SETSLOT", slot, "IMPORTING", source);
+    await cluster.node(source).ask("CLUSTER", "SETSLOT", slot, "MIGRATING", target);
+  }
+  // A replica cannot forget its master. Its data is not needed, because a more current copy has the slots.
+  for (const { myself } of views)
+    if (lostIds.has(myself.masterId ?? ""))
+      await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
+  // The masters come last, because the plan recognizes an interrupted recovery by them.
+  for (const { id } of lost.toSorted(
+    (a, b) => Number(a.masterId === undefined) - Number(b.masterId === undefined),
+  ))
+    await Promise.all(nodes.map((node) => forget(node, id)));
+}
+
+async function serveSlots(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
+  // The masters with unfilled slots come last, because the plan recognizes an interrupted recovery by them.
+  const ordered = masters.toSorted((a, b) => a.unfilled.length - b.unfilled.length);
+  const nodes = ordered.map(({ node }) => cluster.node(node.myself.id));
+  for (const node of nodes) await node.ask("CLUSTER", "RECOVER", "FINISH");
+  const isUp = async (): Promise<boolean> =>
+    (await Promise.all(nodes.map(readClusterInfo))).every(isClusterOk);
+  if (!(await pollUntil(isUp, AGREEMENT_WAIT)))
+    throw new OperatorError("the cluster is still down: see slotmesh doctor");
+}

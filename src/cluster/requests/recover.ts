@@ -1,0 +1,60 @@
+// CLUSTER RECOVER, with which `slotmesh recover` rebuilds a cluster from a minority of its nodes. No master votes.
+import { slotsIn } from "../bus/slot-bitmap.ts";
+import { takeOver } from "../failover/election.ts";
+import { unfence } from "../failover/write-acks/fencing.ts";
+import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../node.ts";
+import { hasNextEpoch } from "../packet-validation.ts";
+import { UNFILLED } from "../slot-table.ts";
+import type { StepContext } from "../step-context.ts";
+import { type Answer, type ClusterRequest, OK, refuse } from "./request.ts";
+import { greatestEpoch } from "./reservations.ts";
+
+type Claim = ClusterRequest & { readonly type: "claimLostSlots" };
+
+const isReachable = (node: ClusterNode | undefined): boolean =>
+  node !== undefined && node.linkUp && !isSuspectedOrFailed(node);
+
+/**
+ * Takes at least the given configEpoch, replaces the master if this node is a replica, and takes the given slots as
+ * unfilled. All of this is one durable change.
+ */
+export function claimLostSlots(step: StepContext, { epoch, ranges }: Claim): Answer {
+  const { state } = step;
+  const { myself, slots } = state;
+  const master = state.masterOf(myself);
+  const taken = slotsIn(ranges).filter((slot) => slots.owner(slot) !== myself);
+  const reachable = [master, ...taken.map((slot) => slots.owner(slot))].find(isReachable);
+  if (reachable !== undefined) return refuse(`The master ${reachable.id} is reachable`);
+  if (state.solo) return refuse("This node is not a member of a cluster");
+  if (isReplica(myself) && master === undefined)
+    return refuse("I'm a replica but my master is unknown to me");
+  if (!hasNextEpoch(greatestEpoch(state))) return refuse("No greater epoch is left");
+  step.beginDurableChange();
+  myself.configEpoch = state.currentEpoch = Math.max(epoch, greatestEpoch(state) + 1);
+  step.log(
+    "warning",
+    `CLUSTER RECOVER: new configEpoch ${myself.configEpoch}, ${taken.length} unfilled slots`,
+  );
+  if (master !== undefined) {
+    unfence(step);
+    takeOver(step, myself.configEpoch);
+  }
+  for (const slot of taken) {
+    slots.close(slot);
+    slots.assign(slot, myself);
+    slots.migrating.set(slot, UNFILLED);
+  }
+  step.markTopologyChanged();
+  step.pending.announce = true;
+  return OK;
+}
+
+/** Serves the unfilled slots to all clients. */
+export function finishRecovery(step: StepContext): Answer {
+  const { migrating } = step.state.slots;
+  for (const [slot, target] of migrating) if (target === UNFILLED) migrating.delete(slot);
+  // Otherwise a restart could close the slots again, and a second fill would bring back deleted keys.
+  step.saveNow();
+  step.markTopologyChanged();
+  return OK;
+}

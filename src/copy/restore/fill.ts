@@ -1,0 +1,120 @@
+// Fills the slots that `slotmesh recover` has found without a copy. It writes no key of another slot and overwrites
+// nothing, so it can be repeated, and it keeps the newer keys that a master had already imported.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { countSlots } from "../../admin/node-view.ts";
+import type { OperatorUi } from "../../admin/operator-ui.ts";
+import type { Fill, FillTarget } from "../../admin/recovery/recover.ts";
+import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
+import { addressText } from "../../client/address.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { VERSION } from "../../config/version.ts";
+import { nowMs } from "../../io/clock.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { earliestClock, withClocks } from "../clocks.ts";
+import { withMasters } from "../connected-masters.ts";
+import type { CopiedShard } from "../deployment.ts";
+import { type KeySink, warningLine } from "../model.ts";
+import { withProgress } from "../progress.ts";
+import { SelectingSink, Selection } from "../selection.ts";
+import { filteredSink, inSlots } from "../source/stored/file-keys.ts";
+import { openStored } from "../source/stored/open.ts";
+import { StreamSplitter } from "../source/stream-pieces.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { requireDatabases, requirePermissions, requireValueSupport } from "../target/checks/abilities.ts";
+import { checkCapacity } from "../target/checks/capacity.ts";
+import { indexPlanLines, TargetIndexes } from "../target/indexes.ts";
+import { KeepingSink } from "../target/keeping-sink.ts";
+import { NeedsSink } from "../target/needs.ts";
+import { TargetWriter } from "../target/writer.ts";
+import { SourceCheck } from "./source-check.ts";
+
+const MEMORY_REMEDY = "Raise that limit, or first start the lost hosts with empty directories";
+
+export interface FillOptions {
+  /** A backup directory or an RDB file. */
+  readonly path: string;
+  /** True to only warn if the keys do not seem to fit. Default: false. */
+  readonly skipsMemoryCheck?: boolean | undefined;
+}
+
+/** Reads the whole backup, and writes nothing. Rejects with an OperatorError or a DiskError. */
+export async function prepareFill(
+  { path, skipsMemoryCheck }: FillOptions,
+  targets: readonly FillTarget[],
+  ui: OperatorUi,
+): Promise<Fill> {
+  const splitter = new StreamSplitter();
+  const decoder = new ValueDecoder(splitter);
+  const source = openStored(path, decoder);
+  const deployment = await withClocks({
+    entry: targets[0]!.target,
+    isCluster: true,
+    shards: targets.map(shardOf),
+  });
+  await decoder.adaptTo(deployment);
+  const slots = targets.flatMap((target) => target.slots);
+  // A surviving shard has the current libraries and indexes. The pattern leaves out those of the backup.
+  const isTotalLoss = countSlots(slots) === SLOT_COUNT;
+  const selection = new Selection(isTotalLoss ? {} : { match: bytesOf("**") });
+  const read = (verb: string, sink: KeySink, keys: () => number): Promise<void> =>
+    withProgress(
+      ui,
+      verb,
+      () => ({ keys: keys(), bytes: source.fraction * source.sizeBytes, fraction: source.fraction }),
+      () => source.read(filteredSink(sink, inSlots(slots))),
+    );
+
+  const needs = new NeedsSink(nowMs() + (earliestClock(deployment.shards)?.ms ?? 0));
+  const check = new SourceCheck(selection, needs);
+  await read("checking", check, () => needs.keys);
+  splitter.isFirstRead = false;
+  const memoryLines = await withMasters(deployment, async (masters) => {
+    for (const require of [requirePermissions, requireDatabases, requireValueSupport])
+      await Promise.all(masters.map((master) => require(master, needs)));
+    return await checkCapacity(masters, needs, { isEmpty: false, skipsMemoryCheck, remedy: MEMORY_REMEDY });
+  });
+  const planLines = [
+    `Fill the slots without a copy with ${count(needs.keys - needs.expiredKeys, "key")} (${sizeText(needs.bytes)}) from ${source.description}.`,
+    isTotalLoss
+      ? `Load ${librariesText(needs.libraries.size)}.`
+      : "Keep the function libraries and search indexes of the surviving nodes.",
+    ...(await indexPlanLines(
+      deployment,
+      check.indexes.definitions.map(({ name }) => name),
+      false,
+    )),
+    ...memoryLines,
+    ...Array.from(check.warnings, warningLine),
+  ];
+
+  const run = async (): Promise<void> => {
+    const writer = await TargetWriter.open(deployment);
+    try {
+      await writer.sendToAll(0, ["CLUSTER", "RECOVER", "FILL"]);
+      await read("filling", new SelectingSink(selection, new KeepingSink(writer)), () => writer.keys);
+      await writer.confirm();
+    } finally {
+      writer.close();
+    }
+    ui.printLine(`Restored ${count(writer.keys, "key")} from the backup.`);
+    await new TargetIndexes(deployment, check.indexes, false).update().catch((error: unknown) => {
+      // With cluster-write-acks, the masters get the replicas that FT.CREATE needs only after the recovery.
+      if (!(error instanceof OperatorError)) throw error;
+      ui.printLine(
+        warningLine(
+          `Create the search indexes again when the masters have replicas: ${error.message.split(". Pass ")[0]}.`,
+        ),
+      );
+    });
+  };
+  return { planLines, run };
+}
+
+const shardOf = (master: FillTarget): CopiedShard => ({
+  ...master,
+  address: addressText(master.target),
+  openSlots: [],
+  migratingSlots: [],
+  product: "slotmesh",
+  version: VERSION,
+});

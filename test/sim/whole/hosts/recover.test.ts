@@ -1,0 +1,262 @@
+// `slotmesh recover` after the loss of two of three hosts.
+import { expect } from "bun:test";
+import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
+import { ClusterSurveyor } from "../../../../src/admin/doctor/survey.ts";
+import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
+import { append } from "../../../../src/io/disk.ts";
+import { failureOf, takeBackup } from "../../../support/copy/backups.ts";
+import { RecordingUi } from "../../../support/copy/operator-ui.ts";
+import { NODE_TIMEOUT_MS } from "../cluster.ts";
+import { cut, scenario } from "../steps.ts";
+import { HostsClient } from "./client.ts";
+import { BACKUP, Disaster, hasKey, slotOfKey } from "./disaster.ts";
+import { FIRST_PORT, type SimHost } from "./hosts.ts";
+
+const DONE = "The cluster serves all slots again";
+const NOTHING = "There is nothing to recover";
+const ACKS = { directives: { "cluster-write-acks": 1 } };
+
+const serversOf = (hosts: readonly SimHost[]) => hosts.flatMap(({ servers }) => servers);
+
+scenario(
+  "each run continues where the previous one was killed, also without acknowledging replicas",
+  async (sim) => {
+    const disaster = await Disaster.prepare(sim, ACKS);
+    await disaster.strike();
+    let runs = 1;
+    while ((await disaster.recover({ isKilled: (changes) => changes >= runs })) === undefined) runs++;
+    expect(runs).toBeGreaterThan(4);
+    expect(await disaster.lines()).toHaveLength(2);
+    await sim.sleep(3 * NODE_TIMEOUT_MS);
+    await disaster.verify();
+    expect(await disaster.survivor.call(0, "CONFIG", "GET", "cluster-write-acks")).toContain("1");
+    await disaster.rebuild();
+    expect(await disaster.recover()).toStartWith(NOTHING);
+  },
+);
+
+scenario("a run that only promotes replicas is finished too", async (sim) => {
+  const disaster = await Disaster.prepare(sim, { nodes: 3, replicas: 2 });
+  await disaster.strike();
+  expect(await disaster.recover({ isKilled: (changes) => changes >= 3 })).toBeUndefined();
+  expect(await disaster.recover()).toContain("Remove 6 lost nodes");
+  expect(await disaster.lines()).toHaveLength(3);
+  await disaster.verify();
+});
+
+scenario("half-filled slots stay closed across a restart, while new hosts wait", async (sim) => {
+  const disaster = await Disaster.prepare(sim, {}, "x".repeat(50_000));
+  const { survivor, lost, lostKeys, group } = disaster;
+  await disaster.strike();
+  const writtenBytes = (): number => survivor.servers.reduce((sum, { volume }) => sum + volume.usedBytes, 0);
+  const before = writtenBytes();
+  expect(await disaster.recover({ isKilled: () => writtenBytes() > before + 900_000 })).toBeUndefined();
+  survivor.kill(true);
+  for (const host of lost) host.wipe();
+  for (const host of group.hosts) host.start();
+  await sim.until("the new hosts wait", () =>
+    lost.every(({ problem }) => problem?.includes("slotmesh recover")),
+  );
+
+  const counts = lostKeys.flatMap((key) =>
+    [0, 1].map((i) => survivor.call(i, "CLUSTER", "COUNTKEYSINSLOT", slotOfKey(key))),
+  );
+  expect((await Promise.all(counts)).filter((count) => count === 1).length).toBeWithin(1, lostKeys.length);
+  const client = new HostsClient(group);
+  for (const key of lostKeys) expect(await client.call("SET", key, "early")).toStartWith("-CLUSTERDOWN");
+  const kept = [...disaster.expected.keys()].find((key) => !lostKeys.includes(key))!;
+  await disaster.must("SET", kept, "newest");
+  disaster.expected.set(kept, "newest");
+  const entry = { host: survivor.ip, port: FIRST_PORT };
+  const { findings } = diagnose(await new ClusterSurveyor().survey(await LiveCluster.connect(entry)));
+  expect(findings.find(({ id }) => id === "slots-uncovered")!.remedy).toContain("slotmesh recover");
+  expect(await failureOf(takeBackup(entry, `${BACKUP}-2`))).toContain("has not finished");
+
+  expect(await disaster.recover()).toContain(DONE);
+  await group.untilSafe();
+  await disaster.verify();
+});
+
+scenario("hosts that return together with higher epochs take no slot back", async (sim) => {
+  const disaster = await Disaster.prepare(sim);
+  const { survivor, lost, group } = disaster;
+  // The other hosts are a majority, so they replace the survivor's master.
+  const heals = [cut(sim, survivor.servers, serversOf(lost)), cut(sim, serversOf(lost), survivor.servers)];
+  await sim.until(
+    "the majority has three masters",
+    () => lost.flatMap(({ masters }) => masters).length === 3,
+  );
+  for (let i = 0; i < 10; i++)
+    for (const host of lost) await host.call(host.servers.indexOf(host.masters[0]!), "CLUSTER", "BUMPEPOCH");
+  await sim.sleep(2 * NODE_TIMEOUT_MS);
+  expect(await disaster.recover()).toContain("still answers");
+  await disaster.strike();
+  for (const heal of heals) heal();
+  expect(await disaster.recover()).toContain(DONE);
+  for (const key of disaster.lostKeys.slice(0, 10)) {
+    await disaster.must("SET", key, "recovered");
+    disaster.expected.set(key, "recovered");
+  }
+
+  await sim.sleep(sim.random.pick([0, 61_000])); // CLUSTER FORGET bans a node for a minute
+  for (const host of lost) host.start();
+  await sim.until("the hosts know their state", () =>
+    lost.every(({ problem }) => problem?.includes("has removed this host")),
+  );
+  expect(await disaster.lines()).toHaveLength(2);
+  for (const host of lost)
+    for (const index of host.servers.keys()) {
+      const owners = (await disaster.lines(host, index)).filter(({ slots }) => slots.length > 0);
+      expect(owners.map(({ ip }) => ip)).toEqual([survivor.ip, survivor.ip]);
+    }
+  await disaster.verify();
+  // Even an operator's CLUSTER MEET does not change the owners.
+  await survivor.call(0, "CLUSTER", "MEET", lost[0]!.ip, FIRST_PORT);
+  await sim.until(
+    "the nodes have met",
+    async () => (await disaster.lines()).length === 2 * group.hosts.length,
+  );
+  await sim.sleep(3 * NODE_TIMEOUT_MS);
+  await disaster.verify();
+});
+
+scenario("hosts that were started empty before the recovery take the lost slots", async (sim) => {
+  const disaster = await Disaster.prepare(sim, ACKS);
+  const { lost, group } = disaster;
+  const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+  for (const host of group.hosts)
+    await host.call(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", library);
+  await disaster.strike();
+  for (const host of lost) host.wipe();
+  for (const host of lost) host.start();
+  await sim.until("the new hosts wait", () =>
+    lost.every(({ problem }) => problem?.includes("slotmesh recover")),
+  );
+  expect(await disaster.recover()).toContain("with 3 masters");
+  await group.untilSafe();
+  await disaster.verify();
+  for (const host of group.hosts)
+    expect(await host.call(host.servers.indexOf(host.masters[0]!), "FCALL", "one", 0)).toBe(1);
+});
+
+scenario(
+  "nothing changes without a loss, in a dry run, with a damaged backup, or if a host returns",
+  async (sim) => {
+    const disaster = await Disaster.prepare(sim);
+    const { lost, group } = disaster;
+    lost[0]!.kill();
+    await sim.until(
+      "its master is replaced",
+      () => group.running.flatMap(({ masters }) => masters).length === 3,
+    );
+    await sim.sleep(NODE_TIMEOUT_MS);
+    expect(await disaster.recover()).toStartWith(NOTHING);
+    await disaster.strike();
+    const plan = await disaster.recover({ path: null, ui: new RecordingUi(() => false) });
+    expect(plan).toMatch(/^No copy of 5,46\d slots|^No copy of 2,73\d slots/m);
+    expect(plan).toContain("pass --backup");
+    const returning = new RecordingUi(async () => {
+      await sim.until("the hosts are started", () => lost.every(({ isRunning }) => isRunning));
+      await sim.sleep(5000);
+      return true;
+    });
+    const run = disaster.recover({ ui: returning });
+    await sim.until("the plan is shown", () => returning.lines.length > 0);
+    for (const host of lost) host.start();
+    expect(await run).toContain("the cluster has changed");
+    await group.untilSafe();
+    await disaster.strike();
+    append(`${BACKUP}/shard-1.rdb`, "x");
+    expect(await disaster.recover()).toContain("The backup is damaged");
+    expect(await disaster.lines()).toHaveLength(6);
+  },
+);
+
+scenario("the replica with the highest offset is promoted, and its sibling follows it", async (sim) => {
+  const disaster = await Disaster.prepare(sim, { hosts: 4, nodes: 4, replicas: 3 });
+  const { survivor, group } = disaster;
+  const [lagging, ...lost] = disaster.lost as [SimHost, SimHost, SimHost];
+  const heal = cut(sim, serversOf(lost), lagging.servers);
+  const keys = [...disaster.expected.keys()];
+  await Promise.all(keys.map((key) => disaster.must("SET", key, "newest")));
+  for (const key of keys) disaster.expected.set(key, "newest");
+  await sim.sleep(50);
+  for (const host of lost) host.kill(true);
+  await sim.sleep(3 * NODE_TIMEOUT_MS);
+  heal();
+  const output = await disaster.recover();
+  expect([...output!.match(/^Promote [\d.]+/gm)!]).toEqual(lost.map(() => `Promote ${survivor.ip}`));
+  await disaster.verify();
+  expect((await disaster.lines()).filter(({ masterId }) => masterId !== undefined)).toHaveLength(
+    group.hosts.length,
+  );
+});
+
+scenario("keys that a key-by-key migration has moved to a survivor are kept", async (sim) => {
+  const disaster = await Disaster.prepare(sim);
+  const { survivor, group, expected } = disaster;
+  const lines = await disaster.lines();
+  const target = lines.find(({ ip, slots }) => ip === survivor.ip && slots.length > 0)!;
+  for (const source of lines.filter((line) => line !== target && line.slots.length > 0)) {
+    const key = [...expected.keys()].find((each) => hasKey(source, each))!;
+    const [slot, host] = [slotOfKey(key), group.hosts.find(({ ip }) => ip === source.ip)!];
+    for (const each of [key, `{${key}}-stays`]) await disaster.must("SET", each, "moved");
+    expected.set(key, "moved");
+    if (!disaster.lostKeys.includes(key)) expected.set(`{${key}}-stays`, "moved");
+    await survivor.call(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await host.call(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    expect(await host.call(source.port - FIRST_PORT, "MIGRATE", target.ip, target.port, key, 0, 1000)).toBe(
+      "OK",
+    );
+  }
+  await sim.sleep(100);
+  await disaster.strike();
+  expect(await disaster.recover()).toContain("Finish the migration of 1 slot");
+  const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
+  await rebalance(
+    cluster,
+    { node: "", by: "slots", weights: new Map(), replicaOf: undefined },
+    new RecordingUi(),
+  );
+  await disaster.verify();
+});
+
+scenario(
+  "if no shard survives, an empty node gets the keys, libraries and indexes of the backup",
+  async (sim) => {
+    const disaster = await Disaster.prepare(sim);
+    const { survivor, group } = disaster;
+    const master = survivor.servers.indexOf(survivor.masters[0]!);
+    const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
+    await survivor.call(master, "FUNCTION", "LOAD", library);
+    await survivor.call(master, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
+    await disaster.must("HSET", "doc", "n", 1);
+    const path = `${BACKUP}-2`;
+    await takeBackup({ host: survivor.ip, port: FIRST_PORT }, path);
+    survivor.kill();
+    survivor.wipe();
+    await sim.until(
+      "its master is replaced",
+      () => group.running.flatMap(({ masters }) => masters).length === 3,
+    );
+    // Without its agent, the host's nodes get no roles.
+    for (const [i, server] of survivor.servers.entries()) {
+      server.directives = {
+        port: FIRST_PORT + i,
+        "cluster-announce-ip": survivor.ip,
+        "cluster-node-timeout": NODE_TIMEOUT_MS,
+      };
+      server.start();
+      await sim.until(
+        "the node meets",
+        async () => (await survivor.call(i, "CLUSTER", "MEET", disaster.lost[0]!.ip, FIRST_PORT)) === "OK",
+      );
+    }
+    await sim.sleep(3000);
+    await disaster.strike();
+    expect(await disaster.recover({ path })).toContain(DONE);
+    expect(await survivor.call(0, "FCALL", "one", 0)).toBe(1);
+    expect(await survivor.call(0, "FT.SEARCH", "idx", "*", "NOCONTENT")).toEqual([1, "doc"]);
+  },
+);
