@@ -6,17 +6,17 @@
 // 2. The survivors forget the lost nodes, and so ignore their packets from then on.
 // 3. The unfilled slots get their keys from the backup, and are then served.
 import { ignoreRefused, OperatorError } from "../../client/errors.ts";
+import { readClusterInfo } from "../../client/info.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { rangesOf, rangeWords, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { pollUntil, retryWhile } from "../../io/time/polling.ts";
+import { isClusterOk } from "../../resp/info-fields.ts";
 import { copyFunctions } from "../functions.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { type NodeView, viewOf } from "../node-view.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import { forget } from "../placement/forget.ts";
-import { readClusterInfo } from "../../client/info.ts";
-import { isClusterOk } from "../../resp/info-fields.ts";
 import { planRecovery, type RecoveryPlan, UnsettledError } from "./plan.ts";
 import { surveySurvivors } from "./survey.ts";
 import { closingLines, planLines } from "./texts.ts";
@@ -120,7 +120,7 @@ async function claimSlots(
 }
 
 async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promise<void> {
-  const { survivorIds, lost, migrations } = plan;
+  const { masters, survivorIds, lost, migrations } = plan;
   const nodes = survivorIds.map((id) => cluster.node(id));
   const lostIds = new Set(lost.map(({ id }) => id));
   const hasNewOwners = ({ nodes: lines }: NodeView): boolean =>
@@ -135,10 +135,11 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
     await cluster.node(target).ask("CLUSTER", "SETSLOT", slot, "IMPORTING", source);
     await cluster.node(source).ask("CLUSTER", "SETSLOT", slot, "MIGRATING", target);
   }
-  // A replica cannot forget its master. Its data is not needed, because a more current copy has the slots.
-  for (const { myself } of views)
-    if (lostIds.has(myself.masterId ?? ""))
-      await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
+  // A replica cannot forget its master. Most replicas have followed the promoted one by now.
+  for (const { myself } of views.filter((view) => lostIds.has(view.myself.masterId ?? ""))) {
+    const promoted = masters.find(({ replaces }) => replaces?.id === myself.masterId)?.node.myself.id;
+    await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", ...(promoted ? [promoted] : ["NO", "ONE"]));
+  }
   // The masters come last, because the plan recognizes an interrupted recovery by them.
   for (const { id } of lost.toSorted(
     (a, b) => Number(a.masterId === undefined) - Number(b.masterId === undefined),

@@ -3,8 +3,7 @@ import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { eventually } from "../../support/eventually.ts";
-import { type ClusterNode, type Host, HostGroup, SETTLE_MS } from "../../support/hosts/host-group.ts";
+import { type ClusterNode, type Host, HostGroup } from "../../support/hosts/host-group.ts";
 import { loopbackSites } from "../../support/hosts/sites.ts";
 import { MAIN } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
@@ -83,10 +82,8 @@ test.skipIf(process.platform !== "linux")(
       number,
     ];
     expect(total).toBe(expected.filter((age) => age === "old").length);
-    await eventually(
-      async () => (await cli("doctor", address)).code === 0,
-      SETTLE_MS,
-      "doctor finds nothing serious",
-    );
+    // One replica per master gives this finding in any cluster with cluster-write-acks.
+    const { output } = await cli("doctor", address);
+    expect(output.match(/^serious .*/gm)?.join(), output).toBe("serious writes-at-risk");
   },
 );

@@ -11,7 +11,7 @@ import { scenario, startCluster, untilCaughtUp, untilState } from "../steps.ts";
 /** The keys are in the first, the second and the third of three shards. */
 const [FIRST, SECOND, THIRD] = ["b", "c", "a"];
 const FIRST_SLOT = 3300;
-const SHARDS = { shards: 3, replicas: 1 };
+const SHARDS = { replicas: 1 };
 type Shards = [[Server, Server], [Server, Server], [Server, Server]];
 
 const recoverAt = async ({ host }: Server, ui = new RecordingUi()): Promise<string> =>
@@ -45,7 +45,7 @@ scenario("a slot that was migrating atomically to a lost master is served again"
   for (const server of [target, ...lostShard]) server.start();
   await sim.sleep(5 * NODE_TIMEOUT_MS);
   expect(await recoverAt(target)).toContain("has not been removed from the cluster");
-  expect(await lostShard[0].call("SET", THIRD, "stale")).toStartWith("-MOVED");
+  expect(await lostShard[0].connect().call("SET", THIRD, "stale")).toStartWith("-MOVED");
 });
 
 scenario("a replica that has lost its data does not count as a copy", async (sim) => {
