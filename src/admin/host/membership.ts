@@ -115,7 +115,9 @@ export class Membership {
     const reports = masters.map(({ ip, port }) =>
       tryReport(this.parts.network.ask, { host: ip || address.host, port }),
     );
-    return (await Promise.all(reports)).filter((report) => report !== undefined);
+    return (await Promise.all(reports)).flatMap((report, i) =>
+      report && idOf(report) === masters[i]!.id ? report : [],
+    );
   }
 
   /** Introduces the new nodes and removes the nodes that they replace. Returns what the host waits for. */

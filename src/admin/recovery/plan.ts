@@ -57,18 +57,15 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
         throw new UnsettledError(`the nodes disagree about the owner of slot ${slot}`);
       owners[slot] = master;
     }
-  const spares = [...detached, ...survivors.filter(({ myself }) => hasNoRole(myself))];
-  const importers = [
-    ...masters.map(({ node }) => node),
-    ...spares.filter((node) => !detached.includes(node)),
-  ];
+  const spares = survivors.filter(({ myself }) => hasNoRole(myself));
+  const importers = [...masters.map(({ node }) => node), ...spares];
   const migrations = [...new Set(importers.flatMap(({ myself }) => myself.openSlots))].flatMap((slot) => {
     const source = owners[slot]?.node;
     const target = importers.find((node) => node !== source && node.keys.has(slot));
     return source && target ? { slot, source: source.myself.id, target: target.myself.id } : [];
   });
   const orphans = [...owners.keys()].filter((slot) => owners[slot] === undefined);
-  assignOrphans(orphans, masters, { importers, spares, lost });
+  assignOrphans(orphans, masters, importers, [...detached, ...spares], lost);
   const gapsOf = (epoch: number): number => Math.floor(epoch / EPOCH_GAP);
   // The last step of a recovery forgets the lost masters, whose epochs are from before the gap.
   const isInterrupted = lost.some(
@@ -131,7 +128,7 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
         copies.push({ node, replaces, kept, unfilled: [] });
       else detached.push(node);
     }
-    // A replica that has restarted may not know its offset.
+    // The key count breaks a tie, because a replica that has restarted may not know its offset.
     const best = firstBy(copies, ({ node }) => [-node.offset, -sum(node.keys.values())]);
     if (best !== undefined) masters.push(best);
   }
@@ -145,11 +142,9 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
 function assignOrphans(
   orphans: readonly number[],
   masters: PlannedMaster[],
-  {
-    importers,
-    spares,
-    lost,
-  }: Record<"importers" | "spares", readonly Survivor[]> & Pick<RecoverySurvey, "lost">,
+  importers: readonly Survivor[],
+  spares: readonly Survivor[],
+  lost: readonly NodeLine[],
 ): void {
   const add = (node: Survivor): PlannedMaster =>
     masters.find((master) => master.node === node) ??

@@ -23,7 +23,8 @@ export function planLines({ masters, lost, nameOf }: RecoveryPlan, fillLines?: r
   const receivers = masters.filter(({ unfilled }) => unfilled.length > 0);
   for (const { node, unfilled } of receivers)
     lines.push(`No copy of ${slotsText(unfilled)} has survived. ${nameOf(node.myself.id)} takes them.`);
-  if (receivers.length > 0)
+  if (receivers.length === 0) lines.push("Every slot has a surviving copy, so no backup is needed.");
+  else
     lines.push(
       ...(fillLines ?? [
         "Warning: the keys of the slots without a copy are lost. To fill the slots before they take writes, pass --backup.",

@@ -227,6 +227,13 @@ export class SimHost {
     return reply!;
   }
 
+  /** Like `call`, but rejects if the reply is an error. */
+  async must(index: number, ...request: readonly Argument[]): Promise<Plain> {
+    const reply = await this.call(index, ...request);
+    if (isError(reply)) throw new Error(`${this.name} rejected ${request.join(" ")}: ${reply}`);
+    return reply;
+  }
+
   untilReady(): Promise<void> {
     return untilSolved(this.group.sim, 60_000, async () => this.problem && `${this.name}: ${this.problem}`);
   }

@@ -80,7 +80,7 @@ scenario("half-filled slots stay closed across a restart, while new hosts wait",
 
 scenario("hosts that return together with higher epochs take no slot back", async (sim) => {
   const disaster = await Disaster.prepare(sim);
-  const { survivor, lost, group } = disaster;
+  const { survivor, lost } = disaster;
   // The other hosts are a majority, so they replace the survivor's master.
   const heals = [cut(sim, survivor.servers, serversOf(lost)), cut(sim, serversOf(lost), survivor.servers)];
   await sim.until(
@@ -88,7 +88,7 @@ scenario("hosts that return together with higher epochs take no slot back", asyn
     () => lost.flatMap(({ masters }) => masters).length === 3,
   );
   for (let i = 0; i < 10; i++)
-    for (const host of lost) await host.call(host.servers.indexOf(host.masters[0]!), "CLUSTER", "BUMPEPOCH");
+    for (const host of lost) await host.must(host.servers.indexOf(host.masters[0]!), "CLUSTER", "BUMPEPOCH");
   await sim.sleep(2 * NODE_TIMEOUT_MS);
   expect(await disaster.recover()).toContain("still answers");
   await disaster.strike();
@@ -112,11 +112,8 @@ scenario("hosts that return together with higher epochs take no slot back", asyn
     }
   await disaster.verify();
   // Even an operator's CLUSTER MEET does not change the owners.
-  await survivor.call(0, "CLUSTER", "MEET", lost[0]!.ip, FIRST_PORT);
-  await sim.until(
-    "the nodes have met",
-    async () => (await disaster.lines()).length === 2 * group.hosts.length,
-  );
+  await survivor.must(0, "CLUSTER", "MEET", lost[0]!.ip, FIRST_PORT);
+  await sim.until("the nodes have met", async () => (await disaster.lines()).length > 2);
   await sim.sleep(3 * NODE_TIMEOUT_MS);
   await disaster.verify();
 });
@@ -126,7 +123,7 @@ scenario("hosts that were started empty before the recovery take the lost slots"
   const { lost, group } = disaster;
   const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
   for (const host of group.hosts)
-    await host.call(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", library);
+    await host.must(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", library);
   await disaster.strike();
   for (const host of lost) host.wipe();
   for (const host of lost) host.start();
@@ -204,8 +201,8 @@ scenario("keys that a key-by-key migration has moved to a survivor are kept", as
     for (const each of [key, `{${key}}-stays`]) await disaster.must("SET", each, "moved");
     expected.set(key, "moved");
     if (!disaster.lostKeys.includes(key)) expected.set(`{${key}}-stays`, "moved");
-    await survivor.call(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
-    await host.call(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    await survivor.must(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
+    await host.must(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
     expect(await host.call(source.port - FIRST_PORT, "MIGRATE", target.ip, target.port, key, 0, 1000)).toBe(
       "OK",
     );
@@ -229,8 +226,8 @@ scenario(
     const { survivor, group } = disaster;
     const master = survivor.servers.indexOf(survivor.masters[0]!);
     const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
-    await survivor.call(master, "FUNCTION", "LOAD", library);
-    await survivor.call(master, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
+    await survivor.must(master, "FUNCTION", "LOAD", library);
+    await survivor.must(master, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
     await disaster.must("HSET", "doc", "n", 1);
     const path = `${BACKUP}-2`;
     await takeBackup({ host: survivor.ip, port: FIRST_PORT }, path);

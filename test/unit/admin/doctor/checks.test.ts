@@ -36,7 +36,7 @@ const healthAtOffset = (offset: number, indexing = 0) =>
   );
 
 const view = ({ signature = "agreed", suspects = [] as string[], openSlots = [] as number[] }): Change => ({
-  view: { signature, suspects, myself: { openSlots } as unknown as NodeLine },
+  view: { signature, suspects, myself: { openSlots, migratingSlots: [] } as unknown as NodeLine },
 });
 
 /** The node `a:2` is the node of the second shard on host `a`. A second one on that host is `a:2x`. */
@@ -544,6 +544,6 @@ test("a host that is down comes first, and the other remedies defer to it", () =
   for (const { remedy } of others) expect(remedy).toStartWith("Resolve host-down first.");
   expect(diagnose(safe({ "b:1": DOWN, "b:2": DOWN, "c:2": DOWN, "c:3": DOWN })).findings[0]).toMatchObject({
     message: expect.stringContaining("Hosts b, c are down"),
-    remedy: expect.stringContaining("A lost majority"),
+    remedy: expect.stringContaining("slotmesh recover a:1 --backup"),
   });
 });
