@@ -20,7 +20,7 @@ export async function runRecover(args: readonly string[]): Promise<void> {
   const ui = new TerminalUi(confirmation);
   const path = flags.text("backup");
   if (path === "") throw usageError("recover", "--backup needs a directory");
-  const cluster = await connectCluster(readEntry(flags, flags.words[0]), REPLY_TIMEOUT_MS);
+  const cluster = await connectCluster(await readEntry(flags, flags.words[0]), REPLY_TIMEOUT_MS);
   const fill: PrepareFill | undefined =
     path === undefined
       ? undefined
