@@ -1,5 +1,5 @@
 // A node's copy of the cluster's users and settings, in a file beside nodes.conf. The file also records what the
-// node's own files contained, so that a start can tell an edit, which takes effect, from an outdated file.
+// node's own files contained, so that a start can distinguish an edit from an outdated file.
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";

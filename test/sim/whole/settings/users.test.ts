@@ -253,17 +253,17 @@ scenario(
 scenario("a node that only joins the bus, or has left another cluster, supplies no users", async (sim) => {
   const bed = await SettingsBed.start(sim, { replicas: 0 });
   await bed.apply(usersFile("kept"));
-  const stranger = await bed.cluster.startServer();
+  const newcomer = await bed.cluster.startServer();
   const users = JSON.stringify([
     "acl:users",
     2 ** 42,
     "x",
     ["node on nopass +@all", "intruder on nopass +@all"],
   ]);
-  await stranger.must("REPLCONF", "SETTINGS", "write", "", users);
-  await stranger.must("CLUSTER", "MEET", bed.servers[0]!.host, 6379);
+  await newcomer.must("REPLCONF", "SETTINGS", "write", "", users);
+  await newcomer.must("CLUSTER", "MEET", bed.servers[0]!.host, 6379);
   await sim.sleep(3000);
   expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
-  await stranger.must("CLUSTER", "RESET");
-  expect(stranger.volume.read("nodes.conf.settings")).toBeUndefined();
+  await newcomer.must("CLUSTER", "RESET");
+  expect(newcomer.volume.read("nodes.conf.settings")).toBeUndefined();
 });
