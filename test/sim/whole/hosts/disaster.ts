@@ -12,7 +12,7 @@ import type { Plain } from "../../../support/resp.ts";
 import { Process } from "../../io/scheduler.ts";
 import { rootOf, type Simulation } from "../../io/simulation.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
-import { isError } from "../connection.ts";
+import { Connection, isError } from "../connection.ts";
 import { HostsClient } from "./client.ts";
 import { FIRST_PORT, type HostsOptions, type SimHost, SimHosts } from "./hosts.ts";
 
@@ -48,14 +48,10 @@ export class Disaster {
   }
 
   /** Takes the backup, and then changes or deletes every key. */
-  static async prepare(
-    sim: Simulation,
-    options: Partial<HostsOptions> = {},
-    value = "old",
-  ): Promise<Disaster> {
+  static async prepare(sim: Simulation, options: Partial<HostsOptions> = {}): Promise<Disaster> {
     const disaster = new Disaster(await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1, ...options }));
     const { survivor, expected } = disaster;
-    for (const key of KEYS) await disaster.must("SET", key, value);
+    for (const key of KEYS) await disaster.must("SET", key, "old");
     sim.disk.volume(rootOf(OPERATOR));
     await takeBackup({ host: survivor.ip, port: FIRST_PORT }, BACKUP);
     const lines = await disaster.lines();
@@ -64,7 +60,7 @@ export class Disaster {
     disaster.lostKeys = KEYS.filter((key) => !shards.some((line) => hasKey(line, key)));
     for (const [i, key] of KEYS.entries()) {
       await (i % 3 === 0 ? disaster.must("DEL", key) : disaster.must("SET", key, "new"));
-      expected.set(key, disaster.lostKeys.includes(key) ? value : i % 3 === 0 ? null : "new");
+      expected.set(key, disaster.lostKeys.includes(key) ? "old" : i % 3 === 0 ? null : "new");
     }
     await sim.sleep(100); // for the replicas
     return disaster;
@@ -131,6 +127,19 @@ export class Disaster {
     process.isAlive = false;
     process.within(() => sim.network.onExit(process));
     return result;
+  }
+
+  /** Leaves the state of a run that was killed in the middle of its fill. */
+  async fillHalf(): Promise<void> {
+    const ui = new RecordingUi();
+    expect(await this.recover({ ui, isKilled: () => ui.text.includes("Restored") })).toBeUndefined();
+    const deletions = this.lostKeys.filter((_, i) => i % 2 === 0).map((key) => ["DEL", key]);
+    for (const { servers } of this.group.running)
+      for (const [i, { host }] of servers.entries()) {
+        const connection = new Connection(this.group.sim, host, FIRST_PORT + i);
+        await connection.pipeline([["CLUSTER", "RECOVER", "FILL"], ...deletions]);
+        connection.close();
+      }
   }
 
   async verify(): Promise<void> {

@@ -46,12 +46,10 @@ scenario("a run that only promotes replicas is finished too", async (sim) => {
 });
 
 scenario("half-filled slots stay closed across a restart, while new hosts wait", async (sim) => {
-  const disaster = await Disaster.prepare(sim, {}, "x".repeat(50_000));
+  const disaster = await Disaster.prepare(sim);
   const { survivor, lost, lostKeys, group } = disaster;
   await disaster.strike();
-  const writtenBytes = (): number => survivor.servers.reduce((sum, { volume }) => sum + volume.usedBytes, 0);
-  const before = writtenBytes();
-  expect(await disaster.recover({ isKilled: () => writtenBytes() > before + 900_000 })).toBeUndefined();
+  await disaster.fillHalf();
   survivor.kill(true);
   for (const host of lost) host.wipe();
   for (const host of group.hosts) host.start();
