@@ -136,7 +136,7 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
 }
 
 /**
- * Adds the slots without a copy to `masters`. A slot goes to the master that has imported some of its keys. The
+ * Adds the slots without a copy to `masters`. A slot goes to the master that was importing it. The
  * other slots of a lost shard go to a spare node, or else in equal parts to all masters.
  */
 function assignOrphans(

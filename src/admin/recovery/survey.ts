@@ -13,7 +13,7 @@ export interface Survivor extends NodeView {
   readonly offset: number;
   /** True for a replica that has no keys because its master had none. */
   readonly isEmptyCopy: boolean;
-  /** The node's key count in each slot that is open or has no surviving master. Empty slots are absent. */
+  /** The key count of each slot that the node has open, or of which it has keys that may be the only copy. */
   readonly keys: ReadonlyMap<number, number>;
 }
 
@@ -70,6 +70,7 @@ async function readSurvivor(
   const keys = slots.map(
     (slot, i) => [slot, Number(node.checked("CLUSTER COUNTKEYSINSLOT", counts[i]))] as const,
   );
+  const open = new Set(view.myself.openSlots);
   const offset = numberIn(info, "slave_repl_offset");
   const wasLinked = info.get("master_link_down_since_seconds") !== "-1";
   return {
@@ -77,6 +78,6 @@ async function readSurvivor(
     currentEpoch: numberIn(clusterInfo, "cluster_current_epoch"),
     offset,
     isEmptyCopy: wasLinked && offset > 1 && keyCountsIn(info).size === 0,
-    keys: new Map(keys.filter(([, count]) => count > 0)),
+    keys: new Map(keys.filter(([slot, count]) => count > 0 || open.has(slot))),
   };
 }

@@ -5,6 +5,9 @@ import { rangesText } from "../node-view.ts";
 import { count, grouped, sum } from "../text/numbers.ts";
 import type { RecoveryPlan } from "./plan.ts";
 
+const FINISH_MIGRATION =
+  "with slotmesh rebalance: hosts add no replica until then. Without replicas, set cluster-write-acks to 0 for that time.";
+
 const slotsText = (slots: readonly number[]): string =>
   `${count(slots.length, "slot")} (${rangesText(rangesOf(slots))})`;
 
@@ -42,7 +45,7 @@ export function closingLines({ masters, migrations }: RecoveryPlan): string[] {
   const open = migrations.map(({ slot }) => slot);
   return [
     `The cluster serves all slots again, with ${count(masters.length, "master")}.`,
-    ...(open.length > 0 ? [`Finish the migration of ${slotsText(open)} with slotmesh rebalance.`] : []),
+    ...(open.length > 0 ? [`Finish the migration of ${slotsText(open)} ${FINISH_MIGRATION}`] : []),
     "Restore the replicas: start the lost hosts with empty directories, or add nodes with slotmesh add-node. With cluster-write-acks, a master accepts writes only then.",
   ];
 }

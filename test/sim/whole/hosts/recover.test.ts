@@ -4,6 +4,7 @@ import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
 import { ClusterSurveyor } from "../../../../src/admin/doctor/survey.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
+import { setEverywhere } from "../../../../src/admin/settings/set.ts";
 import { append } from "../../../../src/io/disk.ts";
 import { failureOf, takeBackup } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
@@ -188,8 +189,8 @@ scenario("the replica with the highest offset is promoted, and its sibling follo
   );
 });
 
-scenario("keys that a key-by-key migration has moved to a survivor are kept", async (sim) => {
-  const disaster = await Disaster.prepare(sim);
+scenario("key-by-key migrations to a survivor keep their keys, and can be finished", async (sim) => {
+  const disaster = await Disaster.prepare(sim, ACKS);
   const { survivor, group, expected } = disaster;
   const lines = await disaster.lines();
   const target = lines.find(({ ip, slots }) => ip === survivor.ip && slots.length > 0)!;
@@ -199,22 +200,30 @@ scenario("keys that a key-by-key migration has moved to a survivor are kept", as
     for (const each of [key, `{${key}}-stays`]) await disaster.must("SET", each, "moved");
     expected.set(key, "moved");
     if (!disaster.lostKeys.includes(key)) expected.set(`{${key}}-stays`, "moved");
-    await survivor.must(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
-    await host.must(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    // No key of the other two slots moves.
+    for (const open of [slot, source.slots[0]!.start, source.slots[0]!.end]) {
+      await survivor.must(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", open, "IMPORTING", source.id);
+      await host.must(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", open, "MIGRATING", target.id);
+    }
     expect(await host.call(source.port - FIRST_PORT, "MIGRATE", target.ip, target.port, key, 0, 1000)).toBe(
       "OK",
     );
   }
   await sim.sleep(100);
   await disaster.strike();
-  expect(await disaster.recover()).toContain("Finish the migration of 1 slot");
-  const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
+  expect(await disaster.recover()).toContain("Finish the migration of 3 slots");
+  const entry = { host: survivor.ip, port: FIRST_PORT };
+  const setAcks = (value: string): Promise<void> =>
+    setEverywhere(entry, { name: "cluster-write-acks", value, ifUnchanged: "save" }, new RecordingUi());
+  await setAcks("0");
+  const cluster = await LiveCluster.connect(entry);
   await rebalance(
     cluster,
     { node: "", by: "slots", weights: new Map(), replicaOf: undefined },
     new RecordingUi(),
   );
-  await disaster.verify();
+  await setAcks("1");
+  await disaster.rebuild();
 });
 
 scenario(
