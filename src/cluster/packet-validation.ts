@@ -10,6 +10,8 @@ import type { ClusterState } from "./state.ts";
  * epochs.
  */
 export const MAX_EPOCH_JUMP = 2 ** 32;
+/** CLUSTER RECOVER skips no further, because an empty node rejects a cluster whose epoch exceeds MAX_EPOCH_JUMP. */
+export const MAX_RECOVERY_EPOCH = MAX_EPOCH_JUMP / 2;
 /** The largest epoch that a JavaScript number represents exactly. No node goes beyond it. */
 const LAST_EPOCH = Number.MAX_SAFE_INTEGER;
 

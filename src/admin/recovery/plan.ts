@@ -2,7 +2,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
-import { MAX_EPOCH_JUMP } from "../../cluster/packet-validation.ts";
+import { MAX_RECOVERY_EPOCH } from "../../cluster/packet-validation.ts";
 import { namesOf } from "../live-cluster.ts";
 import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
 import { firstBy, groupBy } from "../placement/model.ts";
@@ -76,8 +76,7 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
   if (!isInterrupted && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
     return undefined;
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
-  // An empty node rejects the packets of a cluster whose epoch exceeds MAX_EPOCH_JUMP.
-  const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_EPOCH_JUMP / 2);
+  const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);
   const survivorIds = survivors.map(({ myself }) => myself.id);
   return { masters, detached, migrations, survivorIds, lost, firstEpoch, nameOf };
 }

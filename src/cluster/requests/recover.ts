@@ -3,7 +3,7 @@ import { slotsIn } from "../bus/slot-bitmap.ts";
 import { takeOver } from "../failover/election.ts";
 import { unfence } from "../failover/write-acks/fencing.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../node.ts";
-import { hasNextEpoch } from "../packet-validation.ts";
+import { hasNextEpoch, MAX_RECOVERY_EPOCH } from "../packet-validation.ts";
 import { UNFILLED } from "../slot-table.ts";
 import type { StepContext } from "../step-context.ts";
 import { type Answer, type ClusterRequest, OK, refuse } from "./request.ts";
@@ -30,7 +30,8 @@ export function claimLostSlots(step: StepContext, { epoch, ranges }: Claim): Ans
     return refuse("I'm a replica but my master is unknown to me");
   if (!hasNextEpoch(greatestEpoch(state))) return refuse("No greater epoch is left");
   step.beginDurableChange();
-  myself.configEpoch = state.currentEpoch = Math.max(epoch, greatestEpoch(state) + 1);
+  state.currentEpoch = Math.max(Math.min(epoch, MAX_RECOVERY_EPOCH), greatestEpoch(state) + 1);
+  myself.configEpoch = state.currentEpoch;
   step.log(
     "warning",
     `CLUSTER RECOVER: new configEpoch ${myself.configEpoch}, ${taken.length} unfilled slots`,

@@ -77,5 +77,9 @@ scenario("CLUSTER RECOVER takes nothing from a reachable master, and rejects bad
     [first, "FINISH 1", "syntax error"],
   ] as const)
     expect(await server.call("CLUSTER", "RECOVER", ...words.split(" "))).toBe(`-ERR ${error}`);
-  await untilState(sim, cluster.servers, "ok");
+  for (let i = 0; i < 2; i++) await first.must("CLUSTER", "RECOVER", "CLAIM", 2 ** 32);
+  const added = await cluster.startServer();
+  await added.must("CLUSTER", "MEET", first.host, PORT);
+  await untilState(sim, [...cluster.servers, added], "ok");
+  expect(await added.call("GET", FIRST)).toStartWith("-MOVED");
 });
