@@ -76,8 +76,9 @@ export async function recover(
     );
   ui.interruptMessage = () => RERUN;
   try {
-    await claimSlots(cluster, current, ui);
+    await claimSlots(cluster, current);
     await removeLostNodes(cluster, current);
+    await shareFunctions(cluster, current, ui);
     await fill?.run();
     await serveSlots(cluster, current);
   } catch (error) {
@@ -94,7 +95,6 @@ const signatureOf = ({ masters }: RecoveryPlan): string =>
     .toSorted()
     .join();
 
-/** The request also lets this connection load function libraries on a master without replicas. */
 async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
   for (const node of masters.map((master) => cluster.node(master.node.myself.id)))
     if ((await node.ask("CLUSTER", "RECOVER", "FILL").catch(ignoreRefused)) === undefined)
@@ -103,19 +103,23 @@ async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): 
       );
 }
 
-async function claimSlots(
-  cluster: LiveCluster,
-  { masters, detached, firstEpoch }: RecoveryPlan,
-  ui: OperatorUi,
-): Promise<void> {
-  for (const { myself } of detached) await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
-  const donor = masters.find(({ kept }) => kept.length > 0);
+async function claimSlots(cluster: LiveCluster, plan: RecoveryPlan): Promise<void> {
+  for (const { myself } of plan.detached) await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
   // The surviving masters come first, so each has its new epoch before the cluster accepts writes again.
-  for (const [i, { node, kept, unfilled }] of masters.entries()) {
+  for (const [i, { node, unfilled }] of plan.masters.entries()) {
     const link = cluster.node(node.myself.id);
-    if (donor !== undefined && kept.length === 0)
-      await copyFunctions(cluster.node(donor.node.myself.id), link, (text) => ui.printLine(text), "keep");
-    await link.ask("CLUSTER", "RECOVER", "CLAIM", firstEpoch + i, ...rangeWords(rangesOf(unfilled)));
+    await link.ask("CLUSTER", "RECOVER", "CLAIM", plan.firstEpoch + i, ...rangeWords(rangesOf(unfilled)));
+  }
+}
+
+/** Follows the claims, because a restarted node may refuse writes until it reaches half of the masters. */
+async function shareFunctions(cluster: LiveCluster, { masters }: RecoveryPlan, ui: OperatorUi): Promise<void> {
+  const donor = masters.find(({ kept }) => kept.length > 0)?.node.myself.id;
+  if (donor === undefined) return;
+  for (const { node } of masters.filter(({ kept }) => kept.length === 0)) {
+    const link = cluster.node(node.myself.id);
+    await link.ask("CLUSTER", "RECOVER", "FILL");
+    await copyFunctions(cluster.node(donor), link, (text) => ui.printLine(text), "keep");
   }
 }
 

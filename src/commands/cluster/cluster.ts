@@ -1,6 +1,7 @@
 // Handlers for the CLUSTER subcommands that change cluster state, and for ASKING, READONLY and READWRITE. The
 // subcommands are parsed by cluster/requests/request.ts and executed by the cluster state machine. Read-only
 // subcommands are in info.ts.
+import { UNFILLED } from "../../cluster/slot-table.ts";
 import { isRefusal, parseRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
 import { NOT_IN_STREAM, ReplyError } from "../../resp/errors.ts";
@@ -51,11 +52,10 @@ export function failover(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-/** CLUSTER RECOVER. `FILL` changes only the connection. */
+/** CLUSTER RECOVER. `FILL` changes only the connection, and only while the node has unfilled slots. */
 export function recover(ctx: Context, args: Args, reply: Reply): void {
   if (args.count !== 3 || !args.is(2, "FILL")) return changeCluster(ctx, args, reply);
-  clusterOf(ctx);
-  ctx.client.fillsSlots = true;
+  ctx.client.fillsSlots = [...clusterOf(ctx).state.slots.migrating.values()].includes(UNFILLED);
   reply.ok();
 }
 

@@ -5,10 +5,13 @@ import { ClusterSurveyor } from "../../../../src/admin/doctor/survey.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
 import { setEverywhere } from "../../../../src/admin/settings/set.ts";
+import { applyUsers } from "../../../../src/admin/users/apply.ts";
+import { parseUsersFile } from "../../../../src/admin/users/definitions.ts";
 import { append } from "../../../../src/io/disk.ts";
 import { failureOf, takeBackup } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
+import { usersFile } from "../settings/bed.ts";
 import { cut, scenario } from "../steps.ts";
 import { HostsClient } from "./client.ts";
 import { BACKUP, Disaster, hasKey, slotOfKey } from "./disaster.ts";
@@ -16,6 +19,7 @@ import { FIRST_PORT, type SimHost } from "./hosts.ts";
 
 const DONE = "The cluster serves all slots again";
 const NOTHING = "There is nothing to recover";
+const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const ACKS = { directives: { "cluster-write-acks": 1 } };
 
 const serversOf = (hosts: readonly SimHost[]) => hosts.flatMap(({ servers }) => servers);
@@ -120,9 +124,8 @@ scenario("hosts that return together with higher epochs take no slot back", asyn
 scenario("hosts that were started empty before the recovery take the lost slots", async (sim) => {
   const disaster = await Disaster.prepare(sim, ACKS);
   const { lost, group } = disaster;
-  const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
   for (const host of group.hosts)
-    await host.must(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", library);
+    await host.must(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", LIBRARY);
   await disaster.strike();
   for (const host of lost) host.wipe();
   for (const host of lost) host.start();
@@ -134,6 +137,31 @@ scenario("hosts that were started empty before the recovery take the lost slots"
   await disaster.verify();
   for (const host of group.hosts)
     expect(await host.call(host.servers.indexOf(host.masters[0]!), "FCALL", "one", 0)).toBe(1);
+});
+
+scenario("restarted nodes keep the cluster's users, and new masters get its libraries and indexes", async (sim) => {
+  const disaster = await Disaster.prepare(sim, { nodes: 1, replicas: 0 });
+  const { survivor, lost, group } = disaster;
+  const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
+  await applyUsers(cluster, parseUsersFile(usersFile("app"), "users.acl"), new RecordingUi(), "save");
+  await survivor.must(0, "FUNCTION", "LOAD", LIBRARY);
+  await survivor.must(0, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
+  await disaster.strike();
+  for (const host of lost) host.wipe();
+  for (const host of lost) host.start();
+  await sim.sleep(3 * NODE_TIMEOUT_MS);
+  for (const host of group.hosts) host.kill();
+  for (const host of group.hosts) host.start();
+  await sim.sleep(5 * NODE_TIMEOUT_MS);
+  for (const host of group.hosts) expect(await host.call(0, "DBSIZE")).toContain("users and settings");
+  expect(await disaster.recover()).toContain(DONE);
+  await group.untilSafe();
+  await disaster.verify();
+  for (const host of group.hosts) {
+    expect(await host.call(0, "ACL", "USERS")).toContain("app");
+    expect(await host.call(0, "FCALL", "one", 0)).toBe(1);
+    expect(await host.call(0, "FT.SEARCH", "idx", "*")).toEqual([0]);
+  }
 });
 
 scenario(
@@ -232,8 +260,7 @@ scenario(
     const disaster = await Disaster.prepare(sim);
     const { survivor, group } = disaster;
     const master = survivor.servers.indexOf(survivor.masters[0]!);
-    const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
-    await survivor.must(master, "FUNCTION", "LOAD", library);
+    await survivor.must(master, "FUNCTION", "LOAD", LIBRARY);
     await survivor.must(master, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
     await disaster.must("HSET", "doc", "n", 1);
     const path = `${BACKUP}-2`;

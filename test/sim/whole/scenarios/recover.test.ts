@@ -77,6 +77,10 @@ scenario("CLUSTER RECOVER takes nothing from a reachable master, and rejects bad
     [first, "FINISH 1", "syntax error"],
   ] as const)
     expect(await server.call("CLUSTER", "RECOVER", ...words.split(" "))).toBe(`-ERR ${error}`);
+  await first.must("CONFIG", "SET", "min-replicas-to-write", 2);
+  const filler = first.connect();
+  await filler.must("CLUSTER", "RECOVER", "FILL");
+  expect(await filler.call("SET", FIRST, "unreplicated")).toStartWith("-NOREPLICAS");
   for (let i = 0; i < 2; i++) await first.must("CLUSTER", "RECOVER", "CLAIM", 2 ** 32);
   const added = await cluster.startServer();
   await added.must("CLUSTER", "MEET", first.host, PORT);
