@@ -73,6 +73,7 @@ import {
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
 import { ageShardChange, restoreShardChange } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
+import { UNFILLED } from "./slot-table.ts";
 import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
 
 export interface ClusterMachine {
@@ -481,7 +482,7 @@ function restoreState(
     // A file written by redis-server may list a slot as migrating or importing although its owner has changed
     // since.
     for (const [slot, other] of self.migrating)
-      if ((slots.owner(slot) ?? myself) === myself) slots.migrating.set(slot, other);
+      if (other === UNFILLED || (slots.owner(slot) ?? myself) === myself) slots.migrating.set(slot, other);
     for (const [slot, other] of self.importing)
       if (slots.owner(slot) !== myself) slots.importing.set(slot, other);
     for (const [slot, other] of saved.leaving)

@@ -29,7 +29,7 @@ import { PassedOffsets } from "./state/passed-offsets.ts";
 const UNOWNED = 0;
 
 /**
- * The target in `SlotTable.migrating` of a slot that this node has taken without its keys, in a recovery. Only the
+ * The target in `SlotTable.migrating` of a slot that this shard has taken without its keys, in a recovery. Only the
  * client that fills the slot may use it. As for any open slot, the state is saved, and no tool moves the slot.
  */
 export const UNFILLED: NodeId = "0".repeat(40);

@@ -73,7 +73,8 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
       masterId === undefined &&
       masters.every(({ node }) => gapsOf(node.myself.configEpoch) > gapsOf(configEpoch)),
   );
-  if (!isInterrupted && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
+  const isFilling = survivors.some(({ myself }) => unfilledSlotsOf(myself).length > 0);
+  if (!isInterrupted && !isFilling && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
     return undefined;
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
   const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);
@@ -110,21 +111,20 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
   masters: PlannedMaster[];
   detached: Survivor[];
 } {
-  const masters: PlannedMaster[] = [];
-  const detached: Survivor[] = [];
-  for (const node of survivors.filter(({ myself }) => myself.slots.length > 0)) {
+  const asMaster = (node: Survivor, replaces?: NodeLine): PlannedMaster => {
     const unfilled = new Set(unfilledSlotsOf(node.myself));
-    const kept = slotsIn(node.myself.slots).filter((slot) => !unfilled.has(slot));
-    masters.push({ node, replaces: undefined, kept, unfilled: [...unfilled] });
-  }
+    const kept = slotsIn((replaces ?? node.myself).slots).filter((slot) => !unfilled.has(slot));
+    return { node, replaces, kept, unfilled: [...unfilled] };
+  };
+  const masters = survivors.filter(({ myself }) => myself.slots.length > 0).map((node) => asMaster(node));
+  const detached: Survivor[] = [];
   for (const { id } of lost) {
     const copies: PlannedMaster[] = [];
     for (const node of survivors.filter(({ myself }) => myself.masterId === id)) {
       const replaces = node.nodes.find((line) => line.id === id);
-      const kept = slotsIn(replaces?.slots ?? []);
-      if (kept.length === 0) continue;
-      if (node.isEmptyCopy || kept.some((slot) => node.keys.has(slot)))
-        copies.push({ node, replaces, kept, unfilled: [] });
+      const slots = slotsIn(replaces?.slots ?? []);
+      if (slots.length === 0) continue;
+      if (node.isEmptyCopy || slots.some((slot) => node.keys.has(slot))) copies.push(asMaster(node, replaces));
       else detached.push(node);
     }
     // The key count breaks a tie, because a replica that has restarted may not know its offset.

@@ -2,7 +2,7 @@
 // finishes an interrupted recovery.
 //
 // 1. Each master of the new cluster claims its slots with an epoch that no lost node can have reached. A slot without
-//    a copy is claimed as unfilled: its master does not serve it, and the hosts do not repair the placement.
+//    a copy is claimed as unfilled: its shard does not serve it, and the hosts do not repair the placement.
 // 2. The survivors forget the lost nodes, and so ignore their packets from then on.
 // 3. The unfilled slots get their keys from the backup, and are then served.
 import { ignoreRefused, OperatorError } from "../../client/errors.ts";
@@ -78,6 +78,7 @@ export async function recover(
   try {
     await claimSlots(cluster, current);
     await removeLostNodes(cluster, current);
+    await markReplicas(cluster, current);
     await shareFunctions(cluster, current, ui);
     await fill?.run();
     await serveSlots(cluster, current);
@@ -151,7 +152,17 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
     await Promise.all(nodes.map((node) => forget(node, id)));
 }
 
-async function serveSlots(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
+/** A replica that runs Redis, Valkey or an earlier release refuses the request. */
+async function markReplicas(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
+  const words = rangeWords(rangesOf(masters.flatMap(({ unfilled }) => unfilled)));
+  for (const id of words.length > 0 ? survivorIds : [])
+    await cluster.node(id).ask("CLUSTER", "RECOVER", "MARK", ...words).catch(ignoreRefused);
+}
+
+async function serveSlots(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
+  // The replicas come first, so that a failover cannot close a slot that has taken writes.
+  for (const id of survivorIds.filter((each) => !masters.some(({ node }) => node.myself.id === each)))
+    await cluster.node(id).ask("CLUSTER", "RECOVER", "FINISH").catch(ignoreRefused);
   // The masters with unfilled slots come last, because the plan recognizes an interrupted recovery by them.
   const ordered = masters.toSorted((a, b) => a.unfilled.length - b.unfilled.length);
   const nodes = ordered.map(({ node }) => cluster.node(node.myself.id));

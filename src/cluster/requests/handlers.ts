@@ -19,7 +19,7 @@ import {
   type Answer,
   type ClusterRequest,
 } from "./request.ts";
-import { claimLostSlots, finishRecovery } from "./recover.ts";
+import { claimLostSlots, finishRecovery, markUnfilled } from "./recover.ts";
 import { publish } from "../bus/pubsub.ts";
 import { cancelReservations, greatestEpoch, reserveEpoch } from "./reservations.ts";
 import { becomeMaster, becomeReplicaOf } from "../roles.ts";
@@ -90,6 +90,8 @@ function answerChange(
       return failover(step, request.how);
     case "claimLostSlots":
       return claimLostSlots(step, request);
+    case "markUnfilled":
+      return markUnfilled(step, request.ranges);
     case "finishRecovery":
       return finishRecovery(step);
     case "freezeSlots":

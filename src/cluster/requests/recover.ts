@@ -1,5 +1,5 @@
 // CLUSTER RECOVER, with which `slotmesh recover` rebuilds a cluster from a minority of its nodes. No master votes.
-import { slotsIn } from "../bus/slot-bitmap.ts";
+import { type SlotRange, slotsIn } from "../bus/slot-bitmap.ts";
 import { takeOver } from "../failover/election.ts";
 import { unfence } from "../failover/write-acks/fencing.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../node.ts";
@@ -47,6 +47,16 @@ export function claimLostSlots(step: StepContext, { epoch, ranges }: Claim): Ans
   }
   step.markTopologyChanged();
   step.pending.announce = true;
+  return OK;
+}
+
+/** Records on a replica which slots of its master are unfilled, so that they stay closed after a failover. */
+export function markUnfilled(step: StepContext, ranges: readonly SlotRange[]): Answer {
+  const { myself, slots } = step.state;
+  for (const slot of slotsIn(ranges))
+    if (isReplica(myself) && slots.owner(slot)?.id === myself.masterId) slots.migrating.set(slot, UNFILLED);
+  step.saveNow();
+  step.markTopologyChanged();
   return OK;
 }
 

@@ -20,6 +20,7 @@ export type ClusterRequest =
     }
   | { readonly type: "replicateNoOne" | "flushSlots" | "bumpEpoch" | "saveConfig" | "finishRecovery" }
   | { readonly type: "claimLostSlots"; readonly epoch: number; readonly ranges: readonly SlotRange[] }
+  | { readonly type: "markUnfilled"; readonly ranges: readonly SlotRange[] }
   | { readonly type: "setConfigEpoch"; readonly epoch: number }
   | {
       readonly type: "setSlot";
@@ -276,13 +277,15 @@ function parseFailover(args: readonly string[]): ClusterRequest | Refusal {
     : SYNTAX;
 }
 
-function parseRecover([action = "", epochText, ...words]: readonly string[]): ClusterRequest | Refusal {
-  if (action.toLowerCase() === "finish" && epochText === undefined) return { type: "finishRecovery" };
-  if (action.toLowerCase() !== "claim" || epochText === undefined) return SYNTAX;
-  const parsed = parseEpoch(epochText);
-  if (isRefusal(parsed)) return parsed;
+function parseRecover([typed = "", ...words]: readonly string[]): ClusterRequest | Refusal {
+  const action = typed.toLowerCase();
+  if (words.length === 0) return action === "finish" ? { type: "finishRecovery" } : SYNTAX;
+  if (action !== "claim" && action !== "mark") return SYNTAX;
+  const parsed = action === "claim" ? parseEpoch(words.shift()!) : undefined;
+  if (parsed !== undefined && isRefusal(parsed)) return parsed;
   const { ranges, refusal } = parseRanges("addSlots", words);
   // Ascending ranges bound the work for any number of arguments.
   const isAscending = ranges.every(({ start }, i) => i === 0 || start > ranges[i - 1]!.end);
-  return refusal ?? (isAscending ? { type: "claimLostSlots", epoch: parsed.epoch, ranges } : SYNTAX);
+  if (refusal !== undefined || !isAscending) return refusal ?? SYNTAX;
+  return parsed ? { type: "claimLostSlots", epoch: parsed.epoch, ranges } : { type: "markUnfilled", ranges };
 }

@@ -252,8 +252,8 @@ const helpLines: readonly HelpLine[] = [
   ["MYSHARDID", "Show the ID of this node's shard."],
   ["NODES", "List all nodes as text: ID, address, flags, master, ping times, epoch, link state, slots."],
   [
-    "RECOVER (CLAIM <epoch> [<start slot> <end slot> ...]|FILL|FINISH)",
-    "Run a step of slotmesh recover: take lost slots, let this connection fill them, or serve them.",
+    "RECOVER (CLAIM <epoch> [<start slot> <end slot> ...]|MARK <start slot> <end slot> ...|FILL|FINISH)",
+    "Run a step of slotmesh recover: take lost slots, close them on a replica, let this connection fill them, or serve them.",
   ],
   ["REPLICAS <node-id>", "List the replicas of a master."],
   ["REPLICATE (<node-id>|NO ONE)", "Make this node a replica of a master, or this replica an empty master."],

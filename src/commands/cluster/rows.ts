@@ -154,7 +154,7 @@ const mutatingSubcommands: readonly Command[] = [
     since: "9.0.0",
     complexity: perRange,
     summary: "Runs a step of slotmesh recover on this node.",
-    syntax: "action(CLAIM | FILL | FINISH) [argument:integer...]",
+    syntax: "action(CLAIM | MARK | FILL | FINISH) [argument:integer...]",
     waitsForFailover: true,
     run: recover,
   },

@@ -70,7 +70,7 @@ function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {
       nodes: answering,
     };
   const filling = answering.filter(({ view }) => unfilledSlotsOf(view!.myself).length > 0);
-  const unfilled = filling.flatMap(({ view }) => unfilledSlotsOf(view!.myself));
+  const unfilled = [...new Set(filling.flatMap(({ view }) => unfilledSlotsOf(view!.myself)))];
   yield {
     id: "slots-uncovered",
     severity: "serious",

@@ -3,6 +3,7 @@ import { expect } from "bun:test";
 import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
 import { ClusterSurveyor } from "../../../../src/admin/doctor/survey.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import type { NodeLine } from "../../../../src/admin/node-view.ts";
 import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
 import { setEverywhere } from "../../../../src/admin/settings/set.ts";
 import { applyUsers } from "../../../../src/admin/users/apply.ts";
@@ -78,6 +79,36 @@ scenario("half-filled slots stay closed across a restart, while new hosts wait",
 
   expect(await disaster.recover()).toContain(DONE);
   await group.untilSafe();
+  await disaster.verify();
+});
+
+scenario("half-filled slots stay closed after a restart of the replica and a failover", async (sim) => {
+  const disaster = await Disaster.prepare(sim, { hosts: 5, nodes: 2 });
+  const { survivor, group, lostKeys, expected } = disaster;
+  const lines = await disaster.lines();
+  const hostsOf = (master: NodeLine): SimHost[] =>
+    group.hosts.filter((host) => lines.some(({ id, masterId, ip }) => ip === host.ip && (masterId ?? id) === master.id));
+  const masters = lines.filter(({ slots }) => slots.length > 0);
+  const lost = hostsOf(masters.find((master) => !hostsOf(master).includes(survivor))!);
+  const lostMasters = masters.filter((master) => hostsOf(master).every((host) => lost.includes(host)));
+  lostKeys.splice(0, Infinity, ...[...expected.keys()].filter((key) => lostMasters.some((line) => hasKey(line, key))));
+  for (const key of expected.keys()) expected.set(key, lostKeys.includes(key) ? "old" : await disaster.must("GET", key));
+  for (const host of lost) host.kill(true);
+  await sim.sleep(5 * NODE_TIMEOUT_MS);
+  await disaster.fillHalf();
+
+  const replica = (await disaster.lines()).find(({ masterId }) => masterId !== undefined)!;
+  const host = group.hosts.find(({ ip }) => ip === replica.ip)!;
+  const server = host.servers[replica.port - FIRST_PORT]!;
+  server.kill();
+  host.restartNodes();
+  await sim.sleep(3 * NODE_TIMEOUT_MS);
+  const master = (await disaster.lines()).find(({ id }) => id === replica.masterId)!;
+  group.hosts.find(({ ip }) => ip === master.ip)!.servers[master.port - FIRST_PORT]!.kill();
+  await sim.until("the replica is elected", () => server.isMaster);
+  await sim.sleep(NODE_TIMEOUT_MS);
+  for (const key of lostKeys) expect(await disaster.client.call("SET", key, "early")).toStartWith("-");
+  expect(await disaster.recover()).toContain(DONE);
   await disaster.verify();
 });
 

@@ -73,6 +73,8 @@ scenario("CLUSTER RECOVER takes nothing from a reachable master, and rejects bad
     [first, "CLAIM 9 0", "Invalid or out of range slot"],
     [first, "CLAIM 9 0 16384", "Invalid or out of range slot"],
     [first, "CLAIM 9 0 5 5 9", "syntax error"],
+    [replica, "MARK", "syntax error"],
+    [replica, "MARK 5 9 0 5", "syntax error"],
     [first, "FILL 1", "syntax error"],
     [first, "FINISH 1", "syntax error"],
   ] as const)
