@@ -6,7 +6,7 @@ import type { OperatorUi } from "../../admin/operator-ui.ts";
 import type { Fill, FillTarget } from "../../admin/recovery/recover.ts";
 import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
 import { addressText } from "../../client/address.ts";
-import { OperatorError } from "../../client/errors.ts";
+import { NodeReplyError } from "../../client/errors.ts";
 import { VERSION } from "../../config/version.ts";
 import { nowMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -22,7 +22,7 @@ import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { requireDatabases, requirePermissions, requireValueSupport } from "../target/checks/abilities.ts";
 import { checkCapacity } from "../target/checks/capacity.ts";
-import { indexPlanLines, TargetIndexes } from "../target/indexes.ts";
+import { copiedWords, indexPlanLines } from "../target/indexes.ts";
 import { KeepingSink } from "../target/keeping-sink.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { TargetWriter } from "../target/writer.ts";
@@ -97,14 +97,16 @@ export async function prepareFill(
       writer.close();
     }
     ui.printLine(`Restored ${count(writer.keys, "key")} from the backup.`);
-    await new TargetIndexes(deployment, check.indexes, false).update().catch((error: unknown) => {
-      // With cluster-write-acks, the masters get the replicas that FT.CREATE needs only after the recovery.
-      if (!(error instanceof OperatorError)) throw error;
-      ui.printLine(
-        warningLine(
-          `Create the search indexes again when the masters have replicas: ${error.message.split(". Pass ")[0]}.`,
-        ),
-      );
+    // The other masters copy the definitions from this one, as soon as they accept writes.
+    await withMasters(deployment, async ([master]) => {
+      await master!.ask("CLUSTER", "RECOVER", "FILL");
+      for (const definition of check.indexes.definitions)
+        await master!
+          .ask("FT.CREATE", ...copiedWords(definition).map(bytesOf))
+          .catch((error: unknown) => {
+            if (!(error instanceof NodeReplyError)) throw error;
+            if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
+          });
     });
   };
   return { planLines, run };

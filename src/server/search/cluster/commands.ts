@@ -74,7 +74,8 @@ export class ClusterCommands implements ClusterSearch {
   }
 
   create(client: ClientConnection, words: readonly string[]): boolean {
-    if (this.#changesAlone(client)) return false;
+    // During a recovery, the other masters may lack the replicas that they need to store a definition.
+    if (client.fillsSlots || this.#changesAlone(client)) return false;
     const { coordinator, search } = this.parts;
     const parse = (): IndexDefinition => search.parseCreate(client, words);
     return this.#block(client, "write", (operation) => coordinator.create(operation, words[0]!, parse));

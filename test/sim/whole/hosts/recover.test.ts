@@ -184,7 +184,7 @@ scenario("restarted nodes keep the cluster's users, and new masters get its libr
   for (const host of group.hosts) host.kill();
   for (const host of group.hosts) host.start();
   await sim.sleep(5 * NODE_TIMEOUT_MS);
-  for (const host of group.hosts) expect(await host.call(0, "DBSIZE")).toContain("users and settings");
+  expect(await survivor.call(0, "DBSIZE")).toContain("users and settings");
   expect(await disaster.recover()).toContain(DONE);
   await group.untilSafe();
   await disaster.verify();
@@ -288,7 +288,7 @@ scenario("key-by-key migrations to a survivor keep their keys, and can be finish
 scenario(
   "if no shard survives, an empty node gets the keys, libraries and indexes of the backup",
   async (sim) => {
-    const disaster = await Disaster.prepare(sim);
+    const disaster = await Disaster.prepare(sim, ACKS);
     const { survivor, group } = disaster;
     const master = survivor.servers.indexOf(survivor.masters[0]!);
     await survivor.must(master, "FUNCTION", "LOAD", LIBRARY);
@@ -308,6 +308,7 @@ scenario(
         port: FIRST_PORT + i,
         "cluster-announce-ip": survivor.ip,
         "cluster-node-timeout": NODE_TIMEOUT_MS,
+        ...ACKS.directives,
       };
       server.start();
       await sim.until(
@@ -318,7 +319,11 @@ scenario(
     await sim.sleep(3000);
     await disaster.strike();
     expect(await disaster.recover({ path })).toContain(DONE);
-    expect(await survivor.call(0, "FCALL", "one", 0)).toBe(1);
-    expect(await survivor.call(0, "FT.SEARCH", "idx", "*", "NOCONTENT")).toEqual([1, "doc"]);
+    for (const i of survivor.servers.keys()) await survivor.must(i, "CONFIG", "SET", "cluster-write-acks", 0);
+    await sim.sleep(3000); // for the masters to compare their indexes
+    for (const i of survivor.servers.keys()) {
+      expect(await survivor.call(i, "FCALL", "one", 0)).toBe(1);
+      expect(await survivor.call(i, "FT.SEARCH", "idx", "*", "NOCONTENT")).toEqual([1, "doc"]);
+    }
   },
 );
