@@ -39,7 +39,7 @@ export interface Fill {
 }
 
 /** Checks a backup without changing anything. Rejects with an OperatorError or a DiskError. */
-export type PrepareFill = (targets: readonly FillTarget[]) => Promise<Fill>;
+export type PrepareFill = (targets: readonly FillTarget[], survivorIds: readonly string[]) => Promise<Fill>;
 
 /**
  * Rejects with an OperatorError or a DiskError.
@@ -66,7 +66,7 @@ export async function recover(
       target: cluster.node(myself.id).target,
       slots: rangesOf(unfilled),
     }));
-  const fill = targets.length > 0 ? await prepareFill?.(targets) : undefined;
+  const fill = targets.length > 0 ? await prepareFill?.(targets, plan.survivorIds) : undefined;
   if (!(await ui.confirm(planLines(plan, fill?.planLines).join("\n"), "Recover the cluster?"))) return;
   // A lost node may have returned during the check of the backup, or before the confirmation.
   const current = await readPlan();

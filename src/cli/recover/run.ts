@@ -24,10 +24,10 @@ export async function runRecover(args: readonly string[]): Promise<void> {
   const fill: PrepareFill | undefined =
     path === undefined
       ? undefined
-      : (targets) => {
+      : (...plan) => {
           provideEngine("release");
           limitGarbage();
-          return prepareFill({ path, skipsMemoryCheck: flags.has("skip-memory-check") }, targets, ui);
+          return prepareFill({ path, skipsMemoryCheck: flags.has("skip-memory-check") }, ...plan, ui);
         };
   const run = (): Promise<void> => recover(cluster, fill, ui);
   await (confirmation.isDryRun ? run() : exclusively(cluster, ui, run)).finally(() => ui.endProgress());

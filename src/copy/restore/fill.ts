@@ -6,7 +6,8 @@ import type { OperatorUi } from "../../admin/operator-ui.ts";
 import type { Fill, FillTarget } from "../../admin/recovery/recover.ts";
 import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
 import { addressText } from "../../client/address.ts";
-import { NodeReplyError } from "../../client/errors.ts";
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { FLAG_MYSELF } from "../../cluster/bus/message.ts";
 import { VERSION } from "../../config/version.ts";
 import { nowMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -17,7 +18,8 @@ import { type KeySink, warningLine } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, Selection } from "../selection.ts";
 import { filteredSink, inSlots } from "../source/stored/file-keys.ts";
-import { openStored } from "../source/stored/open.ts";
+import { findAofs, readNodesConf } from "../source/stored/aof/discovery.ts";
+import { openPaths } from "../source/stored/open.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { requireDatabases, requirePermissions, requireValueSupport } from "../target/checks/abilities.ts";
@@ -31,7 +33,7 @@ import { SourceCheck } from "./source-check.ts";
 const MEMORY_REMEDY = "Raise that limit, or first start the lost hosts with empty directories";
 
 export interface FillOptions {
-  /** A backup directory or an RDB file. */
+  /** A backup directory, an RDB file, or a directory with AOFs. */
   readonly path: string;
   /** True to only warn if the keys do not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
@@ -41,11 +43,12 @@ export interface FillOptions {
 export async function prepareFill(
   { path, skipsMemoryCheck }: FillOptions,
   targets: readonly FillTarget[],
+  survivorIds: readonly string[],
   ui: OperatorUi,
 ): Promise<Fill> {
   const splitter = new StreamSplitter();
   const decoder = new ValueDecoder(splitter);
-  const source = openStored(path, decoder);
+  const source = await openPaths(pathsOfLostNodes(path, survivorIds), undefined, decoder, ui);
   const deployment = await withClocks({
     entry: targets[0]!.target,
     isCluster: true,
@@ -73,8 +76,10 @@ export async function prepareFill(
       await Promise.all(masters.map((master) => require(master, needs)));
     return await checkCapacity(masters, needs, { isEmpty: false, skipsMemoryCheck, remedy: MEMORY_REMEDY });
   });
+  const [description, ...aofLines] = source.description.split("\n");
   const planLines = [
-    `Fill the slots without a copy with ${count(needs.keys - needs.expiredKeys, "key")} (${sizeText(needs.bytes)}) from ${source.description}.`,
+    `Fill the slots without a copy with ${count(needs.keys - needs.expiredKeys, "key")} (${sizeText(needs.bytes)}) from ${description}.`,
+    ...aofLines,
     isTotalLoss
       ? `Load ${librariesText(needs.libraries.size)}.`
       : "Keep the function libraries and search indexes of the surviving nodes.",
@@ -110,6 +115,16 @@ export async function prepareFill(
     });
   };
   return { planLines, run };
+}
+
+/** Leaves out the survivors' AOFs. After an interrupted run, they would count as the current ones of the lost shards. */
+export function pathsOfLostNodes(path: string, survivorIds: readonly string[]): string[] {
+  const aofs = findAofs(path);
+  const isLost = (aof: string): boolean =>
+    !readNodesConf(aof)?.nodes.some(({ id, flags }) => flags & FLAG_MYSELF && survivorIds.includes(id));
+  const lost = aofs.filter(isLost);
+  if (aofs.length > 0 && lost.length === 0) throw new OperatorError(`${path} has no AOF of a lost node`);
+  return lost.length > 0 ? lost : [path];
 }
 
 const shardOf = (master: FillTarget): CopiedShard => ({

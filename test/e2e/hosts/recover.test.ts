@@ -1,5 +1,6 @@
 // `slotmesh recover` after two of three real hosts are lost, with TLS, users and cluster-write-acks.
 import { expect, test } from "bun:test";
+import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -66,6 +67,11 @@ test.skipIf(process.platform !== "linux")(
     expect(declined.code).toBe(1);
     expect(declined.output).toContain(`Promote ${replica.host}:${replica.port} in place of`);
     expect(declined.output).toContain("the plan was not confirmed");
+    const aofs = tempDir(scope);
+    for (const [i, { dir }] of lost.entries()) cpSync(dir, join(aofs, `host-${i}`), { recursive: true });
+    const current = KEYS.filter((key) => !survives(key) && !isDeleted(key)).length;
+    const dryRun = await cli("recover", address, "--backup", aofs, "--dry-run");
+    expect(dryRun.output).toContain(`Fill the slots without a copy with ${current} keys`);
     expect(await group.nodes()).toHaveLength(6);
     const recovered = await cli("recover", address, "--backup", backup, "--yes");
     expect(recovered.output).toContain(`Restored ${KEYS.filter((key) => !survives(key)).length} keys`);

@@ -1,10 +1,11 @@
 // Reads synthetic AOFs, so that times, roles and damage are exact.
 import { afterAll, beforeAll, expect, test } from "bun:test";
-import { appendFileSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { readStopPoint } from "../../../src/cli/copy/stop-point.ts";
+import { pathsOfLostNodes } from "../../../src/copy/restore/fill.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
 import { openPaths } from "../../../src/copy/source/stored/open.ts";
@@ -225,6 +226,15 @@ test("the current master's AOF wins over those of its replica and its predecesso
     warnings: [expect.stringContaining("may lack the latest writes"), expect.stringContaining("8,192 slots")],
   });
   expect(await failureOf(read([other, nodeWith("", confOf("b", after))]))).toContain("from the same node");
+});
+
+test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {
+  const dir = tempDir(scope);
+  cpSync(nodeWith("SET b kept", confOf("a", { a: "8 0-16383", b: "2 0-0" })), join(dir, "a"), { recursive: true });
+  const survivors = ["a".repeat(40)];
+  expect(() => pathsOfLostNodes(dir, survivors)).toThrow("has no AOF of a lost node");
+  cpSync(nodeWith("SET a lost", confOf("b", TWO_SHARDS)), join(dir, "b"), { recursive: true });
+  expect(await keysOf(pathsOfLostNodes(dir, survivors))).toEqual({ a: "lost" });
 });
 
 test("without nodes.conf, AOFs must not share a slot", async () => {

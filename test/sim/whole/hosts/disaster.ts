@@ -90,7 +90,7 @@ export class Disaster {
     const { sim } = this.group;
     const process = new Process(sim.scheduler, OPERATOR);
     const fill: PrepareFill | undefined =
-      path === null ? undefined : (targets) => prepareFill({ path }, targets, ui);
+      path === null ? undefined : (...plan) => prepareFill({ path }, ...plan, ui);
     let changes = 0;
     let result: string | undefined;
     const run = async (): Promise<string> => {
