@@ -59,8 +59,10 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
     }
   const spares = survivors.filter(({ myself }) => hasNoRole(myself));
   const importers = [...masters.map(({ node }) => node), ...spares];
+  const closed = new Set(survivors.flatMap(({ myself }) => unfilledSlotsOf(myself)));
   const migrations = [...new Set(importers.flatMap(({ myself }) => myself.openSlots))].flatMap((slot) => {
-    const source = owners[slot]?.node;
+    // A lost master that has returned may still have keys in an unfilled slot.
+    const source = closed.has(slot) ? undefined : owners[slot]?.node;
     const target = importers.find((node) => node !== source && node.keys.has(slot));
     return source && target ? { slot, source: source.myself.id, target: target.myself.id } : [];
   });
@@ -73,8 +75,7 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
       masterId === undefined &&
       masters.every(({ node }) => gapsOf(node.myself.configEpoch) > gapsOf(configEpoch)),
   );
-  const isFilling = survivors.some(({ myself }) => unfilledSlotsOf(myself).length > 0);
-  if (!isInterrupted && !isFilling && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
+  if (!isInterrupted && closed.size === 0 && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
     return undefined;
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
   const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);

@@ -152,6 +152,21 @@ scenario("hosts that return together with higher epochs take no slot back", asyn
   await disaster.verify();
 });
 
+scenario("a master that returns between two runs does not open the unfilled slots", async (sim) => {
+  const disaster = await Disaster.prepare(sim);
+  const { survivor, lost } = disaster;
+  const owner = (await disaster.lines()).find((line) => hasKey(line, disaster.lostKeys[0]!))!;
+  await disaster.strike();
+  expect(await disaster.recover({ isKilled: (changes) => changes >= 3 })).toBeUndefined();
+  // The master deletes its keys only two seconds after it has lost its slots.
+  lost.find(({ ip }) => ip !== owner.ip)!.wipe();
+  for (const host of lost) host.start();
+  await sim.sleep(100);
+  expect(await disaster.recover()).toContain(DONE);
+  expect(await survivor.call(0, "CLUSTER", "NODES")).not.toContain("[");
+  await disaster.verify();
+});
+
 scenario("hosts that were started empty before the recovery take the lost slots", async (sim) => {
   const disaster = await Disaster.prepare(sim, ACKS);
   const { lost, group } = disaster;
