@@ -139,6 +139,8 @@ export class Membership {
     if (replaced.length === 0) return undefined;
     const owner = replaced.find(({ slots }) => slots.length > 0);
     if (owner !== undefined) return describeLostMaster(owner, seed.view);
+    // A seed that has joined after the loss does not know which of the lost nodes own slots.
+    if (!coversAllSlots(seed.view)) return "some slots have no running master: see slotmesh recover";
     const replacedIds = [
       ...new Set([...(record.current.replacedIds ?? []), ...replaced.map(({ id }) => id)]),
     ];
