@@ -75,7 +75,11 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
       masterId === undefined &&
       masters.every(({ node }) => gapsOf(node.myself.configEpoch) > gapsOf(configEpoch)),
   );
-  if (!isInterrupted && closed.size === 0 && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
+  if (
+    !isInterrupted &&
+    closed.size === 0 &&
+    masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0)
+  )
     return undefined;
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
   const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);
@@ -125,7 +129,8 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
       const replaces = node.nodes.find((line) => line.id === id);
       const slots = slotsIn(replaces?.slots ?? []);
       if (slots.length === 0) continue;
-      if (node.isEmptyCopy || slots.some((slot) => node.keys.has(slot))) copies.push(asMaster(node, replaces));
+      if (node.isEmptyCopy || slots.some((slot) => node.keys.has(slot)))
+        copies.push(asMaster(node, replaces));
       else detached.push(node);
     }
     // The key count breaks a tie, because a replica that has restarted may not know its offset.

@@ -105,7 +105,8 @@ async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): 
 }
 
 async function claimSlots(cluster: LiveCluster, plan: RecoveryPlan): Promise<void> {
-  for (const { myself } of plan.detached) await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
+  for (const { myself } of plan.detached)
+    await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
   // The surviving masters come first, so each has its new epoch before the cluster accepts writes again.
   for (const [i, { node, unfilled }] of plan.masters.entries()) {
     const link = cluster.node(node.myself.id);
@@ -114,7 +115,11 @@ async function claimSlots(cluster: LiveCluster, plan: RecoveryPlan): Promise<voi
 }
 
 /** Follows the claims, because a restarted node may refuse writes until it reaches half of the masters. */
-async function shareFunctions(cluster: LiveCluster, { masters }: RecoveryPlan, ui: OperatorUi): Promise<void> {
+async function shareFunctions(
+  cluster: LiveCluster,
+  { masters }: RecoveryPlan,
+  ui: OperatorUi,
+): Promise<void> {
   const donor = masters.find(({ kept }) => kept.length > 0)?.node.myself.id;
   if (donor === undefined) return;
   for (const { node } of masters.filter(({ kept }) => kept.length === 0)) {
@@ -156,7 +161,10 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
 async function markReplicas(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
   const words = rangeWords(rangesOf(masters.flatMap(({ unfilled }) => unfilled)));
   for (const id of words.length > 0 ? survivorIds : [])
-    await cluster.node(id).ask("CLUSTER", "RECOVER", "MARK", ...words).catch(ignoreRefused);
+    await cluster
+      .node(id)
+      .ask("CLUSTER", "RECOVER", "MARK", ...words)
+      .catch(ignoreRefused);
 }
 
 async function serveSlots(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {

@@ -106,12 +106,10 @@ export async function prepareFill(
     await withMasters(deployment, async ([master]) => {
       await master!.ask("CLUSTER", "RECOVER", "FILL");
       for (const definition of check.indexes.definitions)
-        await master!
-          .ask("FT.CREATE", ...copiedWords(definition).map(bytesOf))
-          .catch((error: unknown) => {
-            if (!(error instanceof NodeReplyError)) throw error;
-            if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
-          });
+        await master!.ask("FT.CREATE", ...copiedWords(definition).map(bytesOf)).catch((error: unknown) => {
+          if (!(error instanceof NodeReplyError)) throw error;
+          if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
+        });
     });
   };
   return { planLines, run };

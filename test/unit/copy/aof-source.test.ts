@@ -230,7 +230,9 @@ test("the current master's AOF wins over those of its replica and its predecesso
 
 test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {
   const dir = tempDir(scope);
-  cpSync(nodeWith("SET b kept", confOf("a", { a: "8 0-16383", b: "2 0-0" })), join(dir, "a"), { recursive: true });
+  cpSync(nodeWith("SET b kept", confOf("a", { a: "8 0-16383", b: "2 0-0" })), join(dir, "a"), {
+    recursive: true,
+  });
   const survivors = ["a".repeat(40)];
   expect(() => pathsOfLostNodes(dir, survivors)).toThrow("has no AOF of a lost node");
   cpSync(nodeWith("SET a lost", confOf("b", TWO_SHARDS)), join(dir, "b"), { recursive: true });

@@ -54,7 +54,10 @@ export const CHANGE_COMMANDS = {
     synopsis: "[host:port] [--backup dir] [--dry-run] [--yes]",
     flags: {
       ...CONNECTION_FLAGS,
-      backup: { value: "dir", about: "fill the slots that have no surviving copy from this backup, or from the lost nodes' AOFs" },
+      backup: {
+        value: "dir",
+        about: "fill the slots that have no surviving copy from this backup, or from the lost nodes' AOFs",
+      },
       "skip-memory-check": { about: "only warn if the keys of the backup do not seem to fit" },
       ...CONFIRMATION_FLAGS,
     },

@@ -134,12 +134,15 @@ export class Disaster {
     const ui = new RecordingUi();
     expect(await this.recover({ ui, isKilled: () => ui.text.includes("Restored") })).toBeUndefined();
     const deletions = this.lostKeys.filter((_, i) => i % 2 === 0).map((key) => ["DEL", key]);
+    let deleted = 0;
     for (const { servers } of this.group.running)
       for (const [i, { host }] of servers.entries()) {
         const connection = new Connection(this.group.sim, host, FIRST_PORT + i);
-        await connection.pipeline([["CLUSTER", "RECOVER", "FILL"], ...deletions]);
+        await connection.must("CLUSTER", "RECOVER", "FILL");
+        deleted += (await connection.pipeline(deletions)).filter((reply) => reply === 1).length;
         connection.close();
       }
+    expect(deleted).toBe(deletions.length);
   }
 
   async verify(): Promise<void> {

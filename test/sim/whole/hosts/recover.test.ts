@@ -87,17 +87,25 @@ scenario("half-filled slots stay closed after a restart of the replica and a fai
   const { survivor, group, lostKeys, expected } = disaster;
   const lines = await disaster.lines();
   const hostsOf = (master: NodeLine): SimHost[] =>
-    group.hosts.filter((host) => lines.some(({ id, masterId, ip }) => ip === host.ip && (masterId ?? id) === master.id));
+    group.hosts.filter((host) =>
+      lines.some(({ id, masterId, ip }) => ip === host.ip && (masterId ?? id) === master.id),
+    );
   const masters = lines.filter(({ slots }) => slots.length > 0);
   const lost = hostsOf(masters.find((master) => !hostsOf(master).includes(survivor))!);
   const lostMasters = masters.filter((master) => hostsOf(master).every((host) => lost.includes(host)));
-  lostKeys.splice(0, Infinity, ...[...expected.keys()].filter((key) => lostMasters.some((line) => hasKey(line, key))));
-  for (const key of expected.keys()) expected.set(key, lostKeys.includes(key) ? "old" : await disaster.must("GET", key));
+  lostKeys.splice(
+    0,
+    Infinity,
+    ...[...expected.keys()].filter((key) => lostMasters.some((line) => hasKey(line, key))),
+  );
+  for (const key of expected.keys())
+    expected.set(key, lostKeys.includes(key) ? "old" : await disaster.must("GET", key));
   for (const host of lost) host.kill(true);
   await sim.sleep(5 * NODE_TIMEOUT_MS);
   await disaster.fillHalf();
 
-  const replica = (await disaster.lines()).find(({ masterId }) => masterId !== undefined)!;
+  const entryId = survivor.servers[0]!.node!.cluster!.state.myself.id;
+  const replica = (await disaster.lines()).find(({ masterId = entryId }) => masterId !== entryId)!;
   const host = group.hosts.find(({ ip }) => ip === replica.ip)!;
   const server = host.servers[replica.port - FIRST_PORT]!;
   server.kill();
@@ -185,30 +193,33 @@ scenario("hosts that were started empty before the recovery take the lost slots"
     expect(await host.call(host.servers.indexOf(host.masters[0]!), "FCALL", "one", 0)).toBe(1);
 });
 
-scenario("restarted nodes keep the cluster's users, and new masters get its libraries and indexes", async (sim) => {
-  const disaster = await Disaster.prepare(sim, { nodes: 1, replicas: 0 });
-  const { survivor, lost, group } = disaster;
-  const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
-  await applyUsers(cluster, parseUsersFile(usersFile("app"), "users.acl"), new RecordingUi(), "save");
-  await survivor.must(0, "FUNCTION", "LOAD", LIBRARY);
-  await survivor.must(0, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
-  await disaster.strike();
-  for (const host of lost) host.wipe();
-  for (const host of lost) host.start();
-  await sim.sleep(3 * NODE_TIMEOUT_MS);
-  for (const host of group.hosts) host.kill();
-  for (const host of group.hosts) host.start();
-  await sim.sleep(5 * NODE_TIMEOUT_MS);
-  expect(await survivor.call(0, "DBSIZE")).toContain("users and settings");
-  expect(await disaster.recover()).toContain(DONE);
-  await group.untilSafe();
-  await disaster.verify();
-  for (const host of group.hosts) {
-    expect(await host.call(0, "ACL", "USERS")).toContain("app");
-    expect(await host.call(0, "FCALL", "one", 0)).toBe(1);
-    expect(await host.call(0, "FT.SEARCH", "idx", "*")).toEqual([0]);
-  }
-});
+scenario(
+  "restarted nodes keep the cluster's users, and new masters get its libraries and indexes",
+  async (sim) => {
+    const disaster = await Disaster.prepare(sim, { nodes: 1, replicas: 0 });
+    const { survivor, lost, group } = disaster;
+    const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
+    await applyUsers(cluster, parseUsersFile(usersFile("app"), "users.acl"), new RecordingUi(), "save");
+    await survivor.must(0, "FUNCTION", "LOAD", LIBRARY);
+    await survivor.must(0, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
+    await disaster.strike();
+    for (const host of lost) host.wipe();
+    for (const host of lost) host.start();
+    await sim.sleep(3 * NODE_TIMEOUT_MS);
+    for (const host of group.hosts) host.kill();
+    for (const host of group.hosts) host.start();
+    await sim.sleep(5 * NODE_TIMEOUT_MS);
+    expect(await survivor.call(0, "DBSIZE")).toContain("users and settings");
+    expect(await disaster.recover()).toContain(DONE);
+    await group.untilSafe();
+    await disaster.verify();
+    for (const host of group.hosts) {
+      expect(await host.call(0, "ACL", "USERS")).toContain("app");
+      expect(await host.call(0, "FCALL", "one", 0)).toBe(1);
+      expect(await host.call(0, "FT.SEARCH", "idx", "*")).toEqual([0]);
+    }
+  },
+);
 
 scenario(
   "nothing changes without a loss, in a dry run, with a damaged backup, or if a host returns",
