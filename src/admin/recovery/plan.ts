@@ -2,7 +2,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
-import { MAX_EPOCH_JUMP } from "../../cluster/packet-validation.ts";
+import { MAX_RECOVERY_EPOCH } from "../../cluster/packet-validation.ts";
 import { namesOf } from "../live-cluster.ts";
 import { hasNoRole, isUnreachable, type NodeLine, unfilledSlotsOf } from "../node-view.ts";
 import { firstBy, groupBy } from "../placement/model.ts";
@@ -59,8 +59,10 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
     }
   const spares = survivors.filter(({ myself }) => hasNoRole(myself));
   const importers = [...masters.map(({ node }) => node), ...spares];
+  const closed = new Set(survivors.flatMap(({ myself }) => unfilledSlotsOf(myself)));
   const migrations = [...new Set(importers.flatMap(({ myself }) => myself.openSlots))].flatMap((slot) => {
-    const source = owners[slot]?.node;
+    // A lost master that has returned may still have keys in an unfilled slot.
+    const source = closed.has(slot) ? undefined : owners[slot]?.node;
     const target = importers.find((node) => node !== source && node.keys.has(slot));
     return source && target ? { slot, source: source.myself.id, target: target.myself.id } : [];
   });
@@ -73,11 +75,14 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
       masterId === undefined &&
       masters.every(({ node }) => gapsOf(node.myself.configEpoch) > gapsOf(configEpoch)),
   );
-  if (!isInterrupted && masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0))
+  if (
+    !isInterrupted &&
+    closed.size === 0 &&
+    masters.every(({ replaces, unfilled }) => !replaces && unfilled.length === 0)
+  )
     return undefined;
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
-  // An empty node rejects the packets of a cluster whose epoch exceeds MAX_EPOCH_JUMP.
-  const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_EPOCH_JUMP / 2);
+  const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);
   const survivorIds = survivors.map(({ myself }) => myself.id);
   return { masters, detached, migrations, survivorIds, lost, firstEpoch, nameOf };
 }
@@ -111,21 +116,21 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
   masters: PlannedMaster[];
   detached: Survivor[];
 } {
-  const masters: PlannedMaster[] = [];
-  const detached: Survivor[] = [];
-  for (const node of survivors.filter(({ myself }) => myself.slots.length > 0)) {
+  const asMaster = (node: Survivor, replaces?: NodeLine): PlannedMaster => {
     const unfilled = new Set(unfilledSlotsOf(node.myself));
-    const kept = slotsIn(node.myself.slots).filter((slot) => !unfilled.has(slot));
-    masters.push({ node, replaces: undefined, kept, unfilled: [...unfilled] });
-  }
+    const kept = slotsIn((replaces ?? node.myself).slots).filter((slot) => !unfilled.has(slot));
+    return { node, replaces, kept, unfilled: [...unfilled] };
+  };
+  const masters = survivors.filter(({ myself }) => myself.slots.length > 0).map((node) => asMaster(node));
+  const detached: Survivor[] = [];
   for (const { id } of lost) {
     const copies: PlannedMaster[] = [];
     for (const node of survivors.filter(({ myself }) => myself.masterId === id)) {
       const replaces = node.nodes.find((line) => line.id === id);
-      const kept = slotsIn(replaces?.slots ?? []);
-      if (kept.length === 0) continue;
-      if (node.isEmptyCopy || kept.some((slot) => node.keys.has(slot)))
-        copies.push({ node, replaces, kept, unfilled: [] });
+      const slots = slotsIn(replaces?.slots ?? []);
+      if (slots.length === 0) continue;
+      if (node.isEmptyCopy || slots.some((slot) => node.keys.has(slot)))
+        copies.push(asMaster(node, replaces));
       else detached.push(node);
     }
     // The key count breaks a tie, because a replica that has restarted may not know its offset.
@@ -136,7 +141,7 @@ function chooseCopies({ survivors, lost }: RecoverySurvey): {
 }
 
 /**
- * Adds the slots without a copy to `masters`. A slot goes to the master that has imported some of its keys. The
+ * Adds the slots without a copy to `masters`. A slot goes to the master that was importing it. The
  * other slots of a lost shard go to a spare node, or else in equal parts to all masters.
  */
 function assignOrphans(

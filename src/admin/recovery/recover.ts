@@ -2,7 +2,7 @@
 // finishes an interrupted recovery.
 //
 // 1. Each master of the new cluster claims its slots with an epoch that no lost node can have reached. A slot without
-//    a copy is claimed as unfilled: its master does not serve it, and the hosts do not repair the placement.
+//    a copy is claimed as unfilled: its shard does not serve it, and the hosts do not repair the placement.
 // 2. The survivors forget the lost nodes, and so ignore their packets from then on.
 // 3. The unfilled slots get their keys from the backup, and are then served.
 import { ignoreRefused, OperatorError } from "../../client/errors.ts";
@@ -39,7 +39,7 @@ export interface Fill {
 }
 
 /** Checks a backup without changing anything. Rejects with an OperatorError or a DiskError. */
-export type PrepareFill = (targets: readonly FillTarget[]) => Promise<Fill>;
+export type PrepareFill = (targets: readonly FillTarget[], survivorIds: readonly string[]) => Promise<Fill>;
 
 /**
  * Rejects with an OperatorError or a DiskError.
@@ -66,7 +66,7 @@ export async function recover(
       target: cluster.node(myself.id).target,
       slots: rangesOf(unfilled),
     }));
-  const fill = targets.length > 0 ? await prepareFill?.(targets) : undefined;
+  const fill = targets.length > 0 ? await prepareFill?.(targets, plan.survivorIds) : undefined;
   if (!(await ui.confirm(planLines(plan, fill?.planLines).join("\n"), "Recover the cluster?"))) return;
   // A lost node may have returned during the check of the backup, or before the confirmation.
   const current = await readPlan();
@@ -76,8 +76,10 @@ export async function recover(
     );
   ui.interruptMessage = () => RERUN;
   try {
-    await claimSlots(cluster, current, ui);
+    await claimSlots(cluster, current);
     await removeLostNodes(cluster, current);
+    await markReplicas(cluster, current);
+    await shareFunctions(cluster, current, ui);
     await fill?.run();
     await serveSlots(cluster, current);
   } catch (error) {
@@ -94,7 +96,6 @@ const signatureOf = ({ masters }: RecoveryPlan): string =>
     .toSorted()
     .join();
 
-/** The request also lets this connection load function libraries on a master without replicas. */
 async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
   for (const node of masters.map((master) => cluster.node(master.node.myself.id)))
     if ((await node.ask("CLUSTER", "RECOVER", "FILL").catch(ignoreRefused)) === undefined)
@@ -103,19 +104,28 @@ async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): 
       );
 }
 
-async function claimSlots(
+async function claimSlots(cluster: LiveCluster, plan: RecoveryPlan): Promise<void> {
+  for (const { myself } of plan.detached)
+    await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
+  // The surviving masters come first, so each has its new epoch before the cluster accepts writes again.
+  for (const [i, { node, unfilled }] of plan.masters.entries()) {
+    const link = cluster.node(node.myself.id);
+    await link.ask("CLUSTER", "RECOVER", "CLAIM", plan.firstEpoch + i, ...rangeWords(rangesOf(unfilled)));
+  }
+}
+
+/** Follows the claims, because a restarted node may refuse writes until it reaches half of the masters. */
+async function shareFunctions(
   cluster: LiveCluster,
-  { masters, detached, firstEpoch }: RecoveryPlan,
+  { masters }: RecoveryPlan,
   ui: OperatorUi,
 ): Promise<void> {
-  for (const { myself } of detached) await cluster.node(myself.id).ask("CLUSTER", "REPLICATE", "NO", "ONE");
-  const donor = masters.find(({ kept }) => kept.length > 0);
-  // The surviving masters come first, so each has its new epoch before the cluster accepts writes again.
-  for (const [i, { node, kept, unfilled }] of masters.entries()) {
+  const donor = masters.find(({ kept }) => kept.length > 0)?.node.myself.id;
+  if (donor === undefined) return;
+  for (const { node } of masters.filter(({ kept }) => kept.length === 0)) {
     const link = cluster.node(node.myself.id);
-    if (donor !== undefined && kept.length === 0)
-      await copyFunctions(cluster.node(donor.node.myself.id), link, (text) => ui.printLine(text), "keep");
-    await link.ask("CLUSTER", "RECOVER", "CLAIM", firstEpoch + i, ...rangeWords(rangesOf(unfilled)));
+    await link.ask("CLUSTER", "RECOVER", "FILL");
+    await copyFunctions(cluster.node(donor), link, (text) => ui.printLine(text), "keep");
   }
 }
 
@@ -147,7 +157,20 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
     await Promise.all(nodes.map((node) => forget(node, id)));
 }
 
-async function serveSlots(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
+/** A replica that runs Redis, Valkey or an earlier release refuses the request. */
+async function markReplicas(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
+  const words = rangeWords(rangesOf(masters.flatMap(({ unfilled }) => unfilled)));
+  for (const id of words.length > 0 ? survivorIds : [])
+    await cluster
+      .node(id)
+      .ask("CLUSTER", "RECOVER", "MARK", ...words)
+      .catch(ignoreRefused);
+}
+
+async function serveSlots(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
+  // The replicas come first, so that a failover cannot close a slot that has taken writes.
+  for (const id of survivorIds.filter((each) => !masters.some(({ node }) => node.myself.id === each)))
+    await cluster.node(id).ask("CLUSTER", "RECOVER", "FINISH").catch(ignoreRefused);
   // The masters with unfilled slots come last, because the plan recognizes an interrupted recovery by them.
   const ordered = masters.toSorted((a, b) => a.unfilled.length - b.unfilled.length);
   const nodes = ordered.map(({ node }) => cluster.node(node.myself.id));

@@ -3,11 +3,16 @@ import { expect } from "bun:test";
 import { diagnose } from "../../../../src/admin/doctor/diagnosis.ts";
 import { ClusterSurveyor } from "../../../../src/admin/doctor/survey.ts";
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import type { NodeLine } from "../../../../src/admin/node-view.ts";
 import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
+import { setEverywhere } from "../../../../src/admin/settings/set.ts";
+import { applyUsers } from "../../../../src/admin/users/apply.ts";
+import { parseUsersFile } from "../../../../src/admin/users/definitions.ts";
 import { append } from "../../../../src/io/disk.ts";
 import { failureOf, takeBackup } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
+import { usersFile } from "../settings/bed.ts";
 import { cut, scenario } from "../steps.ts";
 import { HostsClient } from "./client.ts";
 import { BACKUP, Disaster, hasKey, slotOfKey } from "./disaster.ts";
@@ -15,6 +20,7 @@ import { FIRST_PORT, type SimHost } from "./hosts.ts";
 
 const DONE = "The cluster serves all slots again";
 const NOTHING = "There is nothing to recover";
+const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 const ACKS = { directives: { "cluster-write-acks": 1 } };
 
 const serversOf = (hosts: readonly SimHost[]) => hosts.flatMap(({ servers }) => servers);
@@ -46,12 +52,10 @@ scenario("a run that only promotes replicas is finished too", async (sim) => {
 });
 
 scenario("half-filled slots stay closed across a restart, while new hosts wait", async (sim) => {
-  const disaster = await Disaster.prepare(sim, {}, "x".repeat(50_000));
+  const disaster = await Disaster.prepare(sim);
   const { survivor, lost, lostKeys, group } = disaster;
   await disaster.strike();
-  const writtenBytes = (): number => survivor.servers.reduce((sum, { volume }) => sum + volume.usedBytes, 0);
-  const before = writtenBytes();
-  expect(await disaster.recover({ isKilled: () => writtenBytes() > before + 900_000 })).toBeUndefined();
+  await disaster.fillHalf();
   survivor.kill(true);
   for (const host of lost) host.wipe();
   for (const host of group.hosts) host.start();
@@ -75,6 +79,44 @@ scenario("half-filled slots stay closed across a restart, while new hosts wait",
 
   expect(await disaster.recover()).toContain(DONE);
   await group.untilSafe();
+  await disaster.verify();
+});
+
+scenario("half-filled slots stay closed after a restart of the replica and a failover", async (sim) => {
+  const disaster = await Disaster.prepare(sim, { hosts: 5, nodes: 2 });
+  const { survivor, group, lostKeys, expected } = disaster;
+  const lines = await disaster.lines();
+  const hostsOf = (master: NodeLine): SimHost[] =>
+    group.hosts.filter((host) =>
+      lines.some(({ id, masterId, ip }) => ip === host.ip && (masterId ?? id) === master.id),
+    );
+  const masters = lines.filter(({ slots }) => slots.length > 0);
+  const lost = hostsOf(masters.find((master) => !hostsOf(master).includes(survivor))!);
+  const lostMasters = masters.filter((master) => hostsOf(master).every((host) => lost.includes(host)));
+  lostKeys.splice(
+    0,
+    Infinity,
+    ...[...expected.keys()].filter((key) => lostMasters.some((line) => hasKey(line, key))),
+  );
+  for (const key of expected.keys())
+    expected.set(key, lostKeys.includes(key) ? "old" : await disaster.must("GET", key));
+  for (const host of lost) host.kill(true);
+  await sim.sleep(5 * NODE_TIMEOUT_MS);
+  await disaster.fillHalf();
+
+  const entryId = survivor.servers[0]!.node!.cluster!.state.myself.id;
+  const replica = (await disaster.lines()).find(({ masterId = entryId }) => masterId !== entryId)!;
+  const host = group.hosts.find(({ ip }) => ip === replica.ip)!;
+  const server = host.servers[replica.port - FIRST_PORT]!;
+  server.kill();
+  host.restartNodes();
+  await sim.sleep(3 * NODE_TIMEOUT_MS);
+  const master = (await disaster.lines()).find(({ id }) => id === replica.masterId)!;
+  group.hosts.find(({ ip }) => ip === master.ip)!.servers[master.port - FIRST_PORT]!.kill();
+  await sim.until("the replica is elected", () => server.isMaster);
+  await sim.sleep(NODE_TIMEOUT_MS);
+  for (const key of lostKeys) expect(await disaster.client.call("SET", key, "early")).toStartWith("-");
+  expect(await disaster.recover()).toContain(DONE);
   await disaster.verify();
 });
 
@@ -118,12 +160,26 @@ scenario("hosts that return together with higher epochs take no slot back", asyn
   await disaster.verify();
 });
 
+scenario("a master that returns between two runs does not open the unfilled slots", async (sim) => {
+  const disaster = await Disaster.prepare(sim);
+  const { survivor, lost } = disaster;
+  const owner = (await disaster.lines()).find((line) => hasKey(line, disaster.lostKeys[0]!))!;
+  await disaster.strike();
+  expect(await disaster.recover({ isKilled: (changes) => changes >= 3 })).toBeUndefined();
+  // The master deletes its keys only two seconds after it has lost its slots.
+  lost.find(({ ip }) => ip !== owner.ip)!.wipe();
+  for (const host of lost) host.start();
+  await sim.sleep(100);
+  expect(await disaster.recover()).toContain(DONE);
+  expect(await survivor.call(0, "CLUSTER", "NODES")).not.toContain("[");
+  await disaster.verify();
+});
+
 scenario("hosts that were started empty before the recovery take the lost slots", async (sim) => {
   const disaster = await Disaster.prepare(sim, ACKS);
   const { lost, group } = disaster;
-  const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
   for (const host of group.hosts)
-    await host.must(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", library);
+    await host.must(host.servers.indexOf(host.masters[0]!), "FUNCTION", "LOAD", LIBRARY);
   await disaster.strike();
   for (const host of lost) host.wipe();
   for (const host of lost) host.start();
@@ -136,6 +192,34 @@ scenario("hosts that were started empty before the recovery take the lost slots"
   for (const host of group.hosts)
     expect(await host.call(host.servers.indexOf(host.masters[0]!), "FCALL", "one", 0)).toBe(1);
 });
+
+scenario(
+  "restarted nodes keep the cluster's users, and new masters get its libraries and indexes",
+  async (sim) => {
+    const disaster = await Disaster.prepare(sim, { nodes: 1, replicas: 0 });
+    const { survivor, lost, group } = disaster;
+    const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
+    await applyUsers(cluster, parseUsersFile(usersFile("app"), "users.acl"), new RecordingUi(), "save");
+    await survivor.must(0, "FUNCTION", "LOAD", LIBRARY);
+    await survivor.must(0, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
+    await disaster.strike();
+    for (const host of lost) host.wipe();
+    for (const host of lost) host.start();
+    await sim.sleep(3 * NODE_TIMEOUT_MS);
+    for (const host of group.hosts) host.kill();
+    for (const host of group.hosts) host.start();
+    await sim.sleep(5 * NODE_TIMEOUT_MS);
+    expect(await survivor.call(0, "DBSIZE")).toContain("users and settings");
+    expect(await disaster.recover()).toContain(DONE);
+    await group.untilSafe();
+    await disaster.verify();
+    for (const host of group.hosts) {
+      expect(await host.call(0, "ACL", "USERS")).toContain("app");
+      expect(await host.call(0, "FCALL", "one", 0)).toBe(1);
+      expect(await host.call(0, "FT.SEARCH", "idx", "*")).toEqual([0]);
+    }
+  },
+);
 
 scenario(
   "nothing changes without a loss, in a dry run, with a damaged backup, or if a host returns",
@@ -190,8 +274,8 @@ scenario("the replica with the highest offset is promoted, and its sibling follo
   );
 });
 
-scenario("keys that a key-by-key migration has moved to a survivor are kept", async (sim) => {
-  const disaster = await Disaster.prepare(sim);
+scenario("key-by-key migrations to a survivor keep their keys, and can be finished", async (sim) => {
+  const disaster = await Disaster.prepare(sim, ACKS);
   const { survivor, group, expected } = disaster;
   const lines = await disaster.lines();
   const target = lines.find(({ ip, slots }) => ip === survivor.ip && slots.length > 0)!;
@@ -201,32 +285,39 @@ scenario("keys that a key-by-key migration has moved to a survivor are kept", as
     for (const each of [key, `{${key}}-stays`]) await disaster.must("SET", each, "moved");
     expected.set(key, "moved");
     if (!disaster.lostKeys.includes(key)) expected.set(`{${key}}-stays`, "moved");
-    await survivor.must(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "IMPORTING", source.id);
-    await host.must(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", slot, "MIGRATING", target.id);
+    // No key of the other two slots moves.
+    for (const open of [slot, source.slots[0]!.start, source.slots[0]!.end]) {
+      await survivor.must(target.port - FIRST_PORT, "CLUSTER", "SETSLOT", open, "IMPORTING", source.id);
+      await host.must(source.port - FIRST_PORT, "CLUSTER", "SETSLOT", open, "MIGRATING", target.id);
+    }
     expect(await host.call(source.port - FIRST_PORT, "MIGRATE", target.ip, target.port, key, 0, 1000)).toBe(
       "OK",
     );
   }
   await sim.sleep(100);
   await disaster.strike();
-  expect(await disaster.recover()).toContain("Finish the migration of 1 slot");
-  const cluster = await LiveCluster.connect({ host: survivor.ip, port: FIRST_PORT });
+  expect(await disaster.recover()).toContain("Finish the migration of 3 slots");
+  const entry = { host: survivor.ip, port: FIRST_PORT };
+  const setAcks = (value: string): Promise<void> =>
+    setEverywhere(entry, { name: "cluster-write-acks", value, ifUnchanged: "save" }, new RecordingUi());
+  await setAcks("0");
+  const cluster = await LiveCluster.connect(entry);
   await rebalance(
     cluster,
     { node: "", by: "slots", weights: new Map(), replicaOf: undefined },
     new RecordingUi(),
   );
-  await disaster.verify();
+  await setAcks("1");
+  await disaster.rebuild();
 });
 
 scenario(
   "if no shard survives, an empty node gets the keys, libraries and indexes of the backup",
   async (sim) => {
-    const disaster = await Disaster.prepare(sim);
+    const disaster = await Disaster.prepare(sim, ACKS);
     const { survivor, group } = disaster;
     const master = survivor.servers.indexOf(survivor.masters[0]!);
-    const library = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
-    await survivor.must(master, "FUNCTION", "LOAD", library);
+    await survivor.must(master, "FUNCTION", "LOAD", LIBRARY);
     await survivor.must(master, "FT.CREATE", "idx", "PREFIX", 1, "doc", "SCHEMA", "n", "NUMERIC");
     await disaster.must("HSET", "doc", "n", 1);
     const path = `${BACKUP}-2`;
@@ -243,6 +334,7 @@ scenario(
         port: FIRST_PORT + i,
         "cluster-announce-ip": survivor.ip,
         "cluster-node-timeout": NODE_TIMEOUT_MS,
+        ...ACKS.directives,
       };
       server.start();
       await sim.until(
@@ -253,7 +345,11 @@ scenario(
     await sim.sleep(3000);
     await disaster.strike();
     expect(await disaster.recover({ path })).toContain(DONE);
-    expect(await survivor.call(0, "FCALL", "one", 0)).toBe(1);
-    expect(await survivor.call(0, "FT.SEARCH", "idx", "*", "NOCONTENT")).toEqual([1, "doc"]);
+    for (const i of survivor.servers.keys()) await survivor.must(i, "CONFIG", "SET", "cluster-write-acks", 0);
+    await sim.sleep(3000); // for the masters to compare their indexes
+    for (const i of survivor.servers.keys()) {
+      expect(await survivor.call(i, "FCALL", "one", 0)).toBe(1);
+      expect(await survivor.call(i, "FT.SEARCH", "idx", "*", "NOCONTENT")).toEqual([1, "doc"]);
+    }
   },
 );

@@ -73,9 +73,19 @@ scenario("CLUSTER RECOVER takes nothing from a reachable master, and rejects bad
     [first, "CLAIM 9 0", "Invalid or out of range slot"],
     [first, "CLAIM 9 0 16384", "Invalid or out of range slot"],
     [first, "CLAIM 9 0 5 5 9", "syntax error"],
+    [replica, "MARK", "syntax error"],
+    [replica, "MARK 5 9 0 5", "syntax error"],
     [first, "FILL 1", "syntax error"],
     [first, "FINISH 1", "syntax error"],
   ] as const)
     expect(await server.call("CLUSTER", "RECOVER", ...words.split(" "))).toBe(`-ERR ${error}`);
-  await untilState(sim, cluster.servers, "ok");
+  await first.must("CONFIG", "SET", "min-replicas-to-write", 2);
+  const filler = first.connect();
+  await filler.must("CLUSTER", "RECOVER", "FILL");
+  expect(await filler.call("SET", FIRST, "unreplicated")).toStartWith("-NOREPLICAS");
+  for (let i = 0; i < 2; i++) await first.must("CLUSTER", "RECOVER", "CLAIM", 2 ** 32);
+  const added = await cluster.startServer();
+  await added.must("CLUSTER", "MEET", first.host, PORT);
+  await untilState(sim, [...cluster.servers, added], "ok");
+  expect(await added.call("GET", FIRST)).toStartWith("-MOVED");
 });
