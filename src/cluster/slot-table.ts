@@ -31,8 +31,9 @@ const UNOWNED = 0;
 /**
  * The target in `SlotTable.migrating` of a slot that this shard has taken without its keys, in a recovery. Only the
  * client that fills the slot may use it. As for any open slot, the state is saved, and no tool moves the slot.
+ * The digits are "slotmesh:unfilled" in ASCII, because a hand-written nodes.conf may well have an ID of zeros.
  */
-export const UNFILLED: NodeId = "0".repeat(40);
+export const UNFILLED: NodeId = "736c6f746d6573683a756e66696c6c6564000000";
 
 /** Returns the node's bitmap for modification, copying it first if it is shared. */
 function writableSlots(node: ClusterNode): SlotBitmap {
