@@ -153,7 +153,8 @@ export class NodeSettings {
     const { catalog } = this.parts.stored;
     const defined = catalog.entries().filter(({ definition }) => definition !== undefined);
     this.sum = defined.reduce((sum, { version }) => sum + version.counter, 0);
-    this.digest = digest("sha1", summaryOf(catalog));
+    // Most nodes have no entries, and start faster without node:crypto.
+    this.digest = defined.length === 0 ? "" : digest("sha1", summaryOf(catalog));
   }
 
   #adoptIncoming(): void {
