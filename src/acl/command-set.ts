@@ -1,5 +1,6 @@
 // The commands that a selector allows, and the rules that change them: `+get`, `-@admin`, `+select|0`.
 import { lowerAscii } from "../resp/ascii.ts";
+import { byteText } from "../resp/byte-text.ts";
 import type { AclCommand, AclEnvironment, Catalog } from "./catalog.ts";
 import { isModuleRule, isPeerOnlyRule } from "./peer-names.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";
@@ -13,6 +14,8 @@ export class CommandSet {
   #isSubtractive = false;
   /** The rules since the last `@all`, in order, by the name in each rule. */
   #written = new Map<string, string>();
+  /** Regrouping is slow, and a host's proxy lists all users every second. */
+  #regrouped: readonly string[] | undefined;
 
   constructor(private readonly environment: AclEnvironment) {
     this.allowed = new Uint8Array(environment.catalog.commands.size);
@@ -42,6 +45,7 @@ export class CommandSet {
 
   /** Applies a rule that starts with `+` or `-`. Throws RuleError. */
   apply(rule: string): void {
+    this.#regrouped = undefined;
     const bit = rule.startsWith("+") ? 1 : 0;
     const name = lowerAscii(rule.slice(1));
     if (name === "@all") {
@@ -109,7 +113,7 @@ export class CommandSet {
     const isVerbatim =
       this.environment.compatVersion === "8" ||
       written.some((rule) => isPeerOnlyRule(rule) || isModuleRule(rule));
-    return [`${signOf(base)}@all`, ...(isVerbatim ? written : this.#regroup(base))];
+    return [`${signOf(base)}@all`, ...(isVerbatim ? written : (this.#regrouped ??= this.#regroup(base)))];
   }
 
   /** Returns the differences from `base`: first categories, then single commands. */
@@ -117,7 +121,7 @@ export class CommandSet {
     const { catalog } = this.environment;
     const rules: string[] = [];
     const described = new Uint8Array(this.allowed.length).fill(base);
-    for (const category of coveringCategories(catalog, this.allowed, base)) {
+    for (const category of cachedCategories(catalog, this.allowed, base)) {
       rules.push(`${signOf(1 - base)}@${category}`);
       assign(described, catalog.categories.get(category)!, 1 - base);
     }
@@ -139,6 +143,19 @@ const signOf = (bit: number): string => (bit === 1 ? "+" : "-");
 
 function assign(bits: Uint8Array, commands: readonly AclCommand[], bit: number): void {
   for (const { ids } of commands) for (const id of ids) bits[id] = bit;
+}
+
+const MAX_CACHED_SETS = 4096;
+const categoryCaches = new WeakMap<Catalog, Map<string, readonly string[]>>();
+
+/** Of thousands of users, most have the same commands. */
+function cachedCategories(catalog: Catalog, allowed: Uint8Array, base: number): readonly string[] {
+  const cache = categoryCaches.get(catalog) ?? new Map<string, readonly string[]>();
+  categoryCaches.set(catalog, cache);
+  const key = base + byteText(allowed);
+  if (cache.size > MAX_CACHED_SETS) cache.clear();
+  if (!cache.has(key)) cache.set(key, [...coveringCategories(catalog, allowed, base)]);
+  return cache.get(key)!;
 }
 
 /**

@@ -44,6 +44,8 @@ export function describeChanges(changes: ReadonlyMap<string, readonly string[]>)
 export class Rollout {
   /** One line per failed node. */
   readonly failures: string[] = [];
+  /** Follows the failures. */
+  advice = "Fix the cause, then run the same command again with --yes.";
 
   constructor(readonly nodeCount: number) {}
 
@@ -70,7 +72,7 @@ export class Rollout {
       [
         `failed on ${countOf(this.failures.length, this.nodeCount, "node")}:`,
         ...this.failures,
-        "Fix the cause, then run the same command again with --yes.",
+        this.advice,
       ].join("\n"),
     );
   }

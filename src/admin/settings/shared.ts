@@ -97,11 +97,12 @@ export class SharedChange {
 
   report(rollout: Rollout, ui: OperatorUi): void {
     if (this.obstacle !== undefined)
-      ui.printLine(`Warning: nodes that are down or join later will not get this change: ${this.obstacle}.`);
-    else if (this.isAgreed && rollout.failures.length > 0)
       ui.printLine(
-        "A majority of the masters has stored the change. A slotmesh node that missed it adopts it when it returns.",
+        `Warning: this change is not cluster state, so a restart or a new node can undo it: ${this.obstacle}.`,
       );
+    else if (this.isAgreed)
+      rollout.advice =
+        "A majority of the masters has stored the change, so a slotmesh node adopts it when it returns. For any other server, run the same command again with --yes.";
   }
 }
 
@@ -114,5 +115,7 @@ function obstacleOf(
   if (view.nodes.every(({ slots }) => slots.length === 0)) return undefined;
   if (errors.some((error) => isErrorReply(error, "NOPERM"))) return "your user may not run REPLCONF";
   if (able.length === 0 && errors.every(isRefused)) return undefined;
-  return "it needs a majority of the masters, which must be reachable slotmesh nodes with working disks";
+  if (errors.some(isRefused))
+    return "too few masters run a slotmesh release that stores it. After an upgrade, run the command again";
+  return "it needs a majority of the masters, which must be reachable and have working disks";
 }

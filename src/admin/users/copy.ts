@@ -25,7 +25,8 @@ export async function openNewNode(target: Target): Promise<LiveNode> {
   try {
     return await LiveNode.open(target);
   } catch (error) {
-    if (!(error instanceof NodeReplyError) || target.username === undefined) throw error;
+    const hasLogin = target.username !== undefined || target.password !== undefined;
+    if (!(error instanceof NodeReplyError) || !hasLogin) throw error;
     return await LiveNode.open({ ...target, username: DEFAULT_USER }).catch(() => Promise.reject(error));
   }
 }
@@ -37,7 +38,7 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
     throw error;
   });
   if (source instanceof NodeReplyError) {
-    if (node.target.username !== entry.target.username) throw source; // the new node needs the operator's user
+    if (entry.target.username !== undefined && node.target.username !== entry.target.username) throw source; // the new node needs the operator's user
     const isDenied = source.reply.startsWith("NOPERM");
     return isDenied
       ? { ...NO_COPY, plan: [`Warning: the users are not copied: ${source.message}`] }
@@ -107,9 +108,9 @@ async function copy(
   if (username !== undefined) await node.ask("AUTH", username, password ?? "");
   else if (password === undefined && tls?.commonName !== undefined) await node.reconnect();
   for (const change of changes) if (change.name === DEFAULT_USER) await target.apply(change);
-  await copyEntries(entry, node);
+  const hasEntries = await copyEntries(entry, node);
   try {
-    if (!(await target.save())) ui.printLine(unsavedWarning([node.address]));
+    if (!(await target.save()) && !hasEntries) ui.printLine(unsavedWarning([node.address]));
   } catch (error) {
     if (!(error instanceof NodeReplyError)) throw error;
     ui.printLine(`Warning: the users were not saved: ${error.message}`);

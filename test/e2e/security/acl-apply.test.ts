@@ -6,7 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { run } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
-import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
+import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -94,12 +94,13 @@ test("status reports users that differ, unless it may not list them", async () =
   expect(await apply({})).toContain(`change app: add commands get (on ${replica.address})`);
 });
 
-test("add-node refuses a replica that could not authenticate, and reports users that it cannot save", async () => {
+test("add-node refuses a replica that could not authenticate, and needs no file for applied users", async () => {
   const added = await startSlotmesh(scope);
   const add = () => cli("add-node", added.address, "--replica-of", "fewest", "--yes");
   expect(await add()).toMatch(/set its masteruser and masterauth.*exit 1/s);
   await (await added.connect()).ok("CONFIG", "SET", "masteruser", "peer", "masterauth", PASSWORD);
-  expect(await add()).toMatch(new RegExp(`a restart loses the users of ${added.address}.*exit 0`, "s"));
+  expect(await add()).toMatch(/^(?!.*a restart loses).*exit 0/s);
+  expect(readFileSync(`${added.dir}/nodes.conf.settings`, "utf8")).toContain("app reset");
 });
 
 test("an unreachable node is named, and the other nodes are changed", async () => {
@@ -108,4 +109,21 @@ test("an unreachable node is named, and the other nodes are changed", async () =
     new RegExp(`failed on 1 of 3 nodes:\n  skipped: ${replica.address}.*exit 1`, "s"),
   );
   expect(await (await connect(master)).ask("ACL", "USERS")).not.toContain("app");
+});
+
+test("add-node with only a password accepts a node without one, and reports users that it cannot save", async () => {
+  const [first, added] = await Promise.all([
+    startSlotmesh(scope),
+    startSlotmesh(scope, { masterauth: PASSWORD }),
+  ]);
+  await ownAllSlots(first);
+  await (await first.connect()).ok("CONFIG", "SET", "requirepass", PASSWORD);
+  const args = ["add-node", added.address, first.address, "--replica-of", "fewest", "--yes"];
+  const { code, output } = await run([...slotmesh(TESTED_RUNTIME), ...args], {
+    env: { REDISCLI_AUTH: PASSWORD },
+  });
+  expect([code, output]).toEqual([
+    0,
+    expect.stringContaining(`a restart loses the users of ${added.address}`),
+  ]);
 });

@@ -172,7 +172,7 @@ scenario("users that exceed a request's limit are applied one by one", async (si
   await bed.servers[0]!.must("CONFIG", "SET", "proto-max-bulk-len", "1mb");
   const large = ["a", "b"].map((name) => `user ${name} on nopass ~${name.repeat(600_000)}\n`);
   expect(await bed.apply(usersFile() + large.join(""))).toMatch(
-    /^The users now match.*Warning: nodes that are down/s,
+    /^The users now match.*Warning: this change is not cluster state/s,
   );
   expect(await bed.usersByNode()).toEqual(["a b"]);
 });
