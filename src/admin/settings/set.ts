@@ -3,9 +3,7 @@
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { isShareable, REQUIREPASS } from "../../config/shared/entries.ts";
-import { digest } from "../../io/hash.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { isShareable, passwordRuleOf, REQUIREPASS } from "../../config/shared/entries.ts";
 import { count, countOf } from "../text/numbers.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import {
@@ -250,8 +248,7 @@ async function sharedDefinitions(changes: readonly NodeChange[]): Promise<Map<st
   const definitions = new Map<string, string[]>();
   for (const [name, value] of changes[0]?.wanted ?? []) {
     if (!isShareable(name) || changes.some(({ wanted }) => wanted.get(name) !== value)) continue;
-    if (name === REQUIREPASS)
-      definitions.set(name, [value === "" ? "nopass" : `#${digest("sha256", bytesOf(value))}`]);
+    if (name === REQUIREPASS) definitions.set(name, [passwordRuleOf(value)]);
     else if (name !== "client-output-buffer-limit") definitions.set(name, [value]);
     // This value changes only the classes that it names.
     else definitions.set(name, [(await readSettings(changes[0]!.server, name)).get(name)!]);

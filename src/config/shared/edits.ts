@@ -31,8 +31,8 @@ export class Edits {
     this.#saved = new Set(saved);
   }
 
-  static of(file: Digests): Edits {
-    return new Edits({ original: [...file], seen: [...file], edited: [], saved: [] });
+  static of(atStart: Digests, now: Digests): Edits {
+    return new Edits({ original: [...atStart], seen: [...now], edited: [], saved: [] });
   }
 
   toJSON(): StoredEdits {
@@ -55,17 +55,18 @@ export class Edits {
   }
 
   /**
-   * @param mayBeReset a container can return to the operator's file at a restart, which is not an edit. In a file that
-   * a node has written, the return to an earlier content is an edit.
+   * @param isStart a container can return to the operator's file at a restart, which is not an edit
+   * @param isByNode true for a file in the form that nodes write. Its return to an earlier content is an edit.
    */
-  read(file: Digests, mayBeReset = (): boolean => false): void {
+  read(file: Digests, isStart = false, isByNode = (): boolean => false): void {
     let before = this.#seen;
     if (!isSameFile(file, before)) {
-      if (isSameFile(file, this.#original) && mayBeReset()) before = this.#original;
+      const isOriginal = !isByNode();
+      if (isStart && isOriginal && isSameFile(file, this.#original)) before = this.#original;
       else for (const name of this.#saved) this.#edited.add(name);
       this.#saved.clear();
-      this.#original = file;
-    }
+      if (isOriginal) this.#original = file;
+    } else if (isSameFile(file, this.#original)) this.#original = file; // an included file may have changed
     for (const name of [...before.keys(), ...file.keys()])
       if (name !== WHOLE_FILE && before.get(name) !== file.get(name)) this.#edited.add(name);
     this.#seen = file;

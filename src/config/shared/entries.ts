@@ -12,6 +12,8 @@ import { RuleError } from "../../acl/rule-error.ts";
 import { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
 import type { Entry } from "../../catalog/catalog.ts";
+import { digest } from "../../io/hash.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { DIRECTIVES, findDirective, type Name } from "../directives.ts";
 
@@ -29,6 +31,9 @@ export const REQUIREPASS = "requirepass";
 export const RESERVATION = "reservation:";
 
 export const isSetting = ({ name }: Pick<SharedEntry, "name">): boolean => !name.includes(":");
+
+export const passwordRuleOf = (password: string): string =>
+  password === "" ? "nopass" : `#${digest("sha256", bytesOf(password))}`;
 
 /** The directives that identify a node, or that name its addresses, ports or files. */
 const PER_NODE = [

@@ -33,9 +33,11 @@ function tryRead<T>(read: () => T): T | undefined {
 const textOf = (path: string | undefined): string | undefined =>
   path !== undefined && isFile(path) ? tryRead(() => readByteText(path)) : undefined;
 
-/** Returns the configuration file as CONFIG REWRITE has left it, without the command line. */
+/** Returns the configuration file as it is now, without the command line. */
 export const reread = ({ file }: Config): Config | undefined =>
-  tryRead(() => configure([fromUnicode(file!)], SYSTEM_SOURCES, "server", { refuse: () => {} }));
+  file === undefined || !isFile(file)
+    ? undefined
+    : tryRead(() => configure([fromUnicode(file)], SYSTEM_SOURCES, "server", { refuse: () => {} }));
 
 /** Call it before any value of `config` changes. */
 export function directiveLines(config: Config): Lines {
@@ -49,7 +51,7 @@ export const isRewritten = (directives: Lines): boolean => directives.get(WHOLE_
 
 /**
  * Returns undefined if the ACL file cannot be read.
- * @param rewritten the result of `reread`, if CONFIG REWRITE has run
+ * @param rewritten the result of `reread`
  */
 export function userLines(config: Config, rewritten = config): Lines | undefined {
   const password = rewritten.loadedPasswords.at(-1) ?? config.loadedPasswords.at(-1) ?? "";

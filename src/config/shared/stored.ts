@@ -9,6 +9,7 @@ import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Config, SharedOverlay } from "../config.ts";
+import { COMMAND_LINE } from "../lines.ts";
 import { Edits, type StoredEdits } from "./edits.ts";
 import {
   decodeEntry,
@@ -16,6 +17,7 @@ import {
   encodeEntry,
   isSetting,
   isShareable,
+  passwordRuleOf,
   REQUIREPASS,
   type SharedEntry,
   USERS,
@@ -68,6 +70,7 @@ export class StoredSettings implements SharedOverlay {
   /** The lines that the node has last loaded or saved. */
   #directives: Lines;
   #users: Lines = new Map();
+  readonly #atStart: { readonly directives: Lines; users?: Lines };
   #rewritten: Config | undefined;
   /** False if the node's own `requirepass` applies. */
   #usesPassword = false;
@@ -76,9 +79,10 @@ export class StoredSettings implements SharedOverlay {
   constructor(private readonly config: Config) {
     this.path = sharedFileOf(config);
     this.#directives = directiveLines(config);
+    this.#atStart = { directives: this.#directives };
     // Without nodes.conf, this is a new node, which may join another cluster.
     if (exists(this.path) && exists(nodesFileOf(config))) this.#read();
-    this.#edits?.directives.read(digestsOf(this.#directives), () => !isRewritten(this.#directives));
+    this.#edits?.directives.read(digestsOf(this.#directives), true, () => isRewritten(this.#directives));
     const isOwn = ({ name }: SharedEntry): boolean =>
       this.#edits!.directives.has(name) || (isShareable(name) && config.flagged.has(name));
     const password = this.catalog.get(REQUIREPASS);
@@ -122,8 +126,8 @@ export class StoredSettings implements SharedOverlay {
       const { name, version, definition } = entry;
       if (!supersedes(entry, this.catalog.get(name))) continue;
       this.#edits ??= {
-        directives: Edits.of(digestsOf(this.#directives)),
-        users: Edits.of(digestsOf(this.#users)),
+        directives: Edits.of(digestsOf(this.#atStart.directives), digestsOf(this.#directives)),
+        users: Edits.of(digestsOf(this.#atStart.users ?? this.#users), digestsOf(this.#users)),
       };
       if (definition !== undefined)
         this.#replaceEdits(entry, this.#edits[isSetting(entry) ? "directives" : "users"]);
@@ -146,8 +150,13 @@ export class StoredSettings implements SharedOverlay {
     const { users } = this.#edits!;
     if (!isSetting(entry) || name === REQUIREPASS) {
       // Another node may have saved a shared ACL file, or the operator may have edited it for this change.
-      const lines = userLines(this.config, this.#rewritten);
-      if (lines !== undefined) users.read(digestsOf(lines));
+      const lines = userLines(this.config, reread(this.config));
+      if (lines !== undefined)
+        users.read(
+          digestsOf(lines),
+          false,
+          () => isRewritten(this.#directives) && this.config.text("aclfile") === "",
+        );
     }
     edits.replace((item) => covers(entry, item), kept);
     if (!isSetting(entry)) return;
@@ -178,12 +187,13 @@ export class StoredSettings implements SharedOverlay {
 
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions {
     this.#users = userLines(this.config, this.#rewritten) ?? this.#users;
+    this.#atStart.users ??= this.#users;
     if (this.#edits === undefined) return files;
     const isSaved = (): boolean =>
       this.config.text("aclfile") === ""
         ? isRewritten(this.#directives)
         : [...files].every(([name, rules]) => this.#users.get(name) === rules.describe().join(" "));
-    this.#edits.users.read(digestsOf(this.#users), () => isStart && !isSaved());
+    this.#edits.users.read(digestsOf(this.#users), isStart, isSaved);
     this.onChange();
     const entry = this.catalog.get(USERS);
     const users = new Map(entry === undefined ? files : usersOf(entry, environment));
@@ -214,15 +224,24 @@ export class StoredSettings implements SharedOverlay {
         .map(({ name }) => name);
       this.#edits?.directives.save(
         digestsOf(this.#directives),
-        names.filter((name) => !this.pending.has(name)),
+        names.filter((name) => this.#isConfigured(name)),
       );
     }
     if (file === "aclfile" || config.text("aclfile") === "") {
       this.#users = userLines(config, this.#rewritten) ?? this.#users;
       const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
-      this.#edits?.users.save(digestsOf(this.#users), [...shared, ...this.#users.keys()]);
+      // The command line would override the saved line.
+      const isInFile = (name: string): boolean =>
+        config.userLines.effective.get(name)?.where !== COMMAND_LINE;
+      this.#edits?.users.save(digestsOf(this.#users), [...shared, ...this.#users.keys()].filter(isInFile));
     }
     this.onChange();
+  }
+
+  /** False if CONFIG REWRITE cannot write the entry. After a start, a node has only the hash of `requirepass`. */
+  #isConfigured(name: string): boolean {
+    if (name !== REQUIREPASS) return !this.pending.has(name);
+    return !this.#usesPassword || passwordRuleOf(this.config.text(name)) === this.valueOf(name);
   }
 
   clear(): void {

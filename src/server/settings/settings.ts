@@ -56,9 +56,14 @@ export class NodeSettings {
   hasPending: boolean;
   /** Why the file lacks the last change. */
   saveError: string | undefined;
+  readonly #hasUnloadedAof: boolean;
 
   constructor(private readonly parts: SettingsParts) {
-    const { log, stored } = parts;
+    const { config, log, stored } = parts;
+    // With an entry in effect, the operator has turned the AOF off.
+    const isUnknown = stored.catalog.get("appendonly") === undefined || stored.pending.has("appendonly");
+    this.#hasUnloadedAof =
+      isUnknown && !config.flag("appendonly") && hasAofAfterSnapshot(config, config.path("dir"));
     stored.onChange = () => this.save();
     this.hasPending = stored.pending.size > 0;
     this.#summarize();
@@ -130,7 +135,7 @@ export class NodeSettings {
   #wouldReplaceAof(): boolean {
     const { config, stored } = this.parts;
     const isEnabling = !config.flag("appendonly") && stored.valueOf("appendonly").toLowerCase() === "yes";
-    return isEnabling && hasAofAfterSnapshot(config, config.path("dir"));
+    return isEnabling && this.#hasUnloadedAof;
   }
 
   /** The node must not bring the users of one cluster into another. */

@@ -70,6 +70,17 @@ scenario("a node that has lost its entries does not replace the AOF that it has 
   expect(await bed.cluster.retry(server, "GET", "foo")).toBe("value");
 });
 
+scenario("a node that misses the return of the AOF replaces its earlier AOF", async (sim) => {
+  const bed = await SettingsBed.start(sim, { replicas: 0 });
+  const away = bed.servers[2]!;
+  await bed.set("appendonly", "yes");
+  await untilInfo(sim, away, "persistence", "aof_rewrite_in_progress", "0");
+  await bed.set("appendonly", "no");
+  away.kill();
+  await bed.set("appendonly", "yes");
+  await untilInfo(sim, away.start(), "persistence", "aof_enabled", "1");
+});
+
 scenario("concurrent changes of one directive end with one value", async (sim) => {
   const bed = await SettingsBed.start(sim);
   for (let round = 1; round <= 5; round++) {
