@@ -20,7 +20,7 @@ export const digestsOf = (lines: Lines): Digests =>
   new Map(Array.from(lines, ([name, text]) => [name, digest("sha256", text).slice(0, 24)]));
 
 /** Returns undefined if a file cannot be read. */
-function tryRead<T>(read: () => T): T | undefined {
+export function tryRead<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -31,11 +31,11 @@ function tryRead<T>(read: () => T): T | undefined {
 
 /** Reading a pipe could block. */
 const textOf = (path: string | undefined): string | undefined =>
-  path !== undefined && isFile(path) ? tryRead(() => readByteText(path)) : undefined;
+  tryRead(() => (path !== undefined && isFile(path) ? readByteText(path) : undefined));
 
 /** Returns the configuration file as it is now, without the command line. */
 export const reread = ({ file }: Config): Config | undefined =>
-  file === undefined || !isFile(file)
+  file === undefined || textOf(file) === undefined
     ? undefined
     : tryRead(() => configure([fromUnicode(file)], SYSTEM_SOURCES, "server", { refuse: () => {} }));
 

@@ -23,7 +23,7 @@ import {
   USERS,
   usersOf,
 } from "./entries.ts";
-import { digestsOf, directiveLines, isRewritten, type Lines, reread, userLines } from "./lines.ts";
+import { digestsOf, directiveLines, isRewritten, type Lines, reread, tryRead, userLines } from "./lines.ts";
 
 const FORMAT = 1;
 
@@ -80,8 +80,9 @@ export class StoredSettings implements SharedOverlay {
     this.path = sharedFileOf(config);
     this.#directives = directiveLines(config);
     this.#atStart = { directives: this.#directives };
-    // Without nodes.conf, this is a new node, which may join another cluster.
-    if (exists(this.path) && exists(nodesFileOf(config))) this.#read();
+    // Without nodes.conf, this is a new node, which may join another cluster. If nodes.conf is unreadable, the start
+    // fails for that reason.
+    if (tryRead(() => exists(nodesFileOf(config)) && exists(this.path))) this.#read();
     this.#edits?.directives.read(digestsOf(this.#directives), true, () => isRewritten(this.#directives));
     const isOwn = ({ name }: SharedEntry): boolean =>
       this.#edits!.directives.has(name) || (isShareable(name) && config.flagged.has(name));

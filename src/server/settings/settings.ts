@@ -14,6 +14,7 @@ import {
   USERS,
   usersOf,
 } from "../../config/shared/entries.ts";
+import { tryRead } from "../../config/shared/lines.ts";
 import { incomingFileOf, type StoredSettings } from "../../config/shared/stored.ts";
 import { exists, problemOf, readByteText, remove } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
@@ -63,7 +64,9 @@ export class NodeSettings {
     // With an entry in effect, the operator has turned the AOF off.
     const isUnknown = stored.catalog.get("appendonly") === undefined || stored.pending.has("appendonly");
     this.#hasUnloadedAof =
-      isUnknown && !config.flag("appendonly") && hasAofAfterSnapshot(config, config.path("dir"));
+      isUnknown &&
+      !config.flag("appendonly") &&
+      tryRead(() => hasAofAfterSnapshot(config, config.path("dir"))) === true;
     stored.onChange = () => this.save();
     this.hasPending = stored.pending.size > 0;
     this.#summarize();
