@@ -14,10 +14,15 @@ import { Rollout } from "./rollout.ts";
 const write = async (node: LiveNode, entries: readonly SharedEntry[]): Promise<number> =>
   Number(await node.ask("REPLCONF", ...writeWords(node.id, entries).map(bytesOf)));
 
+/** Returns the encoded entries of a node, or none if it refuses. */
+export async function readEntries(node: Pick<LiveNode, "askBytes">): Promise<string[]> {
+  const reply = await node.askBytes("REPLCONF", ...comparisonWords()).catch(ignoreErrorReply);
+  return Array.isArray(reply) ? reply.slice(1).map(String) : [];
+}
+
 /** Gives a node that has not joined the cluster's entries. Returns false if there are none, or if a node refuses. */
 export async function copyEntries(source: LiveNode, target: LiveNode): Promise<boolean> {
-  const reply = await source.askBytes("REPLCONF", ...comparisonWords()).catch(ignoreErrorReply);
-  const entries = Array.isArray(reply) ? reply.slice(1).map((entry) => bytesOf(String(entry))) : [];
+  const entries = (await readEntries(source)).map(bytesOf);
   const request = ["REPLCONF", ...writeWords(target.id, []), ...entries];
   return entries.length > 0 && (await target.ask(...request).catch(ignoreErrorReply)) !== undefined;
 }

@@ -1,11 +1,11 @@
 // Gives a new node the cluster's users and settings before it starts. The node itself could copy them only once it
 // has joined, and would accept the users of its files until then.
 import type { Network } from "../../admin/host/survey.ts";
+import { readEntries } from "../../admin/settings/shared.ts";
 import type { Address } from "../../client/address.ts";
 import { ignoreNodeFailure } from "../../client/errors.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import type { Config } from "../../config/config.ts";
-import { comparisonWords } from "../../config/shared/messages.ts";
 import { incomingFileOf } from "../../config/shared/stored.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 
@@ -18,10 +18,7 @@ export async function fetchSettings(
 ): Promise<void> {
   const read = async ({ host, port }: Address): Promise<readonly string[]> => {
     const ip = await resolve(host);
-    if (ip === undefined) return [];
-    const link = await pool.linkTo({ host: ip, port });
-    const reply = await link.askBytes("REPLCONF", ...comparisonWords());
-    return Array.isArray(reply) ? reply.slice(1).map(String) : [];
+    return ip === undefined ? [] : await readEntries(await pool.linkTo({ host: ip, port }));
   };
   const replies = await Promise.all(peers.map((peer) => read(peer).catch(ignoreNodeFailure)));
   const entries = new Set(replies.flatMap((each) => each ?? []));
