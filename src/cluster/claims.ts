@@ -29,7 +29,7 @@ import {
   rejoinShard,
   replicateFromGrandmaster,
 } from "./failover/successor.ts";
-import { adoptSlots } from "./slot-table.ts";
+import { adoptSlots, UNFILLED } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
 import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
 import {
@@ -81,8 +81,21 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   replicateSuccessor(step);
   if (!isMaster(sender)) return;
   checkClaims(step, sender, header);
+  if (!isPromotedReplica) unmarkSlotsOf(step, sender);
   resolveEpochCollision(step, sender, header.configEpoch);
   resumeDemotions(step, sender, applyClaims);
+}
+
+/** A lost master can return after a recovery has marked its slots as unfilled, and before any node has claimed them. */
+function unmarkSlotsOf(step: StepContext, master: ClusterNode): void {
+  const { myself, slots } = step.state;
+  if (master.id === myself.masterId) return;
+  for (const [slot, target] of slots.migrating) {
+    if (target !== UNFILLED || slots.owner(slot) !== master) continue;
+    slots.migrating.delete(slot);
+    step.saveSoon();
+    step.markTopologyChanged();
+  }
 }
 
 /**
@@ -129,6 +142,7 @@ export function applyClaim(
   const { myself, slots } = state;
   if (claimant === myself) return;
   const myShardMaster = state.shardMasterOf(myself);
+  const isOwnShard = isReplica(myself) && (claimant === myShardMaster || isPromotedReplica);
   const withKeys: number[] = [];
   const transferred: number[] = [];
   const lost: number[] = [];
@@ -146,7 +160,7 @@ export function applyClaim(
     const winsTie = isPromotedReplica && owner === myShardMaster && owner?.configEpoch === configEpoch;
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
-    slots.migrating.delete(slot);
+    if (!isOwnShard || slots.migrating.get(slot) !== UNFILLED) slots.migrating.delete(slot);
     if (slots.leaving.delete(slot)) transferred.push(slot);
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
     if (owner !== undefined && owner === myShardMaster) lost.push(slot);

@@ -5,7 +5,7 @@ import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
-import { type ClusterNode, isMaster } from "./node.ts";
+import { type ClusterNode, isMaster, isReplica } from "./node.ts";
 import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
@@ -29,8 +29,9 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
   // The keys that this node imported stay in its data until a full sync replaces them.
   for (const slot of state.slots.importing.keys()) state.slots.replicatedImports.add(slot);
+  // A replica's only migrating slots are those that a recovery has not filled. They stay so after a failover.
+  if (!isPromotedReplica || !isReplica(state.myself)) state.slots.migrating.clear();
   state.setReplicaRole(state.myself, master.id);
-  state.slots.migrating.clear();
   state.slots.importing.clear();
   state.slots.leaving.clear();
   state.lostSlots.clear();

@@ -76,9 +76,10 @@ export async function recover(
     );
   ui.interruptMessage = () => RERUN;
   try {
+    await markReplicas(cluster, current);
     await claimSlots(cluster, current);
     await removeLostNodes(cluster, current);
-    await markReplicas(cluster, current);
+    await markReplicas(cluster, current); // some have got a new master
     await shareFunctions(cluster, current, ui);
     await fill?.run();
     await serveSlots(cluster, current);
@@ -160,7 +161,8 @@ async function removeLostNodes(cluster: LiveCluster, plan: RecoveryPlan): Promis
 /** A replica that runs Redis, Valkey or an earlier release refuses the request. */
 async function markReplicas(cluster: LiveCluster, { masters, survivorIds }: RecoveryPlan): Promise<void> {
   const words = rangeWords(rangesOf(masters.flatMap(({ unfilled }) => unfilled)));
-  for (const id of words.length > 0 ? survivorIds : [])
+  const replicaIds = survivorIds.filter((id) => !masters.some(({ node }) => node.myself.id === id));
+  for (const id of words.length > 0 ? replicaIds : [])
     await cluster
       .node(id)
       .ask("CLUSTER", "RECOVER", "MARK", ...words)

@@ -50,11 +50,16 @@ export function claimLostSlots(step: StepContext, { epoch, ranges }: Claim): Ans
   return OK;
 }
 
-/** Records on a replica which slots of its master are unfilled, so that they stay closed after a failover. */
+/**
+ * Records on a replica which slots are unfilled, so that they stay closed after a failover. A slot without a reachable
+ * owner counts too, because the replica must know before its master claims that slot.
+ */
 export function markUnfilled(step: StepContext, ranges: readonly SlotRange[]): Answer {
   const { myself, slots } = step.state;
-  for (const slot of slotsIn(ranges))
-    if (isReplica(myself) && slots.owner(slot)?.id === myself.masterId) slots.migrating.set(slot, UNFILLED);
+  for (const slot of isReplica(myself) ? slotsIn(ranges) : []) {
+    const owner = slots.owner(slot);
+    if (owner?.id === myself.masterId || !isReachable(owner)) slots.migrating.set(slot, UNFILLED);
+  }
   step.saveNow();
   step.markTopologyChanged();
   return OK;

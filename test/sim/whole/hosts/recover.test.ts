@@ -82,42 +82,62 @@ scenario("half-filled slots stay closed across a restart, while new hosts wait",
   await disaster.verify();
 });
 
-scenario("half-filled slots stay closed after a restart of the replica and a failover", async (sim) => {
-  const disaster = await Disaster.prepare(sim, { hosts: 5, nodes: 2 });
-  const { survivor, group, lostKeys, expected } = disaster;
-  const lines = await disaster.lines();
-  const hostsOf = (master: NodeLine): SimHost[] =>
-    group.hosts.filter((host) =>
-      lines.some(({ id, masterId, ip }) => ip === host.ip && (masterId ?? id) === master.id),
+for (const kind of ["half-filled", "just claimed"])
+  scenario(`${kind} slots stay closed after a restart of the replica and a failover`, async (sim) => {
+    const disaster = await Disaster.prepare(sim, { hosts: 5, nodes: 2 });
+    const { survivor, group, lostKeys, expected } = disaster;
+    const lines = await disaster.lines();
+    const hostsOf = (master: NodeLine): SimHost[] =>
+      group.hosts.filter((host) =>
+        lines.some(({ id, masterId, ip }) => ip === host.ip && (masterId ?? id) === master.id),
+      );
+    const masters = lines.filter(({ slots }) => slots.length > 0);
+    const lost = hostsOf(masters.find((master) => !hostsOf(master).includes(survivor))!);
+    const lostMasters = masters.filter((master) => hostsOf(master).every((host) => lost.includes(host)));
+    lostKeys.splice(
+      0,
+      Infinity,
+      ...[...expected.keys()].filter((key) => lostMasters.some((line) => hasKey(line, key))),
     );
-  const masters = lines.filter(({ slots }) => slots.length > 0);
-  const lost = hostsOf(masters.find((master) => !hostsOf(master).includes(survivor))!);
-  const lostMasters = masters.filter((master) => hostsOf(master).every((host) => lost.includes(host)));
-  lostKeys.splice(
-    0,
-    Infinity,
-    ...[...expected.keys()].filter((key) => lostMasters.some((line) => hasKey(line, key))),
-  );
-  for (const key of expected.keys())
-    expected.set(key, lostKeys.includes(key) ? "old" : await disaster.must("GET", key));
-  for (const host of lost) host.kill(true);
-  await sim.sleep(5 * NODE_TIMEOUT_MS);
-  await disaster.fillHalf();
+    for (const key of expected.keys())
+      expected.set(key, lostKeys.includes(key) ? "old" : await disaster.must("GET", key));
+    for (const host of lost) host.kill(true);
+    await sim.sleep(5 * NODE_TIMEOUT_MS);
+    const claimCount = masters.length - lostMasters.length;
+    if (kind === "half-filled") await disaster.fillHalf();
+    else expect(await disaster.recover({ isKilled: (changes) => changes >= claimCount })).toBeUndefined();
+    await sim.sleep(NODE_TIMEOUT_MS);
 
-  const entryId = survivor.servers[0]!.node!.cluster!.state.myself.id;
-  const replica = (await disaster.lines()).find(({ masterId = entryId }) => masterId !== entryId)!;
-  const host = group.hosts.find(({ ip }) => ip === replica.ip)!;
-  const server = host.servers[replica.port - FIRST_PORT]!;
-  server.kill();
-  host.restartNodes();
-  await sim.sleep(3 * NODE_TIMEOUT_MS);
-  const master = (await disaster.lines()).find(({ id }) => id === replica.masterId)!;
-  group.hosts.find(({ ip }) => ip === master.ip)!.servers[master.port - FIRST_PORT]!.kill();
-  await sim.until("the replica is elected", () => server.isMaster);
-  await sim.sleep(NODE_TIMEOUT_MS);
-  for (const key of lostKeys) expect(await disaster.client.call("SET", key, "early")).toStartWith("-");
-  expect(await disaster.recover()).toContain(DONE);
-  await disaster.verify();
+    const entryId = survivor.servers[0]!.node!.cluster!.state.myself.id;
+    const replica = (await disaster.lines()).find(
+      ({ masterId = entryId, ip }) => masterId !== entryId && !lost.some((each) => each.ip === ip),
+    )!;
+    const host = group.hosts.find(({ ip }) => ip === replica.ip)!;
+    const server = host.servers[replica.port - FIRST_PORT]!;
+    server.kill();
+    host.restartNodes();
+    await sim.sleep(3 * NODE_TIMEOUT_MS);
+    const master = (await disaster.lines()).find(({ id }) => id === replica.masterId)!;
+    group.hosts.find(({ ip }) => ip === master.ip)!.servers[master.port - FIRST_PORT]!.kill();
+    await sim.until("the replica is elected", () => server.isMaster);
+    await sim.sleep(NODE_TIMEOUT_MS);
+    for (const key of lostKeys) expect(await disaster.client.call("SET", key, "early")).toStartWith("-");
+    expect(await disaster.recover()).toContain(DONE);
+    await disaster.verify();
+  });
+
+scenario("a replica opens the slots of a master that returns before they are claimed", async (sim) => {
+  const disaster = await Disaster.prepare(sim);
+  const { survivor, lost, group } = disaster;
+  await disaster.strike();
+  const index = survivor.servers.findIndex(({ isMaster }) => !isMaster);
+  const ownLine = async () => /.*myself.*/.exec(String(await survivor.call(index, "CLUSTER", "NODES")))![0];
+  const slot = slotOfKey(disaster.lostKeys[0]!);
+  expect(await survivor.call(index, "CLUSTER", "RECOVER", "MARK", slot, slot)).toBe("OK");
+  expect(await ownLine()).toContain(`[${slot}->-`);
+  for (const host of lost) host.start();
+  await group.untilSafe();
+  expect(await ownLine()).not.toContain("[");
 });
 
 scenario("hosts that return together with higher epochs take no slot back", async (sim) => {
