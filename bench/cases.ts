@@ -23,6 +23,7 @@ import { run as migration, runOwnershipTransfer as handover } from "./migration.
 import { run as overhead } from "./overhead/index.ts";
 import { run as pauses } from "./pauses.ts";
 import { run as peers } from "./peers/index.ts";
+import { run as mix } from "./peers/mix.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
 import { run as persistence } from "./persistence.ts";
@@ -56,10 +57,17 @@ export interface Case {
 }
 
 export const CASES: Readonly<Record<string, Case>> = {
+  mix: {
+    run: mix,
+    seconds: 180,
+    topic: "an application's mix of commands, compared with the best installed peer",
+    needs: [],
+    rounds: 5,
+  },
   peers: {
     run: peers,
     seconds: 360,
-    topic: "CPU time, throughput and latency, compared with the best installed peer",
+    topic: "one command at a time, compared with the best installed peer",
     needs: [BENCHMARK_PROGRAM],
     rounds: 5,
   },
@@ -231,6 +239,7 @@ export const CASES: Readonly<Record<string, Case>> = {
 
 /** The benchmarks that `bun bench` runs by default. `failover` takes fewer samples here. */
 export const HEADLINE: Readonly<Record<string, Case>> = {
+  mix: CASES["mix"]!,
   peers: CASES["peers"]!,
   node: CASES["node"]!,
   memory: CASES["memory"]!,

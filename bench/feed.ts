@@ -39,7 +39,7 @@ export async function feed(
 }
 
 /** Encodes a request of strings and numbers with one buffer, which is much faster than one per argument. */
-function encode(request: readonly Argument[]): Buffer {
+export function encode(request: readonly Argument[]): Buffer {
   let text = `*${request.length}\r\n`;
   for (const arg of request) {
     if (arg instanceof Uint8Array) return encodeRequest(request);

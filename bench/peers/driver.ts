@@ -21,6 +21,8 @@ export interface Timing {
   readonly p999Ms: number;
   /** At a fixed rate: the p99.9 of the delay between a request's scheduled time and its write. */
   readonly sendLagMs?: number;
+  /** The generator's own CPU time per request, in microseconds, if it measures that. */
+  readonly generatorUs?: number;
 }
 
 /** Sends a number of requests, which is a multiple of the pipeline depth, and waits for all replies. */

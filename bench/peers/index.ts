@@ -54,10 +54,12 @@ export async function measureAll(
   return results;
 }
 
-export async function run(options: Options): Promise<Findings> {
+export const run = (options: Options): Promise<Findings> => compareWorkloads(WORKLOADS, options);
+
+export async function compareWorkloads(all: readonly Workload[], options: Options): Promise<Findings> {
   const products = installedProducts();
   const results: Result[] = [];
-  for (const [topology, workloads] of Map.groupBy(selectRows(WORKLOADS, options), (each) => each.topology)) {
+  for (const [topology, workloads] of Map.groupBy(selectRows(all, options), (each) => each.topology)) {
     await withScope(async (scope) => {
       const deployments = await Promise.all(products.map((product) => deploy(scope, topology, product)));
       results.push(...(await measureAll(deployments, workloads, options)));

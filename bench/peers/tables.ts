@@ -24,6 +24,8 @@ const P99: Metric = { field: "p99Ms", label: "p99", unit: "ms" };
 const P999: Metric = { field: "p999Ms", label: "p99.9", unit: "ms" };
 const SEND_LAG: Metric = { field: "sendLagMs", label: "send lag", unit: "ms" };
 
+const GENERATOR: Metric = { field: "generatorUs", label: "generator", unit: "us" };
+
 const RATIO_NOTE =
   "ratios to the best peer of each measure, above 1 = slotmesh is better: median (lowest-highest) of the rounds; us = CPU time per request; floor = a minimal Bun.listen server";
 
@@ -70,12 +72,17 @@ function summarize(section: Section, results: readonly Result[]): [name: string,
 
 function ratioTable(section: Section, results: readonly Result[]): Table {
   const metrics = metricsOf(section);
+  // For scale, a row has the CPU time of the minimal server, or of the generator of the mix.
+  const [scaleName, scale, scaleServer] =
+    section === "an application's mix" ? [GENERATOR.label, GENERATOR, OURS] : [FLOOR, CPU, FLOOR];
   const rows = results.map((result) => {
     const bestPeer = compare(result, CPU)?.bestPeer ?? "none";
     return [
       result.name.replace(new RegExp(`, ${section}$`), ""),
       ...metrics.map((metric) => ratioCell(compare(result, metric))),
-      ...[OURS, FLOOR, bestPeer].map((server) => medianCell(result, CPU, server)),
+      medianCell(result, CPU, OURS),
+      medianCell(result, scale, scaleServer),
+      medianCell(result, CPU, bestPeer),
       bestPeer,
     ];
   });
@@ -90,7 +97,7 @@ function ratioTable(section: Section, results: readonly Result[]): Table {
       "load",
       ...metrics.map(({ label }) => label),
       `${OURS} us`,
-      `${FLOOR} us`,
+      `${scaleName} us`,
       "peer us",
       "best peer by CPU",
     ],

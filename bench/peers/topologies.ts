@@ -2,7 +2,7 @@
 import type { Scope } from "../../test/support/cleanup.ts";
 import { untilAgreed, untilOk } from "../../test/support/cluster.ts";
 import { attachReplica } from "../../test/support/replication/replication.ts";
-import { ownAllSlots, type Server } from "../../test/support/servers.ts";
+import { type Flags, ownAllSlots, type Server } from "../../test/support/servers.ts";
 import { type Product, startProduct } from "./products.ts";
 
 /** Starts a product's servers. Clients connect to the first one. */
@@ -12,16 +12,22 @@ const CLUSTER_MODE = { "cluster-enabled": "yes" };
 const STANDALONE = { "cluster-enabled": "no" };
 const SLOT_RANGES = [[0, 5460], [5461, 10_922], [10_923, 16_383]] as const; // prettier-ignore
 
-export const singleNode: Topology = async (scope, product) => {
-  const server = await startProduct(scope, product, CLUSTER_MODE);
-  await ownAllSlots(server);
-  return [server];
-};
+/** Rewrites are off, because a peer rewrites in a child process, whose CPU time would not be counted. */
+const AOF = { appendonly: "yes", appendfsync: "everysec", "auto-aof-rewrite-percentage": 0 };
 
-/** AOF rewrites are off, because a peer rewrites in a child process, whose CPU time would not be counted. */
+function ownerOfAllSlots(flags: Flags): Topology {
+  return async (scope, product) => {
+    const server = await startProduct(scope, product, { ...CLUSTER_MODE, ...flags });
+    await ownAllSlots(server);
+    return [server];
+  };
+}
+
+export const singleNode: Topology = ownerOfAllSlots({});
+export const loggedNode: Topology = ownerOfAllSlots(AOF);
+
 export const replicatedMaster: Topology = async (scope, product) => {
-  const aof = { appendonly: "yes", appendfsync: "everysec", "auto-aof-rewrite-percentage": 0 };
-  const master = await startProduct(scope, product, { ...STANDALONE, ...aof });
+  const master = await startProduct(scope, product, { ...STANDALONE, ...AOF });
   const replica = await startProduct(scope, product, STANDALONE);
   await attachReplica(replica, master);
   return [master, replica];

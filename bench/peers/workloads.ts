@@ -8,7 +8,13 @@ import { mixedIoredis } from "./ioredis.ts";
 import { redisBenchmark } from "./redis-benchmark.ts";
 import { replicatedMaster, singleNode, threeMasters, type Topology } from "./topologies.ts";
 
-export const SECTIONS = ["pipeline 16", "no pipeline", "other loads", "fixed rate"] as const;
+export const SECTIONS = [
+  "an application's mix",
+  "pipeline 16",
+  "no pipeline",
+  "other loads",
+  "fixed rate",
+] as const;
 export type Section = (typeof SECTIONS)[number];
 
 export interface Dataset {
