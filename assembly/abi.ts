@@ -113,22 +113,28 @@ export const STATE_KEY_FILTER_COUNT = 1004;
 export const STATE_KEY_FILTER = 2048;
 export const MAX_KEY_PREFIXES = 32;
 export const KEY_PREFIX_BYTES = 32;
-/** f64 each: a series (series/run.ts) ends when the reply arena or the used memory exceeds this size. */
-export const STATE_SERIES_MAX_REPLY_BYTES = 1008;
-export const STATE_SERIES_MAX_USED_BYTES = 1016;
-/**
- * One record for each request of a series:
- * | address after the request u32 | slot u32 | the command's return value i32 | offset of the reply u32 |
- */
-export const STATE_SERIES = 1024;
-export const SERIES_END = 0;
-export const SERIES_SLOT = 4;
-export const SERIES_STATUS = 8;
-export const SERIES_REPLY_AT = 12;
-export const SERIES_RECORD_BYTES = 16;
-/** Shorter series would prefetch too few keys at once. */
-export const MIN_SERIES_LENGTH = 4;
-export const MAX_SERIES_LENGTH = 16;
+/** u32: offset in the reply arena of the last reply of `runRequests` (pipeline/run.ts). */
+export const STATE_LAST_REPLY_AT = 1000;
+/** f64 each: `runRequests` stops when the reply arena or the used memory exceeds this size. */
+export const STATE_MAX_REPLY_BYTES = 1008;
+export const STATE_MAX_USED_BYTES = 1016;
+/** One record for each request that the host has decoded ahead. The AHEAD_ constants are the offsets of its words. */
+export const STATE_LOOKAHEAD = 1024;
+export const MAX_LOOKAHEAD = 32;
+export const AHEAD_RECORD_BYTES = 32;
+/** Address of the request's argv table, and its number of arguments. */
+export const AHEAD_ARGV = 0;
+export const AHEAD_ARGC = 4;
+/** Address of the first key's pair in that table, or 0. The engine computes the key's slot. */
+export const AHEAD_KEY = 8;
+export const AHEAD_SLOT = 12;
+/** For `runRequests`: the command's index in the function table, its WRITE_ constant, and its return value. */
+export const AHEAD_COMMAND = 16;
+export const AHEAD_WRITE_KIND = 20;
+export const AHEAD_STATUS = 24;
+/** The argv tables of those requests, back to back. */
+export const STATE_LOOKAHEAD_ARGV = 3072;
+export const MAX_LOOKAHEAD_ARGUMENTS = 128;
 
 export const PAGE_BYTES = 65536;
 /** Not a client's write: a read, a background task, or data from a master or a file. */

@@ -37,9 +37,8 @@ export { listSlot, scan, scanSlot } from "./keyspace/scan";
 export { stepItems } from "./keyspace/steps";
 export { collectNewKeys, takeNewKeys } from "./keyspace/newkeys";
 export { randomKey } from "./keyspace/randomkey";
-export { lookAhead } from "./prefetch/lookahead";
-export { scanSeries } from "./series/scan";
-export { runSeries } from "./series/run";
+export { isWorthPrefetching, locateKeys } from "./prefetch/keys";
+export { runRequests } from "./pipeline/run";
 export { clearEvents, takeEvents } from "./keyspace/events";
 export { takeUnreportedSlots } from "./keyspace/unreported";
 export { evict, isEvictionDelayed } from "./eviction/evict";
@@ -102,7 +101,7 @@ export { slotBytes } from "./host/slotbytes";
 export { rdbExpand } from "./rdb/read";
 export { rdbText, setRdbCompression } from "./rdb/write";
 // Commands
-export { get, set, setnx, strlen } from "./string/strings";
+export { get, psetex, set, setex, setnx, strlen } from "./string/strings";
 export { append, getrange, setrange } from "./string/ranges";
 export { decr, decrby, incr, incrby } from "./string/counters";
 export { checkRoomForPairs, del, exists, mget, mset, msetnx, touch } from "./string/manykeys";
@@ -122,6 +121,7 @@ export {
   geosearchstore,
 } from "./geo/search";
 export { restore } from "./rdb/restore";
+export { expire, pexpire, pexpireat } from "./keys/expire";
 export { dbsize, expiretime, persist, pexpiretime, pttl, ttl, type } from "./keys/keys";
 export { hdel, hmset, hset, hsetnx } from "./hash/hashes";
 export { hexists, hget, hlen, hmget, hstrlen } from "./hash/read";

@@ -33,8 +33,14 @@ export function crc16(ptr: usize, length: u32): u32 {
   let crc: u32 = 0;
   let at = ptr;
   const end = ptr + length;
-  for (; at + 8 <= end; at += 8) {
-    const word = load<u64>(at);
+  if (length < 8) {
+    for (; at < end; at++) crc = ((crc << 8) & 0xffff) ^ Row.at(0, (crc >> 8) ^ (<u32>load<u8>(at)));
+    return crc;
+  }
+  // Leading zeros do not change the CRC, so the first word is padded. A loop over the last bytes would mispredict.
+  const padding = -length & 7;
+  let word = load<u64>(at) << (padding << 3);
+  for (at += 8 - padding; ; at += 8) {
     const low = <u32>word;
     const high = <u32>(word >> 32);
     crc =
@@ -46,8 +52,9 @@ export function crc16(ptr: usize, length: u32): u32 {
       Row.at(2, (high >> 8) & 0xff) ^
       Row.at(1, (high >> 16) & 0xff) ^
       Row.at(0, high >> 24);
+    if (at == end) break;
+    word = load<u64>(at);
   }
-  for (; at < end; at++) crc = ((crc << 8) & 0xffff) ^ Row.at(0, (crc >> 8) ^ (<u32>load<u8>(at)));
   return crc;
 }
 
@@ -67,15 +74,18 @@ export function slotOf(ptr: usize, length: u32): u32 {
 
 /** Returns the address of the first occurrence of `byte`, or `end` if there is none. */
 function indexOf(from: usize, end: usize, byte: u8): usize {
-  let at = from;
+  if (end - from < 8) {
+    for (let at = from; at < end; at++) if (load<u8>(at) == byte) return at;
+    return end;
+  }
   const pattern = <u64>byte * 0x0101010101010101;
-  for (; at + 8 <= end; at += 8) {
+  for (let next = from; next < end; next += 8) {
+    const at = min(next, end - 8); // the last word overlaps the one before it
     // A byte of `x` is zero where the input matches. The bit trick below sets the top bit of each zero byte.
     // It may also flag bytes above the first zero byte, so only the lowest flag is used.
     const x = load<u64>(at) ^ pattern;
     const zero = (x - 0x0101010101010101) & ~x & 0x8080808080808080;
     if (zero != 0) return at + <usize>(ctz(zero) >> 3);
   }
-  for (; at < end; at++) if (load<u8>(at) == byte) return at;
   return end;
 }

@@ -4,8 +4,7 @@
 // (the heap block with the key and its value). Running requests one at a time serialises these misses. This
 // code loads the buckets of all keys and then their entries, so that the misses overlap. members.ts then does
 // the same for members of large collections. Prefetching affects only performance.
-import { TYPE_EXTENDED } from "../abi";
-import { equal } from "../base/bytes";
+import { NO_SLOT, SLOT_COUNT, TYPE_EXTENDED } from "../abi";
 import { slotOf } from "../base/crc16";
 import { usedBytes } from "../heap/heap";
 import { Database } from "../keyspace/database";
@@ -15,6 +14,7 @@ import { Bucket, bucketOf } from "../table/bucket";
 import { Entry } from "../table/entry";
 import { bigTableLookups } from "../table/members";
 import { TableRecord } from "../table/record";
+import { Ahead } from "../wire/lookahead";
 import { prefetchMembers } from "./members";
 
 /** A keyspace with fewer keys is assumed to fit in the CPU cache. */
@@ -26,116 +26,89 @@ const MIN_KEYS_OF_LARGE_DATA: u32 = 512;
 const KEYS_PER_VALUE: u32 = 8;
 /** Members are prefetched for this many batches after a lookup in a large collection. */
 const MEMBER_PREFETCH_BATCHES: u32 = 16;
-/** The keys to prefetch: | ptr u32 | length u32 | per key. */
-export const KEYS: usize = memory.data(128);
-/** The slot (u32) and the hash (u64) of each key, after `prefetchKeys`. */
-export const SLOTS: usize = memory.data(64);
-export const HASHES: usize = memory.data(128);
-const LINES: usize = memory.data(64);
+/** For each request, the bucket of its key, or 0. */
+const LINES: usize = memory.data(128);
 /**
- * For each key, the first entry in its bucket whose tag (a byte derived from the hash) matches. This is
+ * For each request, the first entry in that bucket whose tag (a byte derived from the hash) matches, or 0. This is
  * probably, but not necessarily, the key's entry.
  */
-const ENTRIES: usize = memory.data(64);
+const ENTRIES: usize = memory.data(128);
+/** Receives the prefetched values, so that the compiler does not remove the reads. */
+const SINK: usize = memory.data(8);
 
 let bigTablesSeen: u32 = 0;
 let batchesLeft: u32 = 0;
-
-/** Returns true if recent requests looked up members in large collections. Call it once per batch. */
-export function wantsMembers(): bool {
-  if (bigTableLookups != bigTablesSeen) batchesLeft = MEMBER_PREFETCH_BATCHES;
-  else if (batchesLeft != 0) batchesLeft--;
-  bigTablesSeen = bigTableLookups;
-  return batchesLeft != 0;
-}
 
 function hasManyValues(): bool {
   return prefetchedValueCount() >= MIN_KEYS / KEYS_PER_VALUE;
 }
 
-/**
- * Returns true if requests on the selected database are likely to miss the CPU cache. Call it once per batch.
- */
+/** Returns true if requests on the selected database are likely to miss the CPU cache. */
 export function isWorthPrefetching(): bool {
-  const wants = wantsMembers();
-  const keyCount = Database.keys(Database.selected());
+  if (batchesLeft != 0 || bigTableLookups != bigTablesSeen || hasManyValues()) return true;
   return (
-    wants || keyCount >= (usedBytes() < CACHE_BYTES ? MIN_KEYS : MIN_KEYS_OF_LARGE_DATA) || hasManyValues()
+    Database.keys(Database.selected()) >= (usedBytes() < CACHE_BYTES ? MIN_KEYS : MIN_KEYS_OF_LARGE_DATA)
   );
 }
 
-/**
- * Prefetches the entries of up to 16 keys in KEYS, and the members in `MEMBER_ARGS` (members.ts). Call it
- * just before running the requests.
- * @returns a meaningless value that keeps the compiler from removing the reads
- */
-export function prefetchKeys(count: u32): u32 {
-  hashKeys(count);
+/** Computes the slot and the hash of the first key of each request in the lookahead, and prefetches the keys. */
+export function locateKeys(count: u32): void {
+  for (let i: u32 = 0; i < count; i++) {
+    const pair = Ahead.key(i);
+    const key: usize = load<u32>(pair);
+    const length = load<u32>(pair, 4);
+    if (pair == 0) Ahead.locate(i, NO_SLOT, 0);
+    else Ahead.locate(i, slotOf(key, length), hashOf(key, length));
+  }
   const db = Database.selected();
-  if (Database.directory(db) == 0) return 0;
-  let sink: u32 = 0;
-  for (let i: u32 = 0; i < count; i++) sink ^= load<u32>(Database.slot(db, load<u32>(SLOTS + (i << 2))));
-  sink ^= prefetchLines(db, count);
-  if (hasManyValues()) sink ^= prefetchValues(count);
-  return batchesLeft == 0 ? sink : sink ^ prefetchMembers(ENTRIES, count);
+  if (count < 2 || Database.directory(db) == 0 || !isWorthPrefetching()) return;
+  if (bigTableLookups != bigTablesSeen) batchesLeft = MEMBER_PREFETCH_BATCHES;
+  else if (batchesLeft != 0) batchesLeft--;
+  bigTablesSeen = bigTableLookups;
+  let sink = prefetchBuckets(db, count) ^ prefetchEntries(count) ^ prefetchValues(count);
+  if (batchesLeft != 0) sink ^= prefetchMembers(ENTRIES, count);
+  store<u32>(SINK, sink);
 }
 
-/** Consecutive requests often have the same key, which is then hashed once. */
-function hashKeys(count: u32): void {
-  let key: usize = 0;
-  let length = u32.MAX_VALUE;
-  let slot: u32 = 0;
-  let hash: u64 = 0;
-  for (let i: u32 = 0; i < count; i++) {
-    const nextKey: usize = load<u32>(KEYS + (i << 3));
-    const nextLength = load<u32>(KEYS + (i << 3), 4);
-    if (nextLength != length || !equal(nextKey, key, length)) {
-      key = nextKey;
-      length = nextLength;
-      slot = slotOf(key, length);
-      hash = hashOf(key, length);
-    }
-    store<u32>(SLOTS + (i << 2), slot);
-    store<u64>(HASHES + (i << 3), hash);
-  }
-}
-
-function prefetchLines(db: usize, count: u32): u32 {
+// WebAssembly has no prefetch instruction, and loads overlap only within the CPU's reorder window. Each step
+// therefore has a short loop of its own.
+function prefetchBuckets(db: usize, count: u32): u32 {
   let sink: u32 = 0;
+  for (let i: u32 = 0; i < count; i++) sink ^= load<u32>(Database.slot(db, Ahead.slot(i) % SLOT_COUNT));
   for (let i: u32 = 0; i < count; i++) {
-    const record = Database.slot(db, load<u32>(SLOTS + (i << 2)));
-    const line: u32 =
-      TableRecord.buckets(record) == 0 ? 0 : <u32>bucketOf(record, load<u64>(HASHES + (i << 3)));
-    store<u32>(LINES + (i << 2), line);
-    if (line != 0) sink ^= load<u32>(line);
+    const record = Ahead.key(i) == 0 ? <usize>0 : Database.slot(db, Ahead.slot(i));
+    const isEmpty = record == 0 || TableRecord.buckets(record) == 0;
+    store<u32>(LINES + (i << 2), isEmpty ? 0 : <u32>bucketOf(record, Ahead.hash(i)));
   }
-  for (let i: u32 = 0; i < count; i++) {
-    const line: usize = load<u32>(LINES + (i << 2));
-    const matches = line == 0 ? 0 : Bucket.matches(line, Bucket.tagOf(load<u64>(HASHES + (i << 3))));
-    const entry: usize = matches == 0 ? <usize>0 : Bucket.entry(line, ctz(matches));
-    store<u32>(ENTRIES + (i << 2), <u32>entry);
-    if (entry != 0) sink ^= load<u32>(entry) ^ load<u8>(secondLine(entry));
-    // The bucket's first cache line has no match, so prefetch its overflow line.
-    else if (line != 0 && Bucket.next(line) != 0) sink ^= load<u32>(Bucket.next(line));
-  }
+  for (let i: u32 = 0; i < count; i++) sink ^= load<u32>(load<u32>(LINES + (i << 2)));
   return sink;
 }
 
+function prefetchEntries(count: u32): u32 {
+  for (let i: u32 = 0; i < count; i++) {
+    const tag = Bucket.tagOf(Ahead.hash(i));
+    let line: usize = load<u32>(LINES + (i << 2));
+    if (line != 0 && Bucket.matches(line, tag) == 0) line = Bucket.next(line);
+    const matches = line == 0 ? 0 : Bucket.matches(line, tag);
+    store<u32>(ENTRIES + (i << 2), matches == 0 ? 0 : <u32>Bucket.entry(line, ctz(matches)));
+  }
+  let sink: u32 = 0;
+  for (let i: u32 = 0; i < count; i++) sink ^= load<u32>(load<u32>(ENTRIES + (i << 2)));
+  return sink;
+}
+
+/** Loads the next cache lines of each entry, which have a short string or a small collection. */
 function prefetchValues(count: u32): u32 {
   let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const entry: usize = load<u32>(ENTRIES + (i << 2));
-    if (entry == 0 || Entry.type(entry) != TYPE_EXTENDED) continue;
+    if (entry == 0) continue;
+    const last = Entry.value(entry) + Entry.valueLength(entry) - 1 - entry;
+    sink ^= load<u8>(entry + min(last, 64)) ^ load<u8>(entry + min(last, 128));
+    sink ^= load<u8>(entry + min(last, 192)) ^ load<u8>(entry + min(last, 256));
+    if (Entry.type(entry) != TYPE_EXTENDED || !hasManyValues()) continue;
     const kind = Extended.kind(Entry.value(entry));
     if (kind.isPrefetched) sink ^= kind.prefetch(Extended.record(Entry.value(entry)));
   }
   return sink;
-}
-
-/**
- * Returns an address in the cache line after the block's first line. Returns the block's own address if that
- * next line could be past the end of memory.
- */
-function secondLine(block: usize): usize {
-  return (block & 0xffff) < 0xffc0 ? block + 64 : block;
 }

@@ -4,25 +4,24 @@
 // After the key lookup, a member lookup in a large table has two more cache misses: one for the bucket and
 // one for the item (the member's heap block). This code loads the buckets of all members and then their
 // items, so that the misses overlap. For a batch, the member is guessed. The guess is the first argument
-// after the key. For a sorted set, it is the second argument after the key if that exists (as in ZADD). A
-// wrong guess only wastes a little time.
+// after the key. For a sorted set, it is the second argument after the key if that exists (as in ZADD).
+// For a hash, it follows `FIELDS numfields` if those words are present. A wrong guess only wastes a little time.
 import { ENCODING_RECORD, TYPE_HASH, TYPE_SET, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
+import { Ahead } from "../wire/lookahead";
 import { Bucket, bucketOf } from "../table/bucket";
 import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { isBigTable } from "../table/members";
 
-/** Per request, an (address u32, length u32) pair for each of the two arguments after the key. 0 = absent. */
-export const MEMBER_ARGS: usize = memory.data(256);
-const HASHES: usize = memory.data(128);
-const LINES: usize = memory.data(64);
+const HASHES: usize = memory.data(256);
+const LINES: usize = memory.data(128);
 /** `prefetchArguments` stores its result here, so that the compiler does not remove the reads. */
 const SINK: usize = memory.data(8);
 const BATCH: u32 = 16;
 
 /**
- * Prefetches one member for each of up to 16 requests.
+ * Prefetches one member for each request in the lookahead.
  * @param entries u32 array with each request's probable keyspace entry, or 0. A wrong entry is harmless.
  * @returns a meaningless value that keeps the compiler from removing the reads
  */
@@ -30,7 +29,7 @@ export function prefetchMembers(entries: usize, count: u32): u32 {
   let sink: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const entry: usize = load<u32>(entries + (i << 2));
-    const memberArgs: usize = entry == 0 ? <usize>0 : memberOf(entry, MEMBER_ARGS + (i << 4));
+    const memberArgs: usize = entry == 0 ? <usize>0 : memberOf(entry, i);
     if (memberArgs == 0) store<u32>(LINES + (i << 2), 0);
     else sink ^= readLine(i, Entry.value(entry), load<u32>(memberArgs), load<u32>(memberArgs, 4));
   }
@@ -92,10 +91,20 @@ function hasBigTable(entry: usize): bool {
  * Returns a pointer to the (address, length) pair of the request's probable member, or 0 if there is nothing
  * worth prefetching.
  */
-function memberOf(entry: usize, memberArgs: usize): usize {
-  if (!hasBigTable(entry)) return 0;
-  const at = Entry.type(entry) == TYPE_ZSET && load<u32>(memberArgs, 8) != 0 ? memberArgs + 8 : memberArgs;
-  return load<u32>(at) == 0 ? 0 : at;
+function memberOf(entry: usize, index: u32): usize {
+  const first = Ahead.key(index) + 8;
+  const end = Ahead.argv(index) + (Ahead.argc(index) << 3);
+  if (first == end || !hasBigTable(entry)) return 0;
+  if (Entry.type(entry) == TYPE_ZSET) return min(first + 8, end - 8);
+  for (let pair = first; pair + 16 < end; pair += 8) if (isFieldsWord(pair)) return pair + 16;
+  return first;
+}
+
+/** Returns true if the argument with this pair is FIELDS, ignoring case. */
+function isFieldsWord(pair: usize): bool {
+  const ptr: usize = load<u32>(pair);
+  if (load<u32>(pair, 4) != 6) return false;
+  return (load<u32>(ptr) | 0x20202020) == 0x6c656966 && (load<u16>(ptr, 4) | 0x2020) == 0x7364; // "fiel", "ds"
 }
 
 /**

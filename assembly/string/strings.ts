@@ -1,4 +1,4 @@
-// GET, SET, SETNX and STRLEN.
+// GET, SET, SETEX, PSETEX, SETNX and STRLEN.
 //
 // Like all engine commands, these read their arguments from the argv table and write their reply to the reply
 // buffer. They return the number of changes made, or a negative REFUSED_ code if they fail before changing
@@ -10,9 +10,8 @@ import {
   RECORDED,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
-  STATE_COMMAND_MS,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { futureTimeAt, MAX_RECORDED_BYTES, MILLISECONDS, SECONDS, UNIX_MS } from "../keys/expire";
 import { Args, isWord } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { Loan } from "../heap/loans";
@@ -33,11 +32,6 @@ import { DIGITS, storeString } from "../keyspace/stringvalue";
 /** From this size on, a value is in a large block, and its copy would cost more than a loan. */
 const LARGE_VALUE_BYTES: u32 = 32768;
 
-/** Up to this number of seconds, the expiry time in milliseconds is exact in a double. */
-const MAX_EXACT_TIME: i64 = 0x10000000000;
-/** The handler takes longer keys and values, because it copies them only if the write is logged. */
-const MAX_RECORDED_BYTES: u32 = 4096;
-
 /** GET key */
 export function get(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
@@ -47,9 +41,14 @@ export function get(): i32 {
   return replyString(entry);
 }
 
-/** SET key value [EX seconds | PX milliseconds]. Other options and all invalid ones are left to the handler. */
+/** SET key value [EX | PX | PXAT time]. Other options and all invalid ones are left to the handler. */
 export function set(): i32 {
-  if (Args.count() != 3) return setExpiring();
+  if (Args.count() == 5) {
+    if (isWord(3, "EX")) return setExpiring(2, futureTimeAt(4, SECONDS));
+    if (isWord(3, "PX")) return setExpiring(2, futureTimeAt(4, MILLISECONDS));
+    if (isWord(3, "PXAT")) return setExpiring(2, futureTimeAt(4, UNIX_MS));
+  }
+  if (Args.count() != 3) return LEFT_TO_HANDLER;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (!storeArg(Args.slot(), 1, entry)) return REFUSED_OUT_OF_MEMORY;
@@ -58,28 +57,34 @@ export function set(): i32 {
   return 1;
 }
 
-/** Propagates the absolute expiry time, as SET key value PXAT unix-ms. */
-function setExpiring(): i32 {
-  const unitMs: i64 = Args.count() != 5 ? 0 : isWord(3, "EX") ? 1000 : i64(isWord(3, "PX"));
-  if (unitMs == 0 || !parse(Args.ptr(4), Args.length(4))) return LEFT_TO_HANDLER;
-  if (parsed <= 0 || parsed > MAX_EXACT_TIME) return LEFT_TO_HANDLER;
-  const expireAtMs = load<f64>(STATE_COMMAND_MS) + <f64>(parsed * unitMs);
+/** SETEX key seconds value */
+export function setex(): i32 {
+  return setExpiring(3, futureTimeAt(2, SECONDS));
+}
+
+/** PSETEX key milliseconds value */
+export function psetex(): i32 {
+  return setExpiring(3, futureTimeAt(2, MILLISECONDS));
+}
+
+/** Stores argument `valueAt`, and propagates the absolute expiry time, as SET key value PXAT unix-ms. */
+function setExpiring(valueAt: u32, expireAtMs: f64): i32 {
   const key = Args.ptr(1);
   const keyLength = Args.length(1);
-  const length = Args.length(2);
-  if (max(keyLength, length) > MAX_RECORDED_BYTES) return LEFT_TO_HANDLER;
+  const length = Args.length(valueAt);
+  if (expireAtMs == 0 || max(keyLength, length) > MAX_RECORDED_BYTES) return LEFT_TO_HANDLER;
   Record.begin();
   if (!Record.reserve(keyLength + length + 8 * RECORD_HEAD) || !Reply.reserve(MAX_LINE_BYTES))
     return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), key, keyLength);
-  if (!storeString(Args.slot(), key, keyLength, entry, Args.ptr(2), length, expireAtMs))
+  if (!storeString(Args.slot(), key, keyLength, entry, Args.ptr(valueAt), length, expireAtMs))
     return REFUSED_OUT_OF_MEMORY;
   Events.changed(EVENT_SET, key, keyLength);
   Events.changed(EVENT_EXPIRE, key, keyLength);
   Record.request(5);
   Record.text("SET");
   Record.bytes(key, keyLength);
-  Record.bytes(Args.ptr(2), length);
+  Record.bytes(Args.ptr(valueAt), length);
   Record.text("PXAT");
   Record.integer(<i64>expireAtMs);
   replyOk();

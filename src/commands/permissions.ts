@@ -21,33 +21,34 @@ const ALL_KEYS_DENIED: Denial = { reason: "key", index: 0 };
 /** The checks in the order in which they run. */
 const STAGE = { command: 0, key: 1, channel: 2 } as const;
 
-/** In `#accessOf`: the command does not have exactly one key. */
+/** In `#accessOf`: the command has several kinds of keys, none, or channels. */
 const OTHER_KEYS = -1;
 
 export class PermissionCheck {
-  /** By command id, the most access that the command can need to its only key. */
+  /** By command id, the most access that the command can need to a sole key. */
   readonly #accessOf: Int8Array;
   readonly #keys = new KeyPositions();
 
   constructor(private readonly table: CommandTable) {
     this.#accessOf = Int8Array.from(table.rows, ({ id, command: { keys, channels, readsKey } }) =>
-      table.onlyKey[id] === 0 || channels !== undefined
+      keys?.length !== 1 || channels !== undefined
         ? OTHER_KEYS
-        : accessFor(keys![0]!.flags) | (readsKey === undefined ? 0 : READ),
+        : accessFor(keys[0]!.flags) | (readsKey === undefined ? 0 : READ),
     );
   }
 
   /** Returns undefined if the request is allowed. */
   denial(user: User, id: number, args: Args): Denial | undefined {
-    // Most requests have one key, and the root selector allows them.
+    const at = this.table.soleKeyAt(id, args.count);
+    if (at > 0 && this.allowsSoleKey(user, id, args.buffer, args.ptr(at), args.length(at))) return undefined;
+    return this.#denialOfAllSelectors(user, this.table.rows[id]!, args);
+  }
+
+  /** The check for most requests: they have one key, and the root selector allows them. False is not a denial. */
+  allowsSoleKey(user: User, id: number, bytes: Uint8Array, ptr: number, length: number): boolean {
     const { commands, keys } = user.rules.selectors[0];
     const access = this.#accessOf[id]!;
-    if (access !== OTHER_KEYS && commands.allowed[id] === 1) {
-      const at = this.table.onlyKey[id]!;
-      if (at < args.count && keys.allows(args.buffer, args.ptr(at), args.length(at), access))
-        return undefined;
-    }
-    return this.#denialOfAllSelectors(user, this.table.rows[id]!, args);
+    return access !== OTHER_KEYS && commands.allowed[id] === 1 && keys.allows(bytes, ptr, length, access);
   }
 
   /** True if a selector allows the request and may read every key, as the patterns of SORT require. */

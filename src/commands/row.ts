@@ -226,6 +226,11 @@ export interface Command {
    * requests that it does not serve, for example to report an error.
    */
   readonly shortcut?: EngineCommand;
+  /**
+   * A short request takes about as long as GET, so it may share its time measurement with other commands.
+   * Default: true if the command has the `fast` flag, except for streams.
+   */
+  readonly isQuick?: boolean;
   readonly subcommands?: readonly Command[];
   /** The command is also available in sentinel mode. */
   readonly sentinel?: true;

@@ -197,6 +197,13 @@ export class CommandTable {
     return this.lookup(args.buffer, args.ptr(first + 1), args.length(first + 1), id);
   }
 
+  /** Returns the index of the key if a request with `count` arguments has exactly one, such as `DEL key`. Otherwise 0. */
+  soleKeyAt(id: number, count: number): number {
+    const only = this.onlyKey[id]!;
+    if (only > 0) return only < count ? only : 0;
+    return count === 2 && this.hasPlainKeys[id] === 1 && this.firstKey[id] === 1 ? 1 : 0;
+  }
+
   /** Returns true if `count` arguments, including the command name, satisfy the command's arity. */
   acceptsCount(id: number, count: number): boolean {
     const arity = this.arity[id]!;

@@ -10,6 +10,7 @@
 // string's data are skipped without checking that they are CRLF.
 
 import { integerAt, NOT_INTEGER } from "./integer.ts";
+import { argumentCountAt, decodeArguments, MAX_SHORT_BULK_BYTES } from "./short-requests.ts";
 
 /**
  * The memory that contains the request bytes and the argv table. Implemented on top of WebAssembly memory.
@@ -123,6 +124,18 @@ export class Decoder {
     this.start = from;
   }
 
+  get isBetweenRequests(): boolean {
+    return this.#remaining === 0;
+  }
+
+  /** Makes the multibulk at [start, end) the current request. The caller has decoded it. */
+  skipTo(start: number, end: number, argc: number): void {
+    this.start = start;
+    this.at = end;
+    this.argc = argc;
+    this.multibulk = true;
+  }
+
   /** Discards the current request. Decoding continues with a new request. */
   reset(): void {
     this.#remaining = 0;
@@ -194,38 +207,14 @@ export class Decoder {
     }
   }
 
-  /**
-   * Fast path for the common case: a complete request with fewer than 10 arguments, each shorter than 10000
-   * bytes. For any other input it returns false and leaves the decoder unchanged. It may read past `end`, but
-   * then always returns false.
-   */
+  /** Returns false and leaves the decoder unchanged if the next request is not a short one. */
   #decodeShort(memory: RequestMemory, end: number): boolean {
-    let at = this.at;
-    const count = memory.bytes[at + 1]! - ZERO;
-    if (!(count >= 1 && count <= 9) || memory.bytes[at + 2] !== CR) return false;
-    if (!memory.reserveArgv(count)) return false;
-    const { bytes, u32, argv } = memory;
-    at += 4;
-    for (let pair = argv, last = argv + count * 2; pair < last; pair += 2) {
-      if (bytes[at] !== DOLLAR) return false;
-      let length = bytes[at + 1]! - ZERO;
-      if (!(length >= 0 && length <= 9)) return false;
-      for (at += 2; bytes[at] !== CR; at++) {
-        const digit = bytes[at]! - ZERO;
-        if (length === 0 || length >= 1000 || !(digit >= 0 && digit <= 9)) return false;
-        length = length * 10 + digit;
-      }
-      if (length > this.bulkLimit) return false;
-      at += 2;
-      u32[pair] = at;
-      u32[pair + 1] = length;
-      at += length + 2;
-    }
-    if (at > end) return false;
-    this.start = this.at;
-    this.argc = count;
-    this.at = at;
-    return true;
+    const count =
+      this.trusted && this.bulkLimit >= MAX_SHORT_BULK_BYTES ? argumentCountAt(memory.bytes, this.at) : 0;
+    if (count === 0 || !memory.reserveArgv(count)) return false;
+    const after = decodeArguments(memory.bytes, this.at, end, count, memory.u32, memory.argv);
+    if (after !== 0) this.skipTo(this.at, after, count);
+    return after !== 0;
   }
 
   /** Parses the `*count` header. Here REQUEST means that the header was consumed and `#remaining` is set. */

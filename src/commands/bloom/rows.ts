@@ -124,6 +124,7 @@ export const bloomFilters = family("bf", [
     complexity: "O(N) for a chunk of N bytes, at most 16 MiB.",
     summary: "Returns the next chunk of a Bloom filter, for BF.LOADCHUNK.",
     syntax: "key iterator:integer",
+    isQuick: false,
     run: engine.bfScandump,
   },
 ]);

@@ -31,6 +31,7 @@ export const generic = family("generic", [
     summary: "Deletes keys.",
     syntax: "key...",
     tips: ["request_policy:multi_shard", "response_policy:agg_sum"],
+    isQuick: true,
     run: engine.del,
   },
   {
@@ -58,6 +59,7 @@ export const generic = family("generic", [
     history: [["7.0.0", "`NX`, `XX`, `GT` and `LT` make the change depend on the current expiry time."]],
     repliesFirst: true,
     run: expire,
+    shortcut: engine.expire,
   },
   {
     name: "expireat",
@@ -196,6 +198,7 @@ export const generic = family("generic", [
     history: [["7.0.0", "`NX`, `XX`, `GT` and `LT` make the change depend on the current expiry time."]],
     repliesFirst: true,
     run: pexpire,
+    shortcut: engine.pexpire,
   },
   {
     name: "pexpireat",
@@ -209,6 +212,7 @@ export const generic = family("generic", [
     history: [["7.0.0", "`NX`, `XX`, `GT` and `LT` make the change depend on the current expiry time."]],
     repliesFirst: true,
     run: pexpireat,
+    shortcut: engine.pexpireat,
   },
   {
     name: "pexpiretime",

@@ -75,6 +75,7 @@ export const lists = family("list", [
     history: [["6.2.0", "`count` pops several elements at once."]],
     summary: "Pops elements from the head of a list.",
     repliesFirst: true,
+    isQuick: false,
     run: engine.lpop,
   },
   {
@@ -172,6 +173,7 @@ export const lists = family("list", [
     history: [["6.2.0", "`count` pops several elements at once."]],
     summary: "Pops elements from the tail of a list.",
     repliesFirst: true,
+    isQuick: false,
     run: engine.rpop,
   },
   {

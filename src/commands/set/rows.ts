@@ -143,6 +143,7 @@ export const sets = family("set", [
     syntax: "key [count ^3.2.0]",
     tips: ["nondeterministic_output"],
     history: [["3.2.0", "`count` pops several elements at once."]],
+    isQuick: false,
     run: engine.spop,
   },
   {

@@ -261,7 +261,9 @@ export const strings = family("string", [
     complexity: "O(1)",
     summary: "Sets a string with a time to live in milliseconds.",
     syntax: "key milliseconds value",
+    isQuick: true,
     run: psetex,
+    shortcut: engine.psetex,
   },
   {
     name: "set",
@@ -289,7 +291,7 @@ export const strings = family("string", [
         "`IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` compare the current value or its digest before the write.",
       ],
     ],
-    repliesFirst: true,
+    isQuick: true,
     run: set,
     shortcut: engine.set,
   },
@@ -302,7 +304,9 @@ export const strings = family("string", [
     complexity: "O(1)",
     summary: "Sets a string with a time to live in seconds.",
     syntax: "key seconds value",
+    isQuick: true,
     run: setex,
+    shortcut: engine.setex,
   },
   {
     name: "setnx",

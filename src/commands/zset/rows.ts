@@ -172,6 +172,7 @@ export const sortedSets = family("sorted-set", [
     complexity: "O(log(N)*M) to pop M of N members.",
     syntax: "key [count]",
     summary: "Removes and returns the members with the highest scores.",
+    isQuick: false,
     run: engine.zpopmax,
   },
   {
@@ -183,6 +184,7 @@ export const sortedSets = family("sorted-set", [
     complexity: "O(log(N)*M) to pop M of N members.",
     syntax: "key [count]",
     summary: "Removes and returns the members with the lowest scores.",
+    isQuick: false,
     run: engine.zpopmin,
   },
   {

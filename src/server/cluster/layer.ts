@@ -116,10 +116,10 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   config.watch("cluster-slot-stats-enabled", (enabled) => {
     if (!slotStats.enable(enabled, cluster?.state)) return;
     const { counters } = slotStats;
-    if (counters === undefined) return dispatcher.setTimer(new CallTimer(stats, observer));
+    if (counters === undefined) return dispatcher.setTimer(new CallTimer(stats, observer, table));
     dispatcher.setTimer(
       new SlotTimer(
-        { backlog, blockedClients, changes, master, memory, observer, slotStats, stats },
+        { backlog, blockedClients, changes, master, memory, observer, slotStats, stats, table },
         counters,
       ),
     );

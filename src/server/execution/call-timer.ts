@@ -1,11 +1,15 @@
-// Measures command durations. Many engine commands are faster than reading the clock, so consecutive calls of
-// the same command share one measurement.
-import { UNKNOWN } from "../../commands/table.ts";
+// Measures command durations. Reading the clock takes about as long as a simple command, so consecutive calls share one
+// measurement if they are of the same command, or if all of them are quick. Each call then counts with the average.
+import { flagBit } from "../../commands/flags.ts";
+import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { Transaction } from "../connections/transaction.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { Stats } from "../base/stats.ts";
+
+/** A longer request is not quick: it may have many elements. */
+const MAX_QUICK_BYTES = 1024;
 
 export class CallTimer {
   /** True if each call needs its own `join`. */
@@ -14,14 +18,28 @@ export class CallTimer {
   sinceUs = 0;
   /** A recent clock reading that the next `stop` reuses; 0 if there is none. */
   cachedNowUs = 0;
-  /** The command being measured, and its number of calls. */
-  #id = UNKNOWN;
+  /** True if all calls in the current measurement are quick. */
+  areQuick = true;
+  /** The number of those calls, and the command of the last one. */
   #calls = 0;
+  #id = UNKNOWN;
+  /** The distinct commands of those calls, and by command id, the number of calls. */
+  readonly #ids: Int16Array;
+  #idCount = 0;
+  readonly #callsOf: Int32Array;
+  readonly #isQuick: Uint8Array;
 
   constructor(
     private readonly stats: Stats,
     private readonly observer: CommandObserver,
-  ) {}
+    { flags, rows }: CommandTable,
+  ) {
+    this.#ids = new Int16Array(rows.length + 1);
+    this.#callsOf = new Int32Array(rows.length);
+    this.#isQuick = Uint8Array.from(rows, ({ id, command, group }) =>
+      (command.isQuick ?? ((flags[id]! & flagBit.fast) !== 0 && group !== "stream")) ? 1 : 0,
+    );
+  }
 
   /** Starts timing the calls of `_client`, and discards the time since the last call. */
   restart(_client: ClientConnection): void {
@@ -29,25 +47,34 @@ export class CallTimer {
     this.cachedNowUs = 0;
   }
 
-  /** Starts a call that may share its measurement with adjacent calls. */
-  join(id: number): void {
-    if (id === this.#id) this.#calls++;
-    else this.#begin(id);
+  isQuick(id: number, requestBytes: number): boolean {
+    return this.#isQuick[id] === 1 && requestBytes <= MAX_QUICK_BYTES;
   }
 
-  /** Adds calls that ran together with the last `join`. Not allowed if `samplesEachCall` is true. */
-  addCalls(count: number): void {
-    this.#calls += count;
+  /** Returns true if `join` would continue the current measurement. */
+  canJoin(id: number, requestBytes: number): boolean {
+    if (this.areQuick && this.isQuick(id, requestBytes)) return true;
+    return this.#calls === 0 || (id === this.#id && this.#idCount === 1);
+  }
+
+  /** Starts a call that may share its measurement with adjacent calls. */
+  join(id: number, requestBytes: number): void {
+    if (!this.canJoin(id, requestBytes)) this.stop();
+    this.areQuick &&= this.isQuick(id, requestBytes);
+    this.add(id);
   }
 
   /** Undoes `join`. */
   leave(): void {
     this.#calls--;
+    if (--this.#callsOf[this.#id]! === 0) this.#idCount--;
   }
 
   /** Starts a call with a new measurement. */
   start(id: number): void {
-    this.#begin(id);
+    if (this.#calls > 0) this.stop();
+    this.areQuick = false;
+    this.add(id);
   }
 
   /** The commands of a transaction are timed as separate calls. */
@@ -63,24 +90,36 @@ export class CallTimer {
     return (monotonicUs() - this.sinceUs) / Math.max(1, this.#calls);
   }
 
-  #begin(id: number): void {
-    if (this.#calls > 0) this.stop();
+  get isMeasuring(): boolean {
+    return this.#calls > 0;
+  }
+
+  /** Adds a call that ran together with the last `join`. Not allowed if `samplesEachCall` is true. */
+  add(id: number): void {
+    this.#ids[this.#idCount] = id;
+    this.#idCount += (this.#callsOf[id]!++ - 1) >>> 31; // 1 for a command's first call; a branch would mispredict
     this.#id = id;
-    this.#calls = 1;
+    this.#calls++;
   }
 
   /** @param client the sender of the last request, if that request is still in the argv table */
   stop(client?: ClientConnection): void {
     const now = this.cachedNowUs > 0 ? this.cachedNowUs : monotonicUs();
     this.cachedNowUs = 0;
-    if (this.#calls > 0) {
-      const us = now - this.sinceUs;
-      this.stats.recordCall(this.#id, us, this.#calls);
-      this.observer.hotKeys?.setDuration(us / this.#calls);
-      if (client !== undefined) this.observer.recordDuration(client, this.#id, us / this.#calls);
-    }
-    this.#id = UNKNOWN;
-    this.#calls = 0;
+    if (this.#calls > 0) this.#record((now - this.sinceUs) / this.#calls, client);
+    this.#calls = this.#idCount = 0;
+    this.areQuick = true;
     this.sinceUs = now;
+  }
+
+  #record(usPerCall: number, client: ClientConnection | undefined): void {
+    for (let i = 0; i < this.#idCount; i++) {
+      const id = this.#ids[i]!;
+      this.stats.recordCall(id, usPerCall * this.#callsOf[id]!, this.#callsOf[id]!);
+      this.#callsOf[id] = 0;
+    }
+    this.observer.hotKeys?.setDuration(usPerCall);
+    if (client !== undefined && this.#idCount === 1)
+      this.observer.recordDuration(client, this.#id, usPerCall);
   }
 }

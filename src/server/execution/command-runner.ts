@@ -1,6 +1,8 @@
 // Runs one admitted request, in the engine or in its TypeScript handler. Then propagates it and notifies
 // monitors, keyspace subscribers and tracking clients. An engine command allocates nothing here.
 import {
+  AHEAD_COMMAND,
+  AHEAD_WRITE_KIND,
   LARGEST_STRING,
   LEFT_TO_HANDLER,
   NO_SLOT,
@@ -34,6 +36,7 @@ import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CommandObserver } from "./observer.ts";
+import { wordOf } from "./pipeline/lookahead.ts";
 import { withPropagationCheck } from "./propagation-check.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestContext } from "./request-context.ts";
@@ -104,7 +107,12 @@ export class CommandRunner {
     this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
       typeof run === "function" ? run : blockingHandler,
     );
-    if (chosenEngine() === "debug") this.run = withPropagationCheck(parts, this.run.bind(this));
+    if (chosenEngine() === "debug")
+      this.run = withPropagationCheck(
+        { ...parts, memory: requests.memory },
+        this.run.bind(this),
+        (_, id) => id,
+      );
   }
 
   withTimer(timer: CallTimer): CommandRunner {
@@ -115,16 +123,22 @@ export class CommandRunner {
    * Sets up the engine's state block for the request in the argv table, and returns its command id. The
    * master's stream may use the original name of a renamed command.
    */
-  prepareRequest(client: ClientConnection, argc: number): number {
+  prepareRequest(client: ClientConnection, argc: number, knownId = UNKNOWN): number {
     const { requests, table } = this.parts;
     const { bytes, u32 } = requests.memory;
+    this.#prepareClient(client);
     u32[ARGC] = argc;
+    u32[SLOT] = NO_SLOT;
+    if (knownId !== UNKNOWN) return knownId;
+    const id = table.resolve(bytes, u32, requests.argv, argc);
+    return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
+  }
+
+  #prepareClient(client: ClientConnection): void {
+    const { u32 } = this.parts.requests.memory;
     u32[DB] = client.database;
     u32[PROTOCOL] = client.replyProtocol;
     u32[NO_TOUCH] = client.isNoTouch ? 1 : 0;
-    u32[SLOT] = NO_SLOT;
-    const id = table.resolve(bytes, u32, requests.argv, argc);
-    return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
   }
 
   isInEngine(id: number): boolean {
@@ -136,19 +150,26 @@ export class CommandRunner {
     const { u32 } = this.parts.requests.memory;
     const replyAt = u32[REPLY_END]! - u32[REPLY]!;
     if (!this.isInEngine(id)) return this.#runHandler(client, id, source, replyAt);
-    this.timer.join(id);
+    this.timer.join(id, source.at - source.start);
     this.complete(client, id, source, this.#runInEngine(client, id), replyAt);
   }
 
-  /** Runs up to `count` requests of a series (series.ts), and returns their number. The last one needs `complete`. */
-  runSeries(client: ClientConnection, id: number, count: number, isLogged: boolean): number {
+  /** Prepares a request of the lookahead for `runAdmitted`. */
+  stage(client: ClientConnection, id: number, index: number): void {
+    const { u32 } = this.parts.requests.memory;
+    u32[wordOf(index, AHEAD_COMMAND)] = this.#firstCommand + id;
+    u32[wordOf(index, AHEAD_WRITE_KIND)] = client.isMaster ? WRITE_NONE : this.#writeKinds[id]!;
+  }
+
+  /** Runs one or more of the staged requests in [from, to). Returns the index of the last one, which needs `complete`. */
+  runAdmitted(client: ClientConnection, from: number, to: number, isLogged: boolean): number {
     const { memory } = this.parts.requests;
-    this.timer.join(id);
-    this.#prepareMemory(client, id);
-    const done = memory.wasm.runSeries(this.#firstCommand + id, count, isLogged ? 1 : 0);
-    memory.u32[WRITE_KIND] = WRITE_NONE;
-    this.timer.addCalls(done - 1);
-    return done;
+    const limit = memory.u32[STRING_MAX]!;
+    this.#prepareClient(client);
+    if (client.isMaster) memory.u32[STRING_MAX] = LARGEST_STRING;
+    const last = memory.wasm.runRequests(from, to, isLogged ? 1 : 0);
+    memory.u32[STRING_MAX] = limit;
+    return last;
   }
 
   /** Handles the return value of an engine command, whose reply begins at `replyAt`. */
@@ -277,9 +298,7 @@ export class CommandRunner {
   /** The reply is already written, so the row decides whether notifications go before or after it. */
   #handleEvents(id: number): void {
     const { table, changes, notifications } = this.parts;
-    const { repliesFirst, shortcut } = table.rows[id]!.command;
-    // A shortcut handles only the plain form of a command, which reads nothing.
-    notifications.position = repliesFirst === true && shortcut === undefined ? "after" : "before";
+    notifications.position = table.rows[id]!.command.repliesFirst === true ? "after" : "before";
     changes.handleEvents();
     notifications.position = "here";
   }

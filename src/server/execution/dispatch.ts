@@ -1,23 +1,21 @@
-// The request loop. Each chunk from a socket is one batch: the chunk is decoded in place, each request runs
-// as soon as it is complete, and the replies collect in the arena and go out in one write. A request that an
-// engine command serves allocates no object, string or closure.
+// The request loop. Each chunk from a socket is one batch: its requests are decoded in place, up to 32 ahead, and run in
+// order. The replies collect in the arena and go out in one write. A request that an engine command serves allocates no
+// object, string or closure.
 import { STATE_DB } from "../../../assembly/abi.ts";
 import type { GroupListener } from "../../io/poller/socket-group.ts";
 import { copyBytes } from "../../resp/copies.ts";
-import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
+import { MALFORMED, REQUEST } from "../../resp/decoder.ts";
 import { nextChunkBytes } from "../connections/chunk-size.ts";
 import { READY } from "../connections/client-state.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
+import type { FastPath } from "./pipeline/fast-path.ts";
+import type { Lookahead } from "./pipeline/lookahead.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestProcessor } from "./request-processor.ts";
-import type { Series } from "./series.ts";
 import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
-
-/** With more undecoded input than this, prefetching the keys of the following requests pays off. */
-const PIPELINE_BYTES = 128;
 
 const DB = STATE_DB >> 2;
 
@@ -36,7 +34,8 @@ interface DispatchParts extends Parts<
   readonly errors: RequestErrors;
   readonly transactions: NodeTransactions;
   readonly processor: RequestProcessor;
-  readonly series: Series;
+  readonly lookahead: Lookahead;
+  readonly fastPath: FastPath;
 }
 
 export class Dispatcher implements GroupListener {
@@ -69,15 +68,14 @@ export class Dispatcher implements GroupListener {
 
   /** As for one pipeline, prefetches the keys of the group's requests together, and merges their pushes. */
   beginGroup(input: Uint8Array, length: number): void {
-    const { pushes, requests } = this.parts;
+    const { lookahead, pushes, requests } = this.parts;
     const { memory, ptr } = requests;
     pushes.beginGroup();
+    if (memory.wasm.isWorthPrefetching() === 0) return;
     const end = copyBytes(input, 0, length, memory.bytes, ptr);
-    for (let from = ptr; from < end;) {
-      const to = memory.wasm.lookAhead(from, end) >>> 0;
-      if (to === from) return;
-      from = to;
-    }
+    let from = ptr;
+    do from = lookahead.fill(from, end);
+    while (lookahead.count > 0);
   }
 
   endGroup(): void {
@@ -115,7 +113,7 @@ export class Dispatcher implements GroupListener {
 
   /** Runs every complete request in the client's input and sends the replies. */
   run(client: ClientConnection): void {
-    const { blocking, frame, output, processor, requests, replies, series } = this.parts;
+    const { blocking, frame, lookahead, output, requests, replies } = this.parts;
     const { runner } = this;
     const { timer } = runner;
     const { memory } = requests;
@@ -125,41 +123,21 @@ export class Dispatcher implements GroupListener {
     client.isRunning = true;
     const { decoder, input, traffic } = client;
     client.batchStart = decoder.keepFrom;
-    // A request that began in an earlier chunk directly precedes this chunk, so prefetching starts there.
-    let prefetchedTo = decoder.keepFrom;
-    let argumentCount = 0;
+    memory.u32[DB] = client.database;
+    lookahead.clear();
+    lookahead.argumentCount = 0;
     const startUs = timer.sinceUs;
     const earlierRequests = traffic.requests;
     while (client.state === READY) {
-      const found = decoder.next(requests, input.end);
-      if (found === INCOMPLETE) break;
-      if (found === MALFORMED) {
-        this.parts.errors.rejectMalformed(client);
-        break;
-      }
-      if (argumentCount === 0) traffic.batches++;
-      const { argc } = decoder;
-      const mayLookAhead = decoder.start === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES;
-      if (mayLookAhead && series.scan(client, runner)) {
-        prefetchedTo = series.end;
-        const count = series.run(client, runner);
-        argumentCount += count * argc;
-        traffic.requests += count;
-      } else {
-        if (mayLookAhead) {
-          memory.u32[DB] = client.database;
-          prefetchedTo = memory.wasm.lookAhead(prefetchedTo, input.end) >>> 0;
-        }
-        argumentCount += argc;
-        traffic.requests++;
-        processor.process(client, runner);
-      }
+      if (lookahead.has(decoder, input.end)) this.#runAhead(client, runner, earlierRequests);
+      else if (!this.#runDecoded(client, runner, earlierRequests)) break;
       if (blocking.hasReady) this.#serveBlockedClients(client, timer);
       output.ensureCapacity(client);
     }
+    lookahead.clear();
     timer.stop(client);
     this.parts.stats.recordBatch(traffic.requests - earlierRequests, timer.sinceUs - startUs);
-    client.chunkBytes = nextChunkBytes(input.end - client.batchStart, argumentCount + decoder.argc);
+    client.chunkBytes = nextChunkBytes(input.end - client.batchStart, lookahead.argumentCount + decoder.argc);
     client.sendReplies(replies); // also flushes the log, which the offsets must include
     if (client.transaction === undefined) client.recordLogOffsets(this.parts.logs);
     client.isRunning = false;
@@ -170,6 +148,34 @@ export class Dispatcher implements GroupListener {
     if (client.isOverInputLimit) client.closeOverInputLimit();
     requests.trim();
     memory.ceiling.keepWorkingRoom();
+  }
+
+  /** Runs one or more requests of the lookahead. */
+  #runAhead(client: ClientConnection, runner: CommandRunner, earlierRequests: number): void {
+    const { fastPath, lookahead, processor } = this.parts;
+    const { next } = lookahead;
+    const id = lookahead.ids[next]!;
+    // The slow log needs the previous request, which is still in the argv table.
+    if (!runner.timer.canJoin(id, lookahead.sizeOf(next))) runner.timer.stop(client);
+    if (client.traffic.requests === earlierRequests) client.traffic.batches++;
+    if (fastPath.run(client, runner)) return;
+    client.traffic.requests++;
+    lookahead.take(next, client.decoder);
+    processor.process(client, runner, id, lookahead.slotOf(next));
+  }
+
+  /** Runs a request that is not in the lookahead. Returns false if there is no complete request. */
+  #runDecoded(client: ClientConnection, runner: CommandRunner, earlierRequests: number): boolean {
+    const { errors, lookahead, processor, requests } = this.parts;
+    const { decoder, input, traffic } = client;
+    if (runner.timer.isMeasuring && decoder.at < input.end) runner.timer.stop(client);
+    const found = decoder.next(requests, input.end);
+    if (found === MALFORMED) errors.rejectMalformed(client);
+    if (found !== REQUEST) return false;
+    if (traffic.requests++ === earlierRequests) traffic.batches++;
+    lookahead.argumentCount += decoder.argc;
+    processor.process(client, runner);
+    return true;
   }
 
   #serveBlockedClients(client: ClientConnection, timer: CallTimer): void {

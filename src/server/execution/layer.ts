@@ -14,6 +14,8 @@ import { Exec } from "./exec.ts";
 import { RequestFaults } from "./faults.ts";
 import { NodeHotKeys } from "./hot-keys/hot-keys.ts";
 import { CommandObserver } from "./observer.ts";
+import { FastPath } from "./pipeline/fast-path.ts";
+import { Lookahead } from "./pipeline/lookahead.ts";
 import { Preparations } from "./preparation/preparations.ts";
 import { claimIndexer, TrimPlanner } from "./preparation/streams.ts";
 import { RequestContext } from "./request-context.ts";
@@ -25,7 +27,6 @@ import { DeclaredFlags } from "./scripting/declared-flags.ts";
 import { NodeFunctions } from "./scripting/functions.ts";
 import { LongScripts } from "./scripting/long-scripts.ts";
 import { NodeScripting } from "./scripting/scripting.ts";
-import { Series } from "./series.ts";
 import { SteppedRestores } from "./stepped-restores.ts";
 import { NodeTransactions } from "./transactions.ts";
 
@@ -108,7 +109,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       table,
       tracking,
     },
-    new CallTimer(stats, observer),
+    new CallTimer(stats, observer, table),
   );
   const exec = new Exec({
     acl,
@@ -142,32 +143,39 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     table,
     transactions,
   });
-  const series = new Series({
-    changes,
-    conditions,
-    eviction,
-    gates,
-    memory,
-    observer,
-    output,
-    replies,
-    router,
-    table,
-    tracking,
-  });
+  const lookahead = new Lookahead(table, requests);
+  const fastPath = new FastPath(
+    {
+      acl,
+      changes,
+      conditions,
+      eviction,
+      gates,
+      lookahead,
+      memory,
+      observer,
+      output,
+      replies,
+      router,
+      table,
+      tracking,
+    },
+    runner,
+  );
   const dispatcher = new Dispatcher(
     {
       blocking,
       errors,
+      fastPath,
       frame,
       logs,
+      lookahead,
       memoryCeiling,
       output,
       processor,
       pushes,
       replies,
       requests,
-      series,
       stats,
       tracking,
       transactions,
@@ -193,7 +201,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       stats,
       table,
     },
-    runner.withTimer(new CallTimer(stats, observer)),
+    runner.withTimer(new CallTimer(stats, observer, table)),
   );
 
   links.connect(clients, "dispatcher", dispatcher);

@@ -25,7 +25,7 @@ import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
 const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
-const PRE_ROUTING_GATES =
+export const PRE_ROUTING_GATES =
   NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS | NEEDS_DATABASE;
 
 interface ProcessorParts extends Parts<
@@ -42,11 +42,11 @@ interface ProcessorParts extends Parts<
 export class RequestProcessor {
   constructor(private readonly parts: ProcessorParts) {}
 
-  /** Processes the request in the argv table. */
-  process(client: ClientConnection, runner: CommandRunner): void {
+  /** Processes the request in the argv table. The lookahead passes its command and the slot of its first key. */
+  process(client: ClientConnection, runner: CommandRunner, knownId = UNKNOWN, knownSlot = -1): void {
     const { table, errors, gates, admission, router, transactions } = this.parts;
     const { decoder, transaction } = client;
-    const id = runner.prepareRequest(client, decoder.argc);
+    const id = runner.prepareRequest(client, decoder.argc, knownId);
     client.lastCommand = id; // even if the request is then rejected or postponed
     if (id === UNKNOWN) return errors.rejectUnknown(client);
     if (!table.acceptsCount(id, decoder.argc)) return errors.reject(client, id, wrongArity(table, id));
@@ -72,7 +72,7 @@ export class RequestProcessor {
       if (refusal !== undefined) return errors.replyRejection(client, id, refusal);
     }
     if (router.hasKeys[id] === 1) {
-      const refusal = router.route(id, decoder.argc, client);
+      const refusal = router.route(id, decoder.argc, client, knownSlot);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return errors.reject(client, id, refusal);
     }

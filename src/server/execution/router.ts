@@ -69,14 +69,15 @@ export class Router {
     return new Router(this.table, this.requests, this.args, this.declared, this.authority?.pinned());
   }
 
-  /** Routes the request in the argv table. Returns undefined if this node serves it now. */
-  route(id: number, argc: number, client: ClientConnection): RouteRejection | undefined {
+  /**
+   * Routes the request in the argv table. Returns undefined if this node serves it now.
+   * @param knownSlot the slot of the request's first key, or -1 to compute it
+   */
+  route(id: number, argc: number, client: ClientConnection, knownSlot = -1): RouteRejection | undefined {
     const { memory } = this.requests;
-    const only = this.#onlyKey[id]!;
+    const only = this.table.soleKeyAt(id, argc);
     if (only === 0) return this.#routeMultiKey(id, client);
-    if (only >= argc) return undefined;
-    const pair = this.requests.argv + only * 2;
-    const slot = memory.wasm.slotOf(memory.u32[pair]!, memory.u32[pair + 1]!);
+    const slot = knownSlot < 0 ? this.#slotAt(only) : knownSlot;
     memory.u32[SLOT] = slot;
     const { authority } = this;
     if (authority === undefined || authority.serveHere[slot] === 1 || client.isMaster) return undefined;

@@ -30,7 +30,9 @@ const REQUEST_BYTES = 1;
 const REPLY = 2;
 const NEXT_REPLY = REPLY + (1 << SAMPLE_SHIFT);
 
-interface SlotTimerParts extends Parts<"backlog" | "changes" | "memory" | "stats" | "blockedClients"> {
+interface SlotTimerParts extends Parts<
+  "backlog" | "changes" | "memory" | "stats" | "table" | "blockedClients"
+> {
   readonly observer: CommandObserver;
   readonly master: { readonly replicas: readonly unknown[] };
   readonly slotStats: {
@@ -57,7 +59,7 @@ export class SlotTimer extends CallTimer {
     private readonly parts: SlotTimerParts,
     private readonly counters: SlotCounters,
   ) {
-    super(parts.stats, parts.observer);
+    super(parts.stats, parts.observer, parts.table);
     counters.flushPending = () => this.#aggregate();
   }
 
@@ -69,9 +71,9 @@ export class SlotTimer extends CallTimer {
     this.#replicaCount = backlog.wanted ? master.replicas.length : 0;
   }
 
-  override join(id: number): void {
+  override join(id: number, requestBytes: number): void {
     if (this.#count === MAX_SAMPLES) this.stop();
-    super.join(id);
+    super.join(id, requestBytes);
     this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
   }
 

@@ -1,23 +1,29 @@
-// Tests the engine's look-ahead, which scans the next requests of a pipeline and prefetches their keys and
-// collection members into the CPU cache. Prefetching must not change any data or read out of bounds.
+// Tests the prefetching of a pipeline's keys and collection members into the CPU cache. It must not change any data or
+// read out of bounds.
 import { expect, test } from "bun:test";
-import { STATE_STREAM_MAX_ENTRIES } from "../../../assembly/abi.ts";
+import { MAX_LOOKAHEAD, STATE_STREAM_MAX_ENTRIES } from "../../../assembly/abi.ts";
+import { commandTable } from "../../../src/commands/families.ts";
+import { RequestArena } from "../../../src/engine/request-memory.ts";
+import { Lookahead } from "../../../src/server/execution/pipeline/lookahead.ts";
 import { Keyspace } from "../../support/engine/keyspace.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
-/**
- * Runs the look-ahead on a pipeline of requests. Returns the fraction of the pipeline's bytes that the
- * look-ahead consumed.
- */
-function lookAhead({ memory }: Keyspace, ...requests: readonly (readonly string[])[]): number {
+const createLookahead = ({ memory }: Keyspace): Lookahead =>
+  new Lookahead(commandTable, new RequestArena(memory));
+
+/** Prefetches for a pipeline, and returns the number of requests that the lookahead has taken. */
+function lookAhead(space: Keyspace, ...requests: readonly (readonly string[])[]): number {
+  const { memory } = space;
+  const lookahead = createLookahead(space);
   const bytes = Buffer.concat(requests.map((words) => encodeRequest(words)));
   const ptr = memory.alloc(bytes.length);
   memory.bytes.set(bytes, ptr);
   const used = memory.usedBytes;
-  const at = memory.wasm.lookAhead(ptr, ptr + bytes.length) >>> 0;
+  expect(memory.wasm.isWorthPrefetching()).toBe(memory.database === 0 ? 1 : 0);
+  lookahead.fill(ptr, ptr + bytes.length);
   expect(memory.usedBytes).toBe(used);
   memory.free(ptr);
-  return (at - ptr) / bytes.length;
+  return lookahead.count;
 }
 
 const members = (count: number): string[] => Array.from({ length: count }, (_, i) => `member ${i}`);
@@ -28,7 +34,7 @@ test("prefetching existing and missing keys changes nothing", () => {
   const requests = Array.from({ length: 10 }, (_, i) => ["GET", i % 3 === 0 ? `key:${i}` : `{tag}${i}`]);
   for (const database of [0, 1]) {
     space.memory.database = database;
-    expect(lookAhead(space, ...requests)).toBe(1);
+    expect(lookAhead(space, ...requests)).toBe(10);
   }
   space.memory.database = 0;
   expect(space.names()).toHaveLength(40_000);
@@ -45,9 +51,15 @@ test("prefetching members changes nothing, whatever the key's type and encoding"
   space.must("rpush", "list", ...all);
   space.put("string", "v");
   const keys = ["set", "hash", "zset", "small", "integers", "list", "string", "none"];
-  const requests = [[], ["member 7"], ["no member"], ["9", "member 9"], ["9", "member 9", "10", ""]].flatMap(
-    (words) => keys.map((key) => ["NAME", key].concat(words)),
-  );
+  const requests = [
+    [],
+    ["member 7"],
+    ["no member"],
+    ["9", "member 9"],
+    ["9", "member 9", "10", ""],
+    ["FIELDS", "1", "member 7"],
+    ["FIELDS", "1"],
+  ].flatMap((words) => keys.map((key) => ["SREM", key].concat(words)));
   const seen = (): unknown[] => [
     space.run("sismember", "set", "member 7"), // enables member prefetching
     space.run("scard", "set"),
@@ -58,7 +70,7 @@ test("prefetching members changes nothing, whatever the key's type and encoding"
     space.value("string"),
   ];
   const before = seen();
-  for (let i = 0; i < requests.length; i += 8) expect(lookAhead(space, ...requests.slice(i, i + 8))).toBe(1);
+  for (let i = 0; i < requests.length; i += 8) expect(lookAhead(space, ...requests.slice(i, i + 8))).toBe(8);
   expect(seen()).toEqual(before);
   expect(before.slice(0, 4)).toEqual([":1\r\n", ":20000\r\n", "$1\r\nv\r\n", "$1\r\n9\r\n"]);
 });
@@ -72,9 +84,9 @@ test("many JSON documents are prefetched in a small keyspace", () => {
     ["large", "filter", "none"][i] ?? `${i}`,
   ]);
   for (let i = 0; i < 4094; i++) space.must("jsonSet", `${i}`, "$", `[${i}]`);
-  expect(lookAhead(space, ...requests)).toBe(1); // the whole pipeline is skipped
+  expect(space.memory.wasm.isWorthPrefetching()).toBe(0);
   space.must("jsonSet", "last", "$", "null");
-  expect(lookAhead(space, ...requests)).toBeLessThan(1);
+  expect(lookAhead(space, ...requests, ...requests)).toBe(MAX_LOOKAHEAD);
   expect(space.run("jsonGet", "7")).toBe("$3\r\n[7]\r\n");
 });
 
@@ -87,7 +99,7 @@ test("prefetching does not read a large stream as a hashtable", () => {
   for (let i = 0; i < 100; i++) {
     space.must("sismember", "set", "member 7"); // enables member prefetching
     const request = ["XADD", "stream", `${20_000 + i}-1`, "field", "value"];
-    expect(lookAhead(space, request, request)).toBe(1);
+    expect(lookAhead(space, request, request)).toBe(2);
   }
 });
 
@@ -95,6 +107,7 @@ test("prefetching does not read the members of an incomplete request", () => {
   const space = new Keyspace(3);
   space.must("sadd", "set", ...members(20_000));
   const { memory } = space;
+  const lookahead = createLookahead(space);
   const bytes = Buffer.from(
     "*3\r\n$4\r\nSADD\r\n$3\r\nset\r\n$8\r\nmember 1\r\n".repeat(2) +
       "*3\r\n$4\r\nSADD\r\n$3\r\nset\r\n$65000\r\nm",
@@ -105,18 +118,18 @@ test("prefetching does not read the members of an incomplete request", () => {
   memory.bytes.set(bytes, ptr);
   space.must("sismember", "set", "member 7");
   memory.bytes.set(bytes, ptr);
-  expect(memory.wasm.lookAhead(ptr, ptr + bytes.length) >>> 0).toBe(memory.bytes.length);
+  lookahead.fill(ptr, ptr + bytes.length);
+  expect(lookahead.count).toBe(2);
   memory.bytes.set(covered, ptr);
 });
 
-test("the look-ahead is skipped while the data is small enough for the CPU caches", () => {
+test("prefetching is skipped while the data is small enough for the CPU caches", () => {
   const space = new Keyspace(4);
   space.must("sadd", "set", "a");
-  const broken = ["EVAL", "return 1", "0"]; // a look-ahead would stop at this keyless request
-  expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBe(1);
+  expect(space.memory.wasm.isWorthPrefetching()).toBe(0);
   space.must("sadd", "set", ...members(20_000));
   space.must("sismember", "set", "a");
-  expect(lookAhead(space, ["GET", "a"], ["GET", "b"], broken)).toBeLessThan(1);
+  expect(space.memory.wasm.isWorthPrefetching()).toBe(1);
 });
 
 test("commands with many members return correct replies for large collections", () => {

@@ -118,7 +118,7 @@ test.each(CHANGES.map((request) => [request.join(" ").slice(0, 24), request] as 
   (_, request) => expectIntact((writer) => writer.must(...request)),
 );
 
-test("a reply is intact after a series has changed the value", () => {
+test("a reply is intact after a pipeline has changed the value", () => {
   const requests = Array.from({ length: 16 }, (_, i) => encodeRequest(["SETRANGE", "k", 50_000 + i, "x"]));
   expectIntact((writer) => writer.mustChunk(Buffer.concat(requests)));
 });
@@ -184,7 +184,7 @@ test.each([1, 7, 100_009, 131_072])(
   },
 );
 
-test("a series sends its earlier replies before a large value", () => {
+test("a pipeline sends its earlier replies before a large value", () => {
   const { node, writer } = (shared ??= start());
   writer.must("MSET", "k", VALUE, "s", "short");
   const gets = ["s", "s", "k", "s"].map((key) => `*2\r\n${bulk("GET")}${bulk(key)}`).join("");

@@ -1,0 +1,180 @@
+// Admits consecutive requests of the lookahead together, and runs them in one engine call (assembly/pipeline). They may
+// be any engine commands with a single key.
+//
+// The fast path replaces the request processor only where that would find nothing to do. The engine stops at the first
+// request that fails, raises an event or reaches a limit, and the command runner completes that request as usual.
+import {
+  AHEAD_ARGC,
+  AHEAD_ARGV,
+  AHEAD_KEY,
+  AHEAD_SLOT,
+  AHEAD_STATUS,
+  MAX_LOOKAHEAD,
+  MAX_LOOKAHEAD_ARGUMENTS,
+  RECORDED,
+  STATE_LAST_REPLY_AT,
+  STATE_MAX_REPLY_BYTES,
+  STATE_MAX_USED_BYTES,
+} from "../../../../assembly/abi.ts";
+import { chosenEngine } from "../../../engine/binary.ts";
+import { NEEDS_EVICTION, NEEDS_MEMORY, NEEDS_PREPARATION, PRE_RUN_GATES } from "../../base/gates.ts";
+import type { ClientConnection } from "../../connections/client.ts";
+import type { CommandRunner } from "../command-runner.ts";
+import type { CommandObserver } from "../observer.ts";
+import type { Parts } from "../parts.ts";
+import { withPropagationCheck } from "../propagation-check.ts";
+import { PRE_ROUTING_GATES } from "../request-processor.ts";
+import type { Router } from "../router.ts";
+import { type Lookahead, wordOf } from "./lookahead.ts";
+
+/** The engine checks `maxmemory` after each request, so these gates may be closed. */
+const MEMORY_GATES = NEEDS_MEMORY | NEEDS_EVICTION;
+/** The master's stream passes the other gates. */
+const STREAM_GATES = PRE_ROUTING_GATES | PRE_RUN_GATES;
+/** The first bytes of ACKED and DELREF in lower case, as little-endian words. */
+const ACKE = 0x656b6361;
+const DELR = 0x726c6564;
+
+interface FastPathParts extends Parts<
+  | "acl"
+  | "changes"
+  | "conditions"
+  | "eviction"
+  | "gates"
+  | "memory"
+  | "output"
+  | "replies"
+  | "table"
+  | "tracking"
+> {
+  readonly lookahead: Lookahead;
+  readonly observer: CommandObserver;
+  readonly router: Router;
+}
+
+export class FastPath {
+  /** XADD, which needs a preparation only if it trims under a policy. */
+  readonly #addAndTrimId: number;
+  /** The most requests to admit. If the engine stops early, as with keyspace events, their admission is wasted. */
+  #limit = MAX_LOOKAHEAD;
+
+  /** By command id, the numbers of arguments with which a request runs in the engine and has a single key. */
+  readonly #minCounts: Uint8Array;
+  readonly #maxCounts: Uint8Array;
+
+  constructor(
+    private readonly parts: FastPathParts,
+    runner: CommandRunner,
+  ) {
+    const { table } = parts;
+    this.#addAndTrimId = table.rows.findIndex(({ command }) => command.preparation === "addAndTrim");
+    this.#minCounts = Uint8Array.from(table.arity, Math.abs);
+    this.#maxCounts = this.#minCounts.map((count, id) => {
+      if (!runner.isInEngine(id) || table.soleKeyAt(id, count) === 0) return 0;
+      return table.arity[id]! < 0 && table.onlyKey[id] !== 0 ? MAX_LOOKAHEAD_ARGUMENTS : count;
+    });
+    if (chosenEngine() === "debug")
+      this.run = withPropagationCheck(parts, this.run.bind(this), (client) => client.lastCommand);
+  }
+
+  /** Runs the next requests of the lookahead, and moves the decoder to the last one. Returns false if it has run none. */
+  run(client: ClientConnection, runner: CommandRunner): boolean {
+    const { changes, lookahead, memory, replies } = this.parts;
+    const from = lookahead.next;
+    const to = isPlain(client) && !this.#isObserved(runner) ? this.#admit(client, runner) : from;
+    if (to === from) return false;
+    const { isLogged } = changes;
+    const { bounds, ids } = lookahead;
+    const firstReplyAt = replies.length;
+    this.#setLimits(client, bounds[to]! - bounds[from]!);
+    runner.timer.join(ids[from]!, lookahead.sizeOf(from));
+    const last = runner.runAdmitted(client, from, to, isLogged);
+    this.#limit = last + 1 < to ? 2 * (last + 1 - from) : Math.min(2 * this.#limit, MAX_LOOKAHEAD);
+
+    const { u32 } = memory;
+    const status = u32[wordOf(last, AHEAD_STATUS)]! | 0;
+    const lastReplyAt = memory.getU32(STATE_LAST_REPLY_AT);
+    const replyAt = client.isMaster ? firstReplyAt : lastReplyAt;
+    if (replyAt < lastReplyAt) replies.cut(replyAt, lastReplyAt - replyAt);
+    lookahead.take(last, client.decoder);
+    for (let i = from; i < last; i++) {
+      runner.timer.add(ids[i + 1]!);
+      const changeCount = u32[wordOf(i, AHEAD_STATUS)]! & ~RECORDED;
+      changes.sinceSave += changeCount;
+      if (isLogged && changeCount > 0)
+        changes.logInPlace(client.database, u32[wordOf(i, AHEAD_SLOT)]!, bounds[i]!, bounds[i + 1]!);
+    }
+    client.traffic.requests += last + 1 - from;
+    client.traffic.commands += last - from;
+    client.lastCommand = ids[last]!;
+    runner.complete(client, ids[last]!, client.decoder, status, replyAt);
+    return true;
+  }
+
+  /** True if something must see each request. */
+  #isObserved({ timer }: CommandRunner): boolean {
+    const { observer, tracking } = this.parts;
+    if (tracking.isActive || timer.samplesEachCall) return true;
+    return observer.isTimingEachCall || observer.hasMonitors || observer.hotKeys !== undefined;
+  }
+
+  /** Returns the index after the admitted requests. They all share one measurement of the timer. */
+  #admit(client: ClientConnection, runner: CommandRunner): number {
+    const { acl, gates, lookahead, memory, router } = this.parts;
+    const { isMaster, user } = client;
+    const { bytes, u32 } = memory;
+    const { ids, next } = lookahead;
+    if (isMaster && memory.ceiling.isNear) return next; // values may have to shrink between the requests
+    const closed = this.#closedGatesOf(client);
+    const end = Math.min(lookahead.count, next + this.#limit);
+    const isQuick = runner.timer.areQuick && runner.timer.isQuick(ids[next]!, lookahead.sizeOf(next));
+    for (let i = next; i < end; i++) {
+      const id = ids[i]!;
+      const argc = u32[wordOf(i, AHEAD_ARGC)]!;
+      if (isQuick ? !runner.timer.isQuick(id, lookahead.sizeOf(i)) : id !== ids[next]) return i;
+      if (argc < this.#minCounts[id]! || argc > this.#maxCounts[id]!) return i;
+      const refused = gates.needs[id]! & closed;
+      if (refused !== 0 && (refused !== NEEDS_PREPARATION || id !== this.#addAndTrimId || this.#mayTrim(i)))
+        return i;
+      if (!isMaster && !router.serves(u32[wordOf(i, AHEAD_SLOT)]!)) return i;
+      const key = u32[wordOf(i, AHEAD_KEY)]! >> 2;
+      if (user.isRestricted && !acl.permissions.allowsSoleKey(user, id, bytes, u32[key]!, u32[key + 1]!))
+        return i;
+      runner.stage(client, id, i);
+    }
+    return end;
+  }
+
+  #closedGatesOf(client: ClientConnection): number {
+    const { eviction, gates, memory } = this.parts;
+    const closed = client.closedGates | gates.closed;
+    if (client.isMaster) return closed & STREAM_GATES;
+    const hasRoom = (closed & MEMORY_GATES) === 0 || (!memory.ceiling.isNear && !eviction.isOverLimit);
+    return hasRoom ? closed & ~MEMORY_GATES : closed;
+  }
+
+  /** Returns true if an argument after XADD's key begins like ACKED or DELREF. */
+  #mayTrim(index: number): boolean {
+    const { u32, unaligned } = this.parts.memory;
+    const argv = u32[wordOf(index, AHEAD_ARGV)]! >> 2;
+    for (let i = 2; i < u32[wordOf(index, AHEAD_ARGC)]!; i++) {
+      const start =
+        u32[argv + i * 2 + 1]! < 4 ? 0 : unaligned.getInt32(u32[argv + i * 2]!, true) | 0x20202020;
+      if (start === ACKE || start === DELR) return true;
+    }
+    return false;
+  }
+
+  /** The engine must stop at a request that fills the reply arena, or that a command log may record for its size. */
+  #setLimits({ isMaster }: ClientConnection, requestBytes: number): void {
+    const { conditions, memory, observer, output, replies } = this.parts;
+    const maxUnloggedBytes = replies.length + observer.largeBytes - requestBytes - 1;
+    memory.setF64(STATE_MAX_REPLY_BYTES, Math.min(output.maxLength, maxUnloggedBytes));
+    memory.setF64(STATE_MAX_USED_BYTES, (isMaster ? 0 : conditions.maxMemoryBytes.value) || Infinity);
+  }
+}
+
+/** The master's stream gets no replies, and other clients must get all. */
+function isPlain({ asking, isMaster, replyMode, transaction }: ClientConnection): boolean {
+  return transaction === undefined && !asking && replyMode === (isMaster ? "off" : "on");
+}
