@@ -164,7 +164,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "RDB and AOF",
     needs: ["redis-server", "redis-benchmark"],
   },
-  loading: { run: loading, seconds: 200, topic: "loading values around the encoding thresholds", needs: [] },
+  loading: {
+    run: loading,
+    seconds: 450,
+    topic: "CPU time to load RDB files, compared with the best installed peer",
+    needs: ["redis-server"],
+  },
   migration: {
     run: migration,
     seconds: 420,

@@ -1,70 +1,61 @@
-// Benchmark: CPU time to load RDB files of equally many elements, in values of different types and sizes.
+// Benchmark: CPU time to load large RDB files of different shapes, compared with the best installed peer.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { fileOf, SCALED_VALUES } from "../../test/support/rdb/scaled-values.ts";
 import { freePort } from "../../test/support/ports.ts";
 import { spawn } from "../../test/support/process.ts";
-import { hasPeer, peerProgram } from "../../test/support/peers.ts";
-import { MAIN } from "../../test/support/servers.ts";
 import { tempDir } from "../../test/support/temp.ts";
 import { processorMs, withScope } from "../load.ts";
-import { type Findings, median, type Options, selectRows } from "../report.ts";
+import { installedProducts, type Product, startProduct } from "../peers/products.ts";
+import { type Findings, median, type Options, pairedRatio, selectRows, times } from "../report.ts";
+import { fileOfShape, type Shape, SHAPES } from "./rdb-shapes.ts";
 
 const TIMEOUT_MS = 600_000;
-const THRESHOLDS = ["hash-max-listpack", "set-max-intset", "set-max-listpack", "zset-max-listpack"];
-/** Both sides of the threshold, ten times its size, and a raised threshold. */
-const SIZES = [
-  [500, 512],
-  [600, 512],
-  [5000, 512],
-  [5000, 5120],
-] as const;
-const TYPES = ["hash", "hash with distinct expiry times", "set", "set of integers", "sorted set", "list"];
+/** The default of `--keys` gives files of 200 MB. */
+const FILE_BYTES_PER_KEY = 200;
 
-const SHAPES = TYPES.flatMap((type) =>
-  SIZES.map(([count, threshold]) => ({
-    name: `${type}: ${count}, threshold ${threshold}`,
-    type,
-    count,
-    threshold,
-  })),
-);
+/** Returns the CPU seconds from the start of the process until the dump.rdb in `dir` is loaded. */
+function loadSeconds({ command }: Product, dir: string): Promise<number> {
+  return withScope(async (scope) => {
+    const address = ["--bind", "127.0.0.1", "--port", String(await freePort())];
+    const child = spawn(scope, [...command, ...address, "--dir", dir, "--save", "", "--cluster-enabled", "no"]);
+    await child.waitForOutput(/DB loaded from disk/, TIMEOUT_MS);
+    const seconds = processorMs(child.pid) / 1000;
+    await child.stop("SIGKILL");
+    return seconds;
+  });
+}
 
-/** Returns the CPU seconds from the start of the process until the file is loaded. */
-function loadSeconds(command: readonly string[], file: Uint8Array, threshold: number): Promise<number> {
+/** Returns each product's samples. The last product, the newest peer, writes the values. */
+function measure(shape: Shape, products: readonly Product[], options: Options): Promise<number[][]> {
   return withScope(async (scope) => {
     const dir = tempDir(scope);
-    writeFileSync(join(dir, "dump.rdb"), file);
-    const limits = THRESHOLDS.flatMap((name) => [`--${name}-entries`, String(threshold)]);
-    const flags = ["--port", String(await freePort()), "--dir", dir, "--save", "", "--cluster-enabled", "no"];
-    const child = spawn(scope, [...command, ...flags, ...limits]);
-    await child.waitForOutput(/DB loaded from disk/, TIMEOUT_MS);
-    return processorMs(child.pid) / 1000;
+    const writer = await (await startProduct(scope, products.at(-1)!)).connect();
+    writeFileSync(join(dir, "dump.rdb"), await fileOfShape(writer, shape, options.keys * FILE_BYTES_PER_KEY));
+    const samples = products.map((): number[] => []);
+    for (let round = 0; round < options.rounds; round++)
+      for (const [i, product] of products.entries()) samples[i]!.push(await loadSeconds(product, dir));
+    return samples;
   });
 }
 
 export async function run(options: Options): Promise<Findings> {
-  const servers = new Map([["slotmesh", [process.execPath, MAIN, "server"]]]);
-  if (hasPeer("redis")) servers.set("Redis 8.8", [peerProgram("redis", "server")]);
+  const installed = installedProducts();
+  // redis-server 7.0 cannot read what newer peers write, so it takes part only if it is the only peer.
+  const products = installed.filter(({ name }) => installed.length === 2 || !name.startsWith("redis-server"));
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
-  for (const { name, type, count, threshold } of selectRows(SHAPES, options)) {
-    const file = fileOf(SCALED_VALUES[type]!(count)[0]!, Math.ceil(options.keys / count));
-    const row = [name];
-    for (const [server, command] of servers) {
-      const samples: number[] = [];
-      for (let round = 0; round < options.rounds; round++)
-        samples.push(await loadSeconds(command, file, threshold));
-      figures[`${name}: ${server}, s`] = median(samples);
-      row.push(median(samples).toFixed(2));
-    }
-    rows.push(row);
+  for (const shape of selectRows(SHAPES, options)) {
+    const samples = await measure(shape, products, options);
+    const best = samples.slice(1).toSorted((a, b) => median(a) - median(b))[0]!;
+    const ratio = pairedRatio(best, samples[0]!);
+    figures[`${shape.name}: slotmesh, s`] = median(samples[0]!);
+    figures[`${shape.name}: ratio`] = ratio;
+    rows.push([shape.name, ...samples.map((seconds) => median(seconds).toFixed(2)), times(ratio)]);
   }
-  const note = `${options.keys} elements per file, stored one by one; includes the start of the process`;
   const table = {
     title: "CPU seconds to load dump.rdb",
-    note,
-    columns: ["elements per key", ...servers.keys()],
+    note: `files of ${(options.keys * FILE_BYTES_PER_KEY) / 1e6} MB, compressed, with a checksum; includes the start of the process; ratio: the best peer divided by slotmesh`,
+    columns: ["file", ...products.map(({ name }) => name), "ratio"],
     rows,
   };
   return { tables: rows.length === 0 ? [] : [table], figures };
