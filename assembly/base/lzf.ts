@@ -246,6 +246,9 @@ export function lzfExpand(
   return (lzfWritten == expected) == (lzfRead == length);
 }
 
+/** The margins of the fast loop in `expand`: a literal run and a match, and the bytes that they always write. */
+const FAST_INPUT_BYTES: usize = 1 + MAX_LITERAL_RUN + 3;
+const FAST_OUTPUT_BYTES: usize = MAX_LITERAL_RUN + 16;
 let expandedFrom: usize = 0;
 let expandedTo: usize = 0;
 
@@ -256,7 +259,33 @@ let expandedTo: usize = 0;
 function expand(from: usize, end: usize, target: usize, to: usize, stop: usize, limit: usize): bool {
   let at = from;
   let out = to;
+  const fastEnd = end - min(end - from, FAST_INPUT_BYTES);
+  const fastStop = min(stop, limit - min(limit - to, FAST_OUTPUT_BYTES));
   while (at < end && out < stop) {
+    // Far from the ends of the buffers, handle an optional literal run and a match per iteration. Whether the run
+    // exists is unpredictable, so it is always copied. Later output overwrites any surplus.
+    while (at < fastEnd && out < fastStop) {
+      const run = <usize>load<u8>(at);
+      const runMask = <usize>((<i32>run - 32) >> 31);
+      v128.store(out, v128.load(at, 1));
+      v128.store(out, v128.load(at, 17), 16);
+      out += (run + 1) & runMask;
+      at += (run + 2) & runMask;
+      const match = <usize>load<u8>(at);
+      if (match < 32) continue;
+      const isLong = usize(match >= 224);
+      const size = (match >> 5) + 2 + ((<usize>load<u8>(at, 1)) & (0 - isLong));
+      const distance = (((match & 31) << 8) | load<u8>(at + isLong, 1)) + 1;
+      if (distance > out - target || distance < min<usize>(size, 16)) break;
+      v128.store(out, v128.load(out - distance));
+      if (size > 16) {
+        if (size + 16 > limit - out) break;
+        for (let i: usize = 16; i < size; i += 16) v128.store(out + i, v128.load(out + i - distance));
+      }
+      at += 2 + isLong;
+      out += size;
+    }
+    if (out >= stop) break;
     const control = load<u8>(at++) as usize;
     if (control < 32) {
       const literals = control + 1;

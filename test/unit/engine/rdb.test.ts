@@ -75,6 +75,46 @@ describe("the engine's CRC-64", () => {
     };
     fc.assert(fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), fc.nat(9), check));
   });
+
+  test("matches the reference implementation around the sizes at which its method changes", () =>
+    seeded((random) => {
+      const fixture = new Fixture();
+      for (const around of [2048, 8192, 8192 + 1024, 2 * 8192 + 1024, 50_000]) {
+        for (const length of [-17, -16, -1, 0, 1, 15, 16].map((offset) => around + offset)) {
+          const data = random.bytes(length);
+          const start = random.bytes(8).readBigUInt64LE();
+          const expected = plainCrc64(start, data);
+          const { ptr } = fixture.slice(data);
+          expect(fixture.rdb.crc64(start, fixture.memory.bytes.subarray(ptr, ptr + length))).toBe(expected);
+          expect(fixture.rdb.crc64(start, data)).toBe(expected);
+        }
+      }
+    }));
+});
+
+describe("LZF decompression", () => {
+  test("matches the reference implementation for any instructions, also if they are cut off or reach too far", () =>
+    seeded((random) => {
+      const { rdb } = new Fixture();
+      for (let i = 0; i < 1500; i++) {
+        const packed: number[] = [];
+        let length = 0;
+        for (let left = random.between(1, 30); left > 0; left--) {
+          const isLiteral = length === 0 || random.chance(0.4);
+          const size = isLiteral ? random.between(1, 32) : random.between(3, random.pick([8, 20, 264]));
+          const back = random.chance(0.01) ? length : random.below(Math.min(length, random.pick([20, 8192])));
+          if (isLiteral) packed.push(size - 1, ...random.bytes(size));
+          else if (size < 9) packed.push(((size - 2) << 5) | (back >> 8), back & 255);
+          else packed.push(0xe0 | (back >> 8), size - 9, back & 255);
+          length += size;
+        }
+        const data = Uint8Array.from(packed);
+        const expected = plainDecompress(data, length);
+        expect(hex(rdb.decompress(data, length) ?? bytes("corrupt"))).toBe(hex(expected ?? bytes("corrupt")));
+        expect(rdb.decompress(data, random.below(length))).toBeUndefined();
+        expect(rdb.decompress(data.subarray(0, random.below(data.length)), length)).toBeUndefined();
+      }
+    }));
 });
 
 describe("DUMP payloads", () => {
