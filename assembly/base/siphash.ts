@@ -16,20 +16,13 @@ export function hashOf(ptr: usize, length: u32): u64 {
   let v3 = seed1 ^ 0x7465646279746573;
   const tail = length & 7;
   const end = ptr + length - tail;
-  // Each iteration is one SipHash round. There is one round per 8-byte word, one round for the trailing bytes
-  // and the length, and two final rounds.
-  for (let step = 0, at = ptr; step < 3;) {
-    let word: u64 = 0;
-    if (at < end) {
-      word = load<u64>(at);
-      at += 8;
-    } else if (step == 0) {
-      word = ((<u64>length) << 56) | lastBytes(end, tail);
-      step = 1;
-    } else {
-      if (step == 1) v2 ^= 0xff;
-      step++;
-    }
+  // The last word has the length and the trailing bytes. One overlapping load reads those without a branch.
+  const trailing =
+    length < 8 ? lastBytes(ptr, tail) : (load<u64>(ptr + length - 8) >> 8) >> (<u64>(56 - tail * 8));
+  const last = ((<u64>length) << 56) | trailing;
+  // The rounds are written out, because a loop over all of them takes almost twice as long for a short key.
+  for (let at = ptr; at < end; at += 8) {
+    const word = load<u64>(at);
     v3 ^= word;
     v0 += v1;
     v1 = rotl(v1, 13) ^ v0;
@@ -43,6 +36,42 @@ export function hashOf(ptr: usize, length: u32): u64 {
     v2 = rotl(v2, 32);
     v0 ^= word;
   }
+  v3 ^= last;
+  v0 += v1;
+  v1 = rotl(v1, 13) ^ v0;
+  v0 = rotl(v0, 32);
+  v2 += v3;
+  v3 = rotl(v3, 16) ^ v2;
+  v0 += v3;
+  v3 = rotl(v3, 21) ^ v0;
+  v2 += v1;
+  v1 = rotl(v1, 17) ^ v2;
+  v2 = rotl(v2, 32);
+  v0 ^= last;
+
+  // The two final rounds.
+  v2 ^= 0xff;
+  v0 += v1;
+  v1 = rotl(v1, 13) ^ v0;
+  v0 = rotl(v0, 32);
+  v2 += v3;
+  v3 = rotl(v3, 16) ^ v2;
+  v0 += v3;
+  v3 = rotl(v3, 21) ^ v0;
+  v2 += v1;
+  v1 = rotl(v1, 17) ^ v2;
+  v2 = rotl(v2, 32);
+
+  v0 += v1;
+  v1 = rotl(v1, 13) ^ v0;
+  v0 = rotl(v0, 32);
+  v2 += v3;
+  v3 = rotl(v3, 16) ^ v2;
+  v0 += v3;
+  v3 = rotl(v3, 21) ^ v0;
+  v2 += v1;
+  v1 = rotl(v1, 17) ^ v2;
+  v2 = rotl(v2, 32);
   return v0 ^ v1 ^ v2 ^ v3;
 }
 
