@@ -2,6 +2,7 @@
 import { seedRandom } from "./base/random";
 import { initCrc16 } from "./base/crc16";
 import { initEvents } from "./keyspace/events";
+import { seedShortHash } from "./base/shorthash";
 import { seedHash } from "./base/siphash";
 import { initHeap } from "./heap/heap";
 import { releaseWaiting } from "./keyspace/lazyfree";
@@ -17,6 +18,7 @@ export function init(a: u32, b: u32, c: u32, d: u32): void {
   setRelease(releaseWaiting);
   initCrc16();
   seedHash(a, b, c, d);
+  seedShortHash();
   seedRandom(((<u64>b) << 32) | d);
   assert(reserveReply(1));
   initEvents();

@@ -19,7 +19,7 @@
 //   writeElement(writeElement(at, field, fieldLength), value, valueLength);
 //
 // Positions are addresses: `at` points to the start of an element or to the terminator.
-import { elementBytes, elementIs, setSearchText } from "./listpackelement";
+import { elementBytes, elementIs, setSearchText, writeElement } from "./listpackelement";
 
 export const LISTPACK_HEAD: u32 = 6;
 /** Size of an empty listpack in bytes. */
@@ -145,6 +145,16 @@ export function replaceBytes(lp: usize, at: usize, oldSize: u32, size: u32, coun
   const word = Listpack.countWord(lp);
   if (word != COUNT_UNKNOWN) Listpack.setCountWord(lp, word + countDelta);
   return at;
+}
+
+/** Appends an element and returns its size. The buffer must be large enough. */
+export function appendElement(lp: usize, ptr: usize, length: u32): u32 {
+  const at = Listpack.end(lp);
+  const end = writeElement(at, ptr, length);
+  store<u8>(end, END);
+  Listpack.setBytes(lp, <u32>(end - lp) + 1);
+  Listpack.setCountWord(lp, Listpack.countWord(lp) + 1);
+  return <u32>(end - at);
 }
 
 /**

@@ -34,7 +34,7 @@ let searchIsInteger: bool = false;
 let searchInteger: i64 = 0;
 
 /** Returns the size of the body of the element at `at`. */
-function bodyBytes(at: usize): u32 {
+export function bodyBytes(at: usize): u32 {
   const head = <u32>load<u8>(at);
   if (head < 0x80) return 1;
   if (head < 0xc0) return 1 + (head & 63);

@@ -49,6 +49,17 @@ export function storeString(
   return storePlain(slot, key, keyLength, entry, value, length, expireAtMs);
 }
 
+/** Allocates the entry that `storeString` would create, outside the keyspace. Returns 0 if out of memory. */
+export function createString(key: usize, keyLength: u32, value: usize, length: u32, expireAtMs: f64): usize {
+  const isInteger = parse(value, length);
+  const encoding = isInteger ? ENCODING_INT : length <= <u32>EMBSTR_LIMIT ? ENCODING_EMBSTR : ENCODING_RAW;
+  const size = isInteger ? 8 : length;
+  store<i64>(INTEGER, parsed);
+  const entry = createEntry(key, keyLength, TYPE_STRING, encoding, size, size, expireAtMs);
+  if (entry != 0) Bytes.copy(Entry.value(entry), isInteger ? INTEGER : value, size);
+  return entry;
+}
+
 /** Like `storeString`, but never uses the integer encoding. */
 export function storePlain(
   slot: u32,

@@ -14,6 +14,8 @@ import { free, roundUp, sizeOf } from "../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "./format";
 import { releaseRecord } from "../kinds/kind";
 
+const MIN_SPARE_BYTES: u32 = 512;
+
 /** The entry under construction. */
 export let built: usize = 0;
 /** The reason for the last failure: REFUSED_OUT_OF_MEMORY or RDB_PAYLOAD_DAMAGED. */
@@ -66,8 +68,8 @@ export function convertToRecord(record: usize, length: u32): bool {
 }
 
 /**
- * Grows the value to `length` bytes. If the entry has to be reallocated, it gets 50% spare capacity where
- * memory allows.
+ * Grows the value to `length` bytes. If the entry has to be reallocated, it gets spare capacity where
+ * memory allows: 50%, and at least MIN_SPARE_BYTES.
  */
 export function growBuilt(length: u32): bool {
   if (canHoldValue(built, length)) {
@@ -76,7 +78,7 @@ export function growBuilt(length: u32): bool {
   }
   const oldLength = Entry.valueLength(built);
   const encoding = Entry.encoding(built);
-  let fresh = siblingOf(built, encoding, length, length + (length >> 1));
+  let fresh = siblingOf(built, encoding, length, length + max(length >> 1, MIN_SPARE_BYTES));
   if (fresh == 0) fresh = siblingOf(built, encoding, length, length);
   if (fresh == 0) return failOutOfMemory();
   memory.copy(Entry.value(fresh), Entry.value(built), oldLength);

@@ -79,6 +79,7 @@ import {
   zipmapValue,
   zipmapValueLength,
 } from "../formats/zipmap";
+import { presize } from "../table/growth";
 import { TableRecord } from "../table/record";
 import { hasFieldTimes, isTriplesType, readTimedField, readTriples } from "./hash/in";
 
@@ -111,11 +112,13 @@ function checked(isAdded: bool): bool {
   return isAdded;
 }
 
-/** Chooses the encoding for a value of `count` elements. Returns false if out of memory. */
+/** Chooses the encoding and the table size for a value of `count` elements. Returns false if out of memory. */
 export function expectElements(type: u32, count: u64): bool {
-  if (type == RDB_TYPE_SET) return checked(expectMembers(count));
-  if (Entry.type(built) != TYPE_HASH || isTriplesType(type)) return true;
-  return checked(expectFields(count, hasFieldTimes(type)));
+  if (Entry.type(built) == TYPE_LIST || isTriplesType(type)) return true;
+  if (type == RDB_TYPE_SET && !checked(expectMembers(count))) return false;
+  if (Entry.type(built) == TYPE_HASH && !checked(expectFields(count, hasFieldTimes(type)))) return false;
+  if (Entry.encoding(built) == ENCODING_RECORD) presize(Entry.value(built), count);
+  return true;
 }
 
 /**
@@ -261,7 +264,7 @@ export function finishBuilt(type: u32): bool {
         (type == RDB_TYPE_HASH_LISTPACK || isTriplesType(type) || finishFields()) && convertHashIfLarge()
       );
     case TYPE_SET:
-      return finishMembers();
+      return finishMembers(type == RDB_TYPE_SET_LISTPACK);
     case TYPE_ZSET:
       return packScored();
     case TYPE_STRING:

@@ -1,20 +1,26 @@
-// Builds listpack-encoded values from RDB data (see builder.ts). Also validates the untrusted listpack of a
-// hash or sorted set: it must consist of tuples, and must not contain a field or member twice.
+// Builds listpack-encoded values from RDB data (see builder.ts).
 import { ENCODING_LISTPACK } from "../abi";
-import { addDistinct, beginDistinct, endDistinct } from "../heap/distinct";
-import { built, fillBuilt, growBuilt, failOutOfMemory, failCorrupt } from "./builder";
+import { built, fillBuilt, growBuilt } from "./builder";
 import { Entry } from "../table/entry";
-import { Listpack, countElements, replaceBytes, skipElements } from "../formats/listpack";
-import { isListpack } from "../formats/listpackcheck";
-import { elementLength, elementPtr, elementSize, readText, writeElement } from "../formats/listpackelement";
+import { Listpack, appendElement } from "../formats/listpack";
+import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
+import { validateTuples } from "./tuples";
 
 /** Appends an element. */
 export function appendText(ptr: usize, length: u32): bool {
-  const size = elementSize(ptr, length);
   const oldLength = Entry.valueLength(built);
-  if (!growBuilt(oldLength + size)) return false;
+  if (!growBuilt(oldLength + length + ELEMENT_OVERHEAD)) return false;
+  Entry.setValueLength(built, oldLength + appendElement(Entry.value(built), ptr, length));
+  return true;
+}
+
+/** Appends two elements. */
+export function appendPair(first: usize, firstLength: u32, second: usize, secondLength: u32): bool {
+  const oldLength = Entry.valueLength(built);
+  if (!growBuilt(oldLength + firstLength + secondLength + 2 * ELEMENT_OVERHEAD)) return false;
   const lp = Entry.value(built);
-  writeElement(replaceBytes(lp, Listpack.end(lp), 0, size, 1), ptr, length);
+  const size = appendElement(lp, first, firstLength) + appendElement(lp, second, secondLength);
+  Entry.setValueLength(built, oldLength + size);
   return true;
 }
 
@@ -23,20 +29,11 @@ export function appendText(ptr: usize, length: u32): bool {
  * of elements per field or member.
  */
 export function takeListpack(lp: usize, bytes: u32, width: u32): bool {
-  if (!isListpack(lp, bytes)) return failCorrupt();
-  return validateTuples(lp, width) && fillBuilt(ENCODING_LISTPACK, lp, bytes);
+  return validateTuples(lp, bytes, width) && fillBuilt(ENCODING_LISTPACK, lp, bytes);
 }
 
-/** Checks that a valid listpack consists of tuples of `width` elements, whose first elements are distinct. */
-export function validateTuples(lp: usize, width: u32): bool {
-  const count = countElements(lp);
-  if (count % width != 0) return failCorrupt();
-  if (!beginDistinct(count / width)) return failOutOfMemory();
-  let isDistinct = true;
-  for (let at = Listpack.first(lp); isDistinct && !Listpack.isEnd(at); at = skipElements(at, width)) {
-    readText(at);
-    isDistinct = addDistinct(elementPtr, elementLength);
-  }
-  endDistinct();
-  return isDistinct || failCorrupt();
+/** Checks that the listpack under construction has no duplicate field or member. */
+export function validateBuilt(width: u32): bool {
+  const lp = Entry.value(built);
+  return validateTuples(lp, Listpack.bytes(lp), width);
 }

@@ -246,6 +246,10 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   let outcome: i32 = RDB_VALUE_OPEN;
   while (outcome == RDB_VALUE_OPEN && readNext(value)) {
     taken = Input.at();
+    if (hasPlainElements(Value.type(value))) {
+      taken = readElements(value);
+      if (Value.left(value) != 0) break;
+    }
     if (Value.isCounted(value) && Value.left(value) == 0) outcome = finishValue(value);
   }
   if (Input.isOutOfMemory()) return REFUSED_OUT_OF_MEMORY;
@@ -272,6 +276,23 @@ function readNext(value: usize): bool {
   Value.setBuilt(value, built);
   if (isRead) Value.setLeft(value, Value.left(value) - 1);
   return isRead;
+}
+
+/** Reads elements up to the last one or the first failure. Returns the address after the last complete element. */
+function readElements(value: usize): usize {
+  const type = Value.type(value);
+  const isKept = Value.isKept(value);
+  let left = Value.left(value);
+  let taken = Input.at();
+  for (; left != 0 && addElement(type, isKept); left--) taken = Input.at();
+  Value.setBuilt(value, built);
+  Value.setLeft(value, left);
+  return taken;
+}
+
+/** Returns true for the RDB types that consist of a count and that many short elements. */
+export function hasPlainElements(type: u32): bool {
+  return type == RDB_TYPE_HASH || type == RDB_TYPE_SET || type == RDB_TYPE_ZSET_2;
 }
 
 function readCount(value: usize, type: u32): bool {
@@ -376,6 +397,14 @@ export function rdbStore(value: usize, database: u32): i32 {
   if (!placeAsNew(database, entry)) return REFUSED_OUT_OF_MEMORY;
   freeState(value);
   return 1;
+}
+
+/** Frees the load state of a completed value, and returns the value's entry. The caller takes ownership. */
+export function detachEntry(value: usize): usize {
+  const entry = Value.built(value);
+  if (!ASC_NO_ASSERT) trackLoaded(entry);
+  freeState(value);
+  return entry;
 }
 
 /** Frees a value that was not stored, and its load state. */

@@ -4,16 +4,24 @@
 // detected, in one pass at the end.
 import { ENCODING_INTSET, ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { built, failCorrupt, failOutOfMemory, fillBuilt, growBuilt, resumeBuild } from "./builder";
-import { validateTuples } from "./listpackbuilder";
+import { appendText, validateBuilt } from "./listpackbuilder";
 import { INTSET_HEAD, Intset, bytesWith, insertInteger, isIntset } from "../formats/intset";
-import { Listpack } from "../formats/listpack";
-import { isListpack } from "../formats/listpackcheck";
-import { elementLength, elementPtr, readText } from "../formats/listpackelement";
+import { Listpack, countElements } from "../formats/listpack";
+import {
+  ELEMENT_OVERHEAD,
+  elementLength,
+  elementPtr,
+  elementSize,
+  readElement,
+  readText,
+} from "../formats/listpackelement";
 import { sortRecords } from "../heap/sort";
-import { NO_MEMORY, addMember, changedSet, convertSet, maxMembers } from "../set/add";
+import { NO_MEMORY, addMember, changedSet, convertSet, fitsSetListpack, maxMembers } from "../set/add";
 import { Member } from "../set/member";
 import { SetValue } from "../set/value";
 import { Entry } from "../table/entry";
+import { validateTuples } from "./tuples";
+import { parse } from "../base/integers";
 import { isCompat8 } from "../wire/compat";
 
 /** Prepares an empty set for `count` calls of `addToSet`. */
@@ -30,6 +38,9 @@ export function addToSet(ptr: usize, length: u32): bool {
     if (Member.isInteger() && count < maxMembers(ENCODING_INTSET)) return appendInteger(count);
     if (!sortIntegers()) return false;
   }
+  const maxBytes = Entry.valueLength(built) + length + ELEMENT_OVERHEAD;
+  if (SetValue.isListpack(built) && fitsSetListpack(count + 1, length, maxBytes))
+    return appendText(ptr, length);
   const added = addMember(built, false, true);
   resumeBuild(changedSet);
   if (added == NO_MEMORY) return failOutOfMemory();
@@ -37,9 +48,10 @@ export function addToSet(ptr: usize, length: u32): bool {
   return SetValue.count(built) == count + 1 || failCorrupt();
 }
 
-export function finishMembers(): bool {
+/** @param areDistinct true if the members were already checked for duplicates */
+export function finishMembers(areDistinct: bool = false): bool {
   if (SetValue.isIntset(built)) return sortIntegers();
-  return SetValue.isTable(built) || validateTuples(Entry.value(built), 1);
+  return areDistinct || SetValue.isTable(built) || validateBuilt(1);
 }
 
 function appendInteger(index: u32): bool {
@@ -79,12 +91,10 @@ export function takeIntset(set: usize, bytes: u32): bool {
   return Intset.count(set) <= maxMembers(ENCODING_INTSET) || convertTo(ENCODING_RECORD);
 }
 
-/**
- * Validates an untrusted listpack and adds its members one by one, because lookups rely on the canonical
- * encoding of each element.
- */
+/** Validates an untrusted listpack. Copies it if adding its members one by one would give the same bytes. */
 export function takeSetListpack(lp: usize, bytes: u32): bool {
-  if (!isListpack(lp, bytes)) return failCorrupt();
+  if (!validateTuples(lp, bytes, 1)) return false;
+  if (isFinalListpack(lp, bytes)) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
   // Redis 8 keeps a listpack even if all its members are integers.
   if (isCompat8() && !convertTo(ENCODING_LISTPACK)) return false;
   for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
@@ -92,6 +102,25 @@ export function takeSetListpack(lp: usize, bytes: u32): bool {
     if (!addToSet(elementPtr, elementLength)) return false;
   }
   return true;
+}
+
+/** Returns true if a valid listpack is within the limits, and has the canonical encoding that lookups rely on. */
+function isFinalListpack(lp: usize, bytes: u32): bool {
+  const count = countElements(lp);
+  if (count == 0 || count != Listpack.countWord(lp)) return false;
+  let longest: u32 = 0;
+  for (let at = Listpack.first(lp); !Listpack.isEnd(at);) {
+    const next = Listpack.next(at);
+    const isInteger = readElement(at);
+    // Redis 7.0 collects leading integers in an intset, which sorts them.
+    if (isInteger && at == Listpack.first(lp) && !isCompat8()) return false;
+    if (isInteger) readText(at);
+    else if (parse(elementPtr, elementLength)) return false;
+    if (elementSize(elementPtr, elementLength) != <u32>(next - at)) return false;
+    longest = max(longest, elementLength);
+    at = next;
+  }
+  return fitsSetListpack(count, longest, bytes);
 }
 
 function convertTo(encoding: u32): bool {

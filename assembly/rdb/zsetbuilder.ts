@@ -5,19 +5,19 @@
 // Members that arrive one by one, in any order, are collected in a hashtable plus a tree. The result is
 // converted to a listpack at the end if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
-import { parseDouble } from "../base/double";
+import { parseDouble, parsedDouble } from "../base/double";
 import { built, failOutOfMemory, failCorrupt, replaceBuilt, siblingOf, convertToRecord } from "./builder";
 import { takeListpack } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { Item } from "../table/item";
 import { Listpack } from "../formats/listpack";
-import { elementLength, elementPtr, readText } from "../formats/listpackelement";
+import { elementInteger, elementLength, elementPtr, readElement, readText } from "../formats/listpackelement";
 import { countMembers, findMember } from "../table/members";
 import { Leaf } from "../tree/node";
 import { foundLeaf, seekRank } from "../tree/search";
 import { ZSET_RECORD, Zset } from "../zset/zset";
 import { addToRecord, fitsPack, recordFrom, releaseRecord } from "../zset/change";
-import { Pack, comparePacked, packedScore } from "../zset/pack";
+import { Pack, comparePacked } from "../zset/pack";
 import { packRecord, packedBytes } from "../zset/result";
 
 /** Scratch copy of one member while the next one is read. */
@@ -44,19 +44,22 @@ export function takeScoredListpack(lp: usize, bytes: u32): bool {
 
 function isInOrder(lp: usize): bool {
   let before: usize = 0;
-  for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Pack.next(at)) {
-    readText(Pack.scoreOf(at));
-    if (!parseDouble(elementPtr, elementLength) || (before != 0 && !isAfter(at, before))) return false;
+  let scoreBefore: f64 = 0;
+  for (let at = Listpack.first(lp); !Listpack.isEnd(at);) {
+    const scoreAt = Pack.scoreOf(at);
+    const isInteger = readElement(scoreAt);
+    if (!isInteger && !parseDouble(elementPtr, elementLength)) return false;
+    const score = isInteger ? <f64>elementInteger : parsedDouble;
+    if (before != 0 && (score == scoreBefore ? !isMemberAfter(at, before) : score < scoreBefore))
+      return false;
     before = at;
+    scoreBefore = score;
+    at = Listpack.next(scoreAt);
   }
   return true;
 }
 
-/** Returns true if the pair at `at` sorts after the pair at `before`. */
-function isAfter(at: usize, before: usize): bool {
-  const score = packedScore(at);
-  const other = packedScore(before);
-  if (score != other) return score > other;
+function isMemberAfter(at: usize, before: usize): bool {
   readText(before);
   // The text of an integer element is in a scratch buffer that the next read overwrites, so copy it.
   const isShort = elementLength <= LONGEST_INTEGER;

@@ -16,8 +16,8 @@ import {
   TYPE_SET,
 } from "../abi";
 import { INTSET_HEAD, Intset, bytesWith, insertInteger, integerIndex } from "../formats/intset";
-import { LISTPACK_EMPTY, Listpack, emptyListpack, replaceBytes } from "../formats/listpack";
-import { elementSize, writeElement } from "../formats/listpackelement";
+import { LISTPACK_EMPTY, appendElement, emptyListpack } from "../formats/listpack";
+import { elementSize } from "../formats/listpackelement";
 import { NewAddress, free } from "../heap/heap";
 import { foundHash, insert, movedFound } from "../keyspace/slottable";
 import { resizeValue } from "../keyspace/value";
@@ -120,18 +120,22 @@ function addToIntset(entry: usize, isStored: bool): i32 {
   return 1;
 }
 
+/** Returns true if a listpack of `bytes` may have `count` members, including one of `length` bytes. */
+export function fitsSetListpack(count: u32, length: u32, bytes: u32): bool {
+  return (
+    count <= load<u32>(STATE_SET_MAX_ENTRIES) &&
+    length <= load<u32>(STATE_SET_MAX_VALUE) &&
+    bytes <= MAX_LISTPACK_BYTES
+  );
+}
+
 function addToListpack(entry: usize, isStored: bool): i32 {
-  const size = elementSize(Member.ptr(), Member.length());
-  const bytes = Entry.valueLength(entry) + size;
-  const fits =
-    SetValue.count(entry) < maxMembers(ENCODING_LISTPACK) &&
-    Member.length() <= load<u32>(STATE_SET_MAX_VALUE) &&
-    bytes <= MAX_LISTPACK_BYTES;
-  if (!fits) return convertAndAdd(entry, ENCODING_RECORD, isStored);
+  const bytes = Entry.valueLength(entry) + elementSize(Member.ptr(), Member.length());
+  if (!fitsSetListpack(SetValue.count(entry) + 1, Member.length(), bytes))
+    return convertAndAdd(entry, ENCODING_RECORD, isStored);
   const longer = resizeValue(entry, bytes, isStored);
   if (longer == 0) return NO_MEMORY;
-  const lp = Entry.value(longer);
-  writeElement(replaceBytes(lp, Listpack.end(lp), 0, size, 1), Member.ptr(), Member.length());
+  appendElement(Entry.value(longer), Member.ptr(), Member.length());
   changedSet = longer;
   return 1;
 }

@@ -4,7 +4,7 @@
 // A small table uses one block and a large table uses fixed-size segments, so that a resize step never copies
 // more than 32 KiB of buckets. The directory (the array of segment pointers) is also copied when it grows; it
 // takes 16 KiB for a million buckets.
-import { Bucket, LINE, SEGMENT, SEGMENTED, SEGMENT_SHIFT } from "./bucket";
+import { Bucket, LINE, SEGMENT, SEGMENTED, SEGMENT_SHIFT, bucketAt } from "./bucket";
 import { alloc, free, resize, roundUp, sizeOf } from "../heap/heap";
 import { TableRecord } from "./record";
 
@@ -19,6 +19,17 @@ export function createFirstBucket(record: usize): bool {
   TableRecord.setRoot(record, root);
   TableRecord.setBuckets(record, 1);
   return true;
+}
+
+/** Allocates `count` buckets for an empty table, or fewer if out of memory. */
+export function createBuckets(record: usize, count: u32): void {
+  const root = alloc(min(count, BLOCK_BUCKETS) << 6);
+  if (root == 0) return;
+  TableRecord.setRoot(record, root);
+  for (let index: u32 = 0; index < count && reserveBucket(record, index); index++) {
+    Bucket.clear(bucketAt(record, index));
+    TableRecord.setBuckets(record, index + 1);
+  }
 }
 
 /** Ensures that there is storage for a new last bucket at `index`. Returns false if out of memory. */

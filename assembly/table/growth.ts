@@ -8,7 +8,7 @@
 // A bucket is a linked list (a "chain") of 64-byte blocks ("lines"): the first line plus any overflow lines.
 // The layout is in bucket.ts.
 import { BUCKET_ENTRIES, Bucket, LINE, NEXT, TAGS, bucketAt } from "./bucket";
-import { reserveBucket, releaseBuckets, trimBuckets } from "./bucketstorage";
+import { createBuckets, reserveBucket, releaseBuckets, trimBuckets } from "./bucketstorage";
 import { appendToChain } from "./chain";
 import { Element } from "./element";
 import { alloc, free } from "../heap/heap";
@@ -17,6 +17,8 @@ import { TableRecord } from "./record";
 /** Average elements per bucket above which a table grows (FULL) and below which it shrinks (SPARSE). */
 const FULL: u32 = 9;
 const SPARSE: u32 = 5;
+/** The buckets for this many elements take about 1 MB. */
+const MAX_EXPECTED: u32 = 1 << 17;
 
 /**
  * Adds a bucket if the load factor is too high. `isItem` is true if the table contains the members of a
@@ -25,6 +27,16 @@ const SPARSE: u32 = 5;
 export function growIfFull(record: usize, isItem: bool): void {
   // The + 3 lets a table fill all twelve positions of its first bucket before a second bucket is added.
   if (TableRecord.count(record) > TableRecord.buckets(record) * FULL + 3) grow(record, isItem);
+}
+
+/**
+ * Gives a table without buckets those that it would have after `count` insertions, so that no element is rehashed.
+ * `count` may be untrusted, because only MAX_EXPECTED elements are provided for. Stops early if memory is full.
+ */
+export function presize(record: usize, count: u64): void {
+  assert(TableRecord.buckets(record) == 0, "presize: the table has buckets");
+  const expected = <u32>min<u64>(count, MAX_EXPECTED);
+  if (expected > FULL + 3) createBuckets(record, (expected - 4) / FULL + 1);
 }
 
 /** Removes a bucket if the load factor is too low, or all buckets if the table is empty. */

@@ -25,7 +25,8 @@ export function initTree(tree: usize): void {
  * if out of memory.
  */
 export function insertCell(tree: usize, score: f64, item: usize): bool {
-  searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
+  if (isBeforeAll(tree, score)) seekRank(tree, 0);
+  else searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
   if (foundLeaf == 0) {
     const leaf = createLeaf();
     if (leaf == 0) return false;
@@ -43,6 +44,12 @@ export function insertCell(tree: usize, score: f64, item: usize): bool {
   adjustPathCounts(height, 1);
   if (foundCell == 0) updateFirstCell(height, score, item);
   return true;
+}
+
+/** An RDB lists the members in descending order, so each one is the new first cell and needs no search. */
+function isBeforeAll(tree: usize, score: f64): bool {
+  const root = Tree.root(tree);
+  return root != 0 && score < (Tree.height(tree) == 0 ? Leaf.score(root, 0) : Inner.score(root, 0));
 }
 
 /** Removes an item's cell. */

@@ -12,7 +12,7 @@ import {
   replaceBuilt,
   siblingOf,
 } from "../builder";
-import { appendText, takeListpack, validateTuples } from "../listpackbuilder";
+import { appendPair, takeListpack, validateBuilt } from "../listpackbuilder";
 import { Entry } from "../../table/entry";
 import { tableFrom, fitsListpack, recordBytesFor } from "../../hash/convert";
 import { itemIsNew, setItem } from "../../hash/item";
@@ -36,7 +36,7 @@ export function expectFields(count: u64, isTimed: bool): bool {
 export function addField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64 = NEVER): bool {
   if (isListpack(built)) {
     if (staysSmall(fieldLength, length) && fitsListpack(atMs)) {
-      if (!appendText(field, fieldLength) || !appendText(value, length)) return false;
+      if (!appendPair(field, fieldLength, value, length)) return false;
       return !TimedHash.is(built) || completeTriple(atMs);
     }
     if (!validateFields() || !convertToHashtable()) return false;
@@ -72,7 +72,7 @@ function completeTriple(atMs: u64): bool {
 }
 
 function validateFields(): bool {
-  return validateTuples(Entry.value(built), fieldWidth(built));
+  return validateBuilt(fieldWidth(built));
 }
 
 @unmanaged

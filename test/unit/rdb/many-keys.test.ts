@@ -1,11 +1,13 @@
 // Tests the RDB loader's fast path, in which the engine parses many keys per call. The result must be the
 // same as when the keys are loaded one by one.
 import { expect, test } from "bun:test";
+import type { Checks } from "../../../src/engine/checked.ts";
 import { codecOf, KeyspaceSink, type KeyspaceSinkOptions } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { isDataError } from "../../../src/server/persistence/load-errors.ts";
 import { RdbFileFuzzer } from "../../support/fuzz/rdb-file-fuzzer.ts";
 import { Random } from "../../support/random.ts";
+import { text } from "../../support/rdb/rdbforms.ts";
 
 const FILES = 150;
 
@@ -54,6 +56,41 @@ test("the fast path gives the same result as loading keys one by one", () => {
     if (expected !== nothing && expected.startsWith(" ")) loaded++;
   }
   expect(loaded).toBeGreaterThan(FILES / 4);
+});
+
+test("a repeated key replaces the earlier one, within a batch and across batches", () => {
+  const files = new Files(4);
+  const keys = Array.from({ length: 100 }, (_, i) =>
+    i % 7 === 0
+      ? [2, ...text(`k${i % 11}`), 1, ...text(`${i}`)]
+      : [0, ...text(`k${i % 11}`), ...text(`${i}`)],
+  );
+  const file = Buffer.from([...Buffer.from("REDIS0003"), ...keys.flat(), 255]);
+  const expected = files.load(file, file.length, { shouldKeep: () => true });
+  expect(expected).toStartWith(" 100 ");
+  expect(files.load(file, file.length, {})).toBe(expected);
+});
+
+test("running out of memory keeps exactly the keys before the failure, and leaks nothing", () => {
+  const { memory, keys, rdb } = new Files(5).executor;
+  const { failAllocationsAfter } = memory.wasm as Partial<Checks>;
+  if (failAllocationsAfter === undefined) return; // only the debug engine has it
+  const records = Array.from({ length: 40 }, (_, i) => [0, ...text(`key:${100 + i}`), ...text("value")]);
+  const input = rdb.copyIn(Uint8Array.from(records.flat()));
+  const usedAfterFlush = (): number => {
+    keys.databases.flushAll();
+    while (keys.reclaim.release(1000));
+    return memory.wasm.usedBytes();
+  };
+  const usedBytes = usedAfterFlush();
+  for (let allowed = 0; allowed < 90; allowed++) {
+    failAllocationsAfter(allowed);
+    const { taken, count } = rdb.loadKeys(input, 0, 0, 10);
+    failAllocationsAfter(-1);
+    expect([taken, keys.databases.total()]).toEqual([count * records[0]!.length, count]);
+    if (allowed === 89) expect(count).toBe(40);
+    expect(usedAfterFlush()).toBe(usedBytes);
+  }
 });
 
 test("shouldKeep is called only for keys that expire before keepsFromMs", () => {
