@@ -17,7 +17,16 @@ const FILE_BYTES_PER_KEY = 200;
 function loadSeconds({ command }: Product, dir: string): Promise<number> {
   return withScope(async (scope) => {
     const address = ["--bind", "127.0.0.1", "--port", String(await freePort())];
-    const child = spawn(scope, [...command, ...address, "--dir", dir, "--save", "", "--cluster-enabled", "no"]);
+    const child = spawn(scope, [
+      ...command,
+      ...address,
+      "--dir",
+      dir,
+      "--save",
+      "",
+      "--cluster-enabled",
+      "no",
+    ]);
     await child.waitForOutput(/DB loaded from disk/, TIMEOUT_MS);
     const seconds = processorMs(child.pid) / 1000;
     await child.stop("SIGKILL");

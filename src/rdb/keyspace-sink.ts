@@ -119,8 +119,7 @@ export class KeyspaceSink implements RdbSink {
 
   piece(bytes: Uint8Array): RdbPiece | undefined {
     const { parts, options } = this;
-    if (bytes.length > MAX_CHUNK_BYTES && options.mayParkKeys === true)
-      for (const scratch of parts.memory.scratches) scratch.shrink();
+    if (bytes.length > MAX_CHUNK_BYTES) this.#shrinkScratches();
     this.#makeRoom(bytes.length);
     const liveFromMs = options.shouldKeep === undefined ? 0 : options.keepsFromMs;
     if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
@@ -134,6 +133,7 @@ export class KeyspaceSink implements RdbSink {
         this.keys += count;
         return from + taken;
       },
+      crc64: (start, end) => parts.rdb.crc64(start, parts.memory.bytes.subarray(ptr, ptr + end)),
     };
   }
 
@@ -166,8 +166,15 @@ export class KeyspaceSink implements RdbSink {
   }
 
   end(): void {
+    this.#shrinkScratches();
     this.#parked?.restore();
     this.options.indexes?.commit();
+  }
+
+  /** Frees the copy of the last chunk, unless a command may be using a scratch space. */
+  #shrinkScratches(): void {
+    if (this.options.mayParkKeys === true)
+      for (const scratch of this.parts.memory.scratches) scratch.shrink();
   }
 
   /** A value that runs out of memory cannot be loaded again, so fragmented memory is compacted beforehand. */

@@ -65,7 +65,7 @@ import { DRAGONFLY_JSON, foreignTypeName } from "./foreign-formats.ts";
 import { knownVersion, parseHeader, RDB_HEADER_BYTES } from "./header.ts";
 import { searchDataParser } from "./indexes/redisearch.ts";
 import { INDEX_FIELD, parseIndex } from "./indexes/stored-index.ts";
-import type { RdbCodec, RdbKey, RdbSink, RdbValue } from "./sink.ts";
+import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
 import { skipUnusedModule } from "./skipped-values.ts";
 import {
   describeUnsupported,
@@ -180,7 +180,7 @@ export class RdbReader {
       if (error !== MISSING) throw error;
       this.#checkEnd(this.#needed);
     }
-    if (!this.done) this.#updateChecksum(recordAt);
+    if (!this.done) this.#updateChecksum(recordAt, piece);
     this.#keepFrom(recordAt);
   }
 
@@ -487,8 +487,9 @@ export class RdbReader {
   }
 
   /** Adds the current chunk, up to `end`, to the checksum. */
-  #updateChecksum(end: number): void {
-    if (this.verifiesChecksum) this.#crc = this.codec.crc64(this.#crc, this.#bytes.subarray(0, end));
+  #updateChecksum(end: number, piece?: RdbPiece): void {
+    if (!this.verifiesChecksum) return;
+    this.#crc = piece?.crc64(this.#crc, end) ?? this.codec.crc64(this.#crc, this.#bytes.subarray(0, end));
   }
 
   #byte(): number {

@@ -73,6 +73,8 @@ export interface RdbPiece {
    * which loading stopped.
    */
   take(database: number, from: number, version: number): number;
+  /** Updates the CRC-64 `start` with the first `length` bytes, without copying them again. */
+  crc64(start: bigint, length: number): bigint;
 }
 
 /**
