@@ -27,6 +27,7 @@ import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
 import { run as persistence } from "./persistence.ts";
 import { run as loading } from "./persistence/loading.ts";
+import { run as replay } from "./persistence/replay.ts";
 import { run as rolling } from "./cluster/rolling-restart.ts";
 import { run as placement } from "./cluster/placement.ts";
 import { run as proxy } from "./proxy.ts";
@@ -165,6 +166,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     needs: ["redis-server", "redis-benchmark"],
   },
   loading: { run: loading, seconds: 200, topic: "loading values around the encoding thresholds", needs: [] },
+  replay: {
+    run: replay,
+    seconds: 90,
+    topic: "replaying an AOF, compared with the best peer",
+    needs: [],
+    rounds: 1,
+  },
   migration: {
     run: migration,
     seconds: 420,
