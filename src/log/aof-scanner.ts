@@ -2,6 +2,7 @@
 // Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
 // be cut after its last complete command. A transaction is complete only after its EXEC.
 import { byteText } from "../resp/byte-text.ts";
+import { EXEC, MULTI } from "./record-stream.ts";
 
 /** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
 export class AofError extends Error {
@@ -24,6 +25,10 @@ const ZERO = 48;
 /** Maximum length of an annotation line, in bytes. */
 const LINE_LIMIT = 1024;
 const MAX_NUMBER = 2 ** 32;
+const MAX_SKIPPED_NUMBER = 2 ** 24;
+/** Index of a short name in a command without arguments. */
+const NAME_AT = 8;
+const CASE_BIT = 32;
 /** `onRecord` receives at most this many bytes of a word. */
 const WORD_LIMIT = 24;
 
@@ -89,6 +94,7 @@ export class AofScanner {
         emit(i);
         isContinued = false;
       }
+      if (this.#state === "request" && this.onRecord === undefined && this.#skipCommands(bytes, i)) continue;
       const byte = bytes[i]!;
       if (this.#state === "request" && byte === HASH) {
         emit(i);
@@ -115,6 +121,24 @@ export class AofScanner {
 
   get isInTransaction(): boolean {
     return this.#isInTransaction;
+  }
+
+  /**
+   * Skips the complete, well-formed commands at `from`. Returns false if there is none. Everything else is scanned
+   * byte by byte, which finds the offset of an error.
+   */
+  #skipCommands(bytes: Uint8Array, from: number): boolean {
+    let at = from;
+    let completeAt = from;
+    for (let end = commandEnd(bytes, at); end > 0; end = commandEnd(bytes, at)) {
+      if (end - at === MULTI.length && isCommand(bytes, at, MULTI)) this.#isInTransaction = true;
+      else if (end - at === EXEC.length && isCommand(bytes, at, EXEC)) this.#isInTransaction = false;
+      at = end;
+      if (!this.#isInTransaction) completeAt = end;
+    }
+    if (completeAt > from) this.completeOffset = this.#at + completeAt - from;
+    this.#at += at - from;
+    return at > from;
   }
 
   #structure(byte: number): void {
@@ -204,4 +228,39 @@ export class AofScanner {
   #error(reason: string): AofError {
     return new AofError(reason, this.#at);
   }
+}
+
+/**
+ * Returns the index after the command at `at`, or 0 unless the command is complete and well-formed. Also returns 0 if
+ * a number has a leading zero or is very large.
+ */
+function commandEnd(bytes: Uint8Array, at: number): number {
+  const { length } = bytes;
+  for (let marker = ARRAY, linesLeft = 1; linesLeft > 0; marker = BULK, linesLeft--) {
+    if (at + 4 > length || bytes[at] !== marker) return 0;
+    let number = bytes[at + 1]! - ZERO;
+    if (number < 0 || number > 9) return 0;
+    for (at += 2; bytes[at] !== CR; at++) {
+      const digit = bytes[at]! - ZERO;
+      if (digit < 0 || digit > 9 || number === 0 || number > MAX_SKIPPED_NUMBER || at + 3 > length) return 0;
+      number = number * 10 + digit;
+    }
+    if (bytes[at + 1] !== LF) return 0;
+    at += 2;
+    if (marker === ARRAY) {
+      if (number === 0) return 0;
+      linesLeft += number;
+    } else {
+      at += number + 2;
+      if (at > length || bytes[at - 2] !== CR || bytes[at - 1] !== LF) return 0;
+    }
+  }
+  return at;
+}
+
+/** Compares the name of the command at `at`, in any case, with that of `command`. Both must have the same length. */
+function isCommand(bytes: Uint8Array, at: number, command: Uint8Array): boolean {
+  for (let i = NAME_AT; i < command.length - 2; i++)
+    if ((bytes[at + i]! & ~CASE_BIT) !== command[i]) return false;
+  return true;
 }

@@ -40,6 +40,10 @@ describe("the scanner finds the end of the complete commands", () => {
     ["a transaction", `${whole}${multi}${request("exec")}`, (whole + multi + request("exec")).length],
     ["a transaction without EXEC", whole + multi, whole.length],
     ["an unfinished transaction that ends with an annotation", whole + multi + ANNOTATION, whole.length],
+    ["a transaction whose MULTI has leading zeros", `${whole}*01\r\n$005\r\nMULTI\r\n${SET}`, whole.length],
+    ["a name that resembles EXEC", whole + multi + request("EXE#") + request("EXECS"), whole.length],
+    ["a name that resembles MULTI", request("MULT)") + SET, (request("MULT)") + SET).length],
+    ["a length beyond the input", `${whole}*1\r\n$4000000000\r\nabc\r\n`, whole.length],
     [
       "MULTI as an ordinary argument",
       whole + request("SET", "MULTI"),
@@ -102,7 +106,9 @@ test("a corrupt file gives the same end offset or error offset for every chunk s
     };
     for (let round = 0; round < 2000; round++) {
       const text = corrupt(random, ANNOTATION + request("MULTI") + SET + request("EXEC") + SET);
-      expect(outcome(text, random.between(1, 20))).toEqual(outcome(text, text.length || 1));
+      const byteByByte = outcome(text, 1);
+      for (const length of [random.between(2, 40), text.length])
+        expect(outcome(text, length)).toEqual(byteByByte);
     }
   }));
 
