@@ -41,6 +41,7 @@ export class RequestQueue {
   /** Fits every spilled block, so that `each` cannot run out of memory. */
   #window = 0;
   #windowBytes = 0;
+  #idleDecoder: Decoder | undefined;
 
   constructor(private readonly arena: RequestArena) {}
 
@@ -70,7 +71,8 @@ export class RequestQueue {
    */
   each(visit: (decoder: Decoder) => void, log?: { flush(): void }): void {
     const { arena } = this;
-    const decoder = new Decoder();
+    const decoder = this.#idleDecoder ?? new Decoder();
+    this.#idleDecoder = undefined; // `visit` may call `each`
     decoder.bulkLimit = Infinity;
     for (let block = this.#first; block !== undefined; block = block.next) {
       const { ptr, spilled, length } = block;
@@ -82,6 +84,7 @@ export class RequestQueue {
       decoder.resume(from);
       while (decoder.next(arena, from + length) === REQUEST) visit(decoder);
     }
+    this.#idleDecoder = decoder;
   }
 
   release(): void {
@@ -90,7 +93,8 @@ export class RequestQueue {
       if (block.ptr !== 0) memory.free(block.ptr);
     if (this.#window !== 0) memory.free(this.#window);
     this.#first = this.#last = undefined;
-    this.count = this.length = this.capacityBytes = this.#window = this.#windowBytes = 0;
+    this.count = this.length = this.capacityBytes = this.maxArgumentCount = 0;
+    this.#window = this.#windowBytes = 0;
   }
 
   /** Returns the block for the next request, or undefined if out of memory. */

@@ -22,6 +22,14 @@ export class Transaction {
     this.queue = new RequestQueue(arena);
   }
 
+  /** Frees the queue and restores the initial state. */
+  reset(): void {
+    this.queue.release();
+    this.needs = this.flags = this.streamBytes = 0;
+    this.slot = -1;
+    this.isCrossSlot = this.selectsDatabase = this.isAborted = this.isExecuting = false;
+  }
+
   /** The slot of all keys; -1 if there is no key or there are several slots. */
   get commonSlot(): number {
     return this.isCrossSlot ? -1 : this.slot;

@@ -29,6 +29,8 @@ export class NodeTransactions implements Transactions {
   /** By command id: one of the constants above. */
   readonly #roles: Uint8Array;
   readonly #selectsDatabase: Uint8Array;
+  /** A finished transaction, which the next MULTI reuses. */
+  #spare: Transaction | undefined;
 
   constructor(private readonly parts: TransactionParts) {
     const { table, requests, keys, feed } = parts;
@@ -42,7 +44,8 @@ export class NodeTransactions implements Transactions {
 
   begin(client: Client): void {
     const connection = connectionOf(client);
-    const transaction = new Transaction(this.parts.requests);
+    const transaction = this.#spare ?? new Transaction(this.parts.requests);
+    this.#spare = undefined;
     transaction.streamBytes = connection.decoder.at - connection.decoder.start;
     connection.transaction = transaction;
     connection.recordLogOffsets(this.parts.logs);
@@ -50,7 +53,8 @@ export class NodeTransactions implements Transactions {
 
   discard(client: Client): void {
     const connection = connectionOf(client);
-    connection.transaction?.queue.release();
+    connection.transaction?.reset();
+    this.#spare ??= connection.transaction;
     connection.transaction = undefined;
     this.unwatch(client);
   }

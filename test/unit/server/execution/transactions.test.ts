@@ -83,6 +83,18 @@ test("a blocked client's pop is propagated after the transaction that unblocked 
   );
 });
 
+test("a transaction inherits nothing from the previous one, while others are open", () => {
+  const node = bareNode(scope);
+  const [first, second] = [new Peer(node), new Peer(node)];
+  const aborted = all(["MULTI"], ["SET", "a", "discarded"], ["NOSUCHCOMMAND"], ["EXEC"]);
+  expect(first.chunk(aborted)).toContain("-EXECABORT");
+  second.mustChunk(all(["MULTI"], ["INCR", "b"]));
+  first.mustChunk(all(["MULTI"], ["INCR", "a"], ["INCR", "a"]));
+  expect(second.ask("EXEC")).toBe("*1\r\n:1\r\n");
+  expect(second.chunk(all(["MULTI"], ["EXEC"]))).toBe("+OK\r\n*0\r\n");
+  expect(first.ask("EXEC")).toBe("*2\r\n:1\r\n:2\r\n");
+});
+
 test("a replica whose link breaks inside a transaction resumes from the MULTI", async () => {
   const transaction = all(["MULTI"], ["SET", "a", "1"], ["SET", "b", "1"], ["EXEC"]);
   const half = transaction.subarray(0, -20);
