@@ -85,7 +85,7 @@ export class MutationLog {
    * The readers that have received a record of the current unit. A reader can start accepting records in the
    * middle of a unit.
    */
-  #unit: Set<RecordReader> | undefined;
+  #unit: RecordReader[] | undefined;
 
   add(reader: RecordReader): void {
     this.#all = [...this.#all, reader];
@@ -134,7 +134,7 @@ export class MutationLog {
 
   /** Starts a unit: the records up to `endUnit` are applied atomically. */
   beginUnit(): void {
-    this.#unit = new Set();
+    this.#unit = [];
   }
 
   append(database: number, slot: number, record: LogRecord, isMessage = false): void {
@@ -142,8 +142,8 @@ export class MutationLog {
     this.loggedBytes += lengthOf(record);
     for (const reader of this.#readers) {
       if (!reader.wantsRecords || (isMessage && !reader.wantsMessages)) continue;
-      if (unit !== undefined && !unit.has(reader)) {
-        unit.add(reader);
+      if (unit !== undefined && !unit.includes(reader)) {
+        unit.push(reader);
         reader.beginUnit(database);
       }
       reader.append(database, slot, record);
@@ -151,7 +151,7 @@ export class MutationLog {
   }
 
   endUnit(): void {
-    for (const reader of this.#unit ?? []) reader.endUnit();
+    if (this.#unit !== undefined) for (const reader of this.#unit) reader.endUnit();
     this.#unit = undefined;
   }
 }

@@ -121,9 +121,12 @@ export class SharedBytes {
   /** Appends the staged bytes, except the last `remainingBytes`, which stay staged. */
   commit(remainingBytes: number): void {
     if (remainingBytes >= this.#stagedBytes) return;
+    // If the first block has left the window earlier, a reader retains it, and `advance` drops it.
+    const leavesWindowAt = this.#blocks[0]!.end + this.#window;
+    const before = this.#end;
     this.#end += this.#stagedBytes - remainingBytes;
     this.#stagedBytes = remainingBytes;
-    if (this.#blocks[0]!.end <= this.#end - this.#window) this.#trim();
+    if (before < leavesWindowAt && leavesWindowAt <= this.#end) this.#trim();
   }
 
   discardStaged(): void {

@@ -6,6 +6,7 @@ import {
   type LogRecord,
   type MutationLog,
 } from "../../log/mutation-log.ts";
+import { copyBytes } from "../../resp/copies.ts";
 import type { LongRequest } from "../../resp/encode.ts";
 
 const BLOCK_BYTES = 16_384;
@@ -32,14 +33,15 @@ export class PendingRecords {
   #block = NO_BLOCK;
   #usedBytes = 0;
   #memoryBytes = 0;
+  readonly #range = new ByteRange();
 
   constructor(private readonly log: MutationLog) {}
 
   add(database: number, slot: number, given: LogRecord, isMessage: boolean, isSeveral: boolean): void {
-    const record = given instanceof ByteRange ? given.view() : given;
+    const record = given instanceof Uint8Array ? this.#range.set(given, 0, given.length) : given;
     const { bySlot, excluded: excludedReaders } = this.log;
     this.count += isSeveral ? 2 : 1;
-    if (!(record instanceof Uint8Array)) {
+    if (!(record instanceof ByteRange)) {
       this.#entries.push({ database, slot, isMessage, excludedReaders, source: record, from: 0, to: 0 });
       return;
     }
@@ -52,7 +54,7 @@ export class PendingRecords {
       last.isMessage === isMessage &&
       last.excludedReaders === excludedReaders &&
       (last.slot === slot || !bySlot);
-    const addedBytes = record.length + (continuesLast ? 0 : ENTRY_BYTES);
+    const addedBytes = to - from + (continuesLast ? 0 : ENTRY_BYTES);
     this.#memoryBytes += addedBytes;
     this.log.pendingBytes += addedBytes;
     if (continuesLast) last.to = to;
@@ -66,25 +68,25 @@ export class PendingRecords {
     const current = log.excluded;
     for (const { database, slot, isMessage, excludedReaders, source, from, to } of this.#entries) {
       log.exclude(excludedReaders);
-      const record = source instanceof Uint8Array ? source.subarray(from, to) : source;
+      const record = source instanceof Uint8Array ? this.#range.set(source, from, to) : source;
       log.append(database, slot, record, isMessage);
     }
     log.exclude(current);
     this.#entries = [];
     log.pendingBytes -= this.#memoryBytes;
     this.count = this.#usedBytes = this.#memoryBytes = 0;
+    this.#range.bytes = NO_BLOCK; // do not retain a large record
     if (this.#block.length > BLOCK_BYTES) this.#block = NO_BLOCK;
   }
 
   /** @returns the position of the copy in the current block */
-  #copy(bytes: Uint8Array): number {
-    if (this.#usedBytes + bytes.length > this.#block.length) {
-      this.#block = new Uint8Array(Math.max(BLOCK_BYTES, bytes.length));
+  #copy({ bytes, from, to }: ByteRange): number {
+    if (this.#usedBytes + to - from > this.#block.length) {
+      this.#block = new Uint8Array(Math.max(BLOCK_BYTES, to - from));
       this.#usedBytes = 0;
     }
-    const from = this.#usedBytes;
-    this.#block.set(bytes, from);
-    this.#usedBytes += bytes.length;
-    return from;
+    const at = this.#usedBytes;
+    this.#usedBytes = copyBytes(bytes, from, to, this.#block, at);
+    return at;
   }
 }
