@@ -28,6 +28,7 @@ import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
 import { run as persistence } from "./persistence.ts";
 import { run as loading } from "./persistence/loading.ts";
+import { run as replay } from "./persistence/replay.ts";
 import { run as rolling } from "./cluster/rolling-restart.ts";
 import { run as placement } from "./cluster/placement.ts";
 import { run as proxy } from "./proxy.ts";
@@ -177,6 +178,13 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 450,
     topic: "CPU time to load RDB files, compared with the best installed peer",
     needs: ["redis-server"],
+  },
+  replay: {
+    run: replay,
+    seconds: 90,
+    topic: "replaying an AOF, compared with the best peer",
+    needs: [],
+    rounds: 1,
   },
   migration: {
     run: migration,
