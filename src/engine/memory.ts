@@ -79,6 +79,9 @@ export class Memory {
       },
     });
     this.wasm = chosenEngine() === "debug" ? withChecks(exports) : exports;
+    // When the first buffer is detached, JavaScriptCore discards all optimised code that uses typed arrays. Now there is none.
+    this.refresh();
+    this.wasm.memory.grow(0);
     this.refresh();
     this.ceiling.set(options.limitBytes ?? MEMORY_CEILING, 0);
     this.setU32(abi.STATE_PROTOCOL, 2);

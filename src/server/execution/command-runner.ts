@@ -154,7 +154,7 @@ export class CommandRunner {
     this.complete(client, id, source, this.#runInEngine(client, id), replyAt);
   }
 
-  /** Prepares a request of the lookahead for `runAdmitted`. */
+  /** Prepares a request of the lookahead for `runStaged`. */
   stage(client: ClientConnection, id: number, index: number): void {
     const { u32 } = this.parts.requests.memory;
     u32[wordOf(index, AHEAD_COMMAND)] = this.#firstCommand + id;
@@ -162,7 +162,7 @@ export class CommandRunner {
   }
 
   /** Runs one or more of the staged requests in [from, to). Returns the index of the last one, which needs `complete`. */
-  runAdmitted(client: ClientConnection, from: number, to: number, isLogged: boolean): number {
+  runStaged(client: ClientConnection, from: number, to: number, isLogged: boolean): number {
     const { memory } = this.parts.requests;
     const limit = memory.u32[STRING_MAX]!;
     this.#prepareClient(client);

@@ -12,6 +12,7 @@ import type { CallTimer } from "./call-timer.ts";
 import type { CommandRunner } from "./command-runner.ts";
 import type { FastPath } from "./pipeline/fast-path.ts";
 import type { Lookahead } from "./pipeline/lookahead.ts";
+import type { ShortTransactions } from "./pipeline/short-transactions.ts";
 import type { RequestErrors } from "./request-errors.ts";
 import type { RequestProcessor } from "./request-processor.ts";
 import type { NodeTransactions } from "./transactions.ts";
@@ -36,6 +37,7 @@ interface DispatchParts extends Parts<
   readonly processor: RequestProcessor;
   readonly lookahead: Lookahead;
   readonly fastPath: FastPath;
+  readonly shortTransactions: ShortTransactions;
 }
 
 export class Dispatcher implements GroupListener {
@@ -152,13 +154,16 @@ export class Dispatcher implements GroupListener {
 
   /** Runs one or more requests of the lookahead. */
   #runAhead(client: ClientConnection, runner: CommandRunner, earlierRequests: number): void {
-    const { fastPath, lookahead, processor } = this.parts;
-    const { next } = lookahead;
-    const id = lookahead.ids[next]!;
+    const { fastPath, lookahead, processor, shortTransactions } = this.parts;
+    const id = lookahead.ids[lookahead.next]!;
     // The slow log needs the previous request, which is still in the argv table.
-    if (!runner.timer.canJoin(id, lookahead.sizeOf(next))) runner.timer.stop(client);
+    if (!runner.timer.canJoin(id, lookahead.sizeOf(lookahead.next))) runner.timer.stop(client);
     if (client.traffic.requests === earlierRequests) client.traffic.batches++;
-    if (fastPath.run(client, runner)) return;
+    if (
+      id === shortTransactions.multiId ? shortTransactions.run(client, runner) : fastPath.run(client, runner)
+    )
+      return;
+    const { next } = lookahead;
     client.traffic.requests++;
     lookahead.take(next, client.decoder);
     processor.process(client, runner, id, lookahead.slotOf(next));

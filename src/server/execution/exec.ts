@@ -31,6 +31,12 @@ interface ExecParts extends Parts<
   readonly transactions: NodeTransactions;
 }
 
+/** Admitted requests that EXEC runs in place of the transaction's queue. */
+export interface UnqueuedRequests {
+  readonly count: number;
+  runAll(client: ClientConnection, runner: CommandRunner): void;
+}
+
 export class Exec {
   /** The EXEC request, whose argv table the queued requests overwrite. */
   readonly #savedRequest: SavedRequest;
@@ -39,7 +45,13 @@ export class Exec {
     this.#savedRequest = new SavedRequest(parts.requests);
   }
 
-  run(runner: CommandRunner, client: ClientConnection, transaction: Transaction, id: number): void {
+  run(
+    runner: CommandRunner,
+    client: ClientConnection,
+    transaction: Transaction,
+    id: number,
+    unqueued?: UnqueuedRequests,
+  ): void {
     const { pushes, replies, stats, transactions } = this.parts;
     const isReplySuppressed = client.replyMode !== "on";
     const replyAt = replies.length;
@@ -48,7 +60,7 @@ export class Exec {
     pushes.begin(client, replyAt);
     this.#savedRequest.save();
     try {
-      this.#runAll(runner, client, transaction, isReplySuppressed);
+      this.#runAll(runner, client, transaction, isReplySuppressed, unqueued);
       this.#savedRequest.restore();
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
@@ -69,17 +81,23 @@ export class Exec {
     client: ClientConnection,
     transaction: Transaction,
     isReplySuppressed: boolean,
+    unqueued: UnqueuedRequests | undefined,
   ): void {
     const { changes, notifications, pushes, reply, transactions } = this.parts;
     reply.protocol = client.protocol;
     if (!transactions.mayRun(client, transaction)) return reply.nullArray();
     if (!this.parts.requests.reserveArgv(transaction.queue.maxArgumentCount)) throw OUT_OF_MEMORY;
-    if (!isReplySuppressed) reply.array(transaction.queue.count);
+    if (!isReplySuppressed) reply.array((unqueued ?? transaction.queue).count);
     const { writtenBytes } = client;
     transaction.isExecuting = true;
     changes.beginUnit();
     notifications.isInTransaction = true;
-    transaction.queue.each((decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed), changes);
+    if (unqueued !== undefined) unqueued.runAll(client, runner);
+    else
+      transaction.queue.each(
+        (decoder) => this.#runQueued(runner, client, decoder, isReplySuppressed),
+        changes,
+      );
     notifications.isInTransaction = false;
     changes.endUnit();
     if (client.writtenBytes !== writtenBytes) pushes.onReplyPartlySent(); // no push can precede it now

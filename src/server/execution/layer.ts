@@ -16,6 +16,7 @@ import { NodeHotKeys } from "./hot-keys/hot-keys.ts";
 import { CommandObserver } from "./observer.ts";
 import { FastPath } from "./pipeline/fast-path.ts";
 import { Lookahead } from "./pipeline/lookahead.ts";
+import { ShortTransactions } from "./pipeline/short-transactions.ts";
 import { Preparations } from "./preparation/preparations.ts";
 import { claimIndexer, TrimPlanner } from "./preparation/streams.ts";
 import { RequestContext } from "./request-context.ts";
@@ -162,6 +163,18 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
     },
     runner,
   );
+  const shortTransactions = new ShortTransactions({
+    exec,
+    fastPath,
+    lookahead,
+    memory,
+    output,
+    replies,
+    reply,
+    router,
+    table,
+    transactions,
+  });
   const dispatcher = new Dispatcher(
     {
       blocking,
@@ -176,6 +189,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       pushes,
       replies,
       requests,
+      shortTransactions,
       stats,
       tracking,
       transactions,

@@ -24,7 +24,7 @@ import type { DeclaredFlags } from "./scripting/declared-flags.ts";
 import type { NodeTransactions } from "./transactions.ts";
 import type { Parts } from "./parts.ts";
 
-const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
+export const QUEUED = new TextEncoder().encode("+QUEUED\r\n");
 export const PRE_ROUTING_GATES =
   NEEDS_AUTH | NEEDS_PERMISSION | NEEDS_NORMAL_CLIENT | NEEDS_SCRIPT_FLAGS | NEEDS_DATABASE;
 

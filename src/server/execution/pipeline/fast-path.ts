@@ -17,6 +17,7 @@ import {
   STATE_MAX_USED_BYTES,
 } from "../../../../assembly/abi.ts";
 import { chosenEngine } from "../../../engine/binary.ts";
+import type { Decoder } from "../../../resp/decoder.ts";
 import { NEEDS_EVICTION, NEEDS_MEMORY, NEEDS_PREPARATION, PRE_RUN_GATES } from "../../base/gates.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { CommandRunner } from "../command-runner.ts";
@@ -73,30 +74,63 @@ export class FastPath {
       if (!runner.isInEngine(id) || table.soleKeyAt(id, count) === 0) return 0;
       return table.arity[id]! < 0 && table.onlyKey[id] !== 0 ? MAX_LOOKAHEAD_ARGUMENTS : count;
     });
-    if (chosenEngine() === "debug")
-      this.run = withPropagationCheck(parts, this.run.bind(this), (client) => client.lastCommand);
+    if (chosenEngine() !== "debug") return;
+    const lastId = (): number => parts.lookahead.ids[parts.lookahead.next - 1]!;
+    this.runAdmitted = withPropagationCheck(parts, this.runAdmitted.bind(this), lastId);
   }
 
   /** Runs the next requests of the lookahead, and moves the decoder to the last one. Returns false if it has run none. */
   run(client: ClientConnection, runner: CommandRunner): boolean {
-    const { changes, lookahead, memory, replies } = this.parts;
+    const { lookahead } = this.parts;
     const from = lookahead.next;
-    const to = isPlain(client) && !this.#isObserved(runner) ? this.#admit(client, runner) : from;
+    if (!this.mayServe(lookahead.ids[from]!) || !this.isOpen(client, runner)) return false;
+    const end = this.endOfMeasurement(runner, Math.min(lookahead.count, from + this.#limit));
+    const to = this.admit(client, runner, from, end);
     if (to === from) return false;
+    const count = this.runAdmitted(client, runner, client.decoder, to);
+    this.#limit = from + count < to ? 2 * count : Math.min(2 * this.#limit, MAX_LOOKAHEAD);
+    client.traffic.requests += count;
+    client.lastCommand = lookahead.ids[from + count - 1]!;
+    return true;
+  }
+
+  mayServe(id: number): boolean {
+    return this.#maxCounts[id] !== 0;
+  }
+
+  /** Returns false if something must see each request, or if the client's state changes what a request does. */
+  isOpen({ asking, isMaster, replyMode, transaction }: ClientConnection, { timer }: CommandRunner): boolean {
+    const { memory, observer, tracking } = this.parts;
+    if (transaction !== undefined || asking || replyMode !== (isMaster ? "off" : "on")) return false;
+    if (isMaster && memory.ceiling.isNear) return false; // values may have to shrink between the requests
+    if (tracking.isActive || timer.samplesEachCall) return false;
+    return !observer.isTimingEachCall && !observer.hasMonitors && observer.hotKeys === undefined;
+  }
+
+  /** Returns the index after the next requests that can share one measurement of the timer; at most `end`. */
+  endOfMeasurement({ timer }: CommandRunner, end: number): number {
+    const { lookahead } = this.parts;
+    const { ids, next } = lookahead;
+    let i = next + 1;
+    if (timer.areQuick && timer.isQuick(ids[next]!, lookahead.sizeOf(next)))
+      while (i < end && timer.isQuick(ids[i]!, lookahead.sizeOf(i))) i++;
+    else while (i < end && ids[i] === ids[next]) i++;
+    return i;
+  }
+
+  /**
+   * Runs one or more of the next requests, up to index `to`, and returns their number.
+   * @param source receives the position of the last one
+   */
+  runAdmitted(client: ClientConnection, runner: CommandRunner, source: Decoder, to: number): number {
+    const { changes, lookahead, memory, replies } = this.parts;
+    const { bounds, ids, next: from } = lookahead;
     const { isLogged } = changes;
-    const { bounds, ids } = lookahead;
     const firstReplyAt = replies.length;
     this.#setLimits(client, bounds[to]! - bounds[from]!);
     runner.timer.join(ids[from]!, lookahead.sizeOf(from));
-    const last = runner.runAdmitted(client, from, to, isLogged);
-    this.#limit = last + 1 < to ? 2 * (last + 1 - from) : Math.min(2 * this.#limit, MAX_LOOKAHEAD);
-
+    const last = runner.runStaged(client, from, to, isLogged);
     const { u32 } = memory;
-    const status = u32[wordOf(last, AHEAD_STATUS)]! | 0;
-    const lastReplyAt = memory.getU32(STATE_LAST_REPLY_AT);
-    const replyAt = client.isMaster ? firstReplyAt : lastReplyAt;
-    if (replyAt < lastReplyAt) replies.cut(replyAt, lastReplyAt - replyAt);
-    lookahead.take(last, client.decoder);
     for (let i = from; i < last; i++) {
       runner.timer.add(ids[i + 1]!);
       const changeCount = u32[wordOf(i, AHEAD_STATUS)]! & ~RECORDED;
@@ -104,34 +138,32 @@ export class FastPath {
       if (isLogged && changeCount > 0)
         changes.logInPlace(client.database, u32[wordOf(i, AHEAD_SLOT)]!, bounds[i]!, bounds[i + 1]!);
     }
-    client.traffic.requests += last + 1 - from;
     client.traffic.commands += last - from;
-    client.lastCommand = ids[last]!;
-    runner.complete(client, ids[last]!, client.decoder, status, replyAt);
-    return true;
+    const lastReplyAt = memory.getU32(STATE_LAST_REPLY_AT);
+    const replyAt = client.isMaster ? firstReplyAt : lastReplyAt;
+    if (replyAt < lastReplyAt) replies.cut(replyAt, lastReplyAt - replyAt);
+    lookahead.take(last, source);
+    runner.complete(client, ids[last]!, source, u32[wordOf(last, AHEAD_STATUS)]! | 0, replyAt);
+    return last + 1 - from;
   }
 
-  /** True if something must see each request. */
-  #isObserved({ timer }: CommandRunner): boolean {
-    const { observer, tracking } = this.parts;
-    if (tracking.isActive || timer.samplesEachCall) return true;
-    return observer.isTimingEachCall || observer.hasMonitors || observer.hotKeys !== undefined;
+  /** Returns true if the client may run a command that has no arguments. */
+  admitsKeyless(client: ClientConnection, id: number): boolean {
+    const { user } = client;
+    if (user.isRestricted && user.rules.selectors[0].commands.allowed[id] !== 1) return false;
+    return (this.parts.gates.needs[id]! & this.#closedGatesOf(client)) === 0;
   }
 
-  /** Returns the index after the admitted requests. They all share one measurement of the timer. */
-  #admit(client: ClientConnection, runner: CommandRunner): number {
+  /** Admits the requests in [from, end), up to the first one that needs the request processor. Returns its index. */
+  admit(client: ClientConnection, runner: CommandRunner, from: number, end: number): number {
     const { acl, gates, lookahead, memory, router } = this.parts;
     const { isMaster, user } = client;
     const { bytes, u32 } = memory;
-    const { ids, next } = lookahead;
-    if (isMaster && memory.ceiling.isNear) return next; // values may have to shrink between the requests
+    const { ids } = lookahead;
     const closed = this.#closedGatesOf(client);
-    const end = Math.min(lookahead.count, next + this.#limit);
-    const isQuick = runner.timer.areQuick && runner.timer.isQuick(ids[next]!, lookahead.sizeOf(next));
-    for (let i = next; i < end; i++) {
+    for (let i = from; i < end; i++) {
       const id = ids[i]!;
       const argc = u32[wordOf(i, AHEAD_ARGC)]!;
-      if (isQuick ? !runner.timer.isQuick(id, lookahead.sizeOf(i)) : id !== ids[next]) return i;
       if (argc < this.#minCounts[id]! || argc > this.#maxCounts[id]!) return i;
       const refused = gates.needs[id]! & closed;
       if (refused !== 0 && (refused !== NEEDS_PREPARATION || id !== this.#addAndTrimId || this.#mayTrim(i)))
@@ -172,9 +204,4 @@ export class FastPath {
     memory.setF64(STATE_MAX_REPLY_BYTES, Math.min(output.maxLength, maxUnloggedBytes));
     memory.setF64(STATE_MAX_USED_BYTES, (isMaster ? 0 : conditions.maxMemoryBytes.value) || Infinity);
   }
-}
-
-/** The master's stream gets no replies, and other clients must get all. */
-function isPlain({ asking, isMaster, replyMode, transaction }: ClientConnection): boolean {
-  return transaction === undefined && !asking && replyMode === (isMaster ? "off" : "on");
 }
