@@ -1,52 +1,62 @@
-// Benchmark: Lua scripts, compared with redis-server. The cases are a short script, a script with many
-// `redis.call`s, pure arithmetic, and BullMQ, a job queue that is built on scripts.
+// Benchmark: the CPU time of Lua scripts, compared with the best installed peer. The first rows separate the
+// fixed cost of a script from the cost of each `redis.call`. The others are rate limiters and BullMQ, a job
+// queue that is built on scripts.
 import { Queue, Worker } from "bullmq";
-import { Scope } from "../test/support/cleanup.ts";
-import { Client } from "../test/support/client.ts";
 import { feed } from "./feed.ts";
-import { fill, measure, ourTarget, processorMs, redisTarget, type Target } from "./load.ts";
-import { selectRows, compact, type Findings, median, type Options, pairedRatio, times } from "./report.ts";
+import { fill, measure, processorMs, type Target, withScope } from "./load.ts";
+import { installedProducts, OURS } from "./peers/products.ts";
+import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
+import { compareWithBest, rotate } from "./peers/statistics.ts";
+import { singleNode } from "./peers/topologies.ts";
+import { Client } from "../test/support/client.ts";
+import { compact, type Findings, median, type Options, selectRows, times } from "./report.ts";
 
-const KEYS = 100_000;
-/**
- * Number of warm-up runs per server, excluded from the medians. Several are needed: in the BullMQ case, the
- * JIT compiler keeps optimizing slotmesh during the first 20 000 jobs. The first run is reported separately.
- */
-const WARM_RUNS = 5;
+const KEYS = 10_000;
+const QUICK_DIVISOR = 20;
 
-interface Figures {
-  readonly rate: number;
-  /** Server CPU time per operation, in microseconds. */
-  readonly processorUs: number;
-}
+/** Each server's CPU time per operation in microseconds, one value per round. */
+type Series = Map<string, number[]>;
 
 interface Case {
   readonly name: string;
   /**
-   * Runs the case and returns the figures for each of its table rows.
+   * Returns the server's CPU time per operation in microseconds.
    * @param divisor factor by which to reduce the amount of work (1 for a full run)
    */
-  readonly run: (target: Target, divisor: number) => Promise<readonly Figures[]>;
-  /** Row name suffixes, for a case with several rows. */
-  readonly parts?: readonly string[];
+  readonly run: (target: Target, divisor: number) => Promise<number>;
+  /** Number of runs per server that the medians exclude. */
+  readonly warmUps: number;
+  /** The name of a further row, for the first run on a new server. */
+  readonly firstRunName?: string;
 }
 
-/**
- * Creates a case that runs a script with EVALSHA.
- * @param clients number of redis-benchmark connections
- */
-function script(name: string, code: string, requests: number, clients: number, pipeline = 1): Case {
-  const benchmark: Case["run"] = async (target, divisor) => {
-    const sha = await load(target, code);
-    const settings = { P: pipeline, n: Math.ceil(requests / divisor), r: KEYS, c: clients };
-    const words = Object.entries(settings).flatMap(([flag, value]) => [`-${flag}`, String(value)]);
-    const args = ["redis-benchmark", ...words, "--csv", "EVALSHA", sha, "1", "key:__rand_int__"];
-    return [await measure(target, args, "EVALSHA")];
+interface ScriptLoad {
+  readonly code: string;
+  /** The one key, followed by the other arguments. */
+  readonly words: readonly string[];
+  readonly requests: number;
+  /** Operations per request. Default: 1. */
+  readonly operations?: number;
+  /** Default: 16. */
+  readonly pipeline?: number;
+  /** Default: EVALSHA. */
+  readonly command?: "EVAL";
+}
+
+function script(name: string, load: ScriptLoad): Case {
+  const { code, words, operations = 1, pipeline = 16, command = "EVALSHA" } = load;
+  const clients = Math.min(50, load.requests);
+  const runScript: Case["run"] = async (target, divisor) => {
+    const sha = await loadScript(target, code);
+    const requests = Math.ceil(load.requests / divisor / (clients * pipeline)) * clients * pipeline;
+    const flags = ["-P", pipeline, "-n", requests, "-r", KEYS, "-c", clients, "--csv"].map(String);
+    const args = [BENCHMARK_PROGRAM, ...flags, command, command === "EVAL" ? code : sha, "1", ...words];
+    return (await measure(target, args, command)).processorUs / operations;
   };
-  return { name, run: benchmark };
+  return { name, run: runScript, warmUps: 2 };
 }
 
-async function load({ port }: Target, code: string): Promise<string> {
+async function loadScript({ port }: Target, code: string): Promise<string> {
   const client = await Client.open(port);
   try {
     return await client.text("SCRIPT", "LOAD", code);
@@ -55,122 +65,120 @@ async function load({ port }: Target, code: string): Promise<string> {
   }
 }
 
-const GET = "return redis.call('get', KEYS[1])";
-const CASES: readonly Case[] = [
-  script("GET in a script, no pipeline", GET, 50_000, 50),
-  script("GET in a script, pipeline 16", GET, 200_000, 50, 16),
-  script("100 000 GETs in one script", `for i = 1, 100000 do redis.call('get', KEYS[1]) end`, 10, 1),
-  script(
-    "1 M steps of arithmetic",
-    `local n = 0 for i = 1, 1000000 do n = (n * 31 + i) % 65521 end return n`,
-    10,
-    1,
-  ),
-  { name: "BullMQ jobs", parts: ["added", "processed"], run: runQueue },
-];
+const STRING_KEY = ["key:__rand_int__"];
+const FIXED_WINDOW: ScriptLoad = {
+  code: "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n",
+  words: ["counter:__rand_int__", "60000"],
+  requests: 80_000,
+};
+const TOKEN_BUCKET = `
+local capacity, perMs = tonumber(ARGV[1]), tonumber(ARGV[2])
+local time = redis.call('TIME')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local state = redis.call('HMGET', KEYS[1], 'tokens', 'at')
+local tokens = math.min(capacity, (tonumber(state[1]) or capacity) + (now - (tonumber(state[2]) or now)) * perMs)
+local isAllowed = tokens >= 1
+if isAllowed then tokens = tokens - 1 end
+redis.call('HSET', KEYS[1], 'tokens', tokens, 'at', now)
+redis.call('PEXPIRE', KEYS[1], 60000)
+return {isAllowed and 1 or 0, math.floor(tokens)}`;
 
-const JOBS = 5000;
+const JOBS = 3000;
 /** Number of jobs that are added or processed concurrently. */
 const CONCURRENCY = 100;
 
+const CASES: readonly Case[] = [
+  script("empty script", { code: "return 1", words: STRING_KEY, requests: 100_000 }),
+  script("each redis.call of GET", {
+    code: "for i = 1, 100 do redis.call('GET', KEYS[1]) end",
+    words: STRING_KEY,
+    requests: 4000,
+    operations: 100,
+  }),
+  script("rate limiter, EVALSHA", FIXED_WINDOW),
+  script("rate limiter, EVAL", { ...FIXED_WINDOW, command: "EVAL" }),
+  script("rate limiter, no pipeline", { ...FIXED_WINDOW, requests: 20_000, pipeline: 1 }),
+  script("token bucket", {
+    code: TOKEN_BUCKET,
+    words: ["bucket:__rand_int__", "100", "0.01"],
+    requests: 24_000,
+  }),
+  script("1000 steps of arithmetic", {
+    code: "local n = 0 for i = 1, 1000000 do n = (n * 31 + i) % 65521 end return n",
+    words: STRING_KEY,
+    requests: 5,
+    operations: 1000,
+    pipeline: 1,
+  }),
+  // The JIT compiler keeps optimizing slotmesh during the first 20 000 jobs.
+  { name: "BullMQ job", run: runQueue, warmUps: 5, firstRunName: `BullMQ job, the first ${JOBS}` },
+];
+
 /** Adds the jobs to a BullMQ queue and then processes them. The queue and the worker run in this process. */
-async function runQueue({ port, pid }: Target, divisor: number): Promise<readonly Figures[]> {
+async function runQueue({ port, pid }: Target, divisor: number): Promise<number> {
   const jobs = Math.ceil(JOBS / divisor);
   await feed(port, [["FLUSHALL"]]);
   const options = { connection: { host: "127.0.0.1", port }, prefix: "{bench}" };
   const queue = new Queue("jobs", options);
-  await queue.waitUntilReady();
-  const added = await timed(pid, jobs, async () => {
-    for (let i = 0; i < jobs; i += CONCURRENCY) {
-      const some = Array.from({ length: Math.min(CONCURRENCY, jobs - i) }, (_, j) => i + j);
-      await Promise.all(some.map((n) => queue.add("job", { n }, { removeOnComplete: true })));
-    }
-  });
   const worker = new Worker("jobs", async () => {}, { ...options, concurrency: CONCURRENCY, autorun: false });
-  await worker.waitUntilReady();
+  await Promise.all([queue.waitUntilReady(), worker.waitUntilReady()]);
+  const startMs = processorMs(pid);
+  for (let i = 0; i < jobs; i += CONCURRENCY) {
+    const some = Array.from({ length: Math.min(CONCURRENCY, jobs - i) }, (_, j) => i + j);
+    await Promise.all(some.map((n) => queue.add("job", { n }, { removeOnComplete: true })));
+  }
   const drained = Promise.withResolvers<void>();
   let left = jobs;
   worker.on("completed", () => --left === 0 && drained.resolve());
   worker.on("error", drained.reject);
-  const processed = await timed(pid, jobs, () => {
-    worker.run().catch(drained.reject);
-    return drained.promise;
-  });
+  worker.run().catch(drained.reject);
+  await drained.promise;
+  const usedMs = processorMs(pid) - startMs;
   await Promise.all([worker.close(), queue.close()]);
-  return [added, processed];
+  return (usedMs * 1000) / jobs;
 }
 
-async function timed(pid: number, count: number, work: () => Promise<void>): Promise<Figures> {
-  const [startMs, processorStartMs] = [performance.now(), processorMs(pid)];
-  await work();
-  const [tookMs, processorTookMs] = [performance.now() - startMs, processorMs(pid) - processorStartMs];
-  return { rate: (count * 1000) / tookMs, processorUs: (processorTookMs * 1000) / count };
+/** Runs a case on new servers, so that no other case has warmed them up. Returns its table rows. */
+function measureCase(found: Case, { isQuick, rounds }: Options): Promise<[string, Series][]> {
+  return withScope(async (scope) => {
+    const targets: Target[] = [];
+    for (const product of installedProducts()) {
+      const [{ port, child }] = await singleNode(scope, product);
+      targets.push({ name: product.name, port, pid: child.pid });
+    }
+    for (const target of targets) await fill(target, KEYS);
+    const warmUps = isQuick ? 1 : found.warmUps;
+    const series: Series = new Map(targets.map(({ name }) => [name, []]));
+    for (let round = 0; round < warmUps + rounds; round++)
+      for (const target of rotate(targets, round))
+        series.get(target.name)!.push(await found.run(target, isQuick ? QUICK_DIVISOR : 1));
+    const slice = (from: number, to?: number): Series =>
+      new Map([...series].map(([name, values]) => [name, values.slice(from, to)]));
+    const rows: [string, Series][] = [[found.name, slice(warmUps)]];
+    if (found.firstRunName !== undefined) rows.push([found.firstRunName, slice(0, 1)]);
+    return rows;
+  });
 }
 
 export async function run(options: Options): Promise<Findings> {
-  const scope = new Scope();
-  try {
-    const targets = [await redisTarget(scope), await ourTarget(scope)];
-    const rows = new Map<string, Figures[][]>();
-    const divisor = options.isQuick ? 20 : 1;
-    const warmRuns = options.isQuick ? 1 : WARM_RUNS;
-    for (const found of selectRows(CASES, options)) {
-      for (const target of targets) await fill(target, KEYS);
-      // The servers alternate, so that background noise affects both equally.
-      for (let round = 0; round < warmRuns + options.rounds; round++) {
-        for (const [i, target] of targets.entries()) {
-          for (const [part, figures] of (await found.run(target, divisor)).entries()) {
-            const name = [found.name, ...(found.parts ?? []).slice(part, part + 1)].join(" ");
-            if (!rows.has(name))
-              rows.set(
-                name,
-                targets.map(() => []),
-              );
-            rows.get(name)![i]!.push(figures);
-          }
-        }
-      }
-    }
-    return present(rows, warmRuns);
-  } finally {
-    await scope.close();
-  }
-}
-
-function present(rows: ReadonlyMap<string, readonly (readonly Figures[])[]>, warmRuns: number): Findings {
   const figures: Record<string, number> = {};
-  const shown = [...rows].map(([name, sides]) => {
-    const warm = sides.map((side) => side.slice(warmRuns));
-    const [theirs, ours] = warm.map((side) => side.map(({ rate }) => rate));
-    const [theirUs, ourUs] = warm.map((side) => side.map(({ processorUs }) => processorUs));
-    const [theirFirst, ourFirst] = sides.map((side) => side[0]!.processorUs);
-    const first = (figures[`${name}: ratio per processor second, first run`] = theirFirst! / ourFirst!);
-    const rate = (figures[`${name}: ratio`] = pairedRatio(ours!, theirs!));
-    const perSecond = (figures[`${name}: ratio per processor second`] = pairedRatio(theirUs!, ourUs!));
-    figures[`${name}: processor us`] = median(ourUs!);
-    const rates = [theirs!, ours!].map((all) => compact(median(all)));
-    const processor = [theirUs!, ourUs!].map((all) => compact(median(all)));
-    return [
-      name,
-      rates[0]!,
-      rates[1]!,
-      times(rate),
-      processor[0]!,
-      processor[1]!,
-      times(perSecond),
-      times(first),
-    ];
-  });
-  const columns = [
-    "a second",
-    "redis-server",
-    "slotmesh",
-    "slotmesh/redis",
-    "cpu us redis",
-    "cpu us slotmesh",
-    "per cpu second",
-    "in the first run",
-  ];
-  const note = `medians of interleaved runs and of their ratios, after ${warmRuns} warm-up runs per server, cluster mode on; cpu = server CPU time per operation`;
-  return { tables: [{ title: "scripts", note, columns, rows: shown }], figures };
+  const rows: string[][] = [];
+  for (const found of selectRows(CASES, options)) {
+    for (const [name, series] of await measureCase(found, options)) {
+      const ownUs = (figures[`${name}: processor us`] = median(series.get(OURS)!));
+      const best = compareWithBest(series, "lower");
+      if (best === undefined) {
+        rows.push([name, compact(ownUs)]);
+        continue;
+      }
+      figures[`${name}: ratio per processor second`] = best.ratio;
+      const peerUs = median(series.get(best.bestPeer)!);
+      const range = `${best.lowest.toFixed(2)} to ${best.highest.toFixed(2)}`;
+      rows.push([name, compact(ownUs), compact(peerUs), best.bestPeer, times(best.ratio), range]);
+    }
+  }
+  const columns = ["CPU time, µs", "slotmesh", "best peer", "which", "ratio", "range"];
+  const note =
+    "server CPU time per operation, all threads; medians of interleaved rounds; cluster mode; pipeline 16 by default; a job is added and processed";
+  return { tables: [{ title: "scripts", note, columns, rows }], figures };
 }
