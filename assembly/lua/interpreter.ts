@@ -1,4 +1,11 @@
-// Functions that the Lua allocator (allocator.ts) imports from the Lua interpreter's WebAssembly module.
+// The functions of the Lua interpreter that the routines call. src/scripting/lua/link.ts has their indexes. If a
+// routine replaces a function, the import refers to the original.
+export declare function luaD_throw(L: usize, status: i32): void;
+export declare function luaC_step(L: usize): void;
+export declare function luaO_str2d(text: usize, result: usize): bool;
+export declare function luaS_resize(L: usize, buckets: u32): void;
+export declare function memcpy(to: usize, from: usize, length: usize): usize;
+export declare function sprintf(output: usize, format: usize, args: usize): void;
 export declare function malloc(size: usize): usize;
-export declare function realloc(block: usize, size: usize): usize;
 export declare function free(block: usize): void;
+export declare function realloc(block: usize, size: usize): usize;

@@ -80,12 +80,15 @@ export class ScriptEngine {
     return script;
   }
 
-  /** Like `load`, for the source in an argument of the current request. The script may be evicted later. */
-  loadArgument(index: number): Script {
+  /** Looks up the source in an argument of the current request among the recent scripts. */
+  findRecent(index: number): Script | undefined {
     const { args } = this.parts;
-    const recent = this.#recent.find(args.buffer, args.ptr(index), args.length(index));
-    if (recent !== undefined) return recent;
-    const script = this.#findOrAdd(args.bytes(index));
+    return this.#recent.find(args.buffer, args.ptr(index), args.length(index));
+  }
+
+  /** Like `load`, for an argument that `findRecent` has missed. The script may be evicted later. */
+  loadArgument(index: number): Script {
+    const script = this.#findOrAdd(this.parts.args.bytes(index));
     this.#recent.add(script);
     this.scripts.touch(script);
     this.#evictIfNeeded();
@@ -172,13 +175,11 @@ export class ScriptEngine {
   }
 
   /** Sets the globals KEYS and ARGV from the request's arguments. */
-  readonly #prepare: HostFunction = (L, lua) => {
+  readonly #prepare: HostFunction = (L) => {
     const runtime = this.#runtime!;
     const argAt = this.#keyAt + this.#keyCount;
-    runtime.pushArguments(L, this.#keyAt, argAt);
-    runtime.sandbox.setGlobal(lua.name("KEYS"));
-    runtime.pushArguments(L, argAt, this.parts.args.count);
-    runtime.sandbox.setGlobal(lua.name("ARGV"));
+    runtime.setArguments(L, "KEYS", this.#keyAt, argAt);
+    runtime.setArguments(L, "ARGV", argAt, this.parts.args.count);
     return 0;
   };
 }

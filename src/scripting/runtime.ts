@@ -4,8 +4,8 @@ import type { Args } from "../engine/args.ts";
 import type { CompatVersion } from "../resp/compatibility.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
+import { Values } from "./libraries/values.ts";
 import type { Pointer } from "./lua/c-api.ts";
-import type { LuaModules } from "./lua/compile.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { type ApiParts, pushRedisApi } from "./redis-api.ts";
 import { describeException } from "./sandbox/failures.ts";
@@ -16,8 +16,8 @@ import { Results } from "./values/results.ts";
 export interface RuntimeParts extends ApiParts {
   readonly args: Args;
   readonly reply: Reply;
-  /** Returns the interpreter's compiled WebAssembly modules. */
-  lua(): LuaModules;
+  /** Returns the interpreter's compiled WebAssembly module. */
+  lua(): WebAssembly.Module;
   /** Returns the interpreter's current memory limit. */
   limitBytes(): number;
   /**
@@ -41,7 +41,11 @@ const callArguments = new WeakMap<RuntimeParts, CallArguments>();
 export class ScriptRuntime {
   readonly sandbox: Sandbox;
   readonly #results: Results;
+  readonly #values: Values;
   readonly #compatVersion: CompatVersion;
+  /** Addresses of the tables in the globals KEYS and ARGV; 0 before the first script. */
+  #keys = 0;
+  #argv = 0;
 
   /**
    * Throws a ReplyError if the interpreter cannot be created, for example for lack of memory.
@@ -78,6 +82,7 @@ export class ScriptRuntime {
     this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
     const { memory } = parts.requests;
     const { lua } = this.sandbox;
+    this.#values = new Values(lua);
     this.#compatVersion = parts.host.compatVersion;
     this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
       parts.reply.error(text);
@@ -120,14 +125,36 @@ export class ScriptRuntime {
     return 0;
   };
 
-  /** Pushes a Lua array of the request's arguments from index `from` up to, but not including, `to`. */
-  pushArguments(L: Pointer, from: number, to: number): void {
+  /**
+   * Pushes a Lua array of the request's arguments from index `from` up to, but not including, `to`. Returns the
+   * table's address.
+   */
+  pushArguments(L: Pointer, from: number, to: number): Pointer {
+    const { api } = this.sandbox.lua;
+    api.lua_createtable(L, to - from, 0);
+    const table = api.lua_topointer(L, -1);
+    this.#storeArguments(L, table, from, to);
+    return table;
+  }
+
+  /**
+   * Like `pushArguments`, but assigns the array to a global. Overwrites the previous script's array if it has the
+   * right shape: no script can still refer to it.
+   */
+  setArguments(L: Pointer, name: "KEYS" | "ARGV", from: number, to: number): void {
+    const { sandbox } = this;
+    const old = name === "KEYS" ? this.#keys : this.#argv;
+    if (old !== 0 && this.#values.isPlainArray(old, to - from)) return this.#storeArguments(L, old, from, to);
+    const table = this.pushArguments(L, from, to);
+    sandbox.setGlobal(sandbox.lua.name(name));
+    if (name === "KEYS") this.#keys = table;
+    else this.#argv = table;
+  }
+
+  #storeArguments(L: Pointer, table: Pointer, from: number, to: number): void {
     const { lua } = this.sandbox;
-    const { args, requests } = this.parts;
-    lua.api.lua_createtable(L, to - from, 0);
-    for (let i = from; i < to; i++) {
-      lua.pushFrom(L, requests.memory.bytes, args.ptr(i), args.length(i));
-      lua.api.lua_rawseti(L, -2, i - from + 1);
-    }
+    const { args } = this.parts;
+    for (let i = from; i < to; i++)
+      lua.storeFrom(L, table, i - from, args.buffer, args.ptr(i), args.length(i));
   }
 }

@@ -53,7 +53,7 @@ const withEngine: Bun.BunPlugin = {
   setup(build) {
     build.onLoad({ filter: WASM_FILES }, () => {
       // Each text has its own function, so that reading one module does not compile the others' texts.
-      const readers = Object.entries({ engine: embedded, lua: compressed, "lua.allocator": embedded }).map(
+      const readers = Object.entries({ engine: embedded, lua: compressed, "lua.routines": embedded }).map(
         ([name, embed]) => `"${name}": function () { return ${embed(readFileSync(moduleFile(name)))}; }`,
       );
       return {

@@ -1,5 +1,5 @@
 // Prepares a source checkout: installs the packages in the lock file and compiles the WebAssembly modules
-// (the keyspace engine and Lua's memory allocator). Each step is skipped if its output is up to date. Content
+// (the keyspace engine and the routines for Lua). Each step is skipped if its output is up to date. Content
 // hashes decide what is up to date, because modification times are meaningless in a fresh checkout.
 // Under Bun, it also bundles the dashboard's page.
 import { createHash } from "node:crypto";
@@ -13,7 +13,7 @@ import { runtimeName } from "../io/runtime.ts";
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** The modules to compile: the target in asconfig.json, the entry file, and the output name in build/. */
 const release = { target: "release", entry: "assembly/index.ts", name: "engine" };
-const allocator = { target: "lua", entry: "assembly/lua/allocator.ts", name: "lua.allocator" };
+const routines = { target: "lua", entry: "assembly/lua/index.ts", name: "lua.routines" };
 const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine.debug" };
 
 /**
@@ -85,7 +85,7 @@ if (existsSync(`${root}bun.lock`)) {
     writeFileSync(installed, lock);
   }
   const hash = sourceHash();
-  const modules = wantsDebug ? [release, allocator, debug] : [release, allocator];
+  const modules = wantsDebug ? [release, routines, debug] : [release, routines];
   await Promise.all(modules.map((module) => build(module, hash)));
 }
 // This needs a new process, because Bun does not find packages that were installed after it started.

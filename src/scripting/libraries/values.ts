@@ -4,7 +4,7 @@
 //
 // Layout of Lua 5.1 compiled for 32 bits, as byte offsets:
 //   TValue     0 content (8 bytes) | 8 type
-//   Table      7 log2(node count) | 12 array part pointer | 16 node array pointer | 28 array part length
+//   Table      7 log2(node count) | 8 metatable | 12 array part | 16 node array | 28 array part length
 //   Node       0 value | 16 key | 28 pointer to the next node in the collision chain
 //   TString    12 length | 16 bytes
 //   lua_State  8 top (just past the last value) | 12 base (first argument of the running function)
@@ -80,6 +80,11 @@ export class Values {
   hasFields(table: Pointer): boolean {
     const key = this.#word(table + 16) + VALUE_SIZE;
     return this.lua.bytes[table + 7] !== 0 || this.type(key) !== LUA_TNIL;
+  }
+
+  /** Returns true if the table has `length` array slots, and neither a hash part nor a metatable. */
+  isPlainArray(table: Pointer, length: number): boolean {
+    return this.#word(table + 28) === length && this.#word(table + 8) === 0 && !this.hasFields(table);
   }
 
   /** Returns the number of slots that a traversal of the table visits, used or not. */

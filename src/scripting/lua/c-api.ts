@@ -57,6 +57,9 @@ export interface LuaApi {
   luaopen_string(L: Pointer): number;
   luaopen_math(L: Pointer): number;
 
+  /** Not part of the C API: see assembly/lua/strings.ts. */
+  storeString(L: Pointer, table: Pointer, index: number, bytes: Pointer, length: number): void;
+
   lua_gettop(L: Pointer): number;
   lua_settop(L: Pointer, index: number): void;
   lua_pushvalue(L: Pointer, index: number): void;

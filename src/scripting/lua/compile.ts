@@ -1,21 +1,16 @@
 // Patches and compiles the WebAssembly binary of the Lua interpreter. The binary comes from an npm package
-// and contains stock Lua 5.1.5. The patches fix known vulnerabilities, match Redis's string hashing and make
-// long library calls interruptible.
+// and contains stock Lua 5.1.5. The patches fix known vulnerabilities and make long library calls
+// interruptible. The routines of assembly/lua replace hot functions, and match Redis's string hashing.
 import { Buffer } from "node:buffer";
+import { link } from "./link.ts";
 import {
-  appendEntry,
+  appendEntries,
   CODE_SECTION,
   GLOBAL_SECTION,
   prefixLoops,
   rewriteBodies,
   rewriteSections,
 } from "./wasm-binary.ts";
-
-export interface LuaModules {
-  readonly interpreter: WebAssembly.Module;
-  /** The interpreter's memory allocator: assembly/lua/allocator.ts. */
-  readonly allocator: WebAssembly.Module;
-}
 
 /** Replaces an instruction sequence that must occur exactly once in a function. */
 interface Patch {
@@ -38,13 +33,6 @@ const PATCHES: Readonly<Record<number, Patch>> = {
     from: [0x22, 0x0b, 0x2d, 0x00, 0x4b], // local.tee proto; i32.load8_u maxstacksize
     to: [0x22, 0x0b, 0x2d, 0x00, 0x4b, 0x20, 0x0b, 0x2d, 0x00, 0x49, 0x6a], // … + numparams
   },
-  // luaS_newlstr hashes a string in steps of (length >> 5) + 1 bytes. Redis hashes all bytes, so that clients
-  // cannot force collisions. The hashes must match Redis's, because they determine the order of pairs(), and
-  // so the output of cjson and cmsgpack. Shifting by 31 instead of 5 makes the step 1.
-  362: {
-    from: [0x20, 0x02, 0x41, 0x05, 0x76, 0x22, 0x05, 0x4b], // length >> 5
-    to: [0x20, 0x02, 0x41, 0x1f, 0x76, 0x22, 0x05, 0x4b],
-  },
 };
 
 /**
@@ -58,7 +46,7 @@ const POLLED: readonly (readonly [first: number, last: number])[] = [
   [146, 172], // the code generator
   [225, 225], // the garbage collector's sweep
   [336, 356], // the parser
-  [362, 384], // string interning and the string library
+  [363, 384], // the string library
   [385, 387], // resizing a table
   [395, 406], // the table library
   [463, 480], // memchr, memcmp, strcmp, strlen and similar
@@ -70,7 +58,7 @@ const POLLED: readonly (readonly [first: number, last: number])[] = [
  */
 const FUEL = 4;
 /** A mutable i32 that starts at 2^20. */
-const FUEL_GLOBAL = [0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b];
+const FUEL_GLOBAL = Uint8Array.of(0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b);
 /**
  * Index of the imported JavaScript function that polls and returns new fuel: see `createImports` in
  * imports.ts.
@@ -78,7 +66,7 @@ const FUEL_GLOBAL = [0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b];
 const REFUEL = 5;
 
 /**
- * The code `if (--fuel == 0) fuel = refuel()`, which is inserted into every loop of the POLLED functions.
+ * The code `if (--fuel == 0) fuel = refuel()`, which is inserted into the loops of POLLED and the routines.
  * Lua's hook runs only between VM instructions. Without this code, nothing could interrupt a library
  * function, such as a pattern match that backtracks for years.
  */
@@ -88,12 +76,13 @@ const SPEND_FUEL = Uint8Array.of(
   0x23, FUEL, 0x45, 0x04, 0x40, 0x10, REFUEL, 0x24, FUEL, 0x0b,
 );
 
-export function compileLua(bytes: Uint8Array, allocator: Uint8Array<ArrayBuffer>): LuaModules {
+/** @param routines the module compiled from assembly/lua */
+export function compileLua(bytes: Uint8Array, routines: Uint8Array): WebAssembly.Module {
   const patched = rewriteSections(bytes, {
-    [GLOBAL_SECTION]: (section) => appendEntry(section, FUEL_GLOBAL),
+    [GLOBAL_SECTION]: (section) => appendEntries(section, [FUEL_GLOBAL]),
     [CODE_SECTION]: (section) => rewriteBodies(section, patchFunction),
   });
-  return { interpreter: new WebAssembly.Module(patched), allocator: new WebAssembly.Module(allocator) };
+  return new WebAssembly.Module(link(patched, routines, (body) => prefixLoops(body, SPEND_FUEL)));
 }
 
 function patchFunction(body: Uint8Array, index: number): Uint8Array {

@@ -13,7 +13,6 @@ import {
   type LuaApi,
   type Pointer,
 } from "./c-api.ts";
-import type { LuaModules } from "./compile.ts";
 import { createImports, POLL_INTERVAL } from "./imports.ts";
 import { LuaError, LuaOutOfMemory } from "./lua-error.ts";
 import { requireStackHeadroom } from "./stack-headroom.ts";
@@ -37,6 +36,8 @@ const ESCAPE = 27;
 const SPACE = 32;
 
 const SCRATCH_BYTES = 65_536;
+/** Size of the state of assembly/lua/allocator.ts. */
+const ALLOCATOR_BYTES = 140;
 
 /**
  * Offset of the `lua_State` field that counts a thread's nested C calls. The count includes the C calls of
@@ -116,7 +117,7 @@ export class Lua {
    * @param limitBytes returns the interpreter's memory limit; called whenever the memory has to grow. At the
    * limit, Lua raises "not enough memory".
    */
-  constructor({ interpreter, allocator }: LuaModules, limitBytes: () => number) {
+  constructor(interpreter: WebAssembly.Module, limitBytes: () => number) {
     const { exports } = new WebAssembly.Instance(
       interpreter,
       createImports({
@@ -141,8 +142,9 @@ export class Lua {
     this.#refresh();
     this.lengthAt = api.malloc(8);
     this.#scratch = api.malloc(SCRATCH_BYTES);
-    const memory = new WebAssembly.Instance(allocator, { env: { memory: api.memory }, interpreter: exports });
-    this.state = api.lua_newstate(this.#addToTable(memory.exports["reallocate"]), 0);
+    const allocator = api.malloc(ALLOCATOR_BYTES);
+    this.bytes.fill(0, allocator, allocator + ALLOCATOR_BYTES);
+    this.state = api.lua_newstate(this.#addToTable(exports["reallocate"]), allocator);
     this.pushFunction(this.state, (L) => this.#protectedFunction(L, this));
     this.#protectedCallReference = api.luaL_ref(this.state, LUA_REGISTRYINDEX);
   }
@@ -250,6 +252,26 @@ export class Lua {
     const at = this.#scratch;
     copyBytes(bytes, from, from + length, this.bytes, at);
     api.lua_pushlstring(L, at, length);
+  }
+
+  /**
+   * Like `pushFrom`, but stores the string at a 0-based index in the array part of a reachable table.
+   * @param table the table's address
+   */
+  storeFrom(
+    L: Pointer,
+    table: Pointer,
+    index: number,
+    bytes: Uint8Array,
+    from: number,
+    length: number,
+  ): void {
+    const { api } = this;
+    const isLarge = length > SCRATCH_BYTES;
+    const at = isLarge ? api.lua_newuserdata(L, length) : this.#scratch;
+    copyBytes(bytes, from, from + length, this.bytes, at);
+    api.storeString(L, table, index, at, length);
+    if (isLarge) api.lua_settop(L, -2);
   }
 
   /**

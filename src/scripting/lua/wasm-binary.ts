@@ -8,6 +8,7 @@ export const CODE_SECTION = 10;
 /** The magic number and the version. */
 const HEADER_BYTES = 8;
 const LOOP = 0x03;
+const CALL = 0x10;
 
 export class Cursor {
   at = 0;
@@ -48,6 +49,23 @@ export function encoded(value: number): Uint8Array {
   return Uint8Array.from([...bytes, rest]);
 }
 
+/** Returns the bytes, preceded by their length. */
+export const sized = (bytes: Uint8Array): Uint8Array => Buffer.concat([encoded(bytes.length), bytes]);
+
+/** Returns the content of a section, which must exist. */
+export function sectionOf(module: Uint8Array, id: number): Uint8Array {
+  const cursor = new Cursor(module);
+  for (cursor.at = HEADER_BYTES; !cursor.isAtEnd; cursor.sized())
+    if (cursor.byte() === id) return cursor.sized();
+  throw new Error(`the WebAssembly module has no section ${id}`);
+}
+
+/** Returns the entries of a section. `read` consumes one entry. */
+export function entriesOf<T>(module: Uint8Array, id: number, read: (cursor: Cursor) => T): T[] {
+  const cursor = new Cursor(sectionOf(module, id));
+  return Array.from({ length: cursor.number() }, () => read(cursor));
+}
+
 /** Returns the module with the content of some sections rewritten. `changes` is keyed by section id. */
 export function rewriteSections(
   module: Uint8Array,
@@ -64,11 +82,11 @@ export function rewriteSections(
   return Buffer.concat(parts);
 }
 
-/** Returns the content of a section with one more entry at its end. */
-export function appendEntry(section: Uint8Array, entry: readonly number[]): Uint8Array {
+/** Returns the content of a section with more entries at its end. */
+export function appendEntries(section: Uint8Array, entries: readonly Uint8Array[]): Uint8Array {
   const cursor = new Cursor(section);
   const count = cursor.number();
-  return Buffer.concat([encoded(count + 1), section.subarray(cursor.at), Uint8Array.from(entry)]);
+  return Buffer.concat([encoded(count + entries.length), section.subarray(cursor.at), ...entries]);
 }
 
 /** Returns the code section with every function body rewritten. `index` does not count imported functions. */
@@ -88,15 +106,30 @@ export function rewriteBodies(
 
 /** Returns a function body in which every iteration of every loop starts with `code`. */
 export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {
+  return rewriteOperands(body, LOOP, (blockType) => Buffer.concat([blockType, code]));
+}
+
+/** Returns a function body in which each call goes to the function index that `targetOf` returns. */
+export function redirectCalls(body: Uint8Array, targetOf: (index: number) => number): Uint8Array {
+  return rewriteOperands(body, CALL, (index) => encoded(targetOf(new Cursor(index).number())));
+}
+
+/** Replaces the immediate operands of every instruction with the opcode `wanted`. */
+function rewriteOperands(
+  body: Uint8Array,
+  wanted: number,
+  change: (operands: Uint8Array) => Uint8Array,
+): Uint8Array {
   const cursor = new Cursor(body);
   for (let left = cursor.number() * 2; left > 0; left--) cursor.number(); // locals: count and type
   const parts: Uint8Array[] = [];
   let copied = 0;
   while (!cursor.isAtEnd) {
     const opcode = cursor.byte();
+    const operandsAt = cursor.at;
     skipImmediates(cursor, opcode);
-    if (opcode !== LOOP) continue;
-    parts.push(body.subarray(copied, cursor.at), code);
+    if (opcode !== wanted) continue;
+    parts.push(body.subarray(copied, operandsAt), change(body.subarray(operandsAt, cursor.at)));
     copied = cursor.at;
   }
   return copied === 0 ? body : Buffer.concat([...parts, body.subarray(copied)]);

@@ -17,7 +17,6 @@ import {
   type Pointer,
 } from "../lua/c-api.ts";
 import { openLibraries } from "../libraries/libraries.ts";
-import type { LuaModules } from "../lua/compile.ts";
 import { LuaError, LuaOutOfMemory } from "../lua/lua-error.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
 import { byteText } from "../../resp/byte-text.ts";
@@ -77,8 +76,12 @@ export class Sandbox {
   #strictMetatable = 0;
 
   /** @param fill adds the server API to the globals table, which is on top of the stack */
-  constructor(modules: LuaModules, limitBytes: () => number, fill: (lua: Lua, L: Pointer) => void) {
-    const lua = (this.lua = new Lua(modules, limitBytes));
+  constructor(
+    interpreter: WebAssembly.Module,
+    limitBytes: () => number,
+    fill: (lua: Lua, L: Pointer) => void,
+  ) {
+    const lua = (this.lua = new Lua(interpreter, limitBytes));
     const { api, state } = lua;
     this.longRuns = new LongRuns(lua, () => this.thread);
     api.luaopen_base(state);

@@ -92,9 +92,17 @@ export class ReplyValues {
     if (count < 0) return api.lua_pushboolean(L, 0);
     api.luaL_checkstack(L, 4, this.lua.name("reply"));
     api.lua_createtable(L, count, 0);
-    for (let n = 1; n <= count; n++) {
+    const table = api.lua_topointer(L, -1);
+    for (let i = 0; i < count; i++) {
+      if (bytes[this.#at] === 36 && bytes[this.#at + 1] !== MINUS) {
+        this.#at++; // $
+        const length = this.#integer(bytes);
+        this.lua.storeFrom(L, table, i, bytes, this.#at, length);
+        this.#at += length + 2;
+        continue;
+      }
       this.#push(L, bytes);
-      api.lua_rawseti(L, -2, n);
+      api.lua_rawseti(L, -2, i + 1);
     }
   }
 

@@ -3,7 +3,7 @@
 import { spyOn } from "bun:test";
 import { engineBytes, engineModule } from "../../../src/engine/binary.ts";
 import {
-  appendEntry,
+  appendEntries,
   CODE_SECTION,
   Cursor,
   encoded,
@@ -18,7 +18,7 @@ const [LOOP, GLOBAL_GET, GLOBAL_SET, I32_CONST, I32_ADD, I32_SHR_U] = [0x03, 0x2
 const [BULK_PREFIX, SIMD_PREFIX] = [0xfc, 0xfd];
 const [MEMORY_COPY, MEMORY_FILL] = [10, 11];
 /** A mutable i32 that starts at 0. */
-const ZERO_GLOBAL = [0x7f, 0x01, I32_CONST, 0, 0x0b];
+const ZERO_GLOBAL = Uint8Array.of(0x7f, 0x01, I32_CONST, 0, 0x0b);
 const COUNTER_NAME = "work";
 
 function skipSimd(cursor: Cursor): void {
@@ -70,9 +70,10 @@ function meteredModule(): WebAssembly.Module {
   const patched = rewriteSections(engineBytes(), {
     [GLOBAL_SECTION]: (section) => {
       counter = new Cursor(section).number();
-      return appendEntry(appendEntry(section, ZERO_GLOBAL), ZERO_GLOBAL);
+      return appendEntries(section, [ZERO_GLOBAL, ZERO_GLOBAL]);
     },
-    [EXPORT_SECTION]: (section) => appendEntry(section, [...name, 0x03, ...encoded(counter)]),
+    [EXPORT_SECTION]: (section) =>
+      appendEntries(section, [Uint8Array.of(...name, 0x03, ...encoded(counter))]),
     [CODE_SECTION]: (section) => rewriteBodies(section, (body) => meterBody(body, counter)),
   });
   return new WebAssembly.Module(patched);

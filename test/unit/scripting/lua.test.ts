@@ -7,7 +7,7 @@ import { compileLua } from "../../../src/scripting/lua/compile.ts";
 import { LuaError } from "../../../src/scripting/lua/lua-error.ts";
 import { Lua } from "../../../src/scripting/lua/lua.ts";
 
-const modules = compileLua(readModule("lua"), readModule("lua.allocator"));
+const modules = compileLua(readModule("lua"), readModule("lua.routines"));
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString("latin1");
 
 function fresh(limitBytes = 64 << 20): Lua {

@@ -32,7 +32,7 @@ const draw = (random: Random): number =>
   ]);
 
 test("formatG rounds like C's printf at every tested precision", async () => {
-  const lua = new Lua(compileLua(readModule("lua"), readModule("lua.allocator")), () => 16 << 20);
+  const lua = new Lua(compileLua(readModule("lua"), readModule("lua.routines")), () => 16 << 20);
   const { api, state } = lua;
   api.luaopen_string(state);
   api.lua_getfield(state, LUA_GLOBALSINDEX, lua.name("string"));

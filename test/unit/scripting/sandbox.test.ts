@@ -6,7 +6,7 @@ import { compileLua } from "../../../src/scripting/lua/compile.ts";
 import type { HostFunction } from "../../../src/scripting/lua/lua.ts";
 import { Sandbox, type ScriptStop } from "../../../src/scripting/sandbox/sandbox.ts";
 
-const modules = compileLua(readModule("lua"), readModule("lua.allocator"));
+const modules = compileLua(readModule("lua"), readModule("lua.routines"));
 
 /** Creates a sandbox in which scripts can call the global function `host`. */
 const sandboxWith = (host: HostFunction): Sandbox =>

@@ -15,7 +15,7 @@ import type { CompatVersion } from "../../../resp/compatibility.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import { cachedSize, type Script } from "../../../scripting/scripts.ts";
-import { compileLua, type LuaModules } from "../../../scripting/lua/compile.ts";
+import { compileLua } from "../../../scripting/lua/compile.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripting/sandbox/sandbox.ts";
 import {
@@ -72,7 +72,7 @@ interface ScriptingParts extends Parts<
 }
 
 /** Compiled when the first node of the process runs a script. */
-let lua: LuaModules | undefined;
+let lua: WebAssembly.Module | undefined;
 
 export class NodeScripting implements Scripting, ScriptHost {
   /** Shared with the function interpreter. */
@@ -83,6 +83,8 @@ export class NodeScripting implements Scripting, ScriptHost {
   /** Readers of the log that the script has excluded with `redis.set_repl`. */
   #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
+  /** A copy of the directive, which every script reads. */
+  compatVersion!: CompatVersion;
   #protocol: 2 | 3 = 2;
   #writeLimitBytes = 0;
   /** The value of `#writtenBytes` above which the running script is aborted; 0 without a limit. */
@@ -98,7 +100,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       reply,
       host: this,
       limitBytes: () => config.number("lua-memory-limit"),
-      lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
+      lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.routines"))),
       onErrorReturned: (text, isCounted, isWhole) => {
         if (!isCounted) stats.recordErrorReply(text);
         if (isWhole) this.#countFailure();
@@ -106,6 +108,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     };
     this.#engine = new ScriptEngine(this.runtime);
     this.#engine.onEvicted = () => void stats.totals.evictedScripts++;
+    config.watch("compat-version", () => (this.compatVersion = config.compatVersion));
     config.watch("lua-write-limit", () => (this.#writeLimitBytes = config.number("lua-write-limit")));
   }
 
@@ -169,21 +172,24 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   run(ctx: Context, form: ScriptForm, keyCount: number): void {
     const { args, requests } = this.parts;
-    const script = form.byDigest
-      ? this.#engine.scripts.find(requests.memory.bytes, args.ptr(1), args.length(1))
-      : this.#engine.loadArgument(1);
-    if (script === undefined) throw NO_SCRIPT;
-    this.execute(ctx, "SCRIPT", this.#engine, script, form, keyCount);
+    const engine = this.#engine;
+    const cached = form.byDigest
+      ? engine.scripts.find(requests.memory.bytes, args.ptr(1), args.length(1))
+      : engine.findRecent(1);
+    if (cached === undefined && form.byDigest) throw NO_SCRIPT;
+    const script = cached ?? engine.loadArgument(1);
+    this.execute(ctx, "SCRIPT", engine, script, form, keyCount, cached === undefined);
   }
 
-  /** Runs a script or a function and writes its reply. `byDigest` is true if the code is already loaded. */
+  /** Runs a script or a function and writes its reply. `wasLoaded` is true if this request has loaded the code. */
   execute<Code extends Executable>(
     ctx: Context,
     kind: ScriptKind,
     engine: Engine<Code>,
     code: Code,
-    { byDigest, isReadOnly }: ScriptForm,
+    { isReadOnly }: ScriptForm,
     keyCount: number,
+    wasLoaded = false,
   ): void {
     const { args, changes, replies, reply } = this.parts;
     const client = connectionOf(ctx.client);
@@ -198,7 +204,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;
     this.#maxWrittenBytes = isLimited ? this.#writtenBytes + this.#writeLimitBytes : 0;
     this.parts.longScripts.begin(client, kind, calls);
-    if (!byDigest) calls.excludeScriptTime(); // excludes compilation
+    if (wasLoaded) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
     if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
@@ -290,10 +296,6 @@ export class NodeScripting implements Scripting, ScriptHost {
   get #writtenBytes(): number {
     const { changes } = this.parts;
     return changes.loggedBytes + changes.log.pendingBytes;
-  }
-
-  get compatVersion(): CompatVersion {
-    return this.parts.config.compatVersion;
   }
 
   get replyAt(): number {

@@ -1,0 +1,7 @@
+// Routines that src/scripting/lua/link.ts links into the Lua interpreter. They must not use globals, static data
+// or the function table, because only their code is linked.
+//
+// An export with the name of a function of the interpreter replaces that function.
+export { reallocate, resize as luaM_realloc_ } from "./allocator";
+export { formatNumber as sprintf, parseNumber as luaO_str2d } from "./numbers";
+export { intern as luaS_newlstr, storeString } from "./strings";

@@ -1,0 +1,100 @@
+// Links the routines of assembly/lua into the binary of the Lua interpreter. In one module, calls between the
+// two are direct, and a routine can replace a function of the interpreter.
+import { Buffer } from "node:buffer";
+import {
+  appendEntries,
+  CODE_SECTION,
+  Cursor,
+  encoded,
+  entriesOf,
+  redirectCalls,
+  rewriteSections,
+  sectionOf,
+  sized,
+} from "./wasm-binary.ts";
+
+const TYPE_SECTION = 1;
+const IMPORT_SECTION = 2;
+const FUNCTION_SECTION = 3;
+const EXPORT_SECTION = 7;
+/** The kind of an import or an export. */
+const FUNCTION = 0;
+
+/** Number of functions that the interpreter imports. They precede its own functions in the index space. */
+const IMPORTED_FUNCTIONS = 27;
+
+/** The functions that the routines call or replace, and their indexes in the interpreter's code section. */
+const FUNCTIONS: Readonly<Record<string, number>> = {
+  luaD_throw: 204,
+  luaC_step: 226,
+  luaM_realloc_: 303,
+  luaO_str2d: 320,
+  luaS_resize: 361,
+  luaS_newlstr: 362,
+  memcpy: 433,
+  sprintf: 471,
+  malloc: 510,
+  free: 511,
+  realloc: 513,
+};
+
+/**
+ * Returns the interpreter with the routines appended. A replacement swaps places with the original function.
+ * @param adapt modifies the body of each routine
+ */
+export function link(
+  interpreter: Uint8Array,
+  routines: Uint8Array,
+  adapt: (body: Uint8Array) => Uint8Array,
+): Uint8Array<ArrayBuffer> {
+  const bodies = entriesOf(interpreter, CODE_SECTION, (cursor) => cursor.sized());
+  const imported = entriesOf(routines, IMPORT_SECTION, readImport).filter((name) => name !== undefined);
+  const own = entriesOf(routines, CODE_SECTION, (cursor) => cursor.sized());
+  // By function index in the routines' module, the function's place in `bodies`. The imports come first.
+  const places = [...imported.map((name) => FUNCTIONS[name]!), ...own.map((_, i) => bodies.length + i)];
+  const exports: Uint8Array[] = [];
+  for (const { name, kind, index } of entriesOf(routines, EXPORT_SECTION, readExport)) {
+    if (kind !== FUNCTION) continue;
+    const appended = places[index]!;
+    const replaced = FUNCTIONS[name];
+    if (replaced === undefined) {
+      const target = encoded(IMPORTED_FUNCTIONS + appended);
+      exports.push(Buffer.concat([sized(Buffer.from(name)), Uint8Array.of(FUNCTION), target]));
+      continue;
+    }
+    bodies[appended] = bodies[replaced]!;
+    if (places.includes(replaced)) places[places.indexOf(replaced)] = appended;
+    places[index] = replaced;
+  }
+  for (const [i, body] of own.entries())
+    bodies[places[imported.length + i]!] = adapt(
+      redirectCalls(body, (at) => IMPORTED_FUNCTIONS + places[at]!),
+    );
+
+  const typeCount = new Cursor(sectionOf(interpreter, TYPE_SECTION)).number();
+  const types = entriesOf(routines, TYPE_SECTION, (cursor) =>
+    Buffer.concat([Uint8Array.of(cursor.byte()), sized(cursor.sized()), sized(cursor.sized())]),
+  );
+  const functions = entriesOf(routines, FUNCTION_SECTION, (cursor) => encoded(typeCount + cursor.number()));
+  return rewriteSections(interpreter, {
+    [TYPE_SECTION]: (section) => appendEntries(section, types),
+    [FUNCTION_SECTION]: (section) => appendEntries(section, functions),
+    [EXPORT_SECTION]: (section) => appendEntries(section, exports),
+    [CODE_SECTION]: () => Buffer.concat([encoded(bodies.length), ...bodies.map(sized)]),
+  });
+}
+
+/** Returns the name of an imported function, or undefined for the memory. */
+function readImport(cursor: Cursor): string | undefined {
+  cursor.sized(); // the module
+  const name = Buffer.from(cursor.sized()).toString();
+  const kind = cursor.byte();
+  const typeOrHasMaximum = cursor.number();
+  if (kind === FUNCTION) return name;
+  for (let limits = 1 + typeOrHasMaximum; limits > 0; limits--) cursor.number();
+  return undefined;
+}
+
+function readExport(cursor: Cursor): { name: string; kind: number; index: number } {
+  return { name: Buffer.from(cursor.sized()).toString(), kind: cursor.byte(), index: cursor.number() };
+}

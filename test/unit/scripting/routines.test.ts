@@ -1,0 +1,103 @@
+// Tests the routines that replace functions of the Lua interpreter (assembly/lua), against JavaScript's conversions.
+import { expect, test } from "bun:test";
+import { readModule } from "../../../src/engine/wasm-files.ts";
+import { compileLua } from "../../../src/scripting/lua/compile.ts";
+import { Lua } from "../../../src/scripting/lua/lua.ts";
+import { formatG } from "../../../src/scripting/values/number-text.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { bareNode, Peer } from "../../support/node.ts";
+import { type Random, seeded } from "../../support/random.ts";
+
+const scope = fileScope();
+const lua = new Lua(compileLua(readModule("lua"), readModule("lua.routines")), () => 64 << 20);
+const { api, state } = lua;
+
+function parsed(text: string): number | undefined {
+  api.lua_settop(state, 0);
+  lua.pushText(state, text);
+  return api.lua_isnumber(state, 1) === 0 ? undefined : api.lua_tonumber(state, 1);
+}
+
+function formatted(value: number): string {
+  api.lua_settop(state, 0);
+  api.lua_pushnumber(state, value);
+  return Buffer.from(lua.readBytes(state, 1)!).toString();
+}
+
+const digits = (random: Random, count: number): string =>
+  Array.from({ length: count }, () => random.below(10)).join("");
+
+test("a decimal of any length becomes the nearest double", async () => {
+  await seeded((random) => {
+    for (let i = 0; i < 20_000; i++) {
+      const length = random.between(1, 22);
+      const whole = random.between(1, length);
+      const fraction = i % 4 === 0 ? "" : `.${digits(random, length - whole)}`;
+      const text = `${i % 3 === 0 ? "-" : ""}${digits(random, whole)}${fraction}`;
+      expect([text, parsed(text)]).toEqual([text, Number(text)]);
+    }
+  });
+});
+
+test.each([
+  ...["0", "-0", "-0.0", "1.", ".5", "-.5", "+1", " 1", "1 ", "1e3", "1.5E-2", "0x1f", "007"],
+  ...["9007199254740993", "9007199254740995", "4503599627370496.5", "4503599627370497.5"],
+  ...["4503599627370496.501", "4503599627370497.499", "0.999999999999999999", "0.000000000000000001"],
+  ...["9999999999999999999", "99999999999999999999", "9999999999999999999.", "9999999999999999999.9"],
+])("'%s' is a number", (text) => {
+  expect(parsed(text)).toBe(Number(text));
+});
+
+test.each(["", "-", ".", "-.", "--1", "1-", "1..", "1.2.3", "1a", "1 2", "1/", "1:"])(
+  "'%s' is not a number",
+  (text) => expect(parsed(text)).toBeUndefined(),
+);
+
+test("numbers are formatted with %.14g", async () => {
+  const powers = Array.from({ length: 17 }, (_, i) => [10 ** i - 1, 10 ** i, 10 ** i + 0.5]).flat();
+  await seeded((random) => {
+    const drawn = Array.from({ length: 2000 }, () => Number(digits(random, random.between(1, 16))));
+    for (const size of [Infinity, 2 ** 63, 1e-300, ...powers, ...drawn])
+      for (const value of [size, -size]) expect(formatted(value)).toBe(formatG(value, 14));
+  });
+  expect(formatted(NaN)).toEndWith("nan");
+});
+
+test("strings are the same object if and only if their bytes are equal", () => {
+  const addressOf = (bytes: Uint8Array): number => {
+    api.lua_checkstack(state, 1);
+    lua.pushBytes(state, bytes);
+    return api.lua_tolstring(state, -1, 0);
+  };
+  api.lua_settop(state, 0);
+  const strings = Array.from({ length: 40 }, (_, length) =>
+    Array.from({ length: length + 1 }, (__, at) => new Uint8Array(length).fill(255, at, at + 1)),
+  ).flat();
+  const addresses = strings.map(addressOf);
+  expect(new Set(addresses).size).toBe(strings.length);
+  expect(strings.map(addressOf)).toEqual(addresses);
+});
+
+test("arguments and reply elements survive every phase of the collector", async () => {
+  const peer = new Peer(bareNode(scope));
+  const script = `
+    for i = 1, #KEYS do collectgarbage('step') end
+    local replied = redis.call('MGET', 'missing', unpack(KEYS))
+    local filler = {}
+    for i = 1, 20 do filler[i] = i .. ARGV[1] end
+    return table.concat(ARGV, ',') .. ';' .. table.concat(replied, ',', 2)`;
+  await seeded((random) => {
+    const text = (): string =>
+      digits(random, 3).padEnd(random.below(50) === 0 ? 70_000 : random.below(600), "x");
+    let keys = ["a"];
+    for (let i = 0; i < 1500; i++) {
+      if (i % 50 === 0) keys = Array.from({ length: random.between(1, 8) }, (_, n) => `key${n}`);
+      const [values, args] = [keys.map(text), keys.map(text)];
+      peer.must("MSET", ...keys.flatMap((key, n) => [key, values[n]!]));
+      const expected = `${args.join()};${values.join()}`;
+      expect(peer.ask("EVAL", script, keys.length, ...keys, ...args)).toBe(
+        `$${expected.length}\r\n${expected}\r\n`,
+      );
+    }
+  });
+});
