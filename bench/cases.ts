@@ -128,7 +128,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   scripts: {
     run: scripts,
-    seconds: 300,
+    seconds: 100,
     topic: "Lua scripts and BullMQ jobs",
     needs: ["redis-server", "redis-benchmark"],
   },

@@ -2,13 +2,14 @@
 // fixed cost of a script from the cost of each `redis.call`. The others are rate limiters and BullMQ, a job
 // queue that is built on scripts.
 import { Queue, Worker } from "bullmq";
+import type { Scope } from "../test/support/cleanup.ts";
+import { Client } from "../test/support/client.ts";
 import { feed } from "./feed.ts";
 import { fill, measure, processorMs, type Target, withScope } from "./load.ts";
-import { installedProducts, OURS } from "./peers/products.ts";
+import { installedProducts, OURS, type Product } from "./peers/products.ts";
 import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
 import { compareWithBest, rotate } from "./peers/statistics.ts";
 import { singleNode } from "./peers/topologies.ts";
-import { Client } from "../test/support/client.ts";
 import { compact, type Findings, median, type Options, selectRows, times } from "./report.ts";
 
 const KEYS = 10_000;
@@ -24,7 +25,7 @@ interface Case {
    * @param divisor factor by which to reduce the amount of work (1 for a full run)
    */
   readonly run: (target: Target, divisor: number) => Promise<number>;
-  /** Number of runs per server that the medians exclude. */
+  /** The medians exclude each server's first run, and this many further runs for slotmesh's JIT compiler. */
   readonly warmUps: number;
   /** The name of a further row, for the first run on a new server. */
   readonly firstRunName?: string;
@@ -53,7 +54,7 @@ function script(name: string, load: ScriptLoad): Case {
     const args = [BENCHMARK_PROGRAM, ...flags, command, command === "EVAL" ? code : sha, "1", ...words];
     return (await measure(target, args, command)).processorUs / operations;
   };
-  return { name, run: runScript, warmUps: 2 };
+  return { name, run: runScript, warmUps: 4 };
 }
 
 async function loadScript({ port }: Target, code: string): Promise<string> {
@@ -92,7 +93,7 @@ const CASES: readonly Case[] = [
   script("each redis.call of GET", {
     code: "for i = 1, 100 do redis.call('GET', KEYS[1]) end",
     words: STRING_KEY,
-    requests: 4000,
+    requests: 2400,
     operations: 100,
   }),
   script("rate limiter, EVALSHA", FIXED_WINDOW),
@@ -111,7 +112,7 @@ const CASES: readonly Case[] = [
     pipeline: 1,
   }),
   // The JIT compiler keeps optimizing slotmesh during the first 20 000 jobs.
-  { name: "BullMQ job", run: runQueue, warmUps: 5, firstRunName: `BullMQ job, the first ${JOBS}` },
+  { name: "BullMQ job", run: runQueue, warmUps: 6, firstRunName: `BullMQ job, the first ${JOBS}` },
 ];
 
 /** Adds the jobs to a BullMQ queue and then processes them. The queue and the worker run in this process. */
@@ -138,23 +139,26 @@ async function runQueue({ port, pid }: Target, divisor: number): Promise<number>
   return (usedMs * 1000) / jobs;
 }
 
+async function startTarget(scope: Scope, product: Product): Promise<Target> {
+  const [{ port, child }] = await singleNode(scope, product);
+  const target = { name: product.name, port, pid: child.pid };
+  await fill(target, KEYS);
+  return target;
+}
+
 /** Runs a case on new servers, so that no other case has warmed them up. Returns its table rows. */
 function measureCase(found: Case, { isQuick, rounds }: Options): Promise<[string, Series][]> {
   return withScope(async (scope) => {
-    const targets: Target[] = [];
-    for (const product of installedProducts()) {
-      const [{ port, child }] = await singleNode(scope, product);
-      targets.push({ name: product.name, port, pid: child.pid });
-    }
-    for (const target of targets) await fill(target, KEYS);
-    const warmUps = isQuick ? 1 : found.warmUps;
-    const series: Series = new Map(targets.map(({ name }) => [name, []]));
-    for (let round = 0; round < warmUps + rounds; round++)
-      for (const target of rotate(targets, round))
-        series.get(target.name)!.push(await found.run(target, isQuick ? QUICK_DIVISOR : 1));
+    const targets = await Promise.all(installedProducts().map((product) => startTarget(scope, product)));
+    const runOn = (target: Target): Promise<number> => found.run(target, isQuick ? QUICK_DIVISOR : 1);
+    const series: Series = new Map();
+    for (const target of targets) series.set(target.name, [await runOn(target)]);
+    for (let i = 0; i < (isQuick ? 0 : found.warmUps); i++) await runOn(targets[0]!);
+    for (let round = 0; round < rounds; round++)
+      for (const target of rotate(targets, round)) series.get(target.name)!.push(await runOn(target));
     const slice = (from: number, to?: number): Series =>
       new Map([...series].map(([name, values]) => [name, values.slice(from, to)]));
-    const rows: [string, Series][] = [[found.name, slice(warmUps)]];
+    const rows: [string, Series][] = [[found.name, slice(1)]];
     if (found.firstRunName !== undefined) rows.push([found.firstRunName, slice(0, 1)]);
     return rows;
   });
