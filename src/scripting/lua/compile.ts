@@ -3,14 +3,7 @@
 // interruptible. The routines of assembly/lua replace hot functions, and match Redis's string hashing.
 import { Buffer } from "node:buffer";
 import { link } from "./link.ts";
-import {
-  appendEntries,
-  CODE_SECTION,
-  GLOBAL_SECTION,
-  prefixLoops,
-  rewriteBodies,
-  rewriteSections,
-} from "./wasm-binary.ts";
+import { appendEntries, GLOBAL_SECTION, prefixLoops, rewriteSections } from "./wasm-binary.ts";
 
 /** Replaces an instruction sequence that must occur exactly once in a function. */
 interface Patch {
@@ -78,11 +71,12 @@ const SPEND_FUEL = Uint8Array.of(
 
 /** @param routines the module compiled from assembly/lua */
 export function compileLua(bytes: Uint8Array, routines: Uint8Array): WebAssembly.Module {
-  const patched = rewriteSections(bytes, {
+  const withFuel = rewriteSections(bytes, {
     [GLOBAL_SECTION]: (section) => appendEntries(section, [FUEL_GLOBAL]),
-    [CODE_SECTION]: (section) => rewriteBodies(section, patchFunction),
   });
-  return new WebAssembly.Module(link(patched, routines, (body) => prefixLoops(body, SPEND_FUEL)));
+  return new WebAssembly.Module(
+    link(withFuel, routines, patchFunction, (body) => prefixLoops(body, SPEND_FUEL)),
+  );
 }
 
 function patchFunction(body: Uint8Array, index: number): Uint8Array {

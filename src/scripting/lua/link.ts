@@ -3,7 +3,9 @@
 import { Buffer } from "node:buffer";
 import {
   appendEntries,
+  bodiesOf,
   CODE_SECTION,
+  codeSection,
   Cursor,
   encoded,
   entriesOf,
@@ -40,16 +42,18 @@ const FUNCTIONS: Readonly<Record<string, number>> = {
 
 /**
  * Returns the interpreter with the routines appended. A replacement swaps places with the original function.
+ * @param patch modifies the body of each function of the interpreter
  * @param adapt modifies the body of each routine
  */
 export function link(
   interpreter: Uint8Array,
   routines: Uint8Array,
+  patch: (body: Uint8Array, index: number) => Uint8Array,
   adapt: (body: Uint8Array) => Uint8Array,
 ): Uint8Array<ArrayBuffer> {
-  const bodies = entriesOf(interpreter, CODE_SECTION, (cursor) => cursor.sized());
+  const bodies = bodiesOf(interpreter).map(patch);
   const imported = entriesOf(routines, IMPORT_SECTION, readImport).filter((name) => name !== undefined);
-  const own = entriesOf(routines, CODE_SECTION, (cursor) => cursor.sized());
+  const own = bodiesOf(routines);
   // By function index in the routines' module, the function's place in `bodies`. The imports come first.
   const places = [...imported.map((name) => FUNCTIONS[name]!), ...own.map((_, i) => bodies.length + i)];
   const exports: Uint8Array[] = [];
@@ -80,7 +84,7 @@ export function link(
     [TYPE_SECTION]: (section) => appendEntries(section, types),
     [FUNCTION_SECTION]: (section) => appendEntries(section, functions),
     [EXPORT_SECTION]: (section) => appendEntries(section, exports),
-    [CODE_SECTION]: () => Buffer.concat([encoded(bodies.length), ...bodies.map(sized)]),
+    [CODE_SECTION]: () => codeSection(bodies),
   });
 }
 

@@ -60,6 +60,10 @@ export function sectionOf(module: Uint8Array, id: number): Uint8Array {
   throw new Error(`the WebAssembly module has no section ${id}`);
 }
 
+/** Returns the function bodies of a module. Imported functions have none. */
+export const bodiesOf = (module: Uint8Array): Uint8Array[] =>
+  entriesOf(module, CODE_SECTION, (cursor) => cursor.sized());
+
 /** Returns the entries of a section. `read` consumes one entry. */
 export function entriesOf<T>(module: Uint8Array, id: number, read: (cursor: Cursor) => T): T[] {
   const cursor = new Cursor(sectionOf(module, id));
@@ -89,20 +93,9 @@ export function appendEntries(section: Uint8Array, entries: readonly Uint8Array[
   return Buffer.concat([encoded(count + entries.length), section.subarray(cursor.at), ...entries]);
 }
 
-/** Returns the code section with every function body rewritten. `index` does not count imported functions. */
-export function rewriteBodies(
-  section: Uint8Array,
-  change: (body: Uint8Array, index: number) => Uint8Array,
-): Uint8Array {
-  const cursor = new Cursor(section);
-  const count = cursor.number();
-  const parts = [encoded(count)];
-  for (let index = 0; index < count; index++) {
-    const body = change(cursor.sized(), index);
-    parts.push(encoded(body.length), body);
-  }
-  return Buffer.concat(parts);
-}
+/** Returns the content of a code section. */
+export const codeSection = (bodies: readonly Uint8Array[]): Uint8Array =>
+  Buffer.concat([encoded(bodies.length), ...bodies.flatMap((body) => [encoded(body.length), body])]);
 
 /** Returns a function body in which every iteration of every loop starts with `code`. */
 export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {

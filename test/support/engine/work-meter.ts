@@ -4,11 +4,12 @@ import { spyOn } from "bun:test";
 import { engineBytes, engineModule } from "../../../src/engine/binary.ts";
 import {
   appendEntries,
+  bodiesOf,
   CODE_SECTION,
+  codeSection,
   Cursor,
   encoded,
   GLOBAL_SECTION,
-  rewriteBodies,
   rewriteSections,
   skipImmediates,
 } from "../../../src/scripting/lua/wasm-binary.ts";
@@ -74,7 +75,7 @@ function meteredModule(): WebAssembly.Module {
     },
     [EXPORT_SECTION]: (section) =>
       appendEntries(section, [Uint8Array.of(...name, 0x03, ...encoded(counter))]),
-    [CODE_SECTION]: (section) => rewriteBodies(section, (body) => meterBody(body, counter)),
+    [CODE_SECTION]: () => codeSection(bodiesOf(engineBytes()).map((body) => meterBody(body, counter))),
   });
   return new WebAssembly.Module(patched);
 }
