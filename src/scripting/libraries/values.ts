@@ -8,7 +8,7 @@
 //   Node       0 value | 16 key | 28 pointer to the next node in the collision chain
 //   TString    12 length | 16 bytes
 //   lua_State  8 top (just past the last value) | 12 base (first argument of the running function)
-import { LUA_TNIL, LUA_TNUMBER, type Pointer } from "../lua/c-api.ts";
+import { LUA_TNIL, LUA_TNUMBER, LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 import { doubleToWords, type Words } from "./number-bits.ts";
 
@@ -85,6 +85,16 @@ export class Values {
   /** Returns true if the table has `length` array slots, and neither a hash part nor a metatable. */
   isPlainArray(table: Pointer, length: number): boolean {
     return this.#word(table + 28) === length && this.#word(table + 8) === 0 && !this.hasFields(table);
+  }
+
+  /** Returns true for a value that is not a table, and for an array without a hash part that contains no table. */
+  isFlat(value: Pointer): boolean {
+    if (this.type(value) !== LUA_TTABLE) return true;
+    const table = this.content(value);
+    const array = this.#word(table + 12);
+    for (let i = this.#word(table + 28) - 1; i >= 0; i--)
+      if (this.type(array + i * VALUE_SIZE) === LUA_TTABLE) return false;
+    return !this.hasFields(table);
   }
 
   /** Returns the number of slots that a traversal of the table visits, used or not. */

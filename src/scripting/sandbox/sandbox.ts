@@ -17,6 +17,7 @@ import {
   type Pointer,
 } from "../lua/c-api.ts";
 import { openLibraries } from "../libraries/libraries.ts";
+import { Values } from "../libraries/values.ts";
 import { LuaError, LuaOutOfMemory } from "../lua/lua-error.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
 import { byteText } from "../../resp/byte-text.ts";
@@ -67,6 +68,7 @@ export class Sandbox {
   /** Called once when the sandbox breaks, with the script's error. */
   onBroken: (text: string) => void = () => {};
   readonly #tables: ReadOnlyTables;
+  readonly #values: Values;
   readonly #debugRecord: Pointer;
   /**
    * Lua registry references: the real globals table, and the metatable that raises an error for undefined
@@ -83,6 +85,7 @@ export class Sandbox {
   ) {
     const lua = (this.lua = new Lua(interpreter, limitBytes));
     const { api, state } = lua;
+    this.#values = new Values(lua);
     this.longRuns = new LongRuns(lua, () => this.thread);
     api.luaopen_base(state);
     api.luaopen_table(state);
@@ -293,8 +296,8 @@ export class Sandbox {
   finish(use: HostFunction): ScriptFailure | undefined {
     const { thread } = this;
     try {
-      if (this.lua.api.lua_type(thread, 1) !== LUA_TTABLE) {
-        use(thread, this.lua); // a non-table result needs no Lua allocation, so no protected call
+      if (this.#values.isFlat(this.#values.argument(thread, 1))) {
+        use(thread, this.lua); // a flat result needs no Lua allocation, so no protected call
         this.lua.api.lua_settop(thread, 0);
         this.#breakIfOutOfMemory();
         return undefined;

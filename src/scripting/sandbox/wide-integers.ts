@@ -76,6 +76,12 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   });
   api.lua_settop(L, strings - 1);
   wrap(globals, "tonumber", (at, original) => {
+    // The original parses its argument twice. Zero may stand for a value that is not a number.
+    const number = api.lua_gettop(at) === 1 ? api.lua_tonumber(at, 1) : 0;
+    if (number > 0) {
+      api.lua_pushnumber(at, number);
+      return 1;
+    }
     const base = api.luaL_optinteger(at, 2, 10);
     if (base === 10 || base < 2 || base > 36) return original(at, lua);
     const text = byteText(lua.checkBytes(at, 1));

@@ -1,4 +1,4 @@
-// Tests the routines that replace functions of the Lua interpreter (assembly/lua), against JavaScript's conversions.
+// Tests the routines that replace functions of the Lua interpreter (assembly/lua), and the fast paths around them.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { compileLua } from "../../../src/scripting/lua/compile.ts";
@@ -100,4 +100,18 @@ test("arguments and reply elements survive every phase of the collector", async 
       );
     }
   });
+});
+
+test.each([
+  ["{1, 'a', true, false, type}", "*5\r\n:1\r\n$1\r\na\r\n:1\r\n$-1\r\n$-1\r\n"],
+  ["{1, nil, {2}}", "*1\r\n:1\r\n"],
+  ["{1, {ok = 'a'}}", "*2\r\n:1\r\n+a\r\n"],
+  ["{1, err = 'ERR a'}", "-ERR a\r\n"],
+  ["{}", "*0\r\n"],
+  [
+    "{tonumber('1e1'), tonumber('0'), tonumber('-2'), tonumber('10', 2), tonumber('x') or 7}",
+    "*5\r\n:10\r\n:0\r\n:-2\r\n:2\r\n:7\r\n",
+  ],
+])("a script returns %s", (value, reply) => {
+  expect(new Peer(bareNode(scope)).ask("EVAL", `return ${value}`, 0)).toBe(reply);
 });
