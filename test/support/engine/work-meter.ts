@@ -3,12 +3,13 @@
 import { spyOn } from "bun:test";
 import { engineBytes, engineModule } from "../../../src/engine/binary.ts";
 import {
-  appendEntry,
+  appendEntries,
+  bodiesOf,
   CODE_SECTION,
+  codeSection,
   Cursor,
   encoded,
   GLOBAL_SECTION,
-  rewriteBodies,
   rewriteSections,
   skipImmediates,
 } from "../../../src/scripting/lua/wasm-binary.ts";
@@ -18,7 +19,7 @@ const [LOOP, GLOBAL_GET, GLOBAL_SET, I32_CONST, I32_ADD, I32_SHR_U] = [0x03, 0x2
 const [BULK_PREFIX, SIMD_PREFIX] = [0xfc, 0xfd];
 const [MEMORY_COPY, MEMORY_FILL] = [10, 11];
 /** A mutable i32 that starts at 0. */
-const ZERO_GLOBAL = [0x7f, 0x01, I32_CONST, 0, 0x0b];
+const ZERO_GLOBAL = Uint8Array.of(0x7f, 0x01, I32_CONST, 0, 0x0b);
 const COUNTER_NAME = "work";
 
 function skipSimd(cursor: Cursor): void {
@@ -70,10 +71,11 @@ function meteredModule(): WebAssembly.Module {
   const patched = rewriteSections(engineBytes(), {
     [GLOBAL_SECTION]: (section) => {
       counter = new Cursor(section).number();
-      return appendEntry(appendEntry(section, ZERO_GLOBAL), ZERO_GLOBAL);
+      return appendEntries(section, [ZERO_GLOBAL, ZERO_GLOBAL]);
     },
-    [EXPORT_SECTION]: (section) => appendEntry(section, [...name, 0x03, ...encoded(counter)]),
-    [CODE_SECTION]: (section) => rewriteBodies(section, (body) => meterBody(body, counter)),
+    [EXPORT_SECTION]: (section) =>
+      appendEntries(section, [Uint8Array.of(...name, 0x03, ...encoded(counter))]),
+    [CODE_SECTION]: () => codeSection(bodiesOf(engineBytes()).map((body) => meterBody(body, counter))),
   });
   return new WebAssembly.Module(patched);
 }
