@@ -32,11 +32,15 @@ export class Glob {
   readonly matchesAll: boolean;
   readonly #pattern: Uint8Array;
   readonly #ignoreCase: boolean;
+  /** The number of bytes at the start of the pattern that match only themselves. */
+  readonly #prefixLength: number;
   readonly #step: Step = { isMatch: false, next: 0 };
 
   constructor(pattern: Uint8Array, options: { readonly ignoreCase?: boolean } = {}) {
     this.#pattern = pattern;
     this.#ignoreCase = options.ignoreCase === true;
+    const special = pattern.findIndex((byte) => [STAR, QUESTION, OPEN, BACKSLASH].includes(byte));
+    this.#prefixLength = this.#ignoreCase ? 0 : special < 0 ? pattern.length : special;
     this.matchesAll = pattern.length === 1 && pattern[0] === STAR;
   }
 
@@ -49,14 +53,17 @@ export class Glob {
     if (length === 0) return pattern.length === 0;
     const end = from + length;
     const step = this.#step;
-    let at = from;
-    let p = 0;
+    let p = this.#prefixLength;
+    if (length < p) return false;
+    for (let i = 0; i < p; i++) if (bytes[from + i] !== pattern[i]) return false;
+    let at = from + p;
     // Backtrack only to the most recent star: it can consume any bytes that an earlier star could.
     let star = -1;
     let starAt = 0;
     while (at < end) {
       if (p < pattern.length && pattern[p] === STAR) {
         star = ++p;
+        if (star === pattern.length) return true;
         starAt = at;
         continue;
       }
