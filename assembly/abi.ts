@@ -113,6 +113,8 @@ export const STATE_KEY_FILTER_COUNT = 1004;
 export const STATE_KEY_FILTER = 2048;
 export const MAX_KEY_PREFIXES = 32;
 export const KEY_PREFIX_BYTES = 32;
+/** u32: the number of commands at STATE_RECORD_PTR. */
+export const STATE_RECORD_COUNT = 996;
 /** u32: offset in the reply arena of the last reply of `runRequests` (pipeline/run.ts). */
 export const STATE_LAST_REPLY_AT = 1000;
 /** f64 each: `runRequests` stops when the reply arena or the used memory exceeds this size. */
@@ -132,6 +134,8 @@ export const AHEAD_SLOT = 12;
 export const AHEAD_COMMAND = 16;
 export const AHEAD_WRITE_KIND = 20;
 export const AHEAD_STATUS = 24;
+/** If that value has the RECORDED bit: the address of a copy of the record, which follows its length (u32). */
+export const AHEAD_LOG_RECORD = 28;
 /** The argv tables of those requests, back to back. */
 export const STATE_LOOKAHEAD_ARGV = 3072;
 export const MAX_LOOKAHEAD_ARGUMENTS = 128;

@@ -5,6 +5,7 @@
 // code loads the buckets of all keys and then their entries, so that the misses overlap. members.ts then does
 // the same for members of large collections. Prefetching affects only performance.
 import { NO_SLOT, SLOT_COUNT, TYPE_EXTENDED } from "../abi";
+import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { usedBytes } from "../heap/heap";
 import { Database } from "../keyspace/database";
@@ -53,13 +54,7 @@ export function isWorthPrefetching(): bool {
 
 /** Computes the slot and the hash of the first key of each request in the lookahead, and prefetches the keys. */
 export function locateKeys(count: u32): void {
-  for (let i: u32 = 0; i < count; i++) {
-    const pair = Ahead.key(i);
-    const key: usize = load<u32>(pair);
-    const length = load<u32>(pair, 4);
-    if (pair == 0) Ahead.locate(i, NO_SLOT, 0);
-    else Ahead.locate(i, slotOf(key, length), hashOf(key, length));
-  }
+  hashKeys(count);
   const db = Database.selected();
   if (count < 2 || Database.directory(db) == 0 || !isWorthPrefetching()) return;
   if (bigTableLookups != bigTablesSeen) batchesLeft = MEMBER_PREFETCH_BATCHES;
@@ -68,6 +63,21 @@ export function locateKeys(count: u32): void {
   let sink = prefetchBuckets(db, count) ^ prefetchEntries(count) ^ prefetchValues(count);
   if (batchesLeft != 0) sink ^= prefetchMembers(ENTRIES, count);
   store<u32>(SINK, sink);
+}
+
+/** Consecutive requests often have the same key, which is then hashed once. */
+function hashKeys(count: u32): void {
+  let previous: usize = 0;
+  for (let i: u32 = 0; i < count; i++) {
+    const pair = Ahead.key(i);
+    const key: usize = load<u32>(pair);
+    const length = load<u32>(pair, 4);
+    if (pair == 0) Ahead.locate(i, NO_SLOT, 0);
+    else if (previous != 0 && length == load<u32>(previous, 4) && equal(key, load<u32>(previous), length))
+      Ahead.locate(i, Ahead.slot(i - 1), Ahead.hash(i - 1));
+    else Ahead.locate(i, slotOf(key, length), hashOf(key, length));
+    previous = pair;
+  }
 }
 
 // WebAssembly has no prefetch instruction, and loads overlap only within the CPU's reorder window. Each step

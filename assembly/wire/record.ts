@@ -3,7 +3,7 @@
 //
 // A command that is propagated in rewritten form must reserve buffer space before it modifies any data, and
 // must set the RECORDED bit in its return value.
-import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
+import { STATE_RECORD_COUNT, STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
 import { Bytes } from "../base/bytes";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
@@ -30,6 +30,7 @@ export abstract class Record {
   /** Empties the buffer, and frees it if it is larger than `keptBytes`. */
   static begin(keptBytes: u32 = MAX_RETAINED_CAPACITY): void {
     store<u32>(STATE_RECORD_LENGTH, 0);
+    store<u32>(STATE_RECORD_COUNT, 0);
     if (block == 0 || sizeOf(block) <= keptBytes) return;
     free(block);
     block = 0;
@@ -50,6 +51,7 @@ export abstract class Record {
   }
   /** Starts a command with `argc` arguments, including the command name. */
   static request(argc: u32): void {
+    store<u32>(STATE_RECORD_COUNT, load<u32>(STATE_RECORD_COUNT) + 1);
     At.setEnd(writeHead(At.end(), 0x2a, argc));
   }
   static bytes(ptr: usize, length: u32): void {

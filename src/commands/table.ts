@@ -24,6 +24,9 @@ export const UNKNOWN = -1;
 const RECENT_BITS = 8;
 const MAX_RECENT_LENGTH = 8;
 
+/** A script's first key follows the script and `numkeys`. */
+const FIRST_SCRIPT_KEY = 3;
+
 export interface Row {
   /** Index into every per-row array of the table. */
   readonly id: number;
@@ -55,6 +58,8 @@ export class CommandTable {
   readonly hasKeys: Uint8Array;
   /** The argument index of the command's only key. 0 if it can have no key or several. */
   readonly onlyKey: Uint8Array;
+  /** The argument index at which most requests have their first key, or 0. */
+  readonly likelyKey: Uint8Array;
   /** The key finder for routing. If undefined, routing uses the key range above or the key specs. */
   readonly finders: readonly (KeyFinder | undefined)[];
   /** 1 if the command has subcommands. */
@@ -112,6 +117,9 @@ export class CommandTable {
     this.hasKeys = Uint8Array.from(rows, ({ command }) => (command.keys?.length ? 1 : 0));
     this.onlyKey = Uint8Array.from(ranges, ({ first, last }, id) =>
       this.hasPlainKeys[id] === 1 && last === first && first < Math.abs(this.arity[id]!) ? first : 0,
+    );
+    this.likelyKey = Uint8Array.from(ranges, ({ first }, id) =>
+      rows[id]!.command.runs === undefined ? first : FIRST_SCRIPT_KEY,
     );
     this.finders = rows.map(({ command }) => finderOf(command));
     this.isContainer = Uint8Array.from(rows, (row) => (row.subcommands.length > 0 ? 1 : 0));

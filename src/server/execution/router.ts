@@ -71,12 +71,12 @@ export class Router {
 
   /**
    * Routes the request in the argv table. Returns undefined if this node serves it now.
-   * @param knownSlot the slot of the request's first key, or -1 to compute it
+   * @param knownSlot the slot of the command's `likelyKey`, or -1 to compute it
    */
   route(id: number, argc: number, client: ClientConnection, knownSlot = -1): RouteRejection | undefined {
     const { memory } = this.requests;
     const only = this.table.soleKeyAt(id, argc);
-    if (only === 0) return this.#routeMultiKey(id, client);
+    if (only === 0) return this.#routeMultiKey(id, client, knownSlot);
     const slot = knownSlot < 0 ? this.#slotAt(only) : knownSlot;
     memory.u32[SLOT] = slot;
     const { authority } = this;
@@ -180,14 +180,14 @@ export class Router {
     return this.#keyPositions.count > 0;
   }
 
-  #routeMultiKey(id: number, client: ClientConnection): RouteRejection | undefined {
+  #routeMultiKey(id: number, client: ClientConnection, knownSlot: number): RouteRejection | undefined {
     const { args, authority } = this;
     const { memory } = this.requests;
     const positions = this.#keyPositions;
     if (!findKeys(this.table, id, args, positions) || positions.count === 0) return undefined;
     const { earliest } = positions;
     const first = positions.position(0);
-    const slot = this.#slotAt(first);
+    const slot = knownSlot >= 0 && first === this.table.likelyKey[id] ? knownSlot : this.#slotAt(first);
     // Outside a cluster, the keys may be in several slots.
     memory.u32[SLOT] = earliest === first ? slot : this.#slotAt(earliest);
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;

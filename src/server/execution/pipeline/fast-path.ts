@@ -7,6 +7,7 @@ import {
   AHEAD_ARGC,
   AHEAD_ARGV,
   AHEAD_KEY,
+  AHEAD_LOG_RECORD,
   AHEAD_SLOT,
   AHEAD_STATUS,
   MAX_LOOKAHEAD,
@@ -133,11 +134,9 @@ export class FastPath {
     const { u32 } = memory;
     for (let i = from; i < last; i++) {
       runner.timer.add(ids[i + 1]!);
-      const changeCount = u32[wordOf(i, AHEAD_STATUS)]! & ~RECORDED;
-      changes.sinceSave += changeCount;
-      if (isLogged && changeCount > 0)
-        changes.logInPlace(client.database, u32[wordOf(i, AHEAD_SLOT)]!, bounds[i]!, bounds[i + 1]!);
+      changes.sinceSave += u32[wordOf(i, AHEAD_STATUS)]! & ~RECORDED;
     }
+    if (isLogged) this.#log(client.database, from, last);
     client.traffic.commands += last - from;
     const lastReplyAt = memory.getU32(STATE_LAST_REPLY_AT);
     const replyAt = client.isMaster ? firstReplyAt : lastReplyAt;
@@ -145,6 +144,21 @@ export class FastPath {
     lookahead.take(last, source);
     runner.complete(client, ids[last]!, source, u32[wordOf(last, AHEAD_STATUS)]! | 0, replyAt);
     return last + 1 - from;
+  }
+
+  #log(database: number, from: number, to: number): void {
+    const { changes, lookahead, memory } = this.parts;
+    for (let i = from; i < to; i++) {
+      const status = memory.u32[wordOf(i, AHEAD_STATUS)]!;
+      if (status === 0) continue;
+      if (status < RECORDED) {
+        changes.logInPlace(database, lookahead.slotOf(i), lookahead.bounds[i]!, lookahead.bounds[i + 1]!);
+        continue;
+      }
+      const at = memory.u32[wordOf(i, AHEAD_LOG_RECORD)]!;
+      changes.logInPlace(database, lookahead.slotOf(i), at, at + memory.unaligned.getUint32(at - 4, true));
+      changes.flush(); // the next engine call overwrites the copy
+    }
   }
 
   /** Returns true if the client may run a command that has no arguments. */

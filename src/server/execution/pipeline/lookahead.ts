@@ -21,8 +21,6 @@ import { decodeArguments, argumentCountAt } from "../../../resp/short-requests.t
 
 const FIRST_PAIR = STATE_LOOKAHEAD_ARGV >> 2;
 const LAST_PAIR = FIRST_PAIR + MAX_LOOKAHEAD_ARGUMENTS * 2;
-/** A script's first key follows the script and `numkeys`. */
-const FIRST_SCRIPT_KEY = 3;
 
 /** Returns the index in `memory.u32` of a field in the record of a request. */
 export const wordOf = (index: number, field: number): number =>
@@ -37,17 +35,11 @@ export class Lookahead {
   readonly bounds: Uint32Array = new Uint32Array(MAX_LOOKAHEAD + 1);
   /** The arguments in the current batch, which the dispatcher completes and resets. */
   argumentCount = 0;
-  /** By command id, the index of the key to prefetch; 0 if there is none. */
-  readonly #keyAt: Uint8Array;
 
   constructor(
     private readonly table: CommandTable,
     private readonly requests: RequestArena,
-  ) {
-    this.#keyAt = Uint8Array.from(table.rows, ({ id, command }) =>
-      command.runs === undefined ? table.firstKey[id]! : FIRST_SCRIPT_KEY,
-    );
-  }
+  ) {}
 
   /** Call it before the bytes of the requests change. */
   clear(): void {
@@ -75,7 +67,7 @@ export class Lookahead {
       const after = decodeArguments(bytes, at, end, argc, u32, pair);
       const id = after === 0 ? UNKNOWN : table.resolve(bytes, u32, pair, argc);
       if (id === UNKNOWN) break;
-      const keyAt = this.#keyAt[id]!;
+      const keyAt = table.likelyKey[id]!;
       ids[count] = id;
       u32[wordOf(count, AHEAD_ARGV)] = pair << 2;
       u32[wordOf(count, AHEAD_ARGC)] = argc;
@@ -95,7 +87,7 @@ export class Lookahead {
     return this.bounds[index + 1]! - this.bounds[index]!;
   }
 
-  /** Returns the slot of the request's first key. It is valid if the command's row has a `firstKey`. */
+  /** Returns the slot of the argument at the command's `likelyKey`, or NO_SLOT if there is none. */
   slotOf(index: number): number {
     return this.requests.u32[wordOf(index, AHEAD_SLOT)]!;
   }

@@ -3,6 +3,7 @@ import { expect, spyOn, test } from "bun:test";
 import { unconnected } from "../../../../src/io/sockets.ts";
 import { replaceTime } from "../../../../src/io/time/real-time.ts";
 import type { Node } from "../../../../src/server/node.ts";
+import { RequestQueue } from "../../../../src/server/connections/request-queue.ts";
 import { FastPath } from "../../../../src/server/execution/pipeline/fast-path.ts";
 import { createStreamClient } from "../../../../src/server/execution/stream-client.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -42,11 +43,13 @@ function outcomeOf(node: Node, peer: Peer, send: () => string): unknown {
 /** Returns the result of `work`, and the number of engine calls that the fast path has made for it. */
 function countingRuns<T>(work: () => T, isEnabled = true): [result: T, runs: number] {
   const run = spyOn(FastPath.prototype, "run");
-  if (!isEnabled) run.mockReturnValue(false);
+  const isOpen = spyOn(FastPath.prototype, "isOpen");
+  if (!isEnabled) isOpen.mockReturnValue(false);
   try {
     return [work(), run.mock.results.filter(({ value }) => value === true).length];
   } finally {
     run.mockRestore();
+    isOpen.mockRestore();
   }
 }
 
@@ -249,7 +252,100 @@ test("a request that fails or needs its handler ends the engine call", () => {
 });
 
 test("rewritten requests are logged in order", () => {
-  expect(compare(times(32, (i) => ["SET", `k${i % 3}`, i, "EX", 1000]))).toBe(32);
+  expect(compare(times(32, (i) => ["SET", `k${i % 3}`, i, "EX", 1000]))).toBe(2);
+});
+
+test("a request with several records, or beyond the room for records, ends the engine call", () => {
+  const setUp = [["HSET", "h", "a", 1, "b", 2]];
+  const add = ["BF.ADD", "filter", "item"];
+  expect(
+    compare([add, add, ["EXPIRE", "h", 100], ["HEXPIRE", "h", 100, "FIELDS", 1, "a"], ["GET", "k"]], setUp),
+  ).toBe(3);
+  expect(compare(times(16, (i) => ["SETEX", i, 100, "v".repeat(900)]))).toBe(2);
+});
+
+test.each<[string, Request[]]>([
+  ["different commands", mixed(["a"])],
+  [
+    "a rewritten request",
+    [
+      ["SETEX", "a", 100, "v"],
+      ["GET", "a"],
+    ],
+  ],
+  [
+    "two rewritten requests",
+    [
+      ["SETEX", "a", 100, "v"],
+      ["EXPIRE", "a", 200],
+      ["GET", "a"],
+    ],
+  ],
+  [
+    "a failure and a handler",
+    [
+      ["SET", "a", "x"],
+      ["INCR", "a"],
+      ["SET", "a", 1, "GET"],
+      ["LRANGE", "b", 0, 1],
+    ],
+  ],
+  [
+    "an expired key",
+    [
+      ["GET", "a"],
+      ["INCR", "expired"],
+    ],
+  ],
+  [
+    "a large reply",
+    [
+      ["SETRANGE", "a", 300_000, "x"],
+      ["GET", "a"],
+      ["INCR", "b"],
+    ],
+  ],
+  ["no request", []],
+])("a transaction with %s needs no queue", (_, requests) => {
+  const add = spyOn(RequestQueue.prototype, "add");
+  try {
+    const transactions = Array.from({ length: 20 }, () => [["MULTI"], ...requests, ["EXEC"]]).flat();
+    compare(transactions, [["SET", "expired", 1, "PXAT", 1]]);
+    expect(add).toHaveBeenCalledTimes(20 * requests.length); // only for the requests that were sent one at a time
+  } finally {
+    add.mockRestore();
+  }
+});
+
+test("a short transaction is refused like a queued one", () => {
+  const transaction = (...keys: string[]): Request[] => [
+    ["MULTI"],
+    ...keys.map((key) => ["INCR", key]),
+    ["EXEC"],
+  ];
+  const requests = [
+    transaction("bar", "{bar}2"),
+    transaction("bar", "b"),
+    transaction("bar", "foo"),
+    transaction("foo"),
+  ].flat();
+  const cluster = { "cluster-enabled": "yes", "cluster-require-full-coverage": "no" };
+  compare(requests, [["CLUSTER", "ADDSLOTSRANGE", 0, 12_000]], cluster);
+  for (const rules of [["resetkeys", "~b*"], ["-exec"], ["-multi"]])
+    compare(requests, [["ACL", "SETUSER", "default", ...rules]]);
+  compare(requests, [
+    ["WATCH", "bar"],
+    ["INCR", "bar"],
+  ]);
+  compare([
+    ["MULTI", "extra"],
+    ["INCR", "a"],
+    ["EXEC"],
+    ["MULTI"],
+    ["INCR", "a"],
+    ["EXEC", "extra"],
+    ["EXEC"],
+  ]);
 });
 
 test("without a log, rewritten requests share an engine call until one needs the handler", () => {
@@ -284,7 +380,7 @@ test("a request for a slot that the node does not serve is refused between the r
 test("an XADD that trims under a policy does not take the fast path", () => {
   const adds = (option: string): Request[] =>
     times(8, (i) => ["XADD", "s", option, "MAXLEN", 2, i + 1, "f", "v"]);
-  expect(["KEEPREF", "acked", "DELREF"].map((option) => compare(adds(option)))).toEqual([8, 0, 0]);
+  expect(["KEEPREF", "acked", "DELREF"].map((option) => compare(adds(option)))).toEqual([1, 0, 0]);
 });
 
 test("the fast path modifies a watched key", () => {
