@@ -5,13 +5,15 @@ import type { CompatVersion } from "../resp/compatibility.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { Values } from "./libraries/values.ts";
-import type { Pointer } from "./lua/c-api.ts";
+import { LUA_GCSTEP, type Pointer } from "./lua/c-api.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { type ApiParts, pushRedisApi } from "./redis-api.ts";
 import { describeException } from "./sandbox/failures.ts";
 import { Sandbox, type ScriptFailure, type ScriptStop } from "./sandbox/sandbox.ts";
 import { CallArguments } from "./values/call-arguments.ts";
 import { Results } from "./values/results.ts";
+
+const LARGE_ARGUMENT_BYTES = 4096;
 
 export interface RuntimeParts extends ApiParts {
   readonly args: Args;
@@ -139,7 +141,7 @@ export class ScriptRuntime {
 
   /**
    * Like `pushArguments`, but assigns the array to a global. Overwrites the previous script's array if it has the
-   * right shape: no script can still refer to it.
+   * right shape. No script can have kept it, because the globals and the libraries are read-only.
    */
   setArguments(L: Pointer, name: "KEYS" | "ARGV", from: number, to: number): void {
     const { sandbox } = this;
@@ -154,7 +156,10 @@ export class ScriptRuntime {
   #storeArguments(L: Pointer, table: Pointer, from: number, to: number): void {
     const { lua } = this.sandbox;
     const { args } = this.parts;
-    for (let i = from; i < to; i++)
+    for (let i = from; i < to; i++) {
+      // An allocation runs one fixed step of the collector, so the garbage of large arguments would pile up.
+      if (args.length(i) > LARGE_ARGUMENT_BYTES) lua.api.lua_gc(L, LUA_GCSTEP, args.length(i) >> 10);
       lua.storeFrom(L, table, i - from, args.buffer, args.ptr(i), args.length(i));
+    }
   }
 }

@@ -39,7 +39,7 @@ const POLLED: readonly (readonly [first: number, last: number])[] = [
   [146, 172], // the code generator
   [225, 225], // the garbage collector's sweep
   [336, 356], // the parser
-  [363, 384], // the string library
+  [363, 384], // the string library; a routine replaces 362
   [385, 387], // resizing a table
   [395, 406], // the table library
   [463, 480], // memchr, memcmp, strcmp, strlen and similar

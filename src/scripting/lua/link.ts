@@ -55,7 +55,7 @@ export function link(
   const imported = entriesOf(routines, IMPORT_SECTION, readImport).filter((name) => name !== undefined);
   const own = bodiesOf(routines);
   // By function index in the routines' module, the function's place in `bodies`. The imports come first.
-  const places = [...imported.map((name) => FUNCTIONS[name]!), ...own.map((_, i) => bodies.length + i)];
+  const places = [...imported.map(placeOf), ...own.map((_, i) => bodies.length + i)];
   const exports: Uint8Array[] = [];
   for (const { name, kind, index } of entriesOf(routines, EXPORT_SECTION, readExport)) {
     if (kind !== FUNCTION) continue;
@@ -86,6 +86,12 @@ export function link(
     [EXPORT_SECTION]: (section) => appendEntries(section, exports),
     [CODE_SECTION]: () => codeSection(bodies),
   });
+}
+
+function placeOf(name: string): number {
+  const place = FUNCTIONS[name];
+  if (place === undefined) throw new Error(`a Lua routine imports ${name}, whose index is unknown`);
+  return place;
 }
 
 /** Returns the name of an imported function, or undefined for the memory. */

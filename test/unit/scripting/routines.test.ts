@@ -117,3 +117,15 @@ test.each([
 ])("a script returns %s", (value, reply) => {
   expect(new Peer(bareNode(scope)).ask("EVAL", `return ${value}`, 0)).toBe(reply);
 });
+
+test("large arguments are collected as fast as they arrive", () => {
+  const peer = new Peer(bareNode(scope, { "lua-memory-limit": "32mb" }));
+  const functions = (i: number): string[] =>
+    Array.from({ length: 200 }, (_, j) => `do local function f() return '${i} ${j}' end end`);
+  for (let i = 0; i < 50; i++) peer.must("SCRIPT", "LOAD", functions(i).join(" "));
+  const argument = Buffer.alloc(512 * 1024, "x");
+  for (let i = 0; i < 150; i++) {
+    argument.write(String(i));
+    expect(peer.ask("EVAL", "return #ARGV[1]", 0, argument)).toBe(`:${argument.length}\r\n`);
+  }
+});

@@ -77,7 +77,7 @@ export class NodeFunctions implements Functions {
   }
 
   run(ctx: Context, called: LibraryFunction, isReadOnly: boolean, keyCount: number): void {
-    this.scripting.execute(ctx, "FUNCTION", this.#engine, called, { byDigest: true, isReadOnly }, keyCount);
+    this.scripting.execute(ctx, "FUNCTION", this.#engine, called, { isReadOnly }, keyCount);
   }
 
   get running(): RunningFunction | undefined {

@@ -181,15 +181,15 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.execute(ctx, "SCRIPT", engine, script, form, keyCount, cached === undefined);
   }
 
-  /** Runs a script or a function and writes its reply. `wasLoaded` is true if this request has loaded the code. */
+  /** Runs a script or a function and writes its reply. `isNewlyLoaded` is true if this request has loaded the code. */
   execute<Code extends Executable>(
     ctx: Context,
     kind: ScriptKind,
     engine: Engine<Code>,
     code: Code,
-    { isReadOnly }: ScriptForm,
+    { isReadOnly }: Pick<ScriptForm, "isReadOnly">,
     keyCount: number,
-    wasLoaded = false,
+    isNewlyLoaded = false,
   ): void {
     const { args, changes, replies, reply } = this.parts;
     const client = connectionOf(ctx.client);
@@ -204,7 +204,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;
     this.#maxWrittenBytes = isLimited ? this.#writtenBytes + this.#writeLimitBytes : 0;
     this.parts.longScripts.begin(client, kind, calls);
-    if (wasLoaded) calls.excludeScriptTime(); // excludes compilation
+    if (isNewlyLoaded) calls.excludeScriptTime(); // excludes compilation
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#endSlice(stop);
     if (stop === SUSPENDED) return this.#suspend(client, engine, code.name);
