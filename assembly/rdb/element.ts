@@ -117,7 +117,9 @@ export function expectElements(type: u32, count: u64): bool {
   if (Entry.type(built) == TYPE_LIST || isTriplesType(type)) return true;
   if (type == RDB_TYPE_SET && !checked(expectMembers(count))) return false;
   if (Entry.type(built) == TYPE_HASH && !checked(expectFields(count, hasFieldTimes(type)))) return false;
-  if (Entry.encoding(built) == ENCODING_RECORD) presize(Entry.value(built), count);
+  // A false count must not make a short payload expensive. Each element takes at least one byte.
+  const likelyCount = min<u64>(count, max<u32>(Input.left(), 1024));
+  if (Entry.encoding(built) == ENCODING_RECORD) presize(Entry.value(built), likelyCount);
   return true;
 }
 

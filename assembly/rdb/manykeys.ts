@@ -48,7 +48,7 @@ class PendingKey {
   }
 }
 
-const BATCH: usize = memory.data(BATCH_KEYS * 24, 8);
+const BATCH: usize = memory.data(BATCH_KEYS * offsetof<PendingKey>(), 8);
 /** `prefetchBuckets` stores its result here, so that the compiler does not remove the reads. */
 const SINK: usize = memory.data(4);
 

@@ -24,7 +24,7 @@ import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookup, lookupRead } from "../keyspace/expiry";
 import { KEYS_HEAD, Key, Moving, findMoving, openMoving } from "../keyspace/movinglist";
-import { tableCapacityFor } from "../heap/distinct";
+import { tableCapacityFor } from "../heap/capacity";
 import { allocBuffer } from "../heap/buffers";
 import { free } from "../heap/heap";
 import { RDB_DUMP_OPEN } from "./format";

@@ -72,6 +72,9 @@ export abstract class Input {
   @inline static at(): usize {
     return at;
   }
+  @inline static left(): u32 {
+    return <u32>(end - at);
+  }
   @inline static wanted(): u32 {
     return wanted;
   }

@@ -16,7 +16,7 @@ import {
   readText,
   setSearchText,
 } from "../formats/listpackelement";
-import { tableCapacityFor } from "../heap/distinct";
+import { tableCapacityFor } from "../heap/capacity";
 import { alloc, free } from "../heap/heap";
 import { failCorrupt, failOutOfMemory } from "./builder";
 

@@ -4,7 +4,7 @@ import { TYPE_SET } from "../abi";
 import { hashOf } from "../base/siphash";
 import { Listpack, listpackCount } from "../formats/listpack";
 import { elementIs, elementLength, elementPtr, readText, setSearchText } from "../formats/listpackelement";
-import { tableCapacityFor } from "../heap/distinct";
+import { tableCapacityFor } from "../heap/capacity";
 import { alloc, free } from "../heap/heap";
 import { Entry } from "../table/entry";
 import { Member } from "./member";

@@ -258,7 +258,7 @@ function commandEnd(bytes: Uint8Array, at: number): number {
   return at;
 }
 
-/** Compares the name of the command at `at`, in any case, with that of `command`. Both must have the same length. */
+/** Compares the name of the command at `at`, in any case, with that of `command`. The two commands must have the same size. */
 function isCommand(bytes: Uint8Array, at: number, command: Uint8Array): boolean {
   for (let i = NAME_AT; i < command.length - 2; i++)
     if ((bytes[at + i]! & ~CASE_BIT) !== command[i]) return false;

@@ -171,7 +171,7 @@ export class KeyspaceSink implements RdbSink {
     this.options.indexes?.commit();
   }
 
-  /** Frees the copy of the last chunk, unless a command may be using a scratch space. */
+  /** Shrinks the scratch spaces, one of which has the last chunk, unless a command may be using them. */
   #shrinkScratches(): void {
     if (this.options.mayParkKeys === true)
       for (const scratch of this.parts.memory.scratches) scratch.shrink();
