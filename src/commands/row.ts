@@ -180,9 +180,10 @@ export interface Command {
   /**
    * The command writes its reply before it modifies the key that it reads. If the change causes a push
    * message to the same connection, such as a tracking invalidation, that message follows the reply. Without
-   * this flag, the push message precedes the reply.
+   * this flag, the push message precedes the reply. With "ifItReads", only the forms that read the key reply first, and
+   * the engine serves none of those.
    */
-  readonly repliesFirst?: true;
+  readonly repliesFirst?: true | "ifItReads";
   /**
    * The command deletes any expired keys that it encounters. These deletions are independent of each other,
    * so they are propagated separately and not as one transaction.

@@ -291,6 +291,7 @@ export const strings = family("string", [
         "`IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` compare the current value or its digest before the write.",
       ],
     ],
+    repliesFirst: "ifItReads",
     isQuick: true,
     run: set,
     shortcut: engine.set,

@@ -220,7 +220,7 @@ export class KeyTracking implements Tracking, KeyListener {
   /** True if the current command replies before it changes the key that it reads. SET reads only with GET. */
   #repliesBeforeWrite(id: number): boolean {
     const { table, args } = this.parts;
-    if (table.rows[id]!.command.repliesFirst !== true) return false;
+    if (table.rows[id]!.command.repliesFirst === undefined) return false;
     return findKeys(table, id, args, this.#keyPositions) && !this.#keyPositions.flags(0).includes("OW");
   }
 
