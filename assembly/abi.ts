@@ -113,6 +113,8 @@ export const STATE_KEY_FILTER_COUNT = 1004;
 export const STATE_KEY_FILTER = 2048;
 export const MAX_KEY_PREFIXES = 32;
 export const KEY_PREFIX_BYTES = 32;
+/** u32: non-zero if a lookup has found an entry with a value above 64 KiB, or a long key. The host resets it. */
+export const STATE_FOUND_LARGE = 992;
 /** u32: the number of commands at STATE_RECORD_PTR. */
 export const STATE_RECORD_COUNT = 996;
 /** u32: offset in the reply arena of the last reply of `runRequests` (pipeline/run.ts). */

@@ -12,10 +12,11 @@ const USAGE = `bun bench                       the headline comparison with ever
 bun bench --list                names and durations
 bun bench all                   every benchmark
 bun bench wire memory           the named benchmarks
-bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for peers and node
+bun bench wire --rounds 5       interleaved rounds; default: 3, and 5 for mix, peers and node
 bun bench commands --only xadd  only rows whose name contains the text (peers, node, memory, commands,
-                                bits, elements, drops, scripts, copy, json, search, loading)
-bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search, loading);
+                                bits, elements, drops, scripts, copy, json, search, loading, replay, mix)
+bun bench peers --keys 10000000 the size of the data sets (peers, node, memory, wire, copy, search, loading,
+                                replay, mix);
                                 default: 1000000
 bun bench --quick               a small fraction of the work, as a smoke test
 bun bench --json figures.json   the result file; default: .bench/latest.json

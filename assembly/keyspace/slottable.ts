@@ -1,6 +1,7 @@
 // Finds, inserts and removes keys in the hash table of one hash slot. table/bucket.ts defines the layout, and
 // table/growth.ts resizes the table. An "entry" is the heap block that contains a key and its value. A "cell"
 // is the word in a bucket that points to an entry.
+import { STATE_FOUND_LARGE } from "../abi";
 import { Bucket, EXPIRING_TAG, TAGS, bucketOf } from "../table/bucket";
 import { createFirstBucket } from "../table/bucketstorage";
 import { Cell, Chain, appendToChain, takeFromChain } from "../table/chain";
@@ -47,7 +48,9 @@ export function find(slot: u32, key: usize, length: u32): usize {
   const cell = Chain.find(record, hash, key, length, ENTRIES);
   if (cell == 0) return 0;
   foundCell = cell;
-  return Cell.element(cell);
+  const entry = Cell.element(cell);
+  if (Entry.isWide(entry)) store<u32>(STATE_FOUND_LARGE, 1);
+  return entry;
 }
 
 /**

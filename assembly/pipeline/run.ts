@@ -9,6 +9,7 @@ import {
   STATE_ARGC,
   STATE_ARGV,
   STATE_EVENT_COUNT,
+  STATE_FOUND_LARGE,
   STATE_LACKED_RUN,
   STATE_LAST_REPLY_AT,
   STATE_MAX_REPLY_BYTES,
@@ -40,11 +41,12 @@ const RECORDS: usize = memory.data(RECORDS_BYTES);
 export function runRequests(from: u32, to: u32, isLogged: bool): u32 {
   const pages = memory.size();
   const argv = load<u32>(STATE_ARGV);
+  store<u32>(STATE_FOUND_LARGE, 0);
   let index = from;
   let recordAt = RECORDS;
   for (; ; index++) {
     const status = runRequest(index);
-    if (index + 1 == to || status < 0) break;
+    if (index + 1 == to || status < 0 || load<u32>(STATE_FOUND_LARGE) != 0) break;
     if (load<u32>(STATE_EVENT_COUNT) != 0 || <f64>Reply.written() > load<f64>(STATE_MAX_REPLY_BYTES)) break;
     // Growth can take the node near its memory ceiling, where the host admits each request.
     if (memory.size() != pages || usedBytes() > load<f64>(STATE_MAX_USED_BYTES)) break;

@@ -58,7 +58,8 @@ class MixGenerator {
       awaited: 0,
       sentAtMs: 0,
     }));
-    for (let i = 0; i < clients && login !== undefined; i++) {
+    if (login === undefined) return;
+    for (let i = 0; i < clients; i++) {
       this.#sockets.write(i, encodeRequest(["AUTH", ...login]));
       const reply = this.#sockets.input.toString("latin1", 0, this.#sockets.read(i));
       if (reply !== "+OK\r\n") throw new Error(`AUTH failed: ${reply}`);

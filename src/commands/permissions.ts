@@ -30,7 +30,7 @@ export class PermissionCheck {
   readonly #keys = new KeyPositions();
 
   constructor(private readonly table: CommandTable) {
-    this.#accessOf = Int8Array.from(table.rows, ({ id, command: { keys, channels, readsKey } }) =>
+    this.#accessOf = Int8Array.from(table.rows, ({ command: { keys, channels, readsKey } }) =>
       keys?.length !== 1 || channels !== undefined
         ? OTHER_KEYS
         : accessFor(keys[0]!.flags) | (readsKey === undefined ? 0 : READ),

@@ -79,7 +79,8 @@ export class Memory {
       },
     });
     this.wasm = chosenEngine() === "debug" ? withChecks(exports) : exports;
-    // When the first buffer is detached, JavaScriptCore discards all optimised code that uses typed arrays. Now there is none.
+    // The first detached buffer makes JavaScriptCore discard all optimised code that uses typed arrays. Detach one
+    // before any code is optimised.
     this.refresh();
     this.wasm.memory.grow(0);
     this.refresh();

@@ -1,5 +1,6 @@
 // Measures command durations. Reading the clock takes about as long as a simple command, so consecutive calls share one
 // measurement if they are of the same command, or if all of them are quick. Each call then counts with the average.
+// A quick command is slow only on a large value. That call ends the measurement, so that the slow log can name it.
 import { flagBit } from "../../commands/flags.ts";
 import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
 import { monotonicUs } from "../../io/clock.ts";
@@ -10,6 +11,8 @@ import type { Stats } from "../base/stats.ts";
 
 /** A longer request is not quick: it may have many elements. */
 const MAX_QUICK_BYTES = 1024;
+/** The most time that a call gets if it shares its measurement with a call on a large value. */
+const QUICK_US = 1;
 
 export class CallTimer {
   /** True if each call needs its own `join`. */
@@ -23,6 +26,7 @@ export class CallTimer {
   /** The number of those calls, and the command of the last one. */
   #calls = 0;
   #id = UNKNOWN;
+  #isLastLarge = false;
   /** The distinct commands of those calls, and by command id, the number of calls. */
   readonly #ids: Int16Array;
   #idCount = 0;
@@ -102,24 +106,40 @@ export class CallTimer {
     this.#calls++;
   }
 
+  /** Like `stop`, after a call that has handled a large value. That call gets nearly all of the time. */
+  stopAfterLargeValue(client: ClientConnection): void {
+    this.#isLastLarge = true;
+    this.stop(client);
+  }
+
   /** @param client the sender of the last request, if that request is still in the argv table */
   stop(client?: ClientConnection): void {
     const now = this.cachedNowUs > 0 ? this.cachedNowUs : monotonicUs();
     this.cachedNowUs = 0;
-    if (this.#calls > 0) this.#record((now - this.sinceUs) / this.#calls, client);
+    if (this.#calls > 0) this.#record(now - this.sinceUs, client);
     this.#calls = this.#idCount = 0;
     this.areQuick = true;
+    this.#isLastLarge = false;
     this.sinceUs = now;
   }
 
-  #record(usPerCall: number, client: ClientConnection | undefined): void {
+  #record(us: number, client: ClientConnection | undefined): void {
+    const { observer, stats } = this;
+    const averageUs = us / this.#calls;
+    const usPerCall = this.#isLastLarge ? Math.min(averageUs, QUICK_US) : averageUs;
+    const lastUs = us - usPerCall * (this.#calls - 1);
+    if (this.#isLastLarge) {
+      stats.recordCall(this.#id, lastUs);
+      this.#callsOf[this.#id]!--;
+    }
     for (let i = 0; i < this.#idCount; i++) {
       const id = this.#ids[i]!;
-      this.stats.recordCall(id, usPerCall * this.#callsOf[id]!, this.#callsOf[id]!);
+      const calls = this.#callsOf[id]!;
+      if (calls > 0) stats.recordCall(id, usPerCall * calls, calls);
       this.#callsOf[id] = 0;
     }
-    this.observer.hotKeys?.setDuration(usPerCall);
-    if (client !== undefined && this.#idCount === 1)
-      this.observer.recordDuration(client, this.#id, usPerCall);
+    observer.hotKeys?.setDuration(averageUs);
+    if (client !== undefined && (this.#idCount === 1 || this.#isLastLarge))
+      observer.recordDuration(client, this.#id, lastUs);
   }
 }

@@ -12,6 +12,7 @@ import {
   STATE_ARGC,
   STATE_DB,
   STATE_EVENT_COUNT,
+  STATE_FOUND_LARGE,
   STATE_LACKED_RUN,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
@@ -48,11 +49,15 @@ const PROTOCOL = STATE_PROTOCOL >> 2;
 const NO_TOUCH = STATE_NO_TOUCH >> 2;
 const STRING_MAX = STATE_STRING_MAX >> 2;
 const EVENT_COUNT = STATE_EVENT_COUNT >> 2;
+const FOUND_LARGE = STATE_FOUND_LARGE >> 2;
 const REPLY = STATE_REPLY >> 2;
 const SLOT = STATE_SLOT >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;
 const WRITE_KIND = STATE_WRITE_KIND >> 2;
 const LACKED_RUN = STATE_LACKED_RUN >> 2;
+
+/** A longer reply also ends an engine call of the fast path, because it fills the reply arena. */
+const LARGE_REPLY_BYTES = 262_144;
 
 function writeKindOf(flags: number): number {
   if ((flags & flagBit.write) === 0) return WRITE_NONE;
@@ -203,7 +208,13 @@ export class CommandRunner {
       }
     }
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
-    this.#count(client, id, source.at - source.start, sentBytes + this.parts.replies.length - replyAt);
+    const replyBytes = sentBytes + this.parts.replies.length - replyAt;
+    this.#count(client, id, source.at - source.start, replyBytes);
+    const { u32 } = this.parts.requests.memory;
+    if (u32[FOUND_LARGE] !== 0 || replyBytes > LARGE_REPLY_BYTES) {
+      u32[FOUND_LARGE] = 0;
+      this.timer.stopAfterLargeValue(client);
+    }
     const { observer, feed } = this.parts;
     if (this.#needsUnit(id, status) || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);

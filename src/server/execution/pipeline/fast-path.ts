@@ -31,7 +31,7 @@ import { type Lookahead, wordOf } from "./lookahead.ts";
 
 /** The engine checks `maxmemory` after each request, so these gates may be closed. */
 const MEMORY_GATES = NEEDS_MEMORY | NEEDS_EVICTION;
-/** The master's stream passes the other gates. */
+/** The gates that apply to the master's stream. */
 const STREAM_GATES = PRE_ROUTING_GATES | PRE_RUN_GATES;
 /** The first bytes of ACKED and DELREF in lower case, as little-endian words. */
 const ACKE = 0x656b6361;
@@ -157,7 +157,7 @@ export class FastPath {
       }
       const at = memory.u32[wordOf(i, AHEAD_LOG_RECORD)]!;
       changes.logInPlace(database, lookahead.slotOf(i), at, at + memory.unaligned.getUint32(at - 4, true));
-      changes.flush(); // the next engine call overwrites the copy
+      changes.flush(); // the next engine call overwrites this copy of the record
     }
   }
 

@@ -74,7 +74,7 @@ export class ShortTransactions implements UnqueuedRequests {
     }
   }
 
-  /** Returns the index of EXEC, or -1 if the fast path cannot serve a command before it. Moves the lookahead forward if EXEC may be just after its end. */
+  /** Returns the index of EXEC, or -1 if the fast path cannot serve a command before it. If the lookahead ends first, it is filled again from MULTI on. */
   #findExec({ input }: ClientConnection): number {
     const { fastPath, lookahead } = this.parts;
     for (;;) {

@@ -216,19 +216,20 @@ test("the requests after a blocking command wait for it", () => {
   return eventually(() => peer.peek().endsWith("$1\r\ne\r\n:2\r\n$1\r\n2\r\n"), "the pipeline continues");
 });
 
-test("a slow command in the middle of a pipeline enters the slow log with its own arguments", () => {
+test.each<[string, Request]>([
+  ["a slow command", ["LRANGE", "list", 0, -1]],
+  ["a quick command on a large string", ["EXPIRE", "string", 100]],
+  ["a quick command with a large reply", ["HGET", "hash", "field"]],
+])("%s in the middle of a pipeline enters the slow log with its own arguments", (_, request) => {
   const peer = new Peer(bareNode(scope));
   peer.must("RPUSH", "list", "e");
+  peer.must("SETRANGE", "string", 100_000, "x");
+  peer.must("HSET", "hash", "field", "v".repeat(300_000));
+  peer.must("SLOWLOG", "RESET");
   let nowMs = performance.now();
   // Each measurement takes 15 ms, which the quick commands share.
   const realTime = replaceTime({ elapsedMs: () => (nowMs += 15) });
-  const requests = [
-    ["GET", "a"],
-    ["INCR", "b"],
-    ["LRANGE", "list", 0, -1],
-    ["GET", "a"],
-    ["INCR", "b"],
-  ];
+  const requests = [["GET", "a"], ["INCR", "b"], request, ["GET", "a"], ["INCR", "b"]];
   try {
     peer.mustChunk(encodeAll(requests));
   } finally {
