@@ -6,7 +6,7 @@ const LAYERS = {
     client proxy server admin copy monitor launch http cli embed tooling`,
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster catalogs
     search settings sentinel introspection lifecycle`,
-  assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch series string
+  assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch pipeline string
     bitmap hyperloglog keys list hash set zset geo stream rdb extended search host debug lua`,
 };
 

@@ -11,7 +11,7 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
 } from "../abi";
-import { futureTimeAt, MAX_RECORDED_BYTES, MILLISECONDS, SECONDS, UNIX_MS } from "../keys/expire";
+import { futureTimeAt, MAX_RECORDED_BYTES, MILLISECONDS, SECONDS, UNIX_MS } from "../keyspace/expirytime";
 import { Args, isWord } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { Loan } from "../heap/loans";

@@ -9,7 +9,7 @@ import type { Parts } from "./parts.ts";
 export function withPropagationCheck<Args extends unknown[], Result>(
   { changes, memory, table }: Parts<"changes" | "memory" | "table">,
   run: (...args: Args) => Result,
-  idOf: (...args: NoInfer<Args>) => number,
+  idOf: (...args: Args) => number,
 ): (...args: Args) => Result {
   const { modificationCount } = memory.wasm as Exports & Checks;
   return (...args) => {

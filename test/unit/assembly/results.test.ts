@@ -26,6 +26,8 @@ const IGNORABLE_RESULTS = new Set([
   "render",
   "Container.init",
   "StringNode.init",
+  // This function cannot fail, and returns the size that it has written.
+  "appendElement",
   // This function cannot fail. Its result matters only to a caller that uses the entry again.
   "keepSmaller",
   // These functions are called for a side effect, such as recording an insertion position or deleting an

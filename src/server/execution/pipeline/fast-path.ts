@@ -76,7 +76,7 @@ export class FastPath {
       return table.arity[id]! < 0 && table.onlyKey[id] !== 0 ? MAX_LOOKAHEAD_ARGUMENTS : count;
     });
     if (chosenEngine() !== "debug") return;
-    const lastId = (): number => parts.lookahead.ids[parts.lookahead.next - 1]!;
+    const lastId = (..._args: unknown[]): number => parts.lookahead.ids[parts.lookahead.next - 1]!;
     this.runAdmitted = withPropagationCheck(parts, this.runAdmitted.bind(this), lastId);
   }
 

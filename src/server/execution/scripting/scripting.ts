@@ -84,7 +84,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   #excludedReaders: readonly PropagationTarget[] = [];
   allowsAll = false;
   /** A copy of the directive, which every script reads. */
-  compatVersion!: CompatVersion;
+  compatVersion: CompatVersion = "7.0";
   #protocol: 2 | 3 = 2;
   #writeLimitBytes = 0;
   /** The value of `#writtenBytes` above which the running script is aborted; 0 without a limit. */
