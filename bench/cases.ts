@@ -60,7 +60,7 @@ export interface Case {
 export const CASES: Readonly<Record<string, Case>> = {
   mix: {
     run: mix,
-    seconds: 180,
+    seconds: 220,
     topic: "an application's mix of commands, compared with the best installed peer",
     needs: [],
     rounds: 5,
@@ -175,13 +175,13 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   loading: {
     run: loading,
-    seconds: 450,
+    seconds: 420,
     topic: "CPU time to load RDB files, compared with the best installed peer",
     needs: ["redis-server"],
   },
   replay: {
     run: replay,
-    seconds: 90,
+    seconds: 120,
     topic: "replaying an AOF, compared with the best peer",
     needs: [],
     rounds: 1,

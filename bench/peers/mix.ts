@@ -9,6 +9,7 @@ import type { Findings, Options } from "../report.ts";
 import { type Driver, type Timing, timingOf, type Traffic } from "./driver.ts";
 import { compareWorkloads } from "./index.ts";
 import { createMixedKey, KEY_PREFIX, mixedRequests } from "./mixed-requests.ts";
+import { ReadySockets } from "./ready-sockets.ts";
 import { Sockets, STALL_MS } from "./sockets.ts";
 import { loggedNode, replicatedMaster, singleNode, type Topology } from "./topologies.ts";
 import { type Dataset, EXECUTED, workload, type Workload } from "./workloads.ts";
@@ -40,6 +41,7 @@ function recordingFor(keys: number): Recording {
 /** Each client sends the next pipeline of the recording, and waits for its replies. */
 class MixGenerator {
   readonly #sockets: Sockets;
+  readonly #ready: ReadySockets;
   readonly #recording: Recording;
   readonly #clients: { readonly scanner: ReplyScanner; awaited: number; sentAtMs: number }[];
   readonly #latencies = new LatencyHistogram();
@@ -53,6 +55,7 @@ class MixGenerator {
     const { port, clients, range } = traffic;
     this.#recording = recordingFor(range);
     this.#sockets = new Sockets(scope, port, clients);
+    this.#ready = new ReadySockets(scope, this.#sockets);
     this.#clients = Array.from({ length: clients }, () => ({
       scanner: new ReplyScanner(),
       awaited: 0,
@@ -74,11 +77,12 @@ class MixGenerator {
     const [startedAtMs, usageBefore] = [performance.now(), process.cpuUsage()];
     let sent = 0;
     while (sent < Math.min(sockets.count, batches)) this.#send(sent++);
-    for (let answered = 0, inputAtMs = startedAtMs; answered < batches;) {
-      if (sockets.poll(STALL_MS)) inputAtMs = performance.now();
-      else if (performance.now() - inputAtMs >= STALL_MS) throw new Error("the server stopped replying");
-      for (let i = 0; i < sockets.count; i++) {
-        if (!sockets.isReadable(i) || !this.#receive(i)) continue;
+    for (let answered = 0; answered < batches;) {
+      const count = this.#ready.wait(STALL_MS);
+      if (count === 0) throw new Error("the server stopped replying");
+      for (let n = 0; n < count; n++) {
+        const i = this.#ready.at(n);
+        if (!this.#receive(i)) continue;
         answered++;
         if (sent++ < batches) this.#send(i);
       }

@@ -57,6 +57,10 @@ export class Sockets {
     return this.#libc.ppoll(this.#polled, this.count, this.#timeout, null) > 0;
   }
 
+  descriptorOf(index: number): number {
+    return this.#polled[2 * index]!;
+  }
+
   isReadable(index: number): boolean {
     return this.#polled[2 * index + 1]! >>> 16 !== 0;
   }
