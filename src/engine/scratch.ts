@@ -21,11 +21,12 @@ export class Scratch {
 
   copyIn(value: Bytes): Slice {
     if (!(value instanceof Uint8Array)) return value;
-    if (this.#capacity > SCRATCH_KEPT && value.length <= this.#capacity / 4) this.shrink();
     if (value.length > this.#capacity) {
       this.shrink();
       this.#ptr = this.memory.alloc(value.length);
       this.#capacity = value.length;
+    } else if (this.#capacity > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {
+      this.shrink();
     }
     this.memory.bytes.set(value, this.#ptr);
     return { ptr: this.#ptr, length: value.length };

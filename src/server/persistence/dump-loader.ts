@@ -19,14 +19,7 @@ import { RdbReader } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../../config/config.ts";
 import { cannotLoad, describeDataError, isDataError } from "./load-errors.ts";
-import {
-  type DataLoad,
-  type Loaded,
-  type LoadProgress,
-  rdbChunkBytes,
-  secondsSince,
-  SteppedLoad,
-} from "./stepped-load.ts";
+import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
 
 const SKIP_HINT =
   "To load the rest, start a server in an empty directory and copy this file into it with 'slotmesh restore --skip-unsupported'";
@@ -72,10 +65,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
     this.#sink = new KeyspaceSink(keyspace, this);
     // A backup from `redis-cli --rdb -` ends with the replication EOF mark, so ignore trailing bytes.
     const reader = new RdbReader(this.#sink, codecOf(keyspace.rdb), options.verifiesChecksum, () => {});
-    this.#load = new SteppedLoad(
-      [{ source: new InputFile(path), reader }],
-      rdbChunkBytes(keyspace.memory.ceiling),
-    );
+    this.#load = new SteppedLoad([{ source: new InputFile(path), reader }]);
   }
 
   get progress(): LoadProgress {

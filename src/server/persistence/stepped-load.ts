@@ -10,12 +10,6 @@ const STEP_US = 250;
 export const WORK_US = 5000;
 /** One chunk loads in about 0.25 ms. */
 const CHUNK_BYTES = 16_384;
-/** About 1 ms of an RDB. The key that a chunk cuts off takes the slow path, so larger chunks load faster. */
-const RDB_CHUNK_BYTES = 131_072;
-
-/** The chunk size for an RDB. Near the memory ceiling, the loader must be able to make room more often. */
-export const rdbChunkBytes = (ceiling: { readonly isNear: boolean }) => (): number =>
-  ceiling.isNear ? CHUNK_BYTES : RDB_CHUNK_BYTES;
 
 /** Throws DiskError. */
 export interface DataSource {
@@ -74,10 +68,7 @@ export class SteppedLoad {
   readonly #parts: LoadPart[];
 
   /** @param parts loaded in order */
-  constructor(
-    parts: readonly LoadPart[],
-    private readonly chunkBytes = (): number => CHUNK_BYTES,
-  ) {
+  constructor(parts: readonly LoadPart[]) {
     this.#parts = [...parts];
     for (const { reader, source } of parts) reader.expect(source.sizeBytes);
     this.totalBytes = parts.reduce((sum, { source }) => sum + source.sizeBytes, 0);
@@ -87,7 +78,7 @@ export class SteppedLoad {
   step(budgetUs = STEP_US): boolean {
     const endUs = monotonicUs() + budgetUs;
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
-      const chunk = part.source.read(this.chunkBytes());
+      const chunk = part.source.read(CHUNK_BYTES);
       if (chunk === undefined) {
         part.reader.finish();
         this.#closeFirst();

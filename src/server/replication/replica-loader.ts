@@ -24,7 +24,7 @@ import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/in-s
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import { describeDataError, isDataError } from "../persistence/load-errors.ts";
 import { StepPacer } from "../base/step-pacer.ts";
-import { type LoadProgress, rdbChunkBytes, SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
+import { type LoadProgress, SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
 import type { SyncedOffset } from "./synced-offset.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { Conditions } from "../base/conditions.ts";
@@ -157,8 +157,7 @@ export class ReplicaLoader {
       finish: () => this.#reader.finish(),
       abandon: () => this.#reader.abandon(),
     };
-    const chunkBytes = rdbChunkBytes(this.parts.keyspace.memory.ceiling);
-    this.#loadStep(new SteppedLoad([{ source: spool, reader }], chunkBytes));
+    this.#loadStep(new SteppedLoad([{ source: spool, reader }]));
   }
 
   abandon(): void {
