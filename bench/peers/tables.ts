@@ -27,7 +27,7 @@ const SEND_LAG: Metric = { field: "sendLagMs", label: "send lag", unit: "ms" };
 const GENERATOR: Metric = { field: "generatorUs", label: "generator", unit: "us" };
 
 const RATIO_NOTE =
-  "ratios to the best peer of each measure, above 1 = slotmesh is better: median (lowest-highest) of the rounds; us = CPU time per request; floor = a minimal Bun.listen server";
+  "ratios to the best peer of each measure, above 1 = slotmesh is better: median (lowest-highest) of the rounds; us = CPU time per request";
 
 const metricsOf = (section: Section): Metric[] => [
   CPU,
@@ -92,7 +92,7 @@ function ratioTable(section: Section, results: readonly Result[]): Table {
   ]);
   return {
     title: section,
-    note: RATIO_NOTE,
+    note: scaleName === FLOOR ? `${RATIO_NOTE}; floor = a minimal Bun.listen server` : RATIO_NOTE,
     columns: [
       "load",
       ...metrics.map(({ label }) => label),
