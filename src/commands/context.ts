@@ -253,8 +253,11 @@ export interface AccessControl {
   readonly denials: DenialLog;
   /** The file of the `aclfile` directive. */
   readonly file: { load(): void; save(): void };
-  /** Switches the client to the named user, if the password is correct. */
-  authenticate(client: Client, name: string, password: Uint8Array): void;
+  /**
+   * Switches the client to the named user, if the password is correct.
+   * @param name undefined for `AUTH password`
+   */
+  authenticate(client: Client, name: string | undefined, password: Uint8Array): void;
   /** Returns secure random bytes as hexadecimal digits. */
   randomHex(byteCount: number): string;
 }

@@ -59,21 +59,30 @@ export interface Timer {
   stop(): void;
 }
 
+function schedule(run: () => void, delayMs: number, keepsProcessAlive: boolean): RealTimeout {
+  const timeout = startTimeout(run, delayMs);
+  if (!keepsProcessAlive) timeout.unref();
+  return timeout;
+}
+
 /**
  * One timer shared by all periodic callbacks with the same period, so that many nodes in one process cause a
  * single wakeup.
  */
 class SharedInterval {
-  static readonly #byPeriod = new Map<number, SharedInterval>();
+  static readonly #all = new Set<SharedInterval>();
   readonly #runs = new Set<() => void>();
   /** Cached array of the callbacks; cleared when a callback is added or removed. */
   #round: readonly (() => void)[] | undefined;
   #timeout: RealTimeout;
   #lastAtMs = monotonicMs();
 
-  private constructor(private readonly periodMs: number) {
-    if (isOneEventLoop) SharedInterval.#byPeriod.set(periodMs, this);
-    this.#timeout = startTimeout(this.#tick, periodMs);
+  private constructor(
+    private readonly periodMs: number,
+    private readonly keepsProcessAlive: boolean,
+  ) {
+    if (isOneEventLoop) SharedInterval.#all.add(this);
+    this.#timeout = schedule(this.#tick, periodMs, keepsProcessAlive);
   }
 
   /**
@@ -81,7 +90,7 @@ class SharedInterval {
    * test installs fake timers, Bun takes over a running interval and later discards it with the fake timers.
    */
   readonly #tick = (): void => {
-    this.#timeout = startTimeout(this.#tick, this.periodMs);
+    this.#timeout = schedule(this.#tick, this.periodMs, this.keepsProcessAlive);
     this.#runCallbacks();
   };
 
@@ -95,13 +104,14 @@ class SharedInterval {
 
   /** Runs the periodic callbacks that are due because the clock was advanced. */
   static catchUp(): void {
-    for (const interval of SharedInterval.#byPeriod.values())
+    for (const interval of SharedInterval.#all)
       if (monotonicMs() - interval.#lastAtMs >= interval.periodMs) interval.#runCallbacks();
   }
 
-  static of(periodMs: number): SharedInterval {
-    const shared = isOneEventLoop ? SharedInterval.#byPeriod.get(periodMs) : undefined;
-    return shared ?? new SharedInterval(periodMs);
+  static of(periodMs: number, keepsProcessAlive: boolean): SharedInterval {
+    for (const shared of isOneEventLoop ? SharedInterval.#all : [])
+      if (shared.periodMs === periodMs && shared.keepsProcessAlive === keepsProcessAlive) return shared;
+    return new SharedInterval(periodMs, keepsProcessAlive);
   }
 
   add(run: () => void): void {
@@ -113,7 +123,7 @@ class SharedInterval {
     this.#round = undefined;
     if (!this.#runs.delete(run) || this.#runs.size > 0) return;
     this.#timeout.cancel();
-    if (isOneEventLoop) SharedInterval.#byPeriod.delete(this.periodMs);
+    SharedInterval.#all.delete(this);
   }
 }
 
@@ -121,8 +131,8 @@ class SharedInterval {
  * Calls `run` every `periodMs` milliseconds until stopped. The first call may come sooner than a full period.
  */
 export function every(periodMs: number, run: () => void): Timer {
-  const interval = SharedInterval.of(periodMs);
   const domain = FaultDomain.current;
+  const interval = SharedInterval.of(periodMs, domain?.keepsProcessAlive ?? true);
   // Always wrap `run`, so that the same function can be registered more than once.
   const own = domain === undefined ? () => run() : () => domain.repeat(run);
   interval.add(own);
@@ -139,7 +149,11 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 const waits = new Set<() => void>();
 
 /** Calls `run` once after `delayMs` milliseconds, unless the timer is stopped first. */
-export function after(delayMs: number, run: () => void): Timer {
+export function after(
+  delayMs: number,
+  run: () => void,
+  keepsProcessAlive = FaultDomain.current?.keepsProcessAlive ?? true,
+): Timer {
   const dueAtMs = monotonicMs() + delayMs;
   let timer: RealTimeout | undefined;
   let isOver = false;
@@ -151,7 +165,11 @@ export function after(delayMs: number, run: () => void): Timer {
   const wait = (): void => {
     timer?.cancel();
     const leftMs = Math.max(0, dueAtMs - monotonicMs());
-    timer = startTimeout(leftMs > MAX_TIMEOUT_MS ? wait : end, Math.min(leftMs, MAX_TIMEOUT_MS));
+    timer = schedule(
+      leftMs > MAX_TIMEOUT_MS ? wait : end,
+      Math.min(leftMs, MAX_TIMEOUT_MS),
+      keepsProcessAlive,
+    );
   };
   wait();
   if (isOneEventLoop) waits.add(wait); // the set would keep simulated processes alive

@@ -28,6 +28,8 @@ function setCurrent(domain: FaultDomain | undefined): FaultDomain | undefined {
 }
 
 export class FaultDomain {
+  /** False to let the process exit while timers of this domain are pending. Applies to later timers. */
+  keepsProcessAlive = true;
   readonly #resources = TransientMap.byObject<Resource, Resource>();
   #hasEnded = false;
   /** Callbacks to run, in order, when the domain resumes; undefined if it is not paused. */

@@ -94,9 +94,12 @@ function lock(library: typeof libc, file: number): Outcome {
  */
 function lockInChild(file: number): Outcome {
   if (process.platform === "win32" || !isPermitted({ name: "run", command: "flock" })) return "impossible";
-  const { status, stderr } = builtin("node:child_process").spawnSync("flock", ["-n", "3"], {
-    stdio: ["ignore", "ignore", "pipe", file],
-  });
+  const run = (errors: "ignore" | "pipe") =>
+    builtin("node:child_process").spawnSync("flock", ["-n", "3"], {
+      stdio: ["ignore", "ignore", errors, file],
+    });
+  if (run("ignore").status === 0) return "locked"; // a pipe is a socket pair, which a sandbox may forbid
+  const { status, stderr } = run("pipe");
   if (status === 0) return "locked";
   // BusyBox's flock exits with 1 for every error. Only the lack of an error message shows that another
   // process holds the lock.

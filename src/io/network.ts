@@ -1,4 +1,4 @@
-// Network fault injection (partitions, delay and packet loss) for test clusters whose nodes use real sockets.
+// Network fault injection (partitions, delay and packet loss) for test clusters outside the simulator.
 // TCP retransmits lost data, so every fault appears to a connection as a delay. Socket events therefore pass
 // through a `DelayedLink`, which delivers them in order once they are due and no partition blocks them.
 //
@@ -191,6 +191,10 @@ class DelayedLink implements SocketReceiver {
     if (peer !== undefined && peer.domain === undefined) connection.delay = this;
   }
 
+  get owesReply(): boolean {
+    return this.#incoming.length > 0 || this.connection.owesReply;
+  }
+
   onData(chunk: Uint8Array): void {
     this.#later(() => this.connection.onData(chunk));
   }
@@ -270,7 +274,7 @@ class DelayedLink implements SocketReceiver {
     this.#timer?.stop();
     const dueAtMs = Math.min(...[this.#incoming, this.#outgoing].map(([next]) => next?.dueAtMs ?? Infinity));
     if (dueAtMs < Infinity)
-      this.#timer = after(Math.max(0, dueAtMs - monotonicMs()), () => this.deliverDue());
+      this.#timer = after(Math.max(0, dueAtMs - monotonicMs()), () => this.deliverDue(), false);
   }
 }
 

@@ -28,6 +28,7 @@ interface Modules {
   "node:child_process": typeof import("node:child_process");
   "node:crypto": typeof import("node:crypto");
   "node:dgram": typeof import("node:dgram");
+  "node:dns": typeof import("node:dns");
   "node:dns/promises": typeof import("node:dns/promises");
   "node:http": typeof import("node:http");
   "node:net": typeof import("node:net");

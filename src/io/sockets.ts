@@ -11,6 +11,7 @@ import {
   openSockets,
 } from "./transport/connection.ts";
 import { FaultDomain } from "./fault-domain.ts";
+import { canonicalHost, findMemoryHost, findRoute } from "./intercept/routes.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 import { TlsAcceptor, type TlsListenOptions } from "./tls/acceptor.ts";
@@ -52,6 +53,8 @@ export interface TcpListenOptions extends ListenOptions {
 
 /** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
 export function listen(host: string, port: number, options?: TcpListenOptions): Promise<Listener> {
+  const memory = findMemoryHost(host);
+  if (memory !== undefined) return listenBy((own) => memory.listen(port, undefined, own));
   return listenBy((own) => transport.listen(host, port, undefined, own, options), undefined, options?.tls);
 }
 
@@ -161,6 +164,7 @@ export function connect(
   const secure = tls && { context: tls, serverName: serverName || (tls.hasCa ? undefined : host) };
   const domain = FaultDomain.current;
   const open = (): Promise<Connection> =>
+    connectIntercepted(canonicalHost(host), port, timeoutMs) ??
     connectBy(
       (own) => transport.connect(host, port, undefined, own),
       `${host}:${port}`,
@@ -173,6 +177,17 @@ export function connect(
     if (reachable !== undefined) return reachable.then(() => domain!.within(open));
   }
   return open();
+}
+
+/** Connects in memory, without TLS. Returns undefined unless the address is intercepted. */
+function connectIntercepted(host: string, port: number, timeoutMs: number): Promise<Connection> | undefined {
+  const route = findRoute(host, port);
+  if (route === undefined) return undefined;
+  const open = (own: Events): Attempt => ({
+    ended: route.dial(host, port, { data: undefined, events: own, isApplication: false }).then(own.open),
+    abandon: () => {},
+  });
+  return connectBy(open, `${host}:${port}`, timeoutMs);
 }
 
 /** Like `connect`, to a Unix socket. */

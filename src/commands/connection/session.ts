@@ -1,10 +1,8 @@
 // Handlers for the connection commands AUTH, HELLO, SELECT, RESET, PING, ECHO and QUIT.
-import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Args } from "../../engine/args.ts";
 import {
   DATABASE_OUT_OF_RANGE,
   HELLO_NO_AUTH,
-  NO_PASSWORD,
   NO_SUCH_PROTOCOL,
   PROTOCOL_NOT_INTEGER,
   ReplyError,
@@ -46,8 +44,7 @@ export function auth(ctx: Context, args: Args, reply: Reply): void {
   for (let i = 1; i < args.count; i++) ctx.redact(i);
   if (args.count > 3) throw SYNTAX;
   const { acl } = ctx.server;
-  if (args.count === 2 && acl.users.default.rules.isPasswordless) throw NO_PASSWORD;
-  acl.authenticate(ctx.client, args.count === 3 ? args.latin1(1) : DEFAULT_USER, args.view(args.count - 1));
+  acl.authenticate(ctx.client, args.count === 3 ? args.latin1(1) : undefined, args.view(args.count - 1));
   reply.ok();
 }
 

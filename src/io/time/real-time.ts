@@ -7,8 +7,14 @@
 // of another JavaScript realm.
 import timers from "node:timers";
 import { runtimeName } from "../runtime.ts";
+import { threadState } from "../thread-state.ts";
 
-const { clearTimeout, setTimeout } = timers;
+// `slotmesh/intercept` loads the library at the first connection, when a test may have installed fake timers.
+const realTimers = threadState("timers", () => {
+  const { clearTimeout, setImmediate, setTimeout } = timers;
+  return { clearTimeout, setImmediate, setTimeout };
+});
+const { clearTimeout, setTimeout } = realTimers;
 
 /**
  * Returns true while Bun's `jest.useFakeTimers()` is active. Bun then adds a `clock` property to
@@ -43,7 +49,7 @@ let time: Time = {
   elapsedMs: performance.now.bind(performance),
   originMs: performance.timeOrigin,
   startTimeout: startRealTimeout,
-  setImmediate: timers.setImmediate,
+  setImmediate: realTimers.setImmediate,
   blockMs: (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms),
   isOneEventLoop: true,
 };

@@ -12,7 +12,7 @@ import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import type { PolledSocket, SocketReader } from "../poller/polled-socket.ts";
 import { poller } from "../poller/process-poller.ts";
 import { hasHungUp } from "./hang-up.ts";
-import type { BorrowedInput, RawSocket, SocketEvents, SocketSource } from "./transport.ts";
+import type { BorrowedInput, RawSocket, SocketEvents, SocketSource, UrlLogin } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
 import { type ByteRange, type BorrowedBytes, OutputQueue } from "../output/output-queue.ts";
@@ -61,6 +61,8 @@ const UNIX_ADDRESS = "/unixsocket";
  */
 export interface SocketReceiver {
   readonly domain: FaultDomain | undefined;
+  /** See `SocketEvents.owesReply`. */
+  readonly owesReply?: boolean;
   onData(chunk: Uint8Array): void;
   /** Called outside the fault domain. See `SocketEvents.borrowedData`. */
   onBorrowedInput?(input: BorrowedInput): void;
@@ -88,6 +90,8 @@ export interface ConnectionHandler {
    * without reading, to get the data through `received`.
    */
   readable?(source: SocketSource): boolean;
+  /** True while a request waits for its reply. */
+  readonly isSuspended?: boolean;
   /** Called when the output queue has become empty. */
   drained?(): void;
   /**
@@ -189,6 +193,16 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
 
   get isTls(): boolean {
     return this.tls !== undefined;
+  }
+
+  get urlLogins(): readonly UrlLogin[] {
+    return this.socket.urlLogins ?? [];
+  }
+
+  get owesReply(): boolean {
+    return (
+      this.#unread.length + this.queuedBytes + this.barrierBytes > 0 || this.#handler?.isSuspended === true
+    );
   }
 
   get isClosed(): boolean {
@@ -576,6 +590,7 @@ export const events: Omit<Events, "open"> = {
   end: (socket) => handle(socket.data, ended, undefined),
   close: (socket) => handle(socket.data, closed, undefined),
   error: (socket) => handle(socket.data, closing, undefined),
+  owesReply: (socket) => socket.data?.owesReply === true,
 };
 
 /** Converts an IPv4-mapped IPv6 address to plain IPv4. */

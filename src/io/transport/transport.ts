@@ -2,6 +2,12 @@
 // Bun needs no wrapper object. node.ts implements the interface on top of node:net.
 import type { PeerCertificate, SecureContext } from "node:tls";
 
+/** The credentials in an intercepted URL. */
+export interface UrlLogin {
+  readonly username: string;
+  readonly password: string;
+}
+
 export interface RawSocket<T> {
   /** Context that the event handlers attach to the socket. */
   data: T;
@@ -9,6 +15,8 @@ export interface RawSocket<T> {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
+  /** Set on the accepted end of an in-memory connection. */
+  readonly urlLogins?: readonly UrlLogin[] | undefined;
   /** The file descriptor; undefined if the runtime does not expose it. */
   readonly fd?: number | undefined;
   /**
@@ -60,6 +68,8 @@ export interface SocketEvents<T> {
   close(socket: RawSocket<T>): void;
   /** A socket error occurred. `close` follows. */
   error(socket: RawSocket<T>, cause?: unknown): void;
+  /** Returns true while received input is unanswered. Only an in-memory socket asks. */
+  owesReply?(socket: RawSocket<T>): boolean;
 }
 
 export interface RawListener {

@@ -11,8 +11,9 @@ import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { byteText, fromUnicode } from "../../resp/byte-text.ts";
 import type { Field } from "../../resp/info-fields.ts";
-import { ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
+import { NO_PASSWORD, ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NodeAclFile } from "./acl-file.ts";
@@ -52,12 +53,36 @@ export class NodeAccessControl implements AccessControl {
       log.warn("requirepass has no effect, because a 'user default' line sets the default user's passwords");
   }
 
-  authenticate(client: Client, name: string, password: Uint8Array): void {
+  authenticate(client: Client, given: string | undefined, password: Uint8Array): void {
     const connection = connectionOf(client);
-    const user = this.users.authenticate(name, password);
+    const name = given ?? DEFAULT_USER;
+    const user = this.#findUser(connection, given, password);
     if (user !== undefined) return connection.logIn(user);
     this.#record(connection, { reason: "auth", object: this.parts.args.latin1(0), username: name });
     throw WRONG_PASSWORD;
+  }
+
+  /**
+   * The credentials of an intercepted URL stand for the default user. That gives a client no further permission,
+   * because it applies only while that user needs no password. Older clients send only the URL's password.
+   */
+  #findUser(
+    { connection }: ClientConnection,
+    given: string | undefined,
+    password: Uint8Array,
+  ): User | undefined {
+    const { users } = this;
+    const name = given ?? DEFAULT_USER;
+    if (users.default.rules.isPasswordless && (users.get(name) ?? users.default) === users.default) {
+      const logins = connection.urlLogins.filter(
+        (each) => name === DEFAULT_USER || name === fromUnicode(each.username),
+      );
+      if (logins.some((each) => fromUnicode(each.password) === byteText(password)))
+        return users.authenticate(DEFAULT_USER, password);
+      if (logins.length > 0) return undefined;
+      if (given === undefined) throw NO_PASSWORD;
+    }
+    return users.authenticate(name, password);
   }
 
   /** Checks a request, by default the current one, and logs it if it is denied. */

@@ -1,0 +1,79 @@
+// Diverts the connections of node:net and node:tls while the table has a route. Every way to open a connection ends
+// in `Socket.prototype.connect`, so the hook also covers a client that was loaded earlier.
+import type { Socket } from "node:net";
+import { builtin } from "../runtime.ts";
+import { hookLookup, withRealLookup } from "./lookup.ts";
+import { defineValue, patch } from "./patch.ts";
+import { canonicalHost, findRoute, type Route, table } from "./routes.ts";
+
+type Connect = (this: Socket, ...args: unknown[]) => Socket;
+
+interface ConnectOptions {
+  readonly host?: unknown;
+  readonly port?: unknown;
+  readonly path?: unknown;
+  readonly onread?: unknown;
+}
+
+/** A route with its own nodes takes precedence over the route of `slotmesh/intercept`. */
+export function addRoute(route: Route): void {
+  table.removeHooks ??= installHooks();
+  const others = table.routes.filter((each) => each !== route);
+  table.routes = route.memory === undefined ? [...others, route] : [route, ...others];
+}
+
+export function removeRoute(route: Route): void {
+  table.routes = table.routes.filter((each) => each !== route);
+  if (table.routes.length > 0) return;
+  table.removeHooks?.();
+  table.removeHooks = undefined;
+}
+
+function installHooks(): () => void {
+  const { prototype } = builtin("node:net").Socket;
+  const undos = [patch(prototype, "connect", withRoutes), hookNewSockets(prototype), hookLookup()];
+  return () => undos.forEach((undo) => undo());
+}
+
+/**
+ * MSW and nock replace the prototype's `connect` too. They take over every socket, and restore the method that they
+ * found. To come first in any order, each new socket gets its own `connect` when its constructor sets `connecting`.
+ */
+function hookNewSockets(prototype: Socket): () => void {
+  const connect = withRoutes(function (...args) {
+    return (Object.getPrototypeOf(this) as { connect: Connect }).connect.apply(this, args);
+  });
+  Object.defineProperty(prototype, "connecting", {
+    configurable: true,
+    set(this: Socket, value: boolean) {
+      defineValue(this, "connecting", value);
+      // A subclass with its own `connect`, such as a mock, decides itself whether it connects.
+      if (this.connect === prototype.connect) defineValue(this, "connect", connect, false);
+    },
+  });
+  return () => void Reflect.deleteProperty(prototype, "connecting");
+}
+
+function withRoutes(next: Connect): Connect {
+  return function connect(...args) {
+    // `net.connect` passes its parsed arguments as one array.
+    const given: unknown[] = Array.isArray(args[0]) ? args[0] : args;
+    const [first, second] = given;
+    const options: ConnectOptions = typeof first === "object" ? (first ?? {}) : { port: first, host: second };
+    const listeners = given.filter((each) => typeof each === "function") as (() => void)[];
+    const named = canonicalHost(typeof options.host === "string" ? options.host : "");
+    const host = table.names.get(named) ?? named;
+    const port = Number(options.port);
+    const route = options.path ? undefined : findRoute(host, port);
+    if (route === undefined)
+      return withRealLookup(() =>
+        next.apply(this, host === named ? args : [{ ...options, host }, ...listeners]),
+      );
+    if (options.onread) throw new Error(`slotmesh intercepts ${host}:${port}, and does not support 'onread'`);
+    // Under Node, `tls.connect` passes the method that starts the handshake.
+    for (const listener of listeners)
+      if (listener !== Reflect.get(this, "_start")) this.once("connect", listener);
+    route.attach(this, route, host, port);
+    return this;
+  };
+}
