@@ -1,4 +1,4 @@
-// The public API of the slotmesh library. This file is published unchanged as the package's type declarations, so it must not
+// The public API of the slotmesh library. This file is published as the package's type declarations, so it must not
 // depend on other files. test/unit/embed/api.test.ts checks that index.ts matches it.
 /// <reference lib="esnext.disposable" />
 
@@ -14,6 +14,12 @@ export type DirectiveValue = string | number | boolean | readonly (string | numb
  * process-level directives, such as `daemonize` and `pidfile`.
  */
 export type Directives = Readonly<Record<string, DirectiveValue>>;
+
+/** The name of a directive. In the package's type declarations, it is the union of all names. */
+export type DirectiveName = string;
+
+/** Lets an editor complete the names in `config`. Any value of the type `Directives` is valid there. */
+export type AllDirectives = Directives & Readonly<Record<DirectiveName, DirectiveValue>>;
 
 /**
  * Called when a node crashes because of an internal error. `port` identifies the node. Clients and other
@@ -70,8 +76,43 @@ export interface TlsAccess {
   readonly tlsFiles?: TlsCredentials;
 }
 
+/** The user and the password in the options of a client. A handle supplies the value of `requirepass`. */
+export interface ClientLogin {
+  /** The ACL user. Default: the default user. */
+  readonly username?: string;
+  /** The password of that user. */
+  readonly password?: string;
+}
+
+/** The options that ioredis uses for each connection. */
+export interface IoredisConnection extends ClientLogin {
+  /** A request waits until the client has reconnected. BullMQ requires this value. */
+  readonly maxRetriesPerRequest: null;
+  /** Present with the `tls` option. */
+  readonly tls?: TlsCredentials;
+}
+
+/** The options that node-redis uses for each connection. */
+export interface NodeRedisConnection extends ClientLogin {
+  /** Present with the `tls` option. */
+  readonly socket?: { readonly tls: true } & TlsCredentials;
+}
+
+/** The option for nodes without sockets. */
+export interface InterceptOptions {
+  /**
+   * One or more URLs, such as `redis://cache.internal:6379`. The nodes then open no socket, and this thread's
+   * `node:net` and `node:tls` connections to these addresses reach them in memory, until `stop`. A `rediss://` address
+   * needs no certificate, and a URL's credentials are accepted. The nodes of a cluster, or the sentinels, use the
+   * first URL's host and consecutive ports; the second URL leads to the second node, and so on. Idle nodes do not keep
+   * the process alive. After a failed start, the addresses refuse connections. Cannot be combined with `port` or `tls`.
+   * Default: the nodes listen on TCP ports.
+   */
+  readonly intercept?: string | readonly string[] | undefined;
+}
+
 /** Options for `startServer`. */
-export interface ServerOptions extends SecurityOptions {
+export interface ServerOptions extends SecurityOptions, InterceptOptions {
   /** TCP port for clients, from 1 to 65535. Default: a free port. */
   readonly port?: number | undefined;
   /**
@@ -83,7 +124,7 @@ export interface ServerOptions extends SecurityOptions {
    * Configuration directives. Default: none. The log goes to `node.log` in `dir` unless `logfile` is set
    * (`""` means standard output). If `dir` is temporary, snapshots are off unless `save` is set.
    */
-  readonly config?: Directives | undefined;
+  readonly config?: Directives | AllDirectives | undefined;
   /**
    * Milliseconds to wait for the server to accept a connection. `Infinity` disables the timeout.
    * Default: 30 000.
@@ -133,6 +174,9 @@ export type CommandArgument = string | number | bigint | Uint8Array;
  */
 export type CommandReply = string | number | bigint | Uint8Array | null | Error | CommandReply[];
 
+/** The result type that the caller states, as in `command<number>("INCR", "n")`. It is neither checked nor inferred. */
+export type ReplyAs<T> = [T][T extends unknown ? 0 : never];
+
 /**
  * An embedded node with methods for fault injection. Clients and other nodes see the same effects as if the
  * node had its own process.
@@ -146,12 +190,18 @@ export interface BreakableNode {
   readonly url: string;
   /** Absolute path of the node's directory, which contains `node.log`. */
   readonly dir: string;
+  /** For ioredis: `new Redis(server.ioredisOptions)`. Also serves as the `connection` of BullMQ. */
+  readonly ioredisOptions: IoredisConnection & { readonly host: string; readonly port: number };
+  /** For node-redis: `createClient(server.nodeRedisOptions)`. */
+  readonly nodeRedisOptions: NodeRedisConnection & { readonly url: string };
   /**
    * Runs one request on this node, and resolves with its reply. A replica serves reads of its master's keys.
    * Rejects with an Error that has the text of an error reply, including a redirect, or if the node is stopped or
    * paused. Otherwise like `command` of a cluster.
    */
-  command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
+  command<T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<ReplyAs<T>>;
+  /** The form that `ReturnType`, a mock or a wrapper of this method sees. */
+  command<_T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**
    * Stops the node immediately, like `kill -9`. Data that is not in its files is lost. Does nothing if the
    * node is not running.
@@ -273,7 +323,9 @@ export interface EmbeddedDeployment extends TlsAccess {
    * the state of a connection, such as `SELECT`, `MULTI` or `SUBSCRIBE`, and if a node that it needs is stopped or
    * paused: it does not wait for a failover.
    */
-  command(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
+  command<T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<ReplyAs<T>>;
+  /** The form that `ReturnType`, a mock or a wrapper of this method sees. */
+  command<_T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<CommandReply>;
   /**
    * Serves Upstash's HTTP API on a free loopback port until `stop`: `new Redis(await server.rest())`. Calls with
    * the same options resolve to the same URL and token, which stay valid across `reset`, restarts and failovers.
@@ -368,7 +420,7 @@ export interface EmbeddedServer extends BreakableNode, EmbeddedDeployment {
 export declare function startServer(options?: ServerOptions): Promise<EmbeddedServer>;
 
 /** Options for `startCluster`. */
-export interface ClusterOptions extends SecurityOptions {
+export interface ClusterOptions extends SecurityOptions, InterceptOptions {
   /** Number of masters, from 1 to 1000. Default: 3. */
   readonly masters?: number | undefined;
   /** Number of replicas per master, from 0 to 1000. Default: 1. */
@@ -387,7 +439,7 @@ export interface ClusterOptions extends SecurityOptions {
    * Configuration directives for every node. `requirepass` is also the default for `masterauth`. Default:
    * none.
    */
-  readonly config?: Directives | undefined;
+  readonly config?: Directives | AllDirectives | undefined;
   /**
    * Milliseconds to wait for the cluster to become ready. `Infinity` disables the timeout. Default: 30 000.
    */
@@ -513,6 +565,25 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
   /** All nodes, including stopped ones, in the order of `ports`. */
   readonly nodes: ClusterMember[];
   /**
+   * For ioredis: `new Cluster(cluster.urls, cluster.ioredisOptions)`. A request waits up to a minute for a
+   * failover.
+   */
+  readonly ioredisOptions: {
+    readonly maxRedirections: number;
+    /** False. With the check, a `connect()` during a failover never settles, which stops a BullMQ worker. */
+    readonly enableReadyCheck: boolean;
+    readonly redisOptions: IoredisConnection;
+  };
+  /**
+   * For node-redis: `createCluster(cluster.nodeRedisOptions)`. The client finds a new master within a second of
+   * its promotion.
+   */
+  readonly nodeRedisOptions: {
+    readonly rootNodes: { readonly url: string }[];
+    readonly defaults: NodeRedisConnection;
+    readonly topologyRefreshOnReconnectionAttemptStrategy: number;
+  };
+  /**
    * Returns the master that currently owns the key's slot. During a failover, that is the master with the
    * highest configEpoch. Throws an Error if the slot has no owner or its owner is not running.
    */
@@ -604,7 +675,7 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
 export declare function startCluster(options?: ClusterOptions): Promise<EmbeddedCluster>;
 
 /** Options for `startSentinels`. */
-export interface SentinelsOptions extends SecurityOptions {
+export interface SentinelsOptions extends SecurityOptions, InterceptOptions {
   /** Number of sentinels, from 1 to 1000. The quorum is a majority of them. Default: 3. */
   readonly sentinels?: number | undefined;
   /**
@@ -623,7 +694,7 @@ export interface SentinelsOptions extends SecurityOptions {
    * Configuration directives for every master and replica, but not for the sentinels. `requirepass` is also
    * the default for `masterauth`. Default: none.
    */
-  readonly config?: Directives | undefined;
+  readonly config?: Directives | AllDirectives | undefined;
   /**
    * Milliseconds without a reply after which sentinels consider a master down (`down-after-milliseconds`).
    * Default: 500.
@@ -666,6 +737,20 @@ export interface EmbeddedSentinels extends EmbeddedDeployment {
   readonly sentinels: BreakableNode[];
   /** The monitored masters, with their replicas. */
   readonly masters: readonly WatchedMaster[];
+  /** For ioredis: `new Redis(set.ioredisOptions)` connects to the master of `mymaster`. */
+  readonly ioredisOptions: IoredisConnection & {
+    readonly name: string;
+    readonly sentinels: { host: string; port: number }[];
+    readonly enableTLSForSentinelMode?: boolean;
+    readonly sentinelTLS?: TlsCredentials;
+  };
+  /** For node-redis: `createSentinel(set.nodeRedisOptions)` connects to the master of `mymaster`. */
+  readonly nodeRedisOptions: {
+    readonly name: string;
+    readonly sentinelRootNodes: { host: string; port: number }[];
+    readonly nodeClientOptions: NodeRedisConnection;
+    readonly sentinelClientOptions: NodeRedisConnection;
+  };
   /** Stops all sentinels, masters and replicas permanently, and deletes their files. */
   stop(): Promise<void>;
   /** Calls `stop`. Supports `await using sentinels = await startSentinels()`. */

@@ -13,6 +13,7 @@ import {
   readTimeout,
   typeOf,
 } from "./validation/arguments.ts";
+import { addClientOptions, type ClientOptionName, clusterClientOptions } from "./client-options.ts";
 import type { Cluster } from "./cluster.ts";
 import { createRootHandle, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -40,7 +41,10 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     },
     nodes: cluster.handles,
   };
-  const methods: Omit<EmbeddedCluster, keyof typeof state | "clock" | typeof Symbol.asyncDispose> = {
+  const methods: Omit<
+    EmbeddedCluster,
+    keyof typeof state | ClientOptionName | "clock" | typeof Symbol.asyncDispose
+  > = {
     ownerOf: (key) => cluster.ownerOf(readKey(key)).handle,
     replicaOf: (key) => cluster.replicaOf(readKey(key))?.handle,
     until: async (what, timeoutMs) =>
@@ -74,7 +78,10 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     ...sharedMethods({ kind: "cluster", cluster }, cluster.services),
     stop: () => cluster.stop(),
   };
-  const handle: EmbeddedCluster = createRootHandle(Object.assign(state, access), methods);
+  const handle: EmbeddedCluster = addClientOptions(
+    createRootHandle(Object.assign(state, access), methods),
+    () => clusterClientOptions(state.urls, cluster.members[0]!.node.clientAccess),
+  );
   return handle;
 }
 

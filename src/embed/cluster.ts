@@ -148,8 +148,8 @@ export class Cluster {
 
   /** Waits until a new node knows another node. Repeats CLUSTER MEET whenever all handshakes have expired. */
   #join(added: EmbeddedNode): Promise<void> {
-    const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
-      ask(added, "CLUSTER", "MEET", host, port, node.running.busPort);
+    const meet = ({ node }: Member): Promise<ReplyValue> =>
+      ask(added, "CLUSTER", "MEET", node.host, node.port, node.running.busPort);
     const check = async (): Promise<UnmetCondition> => {
       const { peerCount, handshakeCount } = added.cluster.state;
       if (peerCount > 0 || !added.isRunning) return undefined;

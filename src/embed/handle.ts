@@ -17,7 +17,9 @@ import {
   readString,
   typeOf,
 } from "./validation/arguments.ts";
+import { addClientOptions, type ClientOptionName, nodeClientOptions } from "./client-options.ts";
 import { runCommandOn } from "./command.ts";
+import { asHook } from "./hook.ts";
 import { clock } from "./nodes/clock.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
@@ -35,7 +37,7 @@ type Address = Pick<BreakableNode, "host" | "port" | "url" | "dir">;
  * @param methods become non-enumerable properties, so that the handle can be cloned and compared like plain
  * data
  */
-export function createHandle<State extends object, Methods extends object>(
+function createHandle<State extends object, Methods extends object>(
   state: State,
   methods: Methods,
 ): State & Methods {
@@ -62,9 +64,17 @@ export function createRootHandle<State extends object, Methods extends { stop():
   return Object.assign(createHandle(state, {}), methods, { clock, [Symbol.asyncDispose]: methods.stop });
 }
 
-export const addressOf = ({ host, port, url, dir }: EmbeddedNode): Address => ({ host, port, url, dir });
+export const addressOf = ({ publicHost, port, url, dir }: EmbeddedNode): Address => ({
+  host: publicHost,
+  port,
+  url,
+  dir,
+});
 
-export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address> {
+export const clientOptionsOf = (node: EmbeddedNode): Pick<BreakableNode, ClientOptionName> =>
+  nodeClientOptions(addressOf(node), node.clientAccess);
+
+export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address | ClientOptionName> {
   const faults = (): RequestFaults => node.running.layers.execution.faults;
   return {
     command: (...request) => runCommandOn(node, request),
@@ -96,15 +106,6 @@ export function rethrowWithPath(error: unknown): never {
   throw error instanceof DiskError ? new StartError(`cannot use ${pathAndReasonOf(error)}`) : error;
 }
 
-/**
- * Hides a method's parameter from test runners, for `afterEach(cluster.reset)`. Jest, Mocha and Bun wait for a
- * `done` callback if the function's `length` is not 0. Vitest and Playwright parse its source text for fixture
- * names, and a bound function has no source text.
- */
-export function asHook(method: (options?: unknown) => Promise<void>): (options?: unknown) => Promise<void> {
-  return Object.defineProperty(method.bind(undefined), "length", { value: 0 });
-}
-
 function readPattern({ command, key, times = Infinity }: Options): Omit<RequestFault, "answer"> {
   if (key !== undefined && !["String", "RegExp"].includes(typeOf(key)))
     throw invalid("key", "a string or a RegExp", key);
@@ -115,5 +116,9 @@ function readPattern({ command, key, times = Infinity }: Options): Omit<RequestF
   };
 }
 
-export const createNodeHandle = (node: EmbeddedNode): BreakableNode =>
-  createHandle(addressOf(node), nodeMethods(node));
+/** Creates the handle of one node of a cluster or of a Sentinel set. */
+export const createNodeHandle = <State extends Address>(
+  node: EmbeddedNode,
+  state: State,
+): State & BreakableNode =>
+  addClientOptions(createHandle(state, nodeMethods(node)), () => clientOptionsOf(node), false);

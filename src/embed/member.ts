@@ -3,7 +3,7 @@ import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
 import type { ClusterMember } from "./api.ts";
 import { ArgumentError, invalid } from "./validation/arguments.ts";
-import { addressOf, createHandle, nodeMethods } from "./handle.ts";
+import { addressOf, createNodeHandle } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 
 /** A cluster node and its public handle. */
@@ -33,7 +33,7 @@ export function createMember(node: EmbeddedNode): Member {
       return slotRanges(node.cluster.state.myself.slots);
     },
   } as const;
-  return { node, handle: createHandle(state, nodeMethods(node)) };
+  return { node, handle: createNodeHandle(node, state) };
 }
 
 /**

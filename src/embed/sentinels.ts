@@ -7,13 +7,23 @@ import { replaceFile } from "../io/disk.ts";
 import { nowMs } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { healthOf, isInSync } from "../admin/health/health.ts";
+import { makeNodeDirectories } from "../launch/node-directories.ts";
 import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
-import type { EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
+import type { BreakableNode, EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
+import { addClientOptions, sentinelClientOptions } from "./client-options.ts";
 import type { SentinelSet, WatchedShard } from "./deployment.ts";
-import { addressOf, createHandle, createNodeHandle, createRootHandle, nodeMethods } from "./handle.ts";
-import { type SharedOptions, startNode, startSentinelNode } from "./nodes/node-start.ts";
-import type { EmbeddedNode } from "./nodes/node.ts";
+import { addressOf, createNodeHandle, createRootHandle } from "./handle.ts";
+import type { Interception } from "./nodes/interception.ts";
+import {
+  certificatesFor,
+  makeWorkDirectory,
+  type SharedOptions,
+  startNode,
+  startSentinelNode,
+} from "./nodes/node-start.ts";
+import { closeAll, type EmbeddedNode } from "./nodes/node.ts";
+import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
 import { Services } from "./services.ts";
 import { sharedMethods } from "./shared-methods.ts";
 import { SentinelTopology } from "./state/sentinel-topology.ts";
@@ -29,15 +39,44 @@ interface ResolvedOptions {
   readonly timeoutMs: number;
 }
 
+export async function launchSentinels(
+  options: SentinelsOptions & Pick<ResolvedOptions, "sentinels">,
+  interception: Interception | undefined,
+): Promise<EmbeddedSentinels> {
+  const { masters = 1, replicas = 1, sentinels, timeoutMs = READY_TIMEOUT_MS } = options;
+  const dir = makeWorkDirectory();
+  const nodes: EmbeddedNode[] = [];
+  const stop = (toDisable?: Interception): Promise<void> => closeAll(nodes.toReversed(), dir, toDisable); // sentinels stop first
+  try {
+    const dirs = makeNodeDirectories(dir, masters * (1 + replicas) + sentinels);
+    const shape = { masters, replicas, sentinels, timeoutMs };
+    const certificates = await certificatesFor(options, dir);
+    const port = interception === undefined ? options.port : interception.first.port + sentinels;
+    const watched = await startSentinelDeployment(nodes, dirs, {
+      ...options,
+      ...shape,
+      port,
+      certificates,
+      interception,
+    });
+    return createSentinelsHandle(watched, certificates?.access, () => stop(interception));
+  } catch (error) {
+    await stop().catch(() => {}); // report the start error, not a cleanup error
+    throw error;
+  }
+}
+
+const createPlainHandle = (node: EmbeddedNode): BreakableNode => createNodeHandle(node, addressOf(node));
+
 function createMasterHandle({ name, nodes }: WatchedShard): WatchedMaster {
   const [node, replicas] = [nodes[0]!, nodes.slice(1)];
   const state = {
     name,
     ...addressOf(node),
-    replicas: replicas.map(createNodeHandle),
+    replicas: replicas.map(createPlainHandle),
     replicaPorts: replicas.map(({ port }) => port),
   };
-  return createHandle(state, nodeMethods(node));
+  return createNodeHandle(node, state);
 }
 
 /**
@@ -45,7 +84,7 @@ function createMasterHandle({ name, nodes }: WatchedShard): WatchedMaster {
  * all nodes.
  * @param nodes receives each started node, so that the caller can stop them even if this function rejects
  */
-export async function startSentinelDeployment(
+async function startSentinelDeployment(
   nodes: EmbeddedNode[],
   dirs: readonly string[],
   options: SentinelsOptions & SharedOptions & ResolvedOptions,
@@ -85,7 +124,8 @@ export async function startSentinelDeployment(
   for (let i = 0; i < count; i++) {
     const dir = dirs[masters * (1 + replicas) + i]!;
     replaceFile(`${dir}/sentinel.conf`, bytesOf(text), false);
-    const node = await startSentinelNode(dir, `${dir}/sentinel.conf`, options);
+    const own = options.interception && options.interception.first.port + i;
+    const node = await startSentinelNode(dir, `${dir}/sentinel.conf`, { ...options, port: own });
     nodes.push(node);
     sentinels.push(node);
   }
@@ -99,7 +139,7 @@ export async function startSentinelDeployment(
 }
 
 /** @param end stops all nodes */
-export function createSentinelsHandle(
+function createSentinelsHandle(
   set: SentinelSet,
   access: TlsAccess | undefined,
   end: () => Promise<void>,
@@ -116,12 +156,16 @@ export function createSentinelsHandle(
     await end();
   };
   const properties = {
-    sentinels: set.sentinels.map(createNodeHandle),
+    sentinels: set.sentinels.map(createPlainHandle),
     masters: set.shards.map(createMasterHandle),
   };
-  return createRootHandle(
+  const handle = createRootHandle(
     { ...properties, ...access },
     { ...sharedMethods(set, services), ...state.methods, stop },
+  );
+  const { name, nodes } = set.shards[0]!;
+  return addClientOptions(handle, () =>
+    sentinelClientOptions(name, handle.sentinels, nodes[0]!.clientAccess),
   );
 }
 

@@ -2,7 +2,8 @@
 import type { RestServer } from "../http/rest/server.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import type { EmbeddedServer, TlsAccess } from "./api.ts";
-import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
+import { addClientOptions } from "./client-options.ts";
+import { addressOf, clientOptionsOf, createRootHandle, nodeMethods } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { Services } from "./services.ts";
 import { sharedMethods } from "./shared-methods.ts";
@@ -32,5 +33,6 @@ export function createServerHandle(node: EmbeddedNode, access: TlsAccess | undef
   };
   const properties = { ...addressOf(node), ports: [node.port] satisfies [number], ...access };
   const shared = sharedMethods({ kind: "server", node }, services);
-  return createRootHandle(properties, { ...nodeMethods(node), ...shared, ...state.methods, stop });
+  const handle = createRootHandle(properties, { ...nodeMethods(node), ...shared, ...state.methods, stop });
+  return addClientOptions(handle, () => clientOptionsOf(node));
 }

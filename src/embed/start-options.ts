@@ -20,10 +20,20 @@ import {
   type StartFunction,
   warnOfOverrides,
 } from "./validation/start-warnings.ts";
+import { parseRedisUrl, type RedisUrl, URL_FORM } from "./validation/redis-url.ts";
 import { MANAGED_DIRECTIVES } from "./nodes/tls.ts";
 import { readUsers } from "./nodes/users.ts";
 
 const MAX_COUNT = 1000;
+/** Directives that conflict with `intercept`. */
+const SOCKET_DIRECTIVES = new Set([
+  "bind",
+  "unixsocket",
+  "tls-port",
+  "tls-cluster",
+  "tls-replication",
+  "cluster-announce-ip",
+]);
 
 const READERS = {
   masters: (value: unknown) => readCount("masters", value, 1),
@@ -37,6 +47,7 @@ const READERS = {
     if (typeof value !== "boolean") throw invalid("tls", "a boolean", value);
     return value;
   },
+  intercept: (value: unknown) => value as ServerOptions["intercept"], // see `readInterceptedUrls`
   downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
   timeoutMs: readTimeout,
   onCrash: (value: unknown) =>
@@ -55,13 +66,31 @@ function read(method: StartFunction, value: unknown): Values {
   return values;
 }
 
-function refuseConflicts({ config = {}, tls, users = {} }: ServerOptions): void {
+function refuseConflicts({ config = {}, intercept, port, tls, users = {} }: ServerOptions): void {
   const names = Object.keys(config).map((name) => name.toLowerCase());
+  if (intercept !== undefined) {
+    if (port !== undefined)
+      throw new ArgumentError("intercept and port cannot be combined: put the port in the URL");
+    if (tls === true)
+      throw new ArgumentError("intercept and tls cannot be combined: a rediss:// URL needs no certificate");
+    const directive = names.find((name) => SOCKET_DIRECTIVES.has(name));
+    if (directive !== undefined)
+      throw new ArgumentError(`intercepted nodes have no sockets: remove ${directive} from config`);
+  }
   const managed = names.find((name) => MANAGED_DIRECTIVES.has(name));
   if (tls === true && managed !== undefined)
     throw new ArgumentError(`the tls option sets ${managed}: remove it from config`);
   if (config["aclfile"] && Object.keys(users).length > 0)
     throw new ArgumentError("users and config.aclfile cannot be combined: remove one of them");
+}
+
+/** Reads only the option `intercept`, which must take effect even if another option is invalid. */
+export function readInterceptedUrls(options: unknown): readonly RedisUrl[] | undefined {
+  const value = isObject(options) ? options["intercept"] : undefined;
+  if (value === undefined || value === null) return undefined;
+  const urls = [value].flat().map((text) => (typeof text === "string" ? parseRedisUrl(text) : undefined));
+  if (urls.length > 0 && urls.every((url) => url !== undefined)) return urls;
+  throw new ArgumentError(`intercept must be ${URL_FORM}, or an array of such URLs`);
 }
 
 export const readServerOptions = (value: unknown): ServerOptions => read("startServer", value);

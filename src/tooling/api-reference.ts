@@ -37,6 +37,10 @@ const codeBlock = (code: string): string => "```ts\n" + code + "\n```\n";
 /** Matches a property's name, and its type or constant value. */
 const PROPERTY = /^(?:override )?readonly (\w+\??)(?::| =) (.*?)(?: \| undefined(?<=\?:.*))?;$/;
 
+/** Returns the name of a property, or the name of a method followed by `()`. */
+const nameOf = (code: string): string =>
+  /^(?:override )?readonly (\w+\??)/.exec(code)?.[1] ?? `${code.split(/[(<]/)[0]}()`;
+
 function renderMembers(owner: string, members: readonly Declaration[]): string[] {
   const rows = members.flatMap(({ doc, code }) => {
     const [, name, type] = PROPERTY.exec(code) ?? [];
@@ -46,7 +50,7 @@ function renderMembers(owner: string, members: readonly Declaration[]): string[]
     .filter(({ code }) => !PROPERTY.test(code))
     .map(
       ({ doc, code }) =>
-        `#### \`${owner}${code.startsWith("[") ? "" : "."}${code.split("(")[0]}()\`\n\n${codeBlock(code)}\n${doc}\n`,
+        `#### \`${owner}${code.startsWith("[") ? "" : "."}${nameOf(code)}\`\n\n${codeBlock(code)}\n${doc}\n`,
     );
   return rows.length === 0 ? methods : [markdownTable(["property", "type", "description"], rows), ...methods];
 }
@@ -58,9 +62,7 @@ const membersOf = (code: string): Declaration[] =>
 function renderParent(parent: string, all: readonly Declaration[]): string {
   const declaration = all.find(({ code }) => code.startsWith(`interface ${parent} `));
   if (declaration === undefined) return `Extends \`${parent}\`.`;
-  const names = membersOf(declaration.code).map(
-    ({ code }) => PROPERTY.exec(code)?.[1] ?? `${code.split("(")[0]}()`,
-  );
+  const names = membersOf(declaration.code).map(({ code }) => nameOf(code));
   return `Extends [${parent}](#${parent.toLowerCase()}): ${Array.from(new Set(names), (name) => `\`${name}\``).join(", ")}.`;
 }
 

@@ -1,17 +1,8 @@
 // Builds the release artifacts. The WebAssembly modules and the dashboard's page are embedded in each of them.
 // - `bun run build` writes dist/ for the npm package: the library as an ES module and as CommonJS, its type
-//   declarations, the Vitest entry, and the CLI.
+//   declarations, the other entries, and the CLI.
 // - `bun run build:exe [file]` writes a standalone executable that needs no runtime. Default: build/slotmesh.
-import {
-  chmodSync,
-  copyFileSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -22,7 +13,7 @@ import { readPageFiles } from "../http/page-files.ts";
 import { tuneForV8, withInlineImports, withUsedMetricTypes } from "./load-time.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
-import { buildVitestEntry } from "./vitest-entry.ts";
+import { buildEntries } from "./entries.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
@@ -215,11 +206,8 @@ async function buildPackage(): Promise<void> {
   }
   writeIndex(fresh);
   makeExecutable(`${fresh}/main.js`);
-  await buildVitestEntry(fresh);
+  await buildEntries(fresh);
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
-  // api.ts is self-contained, so it serves as the declaration file unchanged.
-  for (const types of ["index.d.ts", "index.d.cts"])
-    copyFileSync(`${ROOT}src/embed/api.ts`, `${fresh}/${types}`);
   putInPlace(fresh);
 }
 

@@ -37,10 +37,14 @@ const memberDirectives = ({ config = {} }: ClusterOptions): Directives => ({
  * Starts an additional node that has not met any other node yet. Rejects with a StartError if it cannot
  * start.
  */
-export const startUnjoinedNode = (dir: string, options: MemberOptions): Promise<EmbeddedNode> =>
+export const startUnjoinedNode = (
+  dir: string,
+  port: number | undefined,
+  options: MemberOptions,
+): Promise<EmbeddedNode> =>
   startNode({
     ...options,
-    port: undefined,
+    port,
     dir,
     config: memberDirectives(options),
     isTemporary: options.dir === undefined,
@@ -62,7 +66,11 @@ export async function startMembers(
     const claims: PortClaim[] = [];
     try {
       for (const i of dirs.keys())
-        claims.push(await (port === undefined ? claimFreePort(bind.slice(0, 1)) : claimPort(port + i)));
+        claims.push(
+          await (port === undefined
+            ? claimFreePort(bind.slice(0, 1))
+            : claimPort(port + i, options.interception !== undefined)),
+        );
       return await startOnPorts(claims, dirs, masters, { ...options, config });
     } catch (error) {
       for (const claim of claims) claim.release();
@@ -159,16 +167,20 @@ async function startAll(
   configure: (index: number) => Config,
   claims: readonly PortClaim[],
   dirs: readonly string[],
-  { dir, onCrash }: ClusterOptions,
+  options: MemberOptions,
 ): Promise<readonly EmbeddedNode[]> {
-  const isDurable = dir !== undefined;
+  const isDurable = options.dir !== undefined;
   const nodes: EmbeddedNode[] = [];
   try {
     prepareMemories(configs.length);
     for (const [i, config] of configs.entries()) {
       const remake = (): Node => makeNode(configure(i), isDurable);
       nodes.push(
-        new EmbeddedNode(makeNode(config, isDurable), remake, { dir: dirs[i]!, claim: claims[i]!, onCrash }),
+        new EmbeddedNode(makeNode(config, isDurable), remake, {
+          ...options,
+          dir: dirs[i]!,
+          claim: claims[i]!,
+        }),
       );
     }
   } catch (error) {

@@ -19,6 +19,7 @@ import { configure, withStartError } from "../../config/start.ts";
 import { Node } from "../../server/node.ts";
 import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "../api.ts";
 import { resumeClock } from "./clock.ts";
+import type { Interception } from "./interception.ts";
 import { EmbeddedNode } from "./node.ts";
 import { claimPort, LOWEST_PORT, MAX_PORT_ATTEMPTS, type PortClaim } from "./ports.ts";
 import { EmbeddedTls } from "./tls.ts";
@@ -28,6 +29,7 @@ import { warn } from "../validation/warnings.ts";
 /** The options that all nodes of a handle share. */
 export interface SharedOptions extends Pick<ServerOptions, "config" | "users" | "onCrash"> {
   readonly certificates: EmbeddedTls | undefined;
+  readonly interception?: Interception | undefined;
 }
 
 export interface NodeOptions extends SharedOptions {
@@ -50,7 +52,7 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const { dir, isTemporary } = options;
   makeDirectory(dir);
   resumeClock(dir);
-  return await startOnFreePort(options.port, (claim) => {
+  return await startOnFreePort(options, (claim) => {
     const make = (): Node => {
       options.certificates?.restoreFiles();
       return makeNode(nodeConfig(options, claim.port, dir, !isTemporary), !isTemporary);
@@ -69,33 +71,33 @@ export async function certificatesFor(
 }
 
 /**
- * Starts a sentinel on a free port. Writes to its directory are not durable.
+ * Starts a sentinel. Writes to its directory are not durable.
  * @param file path of the sentinel's configuration file, inside `dir`
  */
 export async function startSentinelNode(
   dir: string,
   file: string,
-  { certificates, onCrash }: SharedOptions,
+  options: SharedOptions & Pick<NodeOptions, "port">,
 ): Promise<EmbeddedNode> {
+  const { certificates, interception } = options;
   const role = await import("../../server/sentinel/role.ts");
-  return await startOnFreePort(undefined, (claim) => {
+  return await startOnFreePort(options, (claim) => {
     const { port } = claim;
-    const own = { port, dir, logfile: "node.log", bind: "127.0.0.1" };
+    const own = { port, dir, logfile: "node.log", bind: interception?.memory.ip ?? "127.0.0.1" };
     const directives = Object.entries(certificates?.directives(port, own) ?? own);
     const flags = directives.flatMap(([name, value]) => [`--${name}`, String(value)]);
     const make = (): Node =>
       new Node(configure([file, ...flags].map(fromUnicode), undefined, "sentinel"), false, role);
-    return new EmbeddedNode(make(), make, { dir, claim, onCrash });
+    return new EmbeddedNode(make(), make, { ...options, dir, claim });
   });
 }
 
-/** @param port default: a free port */
 async function startOnFreePort(
-  port: number | undefined,
+  { port, interception }: Pick<NodeOptions, "port" | "interception">,
   make: (claim: PortClaim) => EmbeddedNode,
 ): Promise<EmbeddedNode> {
   for (let attempt = 1; ; attempt++) {
-    const claim = await claimPort(port);
+    const claim = await claimPort(port, interception !== undefined);
     try {
       const node = make(claim);
       await node.start();
@@ -121,12 +123,12 @@ export function makeNode(config: Config, isDurable: boolean): Node {
 
 /** Builds the configuration of a master or a replica. Throws like `configOf`. */
 export function nodeConfig(
-  { config, users, certificates }: SharedOptions,
+  { config, users, certificates, interception }: SharedOptions,
   port: number,
   dir: string,
   isDurable: boolean,
 ): Config {
-  const directives = { ...config, port, dir };
+  const directives = { ...config, ...interception?.directives(port), port, dir };
   return configOf(certificates?.directives(port, directives) ?? directives, isDurable, users);
 }
 

@@ -12,11 +12,17 @@ import { writeBatch } from "../../io/output/write-batch.ts";
 import { reachableHost } from "../../launch/node-address.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import type { Target } from "../../client/resp-client.ts";
+import { removeUntilUsed } from "../../io/files/on-demand-directory.ts";
+import { keepAliveUntil } from "../../io/time/keep-alive.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
 import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
 import type { Node } from "../../server/node.ts";
 import type { OnCrash } from "../api.ts";
+import type { ClientAccess } from "../client-options.ts";
+import type { Interception } from "./interception.ts";
+import type { EmbeddedTls } from "./tls.ts";
 import { resumeClock, trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
@@ -36,6 +42,8 @@ interface EmbeddedNodeOptions {
   /** True for the node of `startServer`, which never stops permanently. Default: false. */
   readonly isSingle?: boolean;
   readonly onCrash?: OnCrash | undefined;
+  readonly certificates?: EmbeddedTls | undefined;
+  readonly interception?: Interception | undefined;
 }
 
 /** A restartable node. Each start uses a new `Node` instance. */
@@ -65,7 +73,8 @@ export class EmbeddedNode {
   /** Starts the node. On failure, rejects with a StartError and leaves the node stopped. */
   async start(): Promise<void> {
     const { node } = this;
-    const { onCrash = printCrash } = this.options;
+    const { onCrash = printCrash, interception } = this.options;
+    node.domain.keepsProcessAlive = interception === undefined;
     trackNode(node);
     await node.start().catch((error: unknown) => {
       if (error instanceof StartError) logStartupError(node.config, error);
@@ -73,6 +82,7 @@ export class EmbeddedNode {
     });
     this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
+    if (interception?.isImplicit && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       queueMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
@@ -116,6 +126,12 @@ export class EmbeddedNode {
     return this.node.layers.base.catalog;
   }
 
+  /** The host in the node's handle. */
+  get publicHost(): string {
+    return this.options.interception?.hostOf(this.port) ?? this.host;
+  }
+
+  /** The host at which other nodes and the library reach the node. */
   get host(): string {
     return reachableHost(this.node.config);
   }
@@ -142,7 +158,18 @@ export class EmbeddedNode {
   }
 
   get url(): string {
-    return `${this.#isTlsOnly ? "rediss" : "redis"}://${formatAddress(this.host, this.port)}`;
+    const isTls = this.options.interception?.first.isTls ?? this.#isTlsOnly;
+    return `${isTls ? "rediss" : "redis"}://${formatAddress(this.publicHost, this.port)}`;
+  }
+
+  get clientAccess(): ClientAccess {
+    const password = toUnicode(this.node.config.text("requirepass"));
+    return { tls: this.options.certificates?.access.tls, login: password === "" ? {} : { password } };
+  }
+
+  /** Keeps the process alive until `work` settles. An intercepted node does not do that by itself. */
+  waitFor<T>(work: Promise<T>): Promise<T> {
+    return this.options.interception === undefined ? work : keepAliveUntil(work);
   }
 
   get login(): Login {
@@ -171,7 +198,10 @@ export class EmbeddedNode {
   stop(): Promise<void> {
     return this.#change(async () => {
       const problem = await this.#shutDown();
-      if (this.options.isSingle) this.options.claim.releaseLater(); // this is usually the server's last call
+      if (this.options.isSingle) {
+        this.options.claim.releaseLater(); // this is usually the server's last call
+        this.options.interception?.disable();
+      }
       this.#releaseClaimUnderDeno();
       this.#removeDir();
       await untilStopped([problem]);
@@ -185,7 +215,7 @@ export class EmbeddedNode {
 
   #change<T>(work: () => Promise<T>): Promise<T> {
     this.#pendingChanges++;
-    return this.#changes.run(() => work().finally(() => this.#pendingChanges--));
+    return this.waitFor(this.#changes.run(() => work().finally(() => this.#pendingChanges--)));
   }
 
   /** Kills the node now, and again after any restarts that are already queued. */
@@ -234,6 +264,7 @@ export class EmbeddedNode {
   }
 
   async #stopAndStart(mustSave: boolean, prepare?: () => void): Promise<void> {
+    if (this.options.isSingle) this.options.interception?.enable();
     await this.options.claim.acquire(); // a single server may have released it
     try {
       await untilStopped([await this.#shutDown(mustSave)]);
@@ -318,10 +349,27 @@ export class EmbeddedNode {
  * Waits until the sockets of stopped nodes are released. Rejects if any node could not save its data.
  * @param problems each node's error message, or undefined
  */
-export async function untilStopped(problems: readonly (string | undefined)[]): Promise<void> {
+async function untilStopped(problems: readonly (string | undefined)[]): Promise<void> {
   await socketsReleased();
   const messages = problems.filter((problem) => problem !== undefined);
   if (messages.length > 0) throw new Error(messages.join("; "));
+}
+
+/**
+ * Stops the nodes permanently. The shutdowns start in the given order and run concurrently. Rejects if a node
+ * could not save its data.
+ * @param dir a temporary directory to remove afterwards
+ * @param interception an interception to disable afterwards
+ */
+export async function closeAll(
+  nodes: readonly EmbeddedNode[],
+  dir: string | undefined,
+  interception: Interception | undefined,
+): Promise<void> {
+  const problems = await Promise.all(nodes.map((node) => node.close()));
+  interception?.disable();
+  if (dir !== undefined) removeDirectory(dir);
+  await untilStopped(problems);
 }
 
 function printCrash(error: Error, port: number): void {

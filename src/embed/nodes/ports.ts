@@ -30,13 +30,18 @@ export class PortClaim {
   /** The same for all ports that are a multiple of BUS_OFFSET apart, so that one marker covers both ports. */
   readonly #markedPort: number;
 
-  constructor(readonly port: number) {
+  /** @param isInMemory true for a port of an intercepted node, which no other process can take */
+  constructor(
+    readonly port: number,
+    private readonly isInMemory = false,
+  ) {
     this.#markedPort = BUS_OFFSET + (port % BUS_OFFSET);
   }
 
   /** Resolves to false if another claim covers the port. `release` must be called in either case. */
   async acquire(): Promise<boolean> {
     this.#cancelExpiry();
+    if (this.isInMemory) return true;
     if (this.port >= LOWEST_PORT + PORT_COUNT + BUS_OFFSET) return true; // never chosen at random
     const marker = markers.get(this.#markedPort) ?? { claims: new Set(), opened: markPort(this.#markedPort) };
     markers.set(this.#markedPort, marker);
@@ -59,6 +64,7 @@ export class PortClaim {
 
   /** Releases the claim after a minute, or sooner if many others are waiting too. `acquire` cancels that. */
   releaseLater(): void {
+    if (this.isInMemory) return;
     this.#cancelExpiry();
     const expiry = startTimeout(() => this.release(), EXPIRY_MS);
     expiry.unref();
@@ -77,9 +83,9 @@ export class PortClaim {
  * all ports are claimed.
  * @param port default: a random port. A program other than slotmesh may be listening on it.
  */
-export async function claimPort(port?: number): Promise<PortClaim> {
+export async function claimPort(port?: number, isInMemory = false): Promise<PortClaim> {
   for (let attempt = 1; ; attempt++) {
-    const claim = new PortClaim(port ?? randomPort());
+    const claim = new PortClaim(port ?? randomPort(), isInMemory);
     if ((await claim.acquire()) || port !== undefined || attempt === MAX_PORT_ATTEMPTS) return claim;
     claim.release();
   }

@@ -19,7 +19,7 @@ const unfinished = new Set<Call>();
 export async function trackCall<T>(node: EmbeddedNode, work: (call: Call) => Promise<T>): Promise<T> {
   const call = { node, isBlocked: false, steps: 0 };
   unfinished.add(call);
-  return await work(call).finally(() => unfinished.delete(call));
+  return await node.waitFor(work(call)).finally(() => unfinished.delete(call));
 }
 
 export const isUnfinished = (call: Call): boolean => unfinished.has(call);

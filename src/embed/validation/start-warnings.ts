@@ -4,8 +4,19 @@ import type { Directives } from "../api.ts";
 import { warn } from "./warnings.ts";
 
 export const START_OPTIONS = {
-  startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash"],
-  startCluster: ["masters", "replicas", "port", "dir", "config", "users", "tls", "timeoutMs", "onCrash"],
+  startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash", "intercept"],
+  startCluster: [
+    "masters",
+    "replicas",
+    "port",
+    "dir",
+    "config",
+    "users",
+    "tls",
+    "timeoutMs",
+    "onCrash",
+    "intercept",
+  ],
   startSentinels: [
     "sentinels",
     "masters",
@@ -17,6 +28,7 @@ export const START_OPTIONS = {
     "downAfterMs",
     "timeoutMs",
     "onCrash",
+    "intercept",
   ],
 } as const;
 

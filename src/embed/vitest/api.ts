@@ -1,66 +1,15 @@
 // The public API of `slotmesh/vitest`. This file is published as the type declarations of that entry, so it may
 // import only Vitest and the library's declarations.
 import type { TestAPI } from "vitest";
-import type {
-  ClusterOptions,
-  EmbeddedCluster,
-  EmbeddedServer,
-  ServerOptions,
-  TlsCredentials,
-} from "../api.ts";
+import type { ClientLogin, ClusterOptions, EmbeddedCluster, EmbeddedServer, ServerOptions } from "../api.ts";
 
-/** The user and the password in the options of a client. */
-export interface ClientLogin {
-  /** The ACL user. Default: the default user. */
-  readonly username?: string;
-  /** The password of that user. */
-  readonly password?: string;
-}
+export type { ClientLogin, IoredisConnection, NodeRedisConnection } from "../api.ts";
 
-/** The options that ioredis uses for each connection. */
-export interface IoredisConnection extends ClientLogin {
-  /** A request waits until the client has reconnected. BullMQ requires this value. */
-  readonly maxRetriesPerRequest: null;
-  /** Present with the `tls` option. */
-  readonly tls?: TlsCredentials;
-}
+/** The `server` fixture: the handle of `startServer`. */
+export interface ServerFixture extends EmbeddedServer {}
 
-/** The options that node-redis uses for each connection. */
-export interface NodeRedisConnection extends ClientLogin {
-  /** Present with the `tls` option. */
-  readonly socket?: { readonly tls: true } & TlsCredentials;
-}
-
-/** The `server` fixture: the handle of `startServer`, with options for client libraries. */
-export interface ServerFixture extends EmbeddedServer {
-  /** For ioredis: `new Redis(server.ioredisOptions)`. Also serves as the `connection` of BullMQ. */
-  readonly ioredisOptions: IoredisConnection & { readonly host: string; readonly port: number };
-  /** For node-redis: `createClient(server.nodeRedisOptions)`. */
-  readonly nodeRedisOptions: NodeRedisConnection & { readonly url: string };
-}
-
-/** The `cluster` fixture: the handle of `startCluster`, with options for client libraries. */
-export interface ClusterFixture extends EmbeddedCluster {
-  /**
-   * For ioredis: `new Cluster(cluster.ports, cluster.ioredisOptions)`. A request waits up to a minute for a
-   * failover.
-   */
-  readonly ioredisOptions: {
-    readonly maxRedirections: number;
-    /** False. With the check, a `connect()` during a failover never settles, which stops a BullMQ worker. */
-    readonly enableReadyCheck: boolean;
-    readonly redisOptions: IoredisConnection;
-  };
-  /**
-   * For node-redis: `createCluster(cluster.nodeRedisOptions)`. The client finds a new master within a second of
-   * its promotion.
-   */
-  readonly nodeRedisOptions: {
-    readonly rootNodes: { readonly url: string }[];
-    readonly defaults: NodeRedisConnection;
-    readonly topologyRefreshOnReconnectionAttemptStrategy: number;
-  };
-}
+/** The `cluster` fixture: the handle of `startCluster`. */
+export interface ClusterFixture extends EmbeddedCluster {}
 
 /**
  * The fixtures of `test`. A worker starts each fixture for the first test that names it, and stops it at the end.

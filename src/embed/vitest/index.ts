@@ -6,7 +6,7 @@
 import { test as base, type TestAPI, type TestContext, vi } from "vitest";
 import { startCluster, startServer } from "../index.ts";
 import type { Fixtures, TestOptions } from "./api.ts";
-import { clusterFixture, serverFixture } from "./client-options.ts";
+import { clusterFixture, serverFixture } from "./fixtures.ts";
 import { endLease, isClockInUse, type Lease, startLease, withGuardedClock } from "./leases.ts";
 import { readTestOptions } from "./options.ts";
 import { type Handle, Pool } from "./pool.ts";

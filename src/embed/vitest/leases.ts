@@ -1,6 +1,6 @@
 // Records which tests have a fixture. All fixtures share one clock, so a test may advance it only while no other test has one.
 import type { TestContext } from "vitest";
-import { extend } from "./client-options.ts";
+import { extend } from "./fixtures.ts";
 import type { Handle } from "./pool.ts";
 
 /** One test's use of one fixture. */

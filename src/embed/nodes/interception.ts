@@ -1,0 +1,124 @@
+// Implements the `intercept` option. The nodes of a handle listen in memory, on an IP address of their own, and this
+// route leads the application's addresses to them.
+import { devNull } from "node:os";
+import { BUS_OFFSET } from "../../cluster/options.ts";
+import { untilSoon } from "../../io/clock.ts";
+import { connectInMemory } from "../../io/intercept/application-socket.ts";
+import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
+import { privateIpFor, refusal, type Route, table } from "../../io/intercept/routes.ts";
+import { formatAddress } from "../../io/serving/addresses.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { keepAliveUntil } from "../../io/time/keep-alive.ts";
+import { type Dialer, MemoryHost } from "../../io/transport/memory-host.ts";
+import type { MemorySocket } from "../../io/transport/memory-socket.ts";
+import type { Directives } from "../api.ts";
+import { IMPLICIT_HOST, type RedisUrl } from "../validation/redis-url.ts";
+
+const MAX_PORT = 65_535;
+
+interface Stoppable {
+  stop(): Promise<void>;
+}
+
+export class Interception implements Route {
+  /** An object that is no realm once the start has failed, so that any later start may replace the route. */
+  realm: object = globalThis;
+  readonly memory: MemoryHost;
+  readonly attach = connectInMemory;
+  /** The address of the first node. */
+  readonly first: RedisUrl;
+  /** The number of nodes that the first host has, on consecutive ports. */
+  #nodeCount = 1;
+  #started: Promise<Stoppable> | undefined;
+
+  constructor(private readonly urls: readonly RedisUrl[]) {
+    this.first = urls[0]!;
+    this.memory = new MemoryHost(privateIpFor(`${this.first.host}:${this.first.port}`));
+  }
+
+  /** True for the server behind `slotmesh/intercept`. */
+  get isImplicit(): boolean {
+    return this.first.host === IMPLICIT_HOST;
+  }
+
+  /**
+   * Intercepts the addresses and starts the nodes. The application's connections wait for the start. After a failed
+   * start they are refused, so that a test which continues cannot reach a real server.
+   */
+  start<Handle extends Stoppable>(launch: () => Promise<Handle>): Promise<Handle> {
+    this.enable();
+    const started = keepAliveUntil(launch());
+    started.catch(() => (this.realm = {}));
+    return (this.#started = started);
+  }
+
+  /** Throws a StartError if another handle intercepts one of the addresses. */
+  enable(nodeCount = this.#nodeCount): void {
+    const ownAddresses = Array.from({ length: nodeCount }, (_, i) => ({
+      ...this.first,
+      port: this.first.port + i,
+    }));
+    const stale = new Set<Route>();
+    for (const { host, port } of [...this.urls, ...ownAddresses, { ...this.first, host: this.memory.ip }]) {
+      const other = table.routes.find((each) => each !== this && each.memory && each.has(host, port));
+      if (other?.realm === globalThis)
+        throw new StartError(
+          `${formatAddress(host, port)} is already intercepted: stop the other handle first`,
+        );
+      if (other !== undefined) stale.add(other);
+    }
+    this.#nodeCount = Math.max(this.#nodeCount, nodeCount);
+    addRoute(this);
+    for (const route of stale) void route.retire();
+  }
+
+  disable(): void {
+    removeRoute(this);
+  }
+
+  async retire(): Promise<void> {
+    this.disable();
+    this.memory.abandonApplication();
+    await this.#started?.then((handle) => handle.stop()).catch(() => {}); // nobody needs the data
+  }
+
+  /** The directives that make a master or a replica listen in memory. */
+  directives(port: number): Directives {
+    const { ip } = this.memory;
+    const bus = port + BUS_OFFSET > MAX_PORT ? { "cluster-port": port - BUS_OFFSET } : undefined;
+    return { bind: ip, "cluster-announce-ip": ip, ...bus, ...(this.isImplicit && { logfile: devNull }) };
+  }
+
+  /** Returns the host at which the application reaches the node on this port. */
+  hostOf(port: number): string {
+    return this.#isNodePort(port) ? this.first.host : this.memory.ip;
+  }
+
+  has(host: string, port: number): boolean {
+    return this.#findNodePort(host, port) !== undefined;
+  }
+
+  hasHost(host: string): boolean {
+    return this.urls.some((url) => url.host === host);
+  }
+
+  async dial<T>(host: string, port: number, dialer: Dialer<T>): Promise<MemorySocket<T>> {
+    await untilSoon();
+    if (dialer.isApplication)
+      await this.#started?.catch((error: unknown) => Promise.reject(refusal(host, port, error)));
+    const urlLogins = dialer.urlLogins ?? this.urls.flatMap(({ logins }) => logins);
+    const socket = this.memory.connect(this.#findNodePort(host, port)!, { ...dialer, urlLogins });
+    if (socket === undefined) throw refusal(host, port);
+    return socket;
+  }
+
+  #isNodePort(port: number): boolean {
+    return port >= this.first.port && port < this.first.port + this.#nodeCount;
+  }
+
+  #findNodePort(host: string, port: number): number | undefined {
+    if (host === this.memory.ip || (host === this.first.host && this.#isNodePort(port))) return port;
+    const index = this.urls.findIndex((url) => url.host === host && url.port === port);
+    return index < 0 ? undefined : this.first.port + (index % this.#nodeCount);
+  }
+}
