@@ -150,12 +150,17 @@ function planFormation(nodes: readonly NodeReport[], masters: number): Request[]
 }
 
 /**
- * If any node restarted on a different port than its peers remember, makes every node MEET every other node.
+ * If any node restarted at a different address than its peers remember, makes every node MEET every other node.
  * Gossip alone updates the address of a known node only after that node is suspected to have failed.
  */
 function planReintroduction(nodes: readonly NodeReport[]): Request[] {
-  const portOf = new Map(nodes.map((node) => [idOf(node), node.address.port]));
-  if (nodes.every(({ view }) => view.nodes.every(({ id, port }) => portOf.get(id) === port))) return [];
+  const addresses = new Map(nodes.map((node) => [idOf(node), node.address]));
+  const isCurrent = ({ view }: NodeReport): boolean =>
+    view.nodes.every(({ id, ip, port }) => {
+      const address = addresses.get(id);
+      return address?.port === port && (address.host === ip || id === view.myself.id);
+    });
+  if (nodes.every(isCurrent)) return [];
   return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => meetRequest(from, to)));
 }
 
