@@ -35,6 +35,7 @@ export const SELECTED: readonly string[] = [
   "e2e/embed/modules.test.ts",
   "e2e/embed/state/",
   "e2e/hosts/three-hosts.test.ts",
+  "e2e/intercept/handles.test.ts",
   "e2e/libraries/json-and-bloom.test.ts",
   "e2e/libraries/redis-om.test.ts",
   "e2e/libraries/sessions-and-caches.test.ts",

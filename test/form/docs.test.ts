@@ -31,9 +31,9 @@ test("the API reference has every declaration, member and docstring", () => {
   const reference = apiReference(source);
   for (const [, name] of source.matchAll(/^export (?:declare )?\w+ (\w+)/gm))
     expect(reference).toContain(`### ${name}\n`);
-  for (const [, name] of source.matchAll(/^ {2}readonly (\w+\??):/gm))
-    expect(reference).toContain(`| \`${name}\` |`);
-  for (const [, name] of source.matchAll(/^ {2}(\w+)\(/gm)) expect(reference).toContain(`.${name}()\`\n`);
+  for (const [, name, end] of source.matchAll(/^ {2}readonly (\w+\??):.*(.)$/gm))
+    expect(reference).toContain(end === "{" ? `.${name}\`\n` : `| \`${name}\` |`);
+  for (const [, name] of source.matchAll(/^ {2}(\w+)[(<]/gm)) expect(reference).toContain(`.${name}()\`\n`);
   const words = (text: string): string => text.replaceAll(/[\s*\\]+/g, "");
   const allWords = words(reference);
   for (const [, doc] of source.matchAll(/\/\*\*(.*?)\*\//gs)) expect(allWords).toContain(words(doc!));

@@ -214,7 +214,7 @@ export async function redisCli(
 }
 
 /** Assigns all 16384 slots to a single node and waits for cluster_state:ok. */
-export async function ownAllSlots(server: Server): Promise<void> {
+export async function ownAllSlots(server: Pick<Server, "connect">): Promise<void> {
   const client = await server.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   await eventually(

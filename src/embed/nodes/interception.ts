@@ -84,9 +84,8 @@ export class Interception implements Route {
 
   /** The directives that make a master or a replica listen in memory. */
   directives(port: number): Directives {
-    const { ip } = this.memory;
     const bus = port + BUS_OFFSET > MAX_PORT ? { "cluster-port": port - BUS_OFFSET } : undefined;
-    return { bind: ip, "cluster-announce-ip": ip, ...bus, ...(this.isImplicit && { logfile: devNull }) };
+    return { bind: this.memory.ip, ...bus, ...(this.isImplicit && { logfile: devNull }) };
   }
 
   /** Returns the host at which the application reaches the node on this port. */

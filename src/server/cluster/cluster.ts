@@ -311,7 +311,10 @@ export class Cluster implements ClusterApi {
   #readSaved(): NodesConf {
     try {
       const saved = this.#parseSaved();
-      return this.parts.config.text("cluster-announce-ip") === "" ? withoutForeignIp(saved) : saved;
+      const { config } = this.parts;
+      return config.text("cluster-announce-ip") === ""
+        ? withoutForeignIp(saved, config.value("bind"))
+        : saved;
     } catch (error) {
       this.#lock?.release();
       throw error;
@@ -393,10 +396,11 @@ function lockNodesFile(path: string): FileLock {
  * Clears the node's saved IP if this machine does not have it: the address was announced earlier, or the
  * machine has moved. Peers then report the address at which they reach the node.
  */
-function withoutForeignIp(saved: NodesConf): NodesConf {
-  const localAddresses = machineAddresses();
+function withoutForeignIp(saved: NodesConf, bind: readonly string[]): NodesConf {
+  // Listing the addresses opens a socket, which an in-memory node must avoid.
+  const isOwn = (ip: string): boolean => ip === "" || bind.includes(ip) || machineAddresses().has(ip);
   const nodes = saved.nodes.map((node) =>
-    (node.flags & FLAG_MYSELF) === 0 || localAddresses.has(node.ip) ? node : { ...node, ip: "" },
+    (node.flags & FLAG_MYSELF) === 0 || isOwn(node.ip) ? node : { ...node, ip: "" },
   );
   return { ...saved, nodes };
 }

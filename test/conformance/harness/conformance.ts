@@ -18,6 +18,7 @@ import {
   startSubject,
   subjectIsRedis,
 } from "../../support/servers.ts";
+import { compareInMemory } from "./in-memory.ts";
 import { compareState } from "./state.ts";
 import type { Generator, Mode, Step } from "./step.ts";
 import { chosenStream, keptSteps, saveStream, shrink } from "./saved-stream.ts";
@@ -125,6 +126,16 @@ export function conformance(name: string, generate: Generator, options: Conforma
       }
     });
   }
+  test.skipIf(isMissing(options.peer) || saved !== undefined || subjectIsRedis())(
+    `${name}, in memory`,
+    async () => {
+      const seed = pickSeed(`${name}, in memory`);
+      const [random, mode] = [new Random(seed), modes[0]!];
+      const steps = Array.from({ length: count }, () => generate(random, mode));
+      expect(await compareInMemory(steps, mode, options), `SLOTMESH_SEED=${seed}`).toBeUndefined();
+    },
+    TIMEOUT_MS + count * STEP_MS,
+  );
 }
 
 /**

@@ -25,11 +25,18 @@ export const VITEST = [
  */
 export function linkedProject(scope: Scope, files: Files, checkout = ROOT): string {
   const dir = tempDir(scope);
+  copyPackage(dir, checkout);
+  for (const name of LINKED) symlinkSync(`${ROOT}node_modules/${name}`, `${dir}/node_modules/${name}`);
+  writeFiles(dir, { "package.json": "{}", ...files });
+  return dir;
+}
+
+export function copyPackage(dir: string, checkout = ROOT): void {
   mkdirSync(`${dir}/node_modules/slotmesh`, { recursive: true });
   for (const name of ["dist", "package.json"])
     cpSync(`${checkout}/${name}`, `${dir}/node_modules/slotmesh/${name}`, { recursive: true });
-  for (const name of LINKED) symlinkSync(`${ROOT}node_modules/${name}`, `${dir}/node_modules/${name}`);
-  for (const [name, text] of Object.entries({ "package.json": "{}", ...files }))
-    writeFileSync(`${dir}/${name}`, text);
-  return dir;
+}
+
+export function writeFiles(dir: string, files: Files): void {
+  for (const [name, text] of Object.entries(files)) writeFileSync(`${dir}/${name}`, text);
 }

@@ -11,11 +11,15 @@ import { ROOT } from "../servers.ts";
  * projects. A suffix such as `@3.2` distinguishes the versions of one package.
  */
 const VERSIONS = {
+  bullmq: "6.7.12",
   esbuild: "0.28.2",
   ioredis: "6.0.0",
+  iovalkey: "0.4.0",
   jest: "30.5.2",
   "jest-environment-jsdom": "30.5.2",
   jsdom: "26.1.0",
+  msw: "2.15.0",
+  nock: "15.0.2",
   redis: "6.3.1",
   "ts-jest": "29.4.15",
   typescript: "6.0.3",
@@ -213,7 +217,9 @@ const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeReso
 
 const TYPES = `
 import { startCluster, startServer, StartError } from "slotmesh";
-import type { ClusterOptions, EmbeddedCluster, EmbeddedServer } from "slotmesh";
+import type { ClusterOptions, CommandReply, DirectiveName, Directives, DirectiveValue } from "slotmesh";
+import type { EmbeddedCluster, EmbeddedServer } from "slotmesh";
+import { server as intercepting } from "slotmesh/intercept";
 
 const options: ClusterOptions = { masters: 3, config: { maxmemory: "1gb", save: [60, 1000] } };
 export const cluster: Promise<EmbeddedCluster> = startCluster(options);
@@ -225,6 +231,20 @@ export async function broken(): Promise<void> {
 }
 // @ts-expect-error a count is a number
 void startCluster({ masters: "3" });
+
+export const names: DirectiveName[] = ["maxmemory-policy", "slaveof", "include"];
+// @ts-expect-error the type lists the names
+names.push("maxmemory-polizy");
+interface Own extends Directives { readonly MAXMEMORY: string }
+export const startOwn = (config: Own | Record<string, string>) => startServer({ config });
+export const value: DirectiveValue = options.config!.maxmemory;
+
+export const count: Promise<number> = intercepting.command<number>("INCR", "visits");
+// @ts-expect-error the result type is not inferred
+export const guessed: Promise<number> = intercepting.command("INCR", "visits");
+export const ping = (handle: EmbeddedServer | EmbeddedCluster): Promise<CommandReply> => handle.command("PING");
+export const replyOf = (result: ReturnType<EmbeddedServer["command"]>): Promise<CommandReply> => result;
+export const mocked = (real: EmbeddedServer): EmbeddedServer => ({ ...real, command: async (name) => name.trim() });
 `;
 
 const FIXTURE_TYPES = `

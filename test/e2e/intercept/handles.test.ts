@@ -1,0 +1,113 @@
+// Tests the `intercept` option together with the other features of a handle.
+import { Redis as Upstash } from "@upstash/redis";
+import { expect, test } from "bun:test";
+import { Cluster, Redis } from "ioredis";
+import { type ServerOptions, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { Client } from "../../support/client.ts";
+import { eventually } from "../../support/eventually.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+
+/** The client must close before its address stops being intercepted. */
+const disposable = <T extends Redis | Cluster>(client: T) =>
+  Object.assign(client.on("error", () => {}) as T, { [Symbol.dispose]: () => client.disconnect() });
+
+test("servers on the same port of different hosts are separate, and can replicate", async () => {
+  const config = { "cluster-enabled": false };
+  await using a = await startServer({ intercept: "rediss://:secret@a.invalid", config });
+  await using b = await startServer({ intercept: ["b.invalid", "redis://c.invalid:1/2"], config });
+  expect([a.url, b.host, b.port]).toEqual(["rediss://a.invalid:6379", "b.invalid", 6379]);
+  using client = disposable(new Redis(1, "c.invalid"));
+  await a.command("SET", "key", "a");
+  expect(await client.get("key")).toBeNull();
+  await b.command("REPLICAOF", "a.invalid", 6379);
+  await eventually(async () => (await client.get("key")) === "a", "the replica has the key");
+});
+
+test("a URL's credentials are accepted only while the default user needs no password", async () => {
+  await using server = await startServer({ intercept: "redis://app:p%40ss%C3%A9@cache.invalid:65000" });
+  const client = await Client.open(server.port, { host: server.host });
+  const password = Buffer.from("p@ssé");
+  await client.ok("AUTH", "app", password);
+  await client.ok("AUTH", password);
+  for (const wrong of [
+    ["app", "wrong"],
+    ["default", "wrong"],
+    ["other", password],
+  ])
+    await expect(client.must("AUTH", ...wrong)).rejects.toThrow("WRONGPASS");
+  for (const change of ["app on >other", "default >other", "default off"]) {
+    const other = await Client.open(server.port, { host: server.host });
+    await other.ok("AUTH", "app", password);
+    await server.command("ACL", "SETUSER", ...change.split(" "));
+    await expect(other.must("AUTH", "app", password)).rejects.toThrow("WRONGPASS");
+    await server.reset();
+  }
+});
+
+test.each<[ServerOptions, string]>([
+  [{ intercept: "http://cache.invalid" }, "intercept must be a URL"],
+  [{ intercept: [] }, "intercept must be a URL"],
+  [{ port: 7000 }, "put the port in the URL"],
+  [{ tls: true }, "needs no certificate"],
+  [{ config: { unixsocket: "redis.sock" } }, "remove unixsocket from config"],
+])("%j is refused", async (options, message) => {
+  const intercept = "redis://cache.invalid";
+  await expect(startServer({ intercept, ...options })).rejects.toThrow(message);
+  await using server = await startServer({ intercept });
+  expect(await server.command<string>("PING")).toBe("PONG");
+});
+
+test("a cluster has partitions, the clock, resharding, snapshots and the HTTP API", async () => {
+  await using cluster = await startCluster({
+    intercept: "rediss://cluster.invalid:7000",
+    config: { requirepass: "secret" },
+  });
+  expect(cluster.ports).toEqual([7000, 7001, 7002, 7003, 7004, 7005]);
+  using client = disposable(new Cluster(cluster.urls, cluster.ioredisOptions));
+  await client.set("key", "value");
+  await cluster.until("ok");
+  const seeded = await cluster.snapshot();
+
+  const [master, replica] = [cluster.ownerOf("key"), cluster.replicaOf("key")!];
+  cluster.partition([master]);
+  await cluster.clock.advance(30_000);
+  await cluster.clock.reset();
+  await cluster.until("failed over");
+  cluster.heal();
+  await cluster.until("ok");
+  expect(cluster.ownerOf("key")).toBe(replica);
+
+  const added = await cluster.addNode();
+  expect(added.url).toBe("rediss://cluster.invalid:7006");
+  await cluster.reshard({ slots: [{ start: 12_539, end: 12_539 }], to: added });
+  expect(await client.get("key")).toBe("value");
+
+  await cluster.reset();
+  expect(await client.get("key")).toBeNull();
+  await cluster.restore(seeded);
+  expect(await new Upstash(await cluster.rest()).get<string>("key")).toBe("value");
+});
+
+test("a cluster's directory opens again, with and without interception", async () => {
+  const options = { dir: tempDir(scope), masters: 2, replicas: 1 };
+  for (const [i, intercept] of ["a.invalid", "a.invalid", "b.invalid", undefined, "a.invalid"].entries()) {
+    await using cluster = await startCluster({ ...options, intercept });
+    expect(await cluster.command<number>("INCR", "starts")).toBe(i + 1);
+  }
+});
+
+test("sentinels on several hosts replace a master", async () => {
+  const hosts = ["a.invalid", "b.invalid", "c.invalid"];
+  await using set = await startSentinels({ intercept: hosts.map((host) => `redis://${host}:26379`) });
+  const sentinels = hosts.map((host) => ({ host, port: 26_379 }));
+  using client = disposable(new Redis({ sentinels, name: "mymaster", maxRetriesPerRequest: null }));
+  await client.set("key", "value");
+  await client.wait(1, 0);
+  await set.sentinels[0]!.kill();
+  await set.masters[0]!.kill();
+  expect(await client.get("key")).toBe("value");
+  expect(await client.info("server")).toContain(`tcp_port:${set.masters[0]!.replicaPorts[0]}`);
+});

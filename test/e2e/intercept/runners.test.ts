@@ -1,0 +1,140 @@
+// Runs unchanged clients under each test runner, with only the set-up line, in processes that may use no socket.
+import { beforeAll, expect, test } from "bun:test";
+import { cpSync, readdirSync } from "node:fs";
+import { fileScope } from "../../support/cleanup.ts";
+import { INSTALL_MS, succeeds } from "../../support/install/installs.ts";
+import { copyPackage, VITEST, writeFiles } from "../../support/install/linked-project.ts";
+import { dependenciesOf } from "../../support/install/projects.ts";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const cwd = tempDir(scope);
+
+const clientTests = (runner: string) => `
+  import * as runner from "${runner}";
+  import * as library from "slotmesh";
+  import * as intercept from "slotmesh/intercept";
+  import declareTests from "./clients.cjs";
+  declareTests(runner, intercept, library);`;
+
+/** The library loads while the timers are fake. The client stays open, and must not disturb the next file. */
+const fakeTimersTest = (install: string, uninstall: string) => `
+  test("the server starts empty under fake timers", async () => {
+    ${install};
+    const redis = new (require("ioredis"))(process.env.REDIS_URL);
+    require("node:assert").equal(await redis.eval("return redis.call('INCR', 'files')", 0), 1);
+    require("node:assert").equal(await redis.blpop("jobs", 0.01), null);
+    ${uninstall};
+    await require("redis").createClient().connect();
+  });`;
+/** ioredis itself waits for `process.nextTick`, which only Jest fakes. */
+const JEST_TIMERS = fakeTimersTest("jest.useFakeTimers({ doNotFake: ['nextTick'] })", "jest.useRealTimers()");
+const VITEST_TIMERS = `import { test, vi } from "vitest"; ${fakeTimersTest("vi.useFakeTimers()", "vi.useRealTimers()")}`;
+/** The file ends while its server is starting. */
+const EARLY_END = `test("ends at once", () => void require("node:net").connect(6379).write('EVAL "return 1" 0\\r\\n'));`;
+
+const HTTP_MOCKS = `
+  import assert from "node:assert/strict";
+  import { http, HttpResponse } from "msw";
+  import { setupServer } from "msw/node";
+  import { Redis } from "ioredis";
+  import nock from "nock";
+  await import("slotmesh/intercept");
+  Promise.withResolvers ??= () => { // nock needs it, and Node 20 lacks it
+    const result = {};
+    result.promise = new Promise((resolve, reject) => Object.assign(result, { resolve, reject }));
+    return result;
+  };
+  async function check(body) {
+    for (const redis of [new Redis(), new Redis(process.env.REDIS_URL)]) assert.equal(await redis.ping(), "PONG");
+    if (body) assert.equal(await (await fetch("http://localhost/")).text(), body);
+  }
+  nock.disableNetConnect();
+  for (let i = 0; i < 2; i++) {
+    if (!nock.isActive()) nock.activate();
+    nock("http://localhost").get("/").reply(200, "nock");
+    await check("nock");
+    nock.restore();
+    await check();
+  }
+  const msw = setupServer(http.get("http://localhost/", () => HttpResponse.text("msw")));
+  msw.listen();
+  await check("msw");
+  msw.close();
+  await check();
+  console.log("done");`;
+
+beforeAll(async () => {
+  const dependencies = dependenciesOf([
+    "bullmq",
+    "ioredis",
+    "iovalkey",
+    "redis",
+    "jest",
+    "jest-environment-jsdom",
+    "jsdom",
+    "vitest",
+    "msw",
+    "nock",
+  ]);
+  writeFiles(cwd, {
+    "package.json": JSON.stringify({ dependencies, jest: { setupFilesAfterEnv: ["slotmesh/intercept"] } }),
+    "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
+    "bunfig.toml": `test.preload = ["./no-sockets.cjs", "slotmesh/intercept"]`,
+    "jest-clients.test.js": `require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
+    "jest-timers.test.js": JEST_TIMERS,
+    "jest-dom.test.js": `/** @jest-environment jsdom */ jest.mock("node:fs"); ${JEST_TIMERS}`,
+    "jest-early.test.js": EARLY_END,
+    "vitest-clients.test.mjs": clientTests("vitest"),
+    "vitest-timers.test.mjs": VITEST_TIMERS,
+    "vitest-dom.test.mjs": `// @vitest-environment jsdom\n${VITEST_TIMERS}`,
+    "vitest-early.test.mjs": `import { test } from "vitest"; ${EARLY_END}`,
+    "node-clients.test.mjs": clientTests("node:test"),
+    "node-timers.test.js": `const { mock, test } = require("node:test"); ${fakeTimersTest("mock.timers.enable()", "mock.timers.reset()")}`,
+    "bun-clients.test.mjs": clientTests("bun:test"),
+    "bun-timers.test.js": JEST_TIMERS,
+    "http-mocks.mjs": HTTP_MOCKS,
+  });
+  for (const name of ["clients.cjs", "no-sockets.cjs"])
+    cpSync(`${ROOT}test/support/intercept/${name}`, `${cwd}/${name}`);
+  cpSync(`${ROOT}bun.lock`, `${cwd}/bun.lock`);
+  await succeeds([process.execPath, "install", "--no-save"], cwd);
+  copyPackage(cwd);
+}, INSTALL_MS);
+
+const JEST = ["node", "node_modules/jest/bin/jest.js", "--testTimeout=120000", "/jest-"];
+const NODE = ["node", "--import=slotmesh/intercept", "--test", "--test-reporter=tap"];
+const BUN = [process.execPath, "test", "--timeout=120000"];
+
+async function expectToPrint(command: readonly string[], summary: string, NODE_OPTIONS: string) {
+  const env = {
+    NODE_OPTIONS,
+    NO_COLOR: "1",
+    REDIS_URL: "rediss://app:secret@cache.invalid:6380",
+    TMPDIR: tempDir(scope),
+  };
+  const { code, output } = await run(command, { cwd, env }, INSTALL_MS);
+  expect(code, output).toBe(0);
+  expect(output).toContain(summary);
+  expect(output).not.toMatch(/torn down|open handle|Unhandled/);
+  expect(readdirSync(env.TMPDIR).filter((name) => name.startsWith("slotmesh-"))).toEqual([]);
+}
+
+test.each([
+  ["Jest", [...JEST, "--runInBand"], "7 passed"],
+  ["Vitest", [...VITEST, "vitest-", "--pool=forks"], "7 passed"],
+  ["Vitest with threads", [...VITEST, "vitest-", "--pool=threads"], "7 passed"],
+  ["node:test", [...NODE, "node-clients.test.mjs", "node-timers.test.js"], "# pass 5"],
+  ["bun test", [...BUN, "bun-clients"], " 4 pass"],
+  ["bun test with fake timers", [...BUN, "bun-timers"], " 1 pass"],
+])(
+  "%s",
+  (_, command, summary) => expectToPrint(command, summary, `--require=${cwd}/no-sockets.cjs`),
+  INSTALL_MS,
+);
+
+// nock needs the real `connect` for its own sockets.
+test("nock and MSW can start and stop in any order", () =>
+  expectToPrint(["node", "http-mocks.mjs"], "done", ""));

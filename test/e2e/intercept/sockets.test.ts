@@ -1,0 +1,57 @@
+// Runs the programs in test/support/intercept, which check in-memory connections on the package's bundle.
+import { describe, expect, test } from "bun:test";
+import { readdirSync } from "node:fs";
+import { fileScope } from "../../support/cleanup.ts";
+import { commandOf, type Runtime, RUNTIMES } from "../../support/install/runtimes.ts";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+
+async function expectToFinish(runtime: Runtime, program: string, ...args: string[]) {
+  const env = { TMPDIR: tempDir(scope), REDIS_URL: "" };
+  const { code, output } = await run(
+    [...commandOf(runtime, `${ROOT}test/support/intercept/${program}`), ...args],
+    { env },
+    120_000,
+  );
+  expect(output).toEndWith("done\n");
+  expect(code).toBe(0);
+  expect(readdirSync(env.TMPDIR)).toEqual([]);
+}
+
+test("the checks of a socket pass over TCP", () => expectToFinish("node", "sockets.mjs", "tcp"));
+
+describe.each([...RUNTIMES])("under %s", (runtime) => {
+  test("a connection behaves like a socket", () => expectToFinish(runtime, "sockets.mjs", "memory"));
+  test("a TLS connection behaves like a socket", () => expectToFinish(runtime, "sockets.mjs", "tls"));
+  test("only the given addresses are intercepted", () => expectToFinish(runtime, "addresses.mjs"));
+  test("only a wait for a reply keeps the process alive", () => expectToFinish(runtime, "lifetime.mjs"));
+});
+
+describe("the set-up line", () => {
+  const PRELOADS = ["-r", "./test/support/intercept/no-sockets.cjs", "-r", "slotmesh/intercept"];
+  const evaluate = (program: string, env = {}) =>
+    run(["node", ...PRELOADS, "-e", program], { cwd: ROOT, env: { REDIS_URL: "", ...env } });
+
+  test("loads no library until a connection needs it", async () => {
+    const { output } = await evaluate(`
+      const { server } = require("slotmesh/intercept");
+      server.reset().then(server.clock.reset).then(() => console.log(Object.keys(require.cache).map((file) => path.basename(file)).join()));`);
+    expect(output).toBe("no-sockets.cjs,intercept.cjs\n");
+  });
+
+  test("refuses connections, with the cause, if the server cannot start", async () => {
+    const program = `net.connect(6379).on("error", (error) => console.log(error.code, error.message))`;
+    const { output } = await evaluate(program, { TMPDIR: `${tempDir(scope)}/missing` });
+    expect(output).toMatch(/^ECONNREFUSED .*cannot create a temporary directory/);
+  });
+
+  test("rejects a REDIS_URL that it cannot intercept, without printing it", async () => {
+    const { code, output } = await evaluate("0", { REDIS_URL: "unix://:hunter2@/run/redis.sock" });
+    expect(code).toBe(1);
+    expect(output).toContain("cannot intercept REDIS_URL");
+    expect(output).not.toContain("hunter2");
+  });
+});

@@ -1,0 +1,77 @@
+// Checks which connections are intercepted, beside real servers on the loopback interface.
+import assert from "node:assert/strict";
+import dns from "node:dns";
+import { once } from "node:events";
+import { connect, createServer, Socket } from "node:net";
+import process from "node:process";
+import { text } from "node:stream/consumers";
+import { promisify } from "node:util";
+import { startServer } from "../../../dist/index.js";
+
+async function listen() {
+  const real = createServer((socket) => socket.once("data", () => socket.end("real"))).unref();
+  await once(real.listen(0, "127.0.0.1"), "listening");
+  return real.address().port;
+}
+
+function ask(socket) {
+  socket.write("QUIT\r\n");
+  return text(socket).catch(({ message }) => message);
+}
+const reach = (port, host = "127.0.0.1") => ask(connect(port, host));
+const OK = "+OK\r\n";
+
+const [port, otherPort] = [await listen(), await listen()];
+const intercept = `redis://localhost:${port}`;
+const descriptors = () => Object.getOwnPropertyDescriptors(Socket.prototype);
+const [original, earlySocket] = [descriptors(), new Socket()];
+
+const starting = startServer({ intercept });
+assert.equal(await reach(port), OK);
+const server = await starting;
+for (const host of ["LOCALHOST", "::1", "::ffff:127.0.0.1"])
+  assert.equal(await reach(String(port), host), OK);
+assert.equal(await ask(earlySocket.connect(port)), OK);
+assert.equal(await reach(otherPort), "real");
+await assert.rejects(startServer({ intercept }), /is already intercepted/);
+await server.kill();
+assert.match(await reach(port), /ECONNREFUSED/);
+await server.stop();
+assert.equal(await reach(port), "real");
+assert.deepEqual(descriptors(), original);
+await server.restart();
+assert.equal(await reach(port), OK);
+await server.stop();
+
+await assert.rejects(startServer({ intercept, config: { maxmemory: "plenty" } }));
+assert.match(await reach(port), /ECONNREFUSED[^]*maxmemory/);
+await (await startServer({ intercept })).stop();
+assert.equal(await reach(port), "real");
+
+// A client that resolves the name itself reaches the server. The host's other ports are looked up as usual.
+const named = await startServer({ intercept: "redis://cache.invalid" });
+const ip = await promisify((done) => dns.lookup("cache.invalid", done))();
+assert.equal(await reach(6379, ip), OK);
+const lookup = (name, _options, done) => setImmediate(() => done(new Error(`looked up ${name}`)));
+assert.equal(await ask(connect({ host: ip, port: otherPort, lookup })), "looked up cache.invalid");
+await named.stop();
+
+// The set-up line reads REDIS_URL late, and yields to a handle.
+const implicit = (await import("../../../dist/intercept.js")).server;
+process.env.REDIS_URL = intercept;
+assert.equal(await reach(port), OK);
+assert.equal(await reach(otherPort), "real");
+const explicit = await startServer({ intercept });
+await explicit.kill();
+assert.match(await reach(port), /ECONNREFUSED/);
+await explicit.stop();
+await implicit.command("SET", "key", "value");
+const handle = await implicit.start();
+await handle.restart({ keepData: true });
+assert.equal(await implicit.command("GET", "key"), "value");
+await handle.stop();
+delete process.env.REDIS_URL;
+assert.match(await reach(port), /ECONNREFUSED/);
+await implicit.reset();
+assert.equal(await reach(port), OK);
+console.log("done");
