@@ -9,6 +9,7 @@ import { spawn } from "../test/support/process.ts";
 import { MAIN, redisCli } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
 import { compareFirstStarts } from "./first-start.ts";
+import { compareInterception } from "./interception.ts";
 import { type Findings, median, type Options } from "./report.ts";
 
 const SHAPE = { masters: 3, replicas: 1 };
@@ -80,6 +81,7 @@ export async function run(options: Options): Promise<Findings> {
     tables: [
       { title: "startup time, ms", note, columns: ["", "least", "median", "most"], rows },
       compareFirstStarts(options, figures),
+      ...(await compareInterception(options, figures)),
     ],
     figures,
   };
