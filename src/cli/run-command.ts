@@ -38,6 +38,7 @@ const operate =
 
 const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = {
   cluster: async (args) => (await import("./cluster/supervisor.ts")).runCluster(args),
+  run: async (args) => (await import("./run/run.ts")).runWithServer(args),
   host: async (args) => (await import("./host/run.ts")).runHost(args),
   init: async (args) => (await import("./init/run.ts")).runInit(args),
   create: async (args) => (await import("./create/run.ts")).runCreate(args),
@@ -73,8 +74,8 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   if (HELP_WORDS.has(first)) return printHelp(others);
   const [command = first, ...rest] = withoutClusterPrefix(args);
   if (!isRunnable(command)) return exitUnknownCommand(toUnicode(command));
-  const asksForHelp =
-    rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
+  const own = command === "run" && rest.includes("--") ? rest.slice(0, rest.indexOf("--")) : rest;
+  const asksForHelp = own.includes("--help") || own.includes("-h") || (own[0] === "help" && !exists("help"));
   if (canSetProcessTitle && rest.some((arg) => /^--(source-)?pass(=|$)|:\/\/.*@/s.test(arg)))
     setProcessTitle(`slotmesh ${command}`); // hides the password from ps
   return asksForHelp

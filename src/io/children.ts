@@ -48,7 +48,11 @@ export interface Child {
  * as events, for example if the file is not executable, the file is being written, or the arguments are too
  * long.
  */
-function trySpawn(program: string, args: readonly string[], options: SpawnOptions): ChildProcess | Error {
+export function trySpawn(
+  program: string,
+  args: readonly string[],
+  options: SpawnOptions,
+): ChildProcess | Error {
   try {
     return spawn(program, args, options);
   } catch (error) {
@@ -63,14 +67,22 @@ function untethered(): NodeJS.ProcessEnv {
   return environment;
 }
 
-function exitStatusOf(child: ChildProcess): Promise<ExitStatus> {
+/** Returns the exit code as a shell reports it: 128 + n after signal n, 127 if not found, 126 if not executable. */
+export function shellCodeOf(status: ExitStatus): number {
+  if ("signal" in status) return 128 + constants.signals[status.signal as NodeJS.Signals];
+  if ("code" in status) return status.code;
+  return /\bENOENT\b|not found/.test(status.reason) ? 127 : 126;
+}
+
+export function exitStatusOf(child: ChildProcess | Error): Promise<ExitStatus> {
+  if (child instanceof Error) return Promise.resolve({ reason: child.message });
   return new Promise((resolve) => {
     child.once("error", (error) => resolve({ reason: error.message }));
     child.once("exit", (code, signal) => resolve(signal === null ? { code: code ?? 0 } : { signal }));
   });
 }
 
-function sendSignal({ pid }: ChildProcess, name: NodeJS.Signals): void {
+export function sendSignal({ pid }: Pick<ChildProcess, "pid">, name: NodeJS.Signals): void {
   try {
     if (pid !== undefined) process.kill(pid, name); // on Deno, a second `child.kill` does nothing
   } catch {
@@ -292,7 +304,7 @@ export function runToEnd([program = "", ...args]: readonly string[]): void {
 
 /**
  * Runs a program with this process's standard streams, and forwards termination signals to it.
- * @returns its exit code as a shell reports it: 128 + n after signal n, 127 if it could not start
+ * @returns its exit code as a shell reports it
  */
 export async function runInForeground([program = "", ...args]: readonly string[]): Promise<number> {
   const child = spawn(program, args, { stdio: "inherit" });
@@ -302,9 +314,7 @@ export async function runInForeground([program = "", ...args]: readonly string[]
   else
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
       process.on(signal, () => sendSignal(child, signal));
-  const status = await exitStatusOf(child);
-  if ("signal" in status) return 128 + constants.signals[status.signal as NodeJS.Signals];
-  return "code" in status ? status.code : 127;
+  return shellCodeOf(await exitStatusOf(child));
 }
 
 export interface Script {

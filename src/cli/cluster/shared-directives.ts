@@ -51,7 +51,7 @@ const SENTINEL_COMMANDS = ["client", "config", "exec", "multi", "publish", "slav
  * @returns the resulting configuration, and the directives that were given on the command line
  */
 export function readDirectives(
-  command: "cluster" | "host",
+  command: "cluster" | "host" | "run",
   args: readonly string[],
   port: number,
   { isCluster = true, hasTlsFlag = false } = {},

@@ -25,7 +25,7 @@ export type Shell = keyof typeof COMMANDS.completion.words;
 
 /** The headings of `slotmesh --help`. */
 export const COMMAND_GROUPS = {
-  "run servers": ["server", "cluster", "host", "sentinel", "proxy", "rest"],
+  "run servers": ["server", "cluster", "run", "host", "sentinel", "proxy", "rest"],
   "inspect a running cluster": ["dashboard", "status", "doctor", "hotkeys"],
   "change a running cluster": [
     "create",
@@ -63,5 +63,5 @@ export const isConnectionFlag = (flag: Flag): boolean => connectionFlags.has(fla
 
 export const commandEntries = Object.entries<Command>(COMMANDS);
 
-export const flagsOf = ({ flags = {}, takesDirectives }: Command): [name: string, flag: Flag][] =>
-  Object.entries(takesDirectives ? { ...flags, ...NODE_FLAGS } : flags);
+export const flagsOf = ({ flags = {}, takesDirectives, isEmbedded }: Command): [name: string, flag: Flag][] =>
+  Object.entries(takesDirectives && !isEmbedded ? { ...flags, ...NODE_FLAGS } : flags);

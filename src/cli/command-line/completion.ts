@@ -55,6 +55,11 @@ function bash(): string {
 _slotmesh() {
   local word=\${COMP_WORDS[COMP_CWORD]} command=\${COMP_WORDS[1]} offers=()
   ((COMP_CWORD == 1)) && command=
+  if [[ $command == run && "\${COMP_WORDS[*]:0:COMP_CWORD} " == *' -- '* ]]; then
+    COMPREPLY=()
+    [[ \${COMP_WORDS[COMP_CWORD - 1]} == -- ]] && COMPREPLY=($(compgen -c -- "$word"))
+    return 0
+  fi
   local line="$command \${COMP_WORDS[COMP_CWORD - 1]} $word"
 ${caseStatement(([word]) => word)}  COMPREPLY=($(compgen -W "\${offers[*]}" -- "$word"))
 }
@@ -69,6 +74,13 @@ _slotmesh() {
   local command=$words[2]
   local -a offers
   ((CURRENT == 2)) && command=
+  local separator=\${words[(i)--]}
+  if [[ $command == run ]] && ((separator < CURRENT)); then
+    shift $separator words
+    ((CURRENT -= separator))
+    _normal
+    return
+  fi
   local line="$command $words[CURRENT-1] $words[CURRENT]"
 ${caseStatement(([word, about]) => (about === "" ? word : `${word}:${about}`))}  if (($#offers)); then _describe slotmesh offers; else _files; fi
 }

@@ -5,9 +5,9 @@ import { StartError } from "../../io/serving/start-error.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { COMMANDS, type Flag } from "./commands.ts";
 
-type FlagOf<Command extends "cluster" | "host"> = keyof (typeof COMMANDS)[Command]["flags"] & string;
+type FlagOf<Command extends "cluster" | "host" | "run"> = keyof (typeof COMMANDS)[Command]["flags"] & string;
 
-export class OwnFlags<Command extends "cluster" | "host"> {
+export class OwnFlags<Command extends "cluster" | "host" | "run"> {
   /** The other arguments, in their order. */
   readonly rest: string[] = [];
   readonly #values = new Map<string, string>();

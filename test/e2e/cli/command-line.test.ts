@@ -161,6 +161,13 @@ describe("completion", () => {
     });
   }
 
+  test("bash completes a program after `run --`, and none of slotmesh's flags", async () => {
+    const script = `${(await slotmesh("completion", "bash")).stdout}
+      try() { COMP_WORDS=(slotmesh run "$@") COMP_CWORD=$(($# + 1)); _slotmesh; echo "\${COMPREPLY[@]}"; }
+      try --qui; try -- compge; try -- ls --qui`;
+    expect((await run(["bash"], { stdin: script })).output).toBe("--quiet\ncompgen\n\n");
+  });
+
   test("an unsupported shell is rejected", async () => {
     expect(await slotmesh("completion", "csh")).toMatchObject({ code: 1, stdout: "" });
   });

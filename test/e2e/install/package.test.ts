@@ -186,6 +186,7 @@ test(
     expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
     await server.stop();
     await servesCluster(scope, [executable], dir);
+    await succeeds([executable, "run", "--", "sh", "-c", 'redis-cli -e -u "$REDIS_URL" ping'], dir);
   },
   INSTALL_MS,
 );

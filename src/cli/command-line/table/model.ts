@@ -18,9 +18,11 @@ export interface Command {
   readonly flags?: Readonly<Record<string, Flag>>;
   /** True if the subcommand also accepts redis.conf directives as flags. */
   readonly takesDirectives?: true;
+  /** True if the library starts the nodes. The subcommand then has no `--engine`. */
+  readonly isEmbedded?: true;
   /** The most commonly used directives, which `--help` lists by name. */
   readonly commonDirectives?: readonly Name[];
-  readonly exits: Readonly<Record<number, string>>;
+  readonly exits: Readonly<Record<number | string, string>>;
 }
 
 /** Exit status after Ctrl-C. By shell convention it is 128 plus the number of SIGINT. */

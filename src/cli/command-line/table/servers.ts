@@ -48,6 +48,31 @@ export const SERVER_COMMANDS = {
     takesDirectives: true,
     exits: { 0: "shut down on request", 1: "failed to start, or all nodes have exited" },
   },
+  run: {
+    summary: "run a command with its own server or cluster, and set REDIS_URL and Upstash's variables",
+    synopsis: "[redis.conf] [--cluster] [--dir path] [--directive value ...] -- command [argument ...]",
+    flags: {
+      cluster: { about: "start a cluster instead of a single server" },
+      masters: { value: "count", about: "with --cluster: number of masters (default: 3)" },
+      replicas: { value: "count", about: "with --cluster: number of replicas per master (default: 1)" },
+      port: {
+        value: "port",
+        about: "the server's port, or the first of a cluster's consecutive ports (default: free ports)",
+      },
+      dir: { value: "path", about: "keep the data here for the next run (default: a temporary directory)" },
+      quiet: { about: "do not print the address to standard error" },
+    },
+    takesDirectives: true,
+    isEmbedded: true,
+    commonDirectives: ["requirepass", "appendonly"],
+    exits: {
+      1: "the server failed to start, or could not save its data after a successful command",
+      126: "the command is not executable",
+      127: "the command was not found",
+      "128+n": "signal n terminated the command",
+      any: "the command's own exit status",
+    },
+  },
   host: {
     summary: "run this machine's nodes of a cluster on several machines; the same command on each machine",
     synopsis: "[redis.conf] --dir path [--bind address] [--port 7000] [--peers a:7000,b:7000,c:7000]",
