@@ -1,5 +1,6 @@
 // Connects an application's `net.Socket` or `tls.TLSSocket` in memory. The object keeps its class, its stream
 // buffers and its timeout. Only the members that would use a system socket are overridden, and nothing is encrypted.
+// oxlint-disable no-underscore-dangle
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";

@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, succeeds } from "../../support/install/installs.ts";
-import { recipesOf } from "../../support/install/recipes.ts";
+import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
 import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -120,7 +120,7 @@ describe.each([...MANAGERS])("$name", (manager) => {
       const { project, shell } = await install(manager, (dir) => copyFromCheckout(SOURCES, dir));
       const { ioredis, vitest } = manifest.devDependencies;
       await shell(`${manager.add} ioredis@${ioredis} vitest@${vitest}`);
-      writeFiles(project, { "example.test.ts": recipesOf("README.md", "slotmesh/vitest")[0]! });
+      writeFiles(project, { "example.test.ts": recipesOf(TESTING_PAGE, "slotmesh/vitest")[0]! });
       expect(await shell(`${manager.exec} vitest run --testTimeout=120000`)).toContain("1 passed");
       expect(await shell(`${manager.exec} slotmesh --version`)).toContain(manifest.version);
     },

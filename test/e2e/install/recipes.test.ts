@@ -31,14 +31,19 @@ const clusterRecipes = recipesOf(CLUSTERS_PAGE, "bun:test");
 const guideRecipes = [recipeFor("bun:test"), ...clusterRecipes];
 const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
 
-test("the README's first example runs under Node", async () => {
-  const [example] = recipesOf("README.md", "startCluster(");
-  const cwd = linkedProject(scope, { "example.mjs": example! });
-  expect(await run(["node", "example.mjs"], { cwd }, RUN_MS)).toMatchObject({ code: 0, output: "hello\n" });
-});
+test.each(["slotmesh/intercept", "startCluster("])(
+  "the README's example with %s runs under Node",
+  async (text) => {
+    const [example] = recipesOf("README.md", text);
+    const cwd = linkedProject(scope, { "example.mjs": example! });
+    expect(await run(["node", "example.mjs"], { cwd }, RUN_MS)).toMatchObject({ code: 0, output: "hello\n" });
+  },
+);
 
 test("the recipes for Vitest pass", async () => {
-  const recipes = ["README.md", TESTING_PAGE].flatMap((page) => recipesOf(page, 'vitest";'));
+  const recipes = ["docs/developers/interception.md", TESTING_PAGE].flatMap((page) =>
+    recipesOf(page, 'vitest";'),
+  );
   const { code, output } = await runRecipes([...VITEST, "--no-isolate", "--maxWorkers=1"], recipes, "ts");
   expect(code, output).toBe(0);
 });
