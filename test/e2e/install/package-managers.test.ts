@@ -1,11 +1,11 @@
 // Runs the documented command of each package manager that installs slotmesh from a git URL. The test installs a
-// miniature with slotmesh's manifests. A soak installs slotmesh itself, and runs the README's example.
+// miniature with slotmesh's manifests. A soak installs slotmesh itself, and runs a documented test.
 import { afterEach, describe, expect, test } from "bun:test";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { readFileSync } from "node:fs";
 import manifest from "../../../package.json" with { type: "json" };
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, succeeds } from "../../support/install/installs.ts";
+import { writeFiles } from "../../support/install/linked-project.ts";
 import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
 import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
@@ -35,13 +35,6 @@ const MANAGERS: readonly Manager[] = [
   { name: "npm", add: "npm install", exec: "npx" },
   { name: "Bun", add: "bun add", exec: "bun run" },
 ];
-
-function writeFiles(dir: string, files: Readonly<Record<string, object | string>>): void {
-  for (const [name, content] of Object.entries(files)) {
-    mkdirSync(dirname(`${dir}/${name}`), { recursive: true });
-    writeFileSync(`${dir}/${name}`, typeof content === "string" ? content : JSON.stringify(content));
-  }
-}
 
 /** Like those of slotmesh, the development dependencies disagree about a peer, and ask for a newer Node. */
 function writeMiniature(dir: string): void {
@@ -115,7 +108,7 @@ test.each(variants(MANAGERS.slice(0, 4), 0, 1, 2))(
 
 describe.each([...MANAGERS])("$name", (manager) => {
   longTest(
-    "installs slotmesh, and the README's example passes",
+    "installs slotmesh, and a documented test passes",
     async () => {
       const { project, shell } = await install(manager, (dir) => copyFromCheckout(SOURCES, dir));
       const { ioredis, vitest } = manifest.devDependencies;

@@ -1,6 +1,7 @@
 // Creates user projects without a package registry. slotmesh is a copy of dist/, and the other packages are links into
 // this repository's node_modules.
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import type { Scope } from "../cleanup.ts";
 import { ROOT } from "../servers.ts";
 import { tempDir } from "../temp.ts";
@@ -37,6 +38,9 @@ export function copyPackage(dir: string, checkout = ROOT): void {
     cpSync(`${checkout}/${name}`, `${dir}/node_modules/slotmesh/${name}`, { recursive: true });
 }
 
-export function writeFiles(dir: string, files: Files): void {
-  for (const [name, text] of Object.entries(files)) writeFileSync(`${dir}/${name}`, text);
+export function writeFiles(dir: string, files: Readonly<Record<string, object | string>>): void {
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(`${dir}/${name}`), { recursive: true });
+    writeFileSync(`${dir}/${name}`, typeof content === "string" ? content : JSON.stringify(content));
+  }
 }
