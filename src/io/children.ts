@@ -2,12 +2,12 @@
 // - Tethered children: slotmesh processes that exit when this process exits.
 // - Daemons: slotmesh processes that outlive this process.
 // - External programs, such as an operator's scripts.
-import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process";
+import type { ChildProcess, SpawnOptions } from "node:child_process";
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import { constants } from "node:os";
 import type { Readable } from "node:stream";
 import { soon } from "./clock.ts";
-import { runtimeName } from "./runtime.ts";
+import { builtin, runtimeName } from "./runtime.ts";
 
 /** How a process ended: with an exit code, by a signal, or with a spawn error (`reason`). */
 export type ExitStatus =
@@ -54,7 +54,7 @@ export function trySpawn(
   options: SpawnOptions,
 ): ChildProcess | Error {
   try {
-    return spawn(program, args, options);
+    return builtin("node:child_process").spawn(program, args, options);
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
@@ -299,7 +299,7 @@ export function reportStart(refusal = ""): void {
 
 /** Runs a program synchronously, with its output redirected to standard error. */
 export function runToEnd([program = "", ...args]: readonly string[]): void {
-  spawnSync(program, args, { stdio: ["ignore", 2, 2] });
+  builtin("node:child_process").spawnSync(program, args, { stdio: ["ignore", 2, 2] });
 }
 
 /**
@@ -307,7 +307,7 @@ export function runToEnd([program = "", ...args]: readonly string[]): void {
  * @returns its exit code as a shell reports it
  */
 export async function runInForeground([program = "", ...args]: readonly string[]): Promise<number> {
-  const child = spawn(program, args, { stdio: "inherit" });
+  const child = builtin("node:child_process").spawn(program, args, { stdio: "inherit" });
   // A Windows console sends Ctrl-C to the child too. Do not forward the signal on Windows, because that would
   // terminate the child before it has saved its data.
   if (process.platform === "win32") process.on("SIGINT", () => {});
