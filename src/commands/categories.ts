@@ -26,7 +26,13 @@ const ofGroup: Partial<Record<Group, AclCategory>> = {
 };
 
 /** Returns the command's categories without the `@` prefix, in COMMAND INFO order. */
-export function categoriesOf({ command, group }: Row): readonly AclCategory[] {
+export function categoriesOf(row: Row): readonly AclCategory[] {
+  const categories = categorySetOf(row);
+  return aclCategories.filter((category) => categories.has(category));
+}
+
+/** Like `categoriesOf`, but unordered and faster. */
+export function categorySetOf({ command, group }: Row): ReadonlySet<AclCategory> {
   const implied = new Set<AclCategory>(flagCategories(command, group));
   const groupCategory = ofGroup[group];
   // A container command such as CLIENT does not get its group's category. Only its subcommands do.
@@ -35,7 +41,7 @@ export function categoriesOf({ command, group }: Row): readonly AclCategory[] {
     if (category.startsWith("-")) implied.delete(category.slice(1) as AclCategory);
     else implied.add(category as AclCategory);
   }
-  return aclCategories.filter((category) => implied.has(category));
+  return implied;
 }
 
 function flagCategories({ flags }: Command, group: Group): AclCategory[] {

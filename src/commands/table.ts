@@ -14,7 +14,7 @@ import { lowerAscii } from "../resp/ascii.ts";
 import { bitsOf } from "./flags.ts";
 import type { Family } from "./family.ts";
 import { finderOf, type KeyFinder } from "./getkeys.ts";
-import { isMovable, rangeOf } from "./keyspec.ts";
+import { isMovable, type KeyRange, rangeOf } from "./keyspec.ts";
 import type { Command, Group } from "./row.ts";
 
 /** Returned by `lookup` if no row matches. */
@@ -107,25 +107,29 @@ export class CommandTable {
       container === undefined && callOf !== undefined ? callOf.get(name) : name,
     );
     this.commands = rows.filter((row) => row.container === undefined && this.isCallable(row));
-    this.flags = Uint32Array.from(rows, (row) => bitsOf(row.command.flags));
-    this.arity = Int16Array.from(rows, (row) => row.command.arity);
+    this.flags = new Uint32Array(rows.map((row) => bitsOf(row.command.flags)));
+    this.arity = new Int16Array(rows.map((row) => row.command.arity));
     const ranges = rows.map((row) => rangeOf(row.command.keys ?? []));
-    this.firstKey = Int16Array.from(ranges, (range) => range.first);
-    this.lastKey = Int16Array.from(ranges, (range) => range.last);
-    this.keyStep = Int16Array.from(ranges, (range) => range.step);
-    this.hasPlainKeys = Uint8Array.from(rows, ({ command }) => (hasPlainKeys(command) ? 1 : 0));
-    this.hasKeys = Uint8Array.from(rows, ({ command }) => (command.keys?.length ? 1 : 0));
-    this.onlyKey = Uint8Array.from(ranges, ({ first, last }, id) =>
-      this.hasPlainKeys[id] === 1 && last === first && first < Math.abs(this.arity[id]!) ? first : 0,
+    this.firstKey = new Int16Array(ranges.map((range) => range.first));
+    this.lastKey = new Int16Array(ranges.map((range) => range.last));
+    this.keyStep = new Int16Array(ranges.map((range) => range.step));
+    this.hasPlainKeys = new Uint8Array(
+      rows.map(({ command, id }) => (hasPlainKeys(command, ranges[id]!) ? 1 : 0)),
     );
-    this.likelyKey = Uint8Array.from(ranges, ({ first }, id) =>
-      rows[id]!.command.runs === undefined ? first : FIRST_SCRIPT_KEY,
+    this.hasKeys = new Uint8Array(rows.map(({ command }) => (command.keys?.length ? 1 : 0)));
+    this.onlyKey = new Uint8Array(
+      ranges.map(({ first, last }, id) =>
+        this.hasPlainKeys[id] === 1 && last === first && first < Math.abs(this.arity[id]!) ? first : 0,
+      ),
+    );
+    this.likelyKey = new Uint8Array(
+      ranges.map(({ first }, id) => (rows[id]!.command.runs === undefined ? first : FIRST_SCRIPT_KEY)),
     );
     this.finders = rows.map(({ command }) => finderOf(command));
-    this.isContainer = Uint8Array.from(rows, (row) => (row.subcommands.length > 0 ? 1 : 0));
+    this.isContainer = new Uint8Array(rows.map((row) => (row.subcommands.length > 0 ? 1 : 0)));
     const names = this.#clientNames.map((call) => call ?? "");
     this.#names = bytesOf(names.join(""));
-    this.#parent = Int16Array.from(rows, (row) => row.container?.id ?? UNKNOWN);
+    this.#parent = new Int16Array(rows.map((row) => row.container?.id ?? UNKNOWN));
     this.#folds = this.#names.map((byte) => (byte >= 97 && byte <= 122 ? 32 : 0));
     this.#nameStart = new Uint32Array(rows.length + 1);
     for (const [id, name] of names.entries()) this.#nameStart[id + 1] = this.#nameStart[id]! + name.length;
@@ -259,11 +263,10 @@ function addRow(rows: Row[], command: Command, group: Group, container: Row | un
   return row;
 }
 
-function hasPlainKeys({ keys = [] }: Command): boolean {
+function hasPlainKeys({ keys = [] }: Command, { first, last }: KeyRange): boolean {
   if (isMovable(keys)) return false;
   // With several specs, the keys count as plain if the specs merge into one contiguous range that covers all
   // of them.
-  const { first, last } = rangeOf(keys);
   return keys.length < 2 || last < 0 || last - first + 1 === keys.length;
 }
 

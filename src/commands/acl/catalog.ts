@@ -1,6 +1,6 @@
 // Derives the names that ACL rules can use from a command table.
 import type { AclCommand, Catalog } from "../../acl/catalog.ts";
-import { categoriesOf } from "../categories.ts";
+import { categorySetOf } from "../categories.ts";
 import { aclCategories } from "../row.ts";
 import type { CommandTable } from "../table.ts";
 
@@ -21,7 +21,7 @@ function buildCatalog({ rows }: CommandTable): Catalog {
     const isInRedis7 = Number.parseFloat(since) <= 7 && !flags.includes("module");
     const command = { id: row.id, name: row.fullName, ids, isInRedis7, equivalents };
     commands.set(command.name, command);
-    for (const category of categoriesOf(row)) categories.get(category)!.push(command);
+    for (const category of categorySetOf(row)) categories.get(category)!.push(command);
   }
   return { commands, categories };
 }
