@@ -10,17 +10,18 @@ import { deflateRawSync } from "node:zlib";
 import { decode, encode } from "@jridgewell/sourcemap-codec";
 import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
-import { tuneForV8, withInlineImports, withUsedMetricTypes } from "./load-time.ts";
+import { withDeferredModules } from "./deferred-modules.ts";
+import { writeLibraryFiles } from "./library-files.ts";
+import { tuneForV8, withUsedMetricTypes } from "./load-time.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
 import { buildEntries } from "./entries.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
-const LIBRARY = `${ROOT}src/embed/index.ts`;
-const ESM_LIBRARY = `${ROOT}src/tooling/library.ts`;
+const LIBRARY = `${ROOT}src/tooling/library.ts`;
 const MAIN = `${ROOT}src/main.ts`;
-const SHARED_FILE = "slotmesh.js";
+const isExecutable = process.argv[2] === "--executable";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
@@ -28,8 +29,17 @@ const IMPORTS = `
   import { Buffer } from "node:buffer";
   import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
 
+/** The embedded files in base64, one after another. The library and the CLI share this text, as assets.cjs. */
+let assets = "";
+
 /** Returns an expression that evaluates to a Buffer of `bytes`. It needs `IMPORTS`. */
-const embedded = (bytes: Buffer): string => `Buffer.from("${bytes.toString("base64")}", "base64")`;
+function embedded(bytes: Buffer): string {
+  const text = bytes.toString("base64");
+  if (isExecutable) return `Buffer.from("${text}", "base64")`;
+  if (!assets.includes(text)) assets += text;
+  const start = assets.indexOf(text);
+  return `Buffer.from($loader.asset(${start}, ${start + text.length}), "base64")`;
+}
 
 /** Like `embedded`, but smaller. It loads node:zlib, so it suits only data that a plain server does not need. */
 const compressed = (bytes: Buffer): string =>
@@ -107,7 +117,7 @@ const withRegexLibrary: Bun.BunPlugin = {
 
 /**
  * A bundler plugin that routes `require` calls for Node built-ins, such as `require("fs")` in bundled
- * CommonJS packages, through `builtin` in src/io/runtime.ts. Bun would otherwise emit
+ * CommonJS packages, in the same way as `builtin` in src/io/runtime.ts. Bun would otherwise emit
  * `createRequire(import.meta.url)` for these calls. That expression throws once a user's bundler has
  * converted the library to CommonJS.
  */
@@ -121,7 +131,8 @@ const withPortableRequire: Bun.BunPlugin = {
     );
     build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
       loader: "js",
-      contents: `module.exports = require(${JSON.stringify(`${ROOT}src/io/runtime.ts`)}).builtin("node:${path}");`,
+      contents: `import { Module } from "node:module";
+        module.exports = Module.createRequire(process.execPath)("node:${path}");`,
     }));
   },
 };
@@ -141,83 +152,76 @@ const RUNTIME_GLOBALS = [
  * Returns build options that make the library import the objects in `RUNTIME_GLOBALS` instead of reading the
  * globals. The globals of the application that loads the library are not modified.
  */
-function withRuntimeGlobals(format: Format): Pick<Bun.BuildConfig, "banner" | "define"> {
-  const imports = RUNTIME_GLOBALS.map(({ name, module, exported }) =>
-    format === "esm"
-      ? `import { ${exported} as runtime$${name} } from "${module}";`
-      : `const { ${exported}: runtime$${name} } = require("${module}");`,
+function withRuntimeGlobals(banner = ""): Pick<Bun.BuildConfig, "banner" | "define"> {
+  const imports = RUNTIME_GLOBALS.map(
+    ({ name, module, exported }) =>
+      `import { ${exported} as imported$${name} } from "${module}"; const runtime$${name} = imported$${name};`,
   );
   // In jsdom, a Buffer is not an instance of the global Uint8Array. Use the Uint8Array class that Buffer
   // extends.
   const bytes = "const runtime$Uint8Array = Object.getPrototypeOf(runtime$Buffer.prototype).constructor;";
   const names = [...RUNTIME_GLOBALS.map(({ name }) => name), "Uint8Array"];
   return {
-    banner: [...imports, bytes].join("\n"),
+    banner: [...imports, bytes, banner].join("\n"),
     define: Object.fromEntries(names.map((name) => [name, `runtime$${name}`])),
   };
 }
 
 const inputsOf = (build: Bun.BuildOutput): string[] => Object.keys(build.metafile!.inputs);
 
-type Format = "esm" | "cjs";
+const PLUGINS = [withEngine, withPage, withRegexLibrary, withPortableRequire, withUsedMetricTypes];
 
 /**
- * The ES module library and the CLI each have an entry file, and share one more. A program that imports the
- * library then does not parse the CLI. No file is loaded on demand, because an application's bundler would
- * then emit several files, and a running node could not load a file after an upgrade.
- *
- * The CommonJS library is a second copy. Jest and Node 20 cannot `require` an ES module, and an ES module that
- * wraps CommonJS fails in an application bundled as an ES module, where `require` does not exist.
+ * The output is not minified. Stack traces then have function names without a source map, and Node prints the
+ * whole source line of an uncaught error.
  */
-const OUTPUTS: readonly (Bun.BuildConfig & { readonly format: Format })[] = [
-  {
-    entrypoints: [ESM_LIBRARY, MAIN],
-    format: "esm",
-    splitting: true,
-    naming: { entry: "[name].js", chunk: SHARED_FILE },
+const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as const;
+
+/** Writes main.js. It loads no file on demand, so a running node is not affected by an upgrade on disk. */
+async function buildCommandLine(folder: string): Promise<Bun.BuildOutput> {
+  const build = await Bun.build({
+    ...PACKAGE_OPTIONS,
+    ...withRuntimeGlobals(
+      'import $assets from "./assets.cjs"; const $loader = { asset: (start, end) => $assets.slice(start, end) };',
+    ),
+    entrypoints: [MAIN],
+    outdir: folder,
     sourcemap: "linked",
-  },
-  { entrypoints: [LIBRARY], format: "cjs", naming: "index.cjs" },
-];
+    plugins: PLUGINS,
+  });
+  tuneForV8(`${folder}/main.js`);
+  return build;
+}
+
+async function buildLibrary(folder: string): Promise<Bun.BuildOutput> {
+  const outdir = `${folder}.chunks`; // beside dist/, because the source maps have relative paths
+  try {
+    const build = await Bun.build({
+      ...PACKAGE_OPTIONS,
+      ...withRuntimeGlobals(),
+      entrypoints: [LIBRARY],
+      outdir,
+      splitting: true,
+      sourcemap: "external",
+      plugins: [...PLUGINS, withDeferredModules],
+    });
+    await writeLibraryFiles(folder, build, assets);
+    return build;
+  } finally {
+    rmSync(outdir, { recursive: true, force: true });
+  }
+}
 
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
-  const inputs = inputsOf(await buildPage());
-  for (const output of OUTPUTS) {
-    // The output is not minified. Stack traces then have function names without a source map, and Node prints
-    // the whole source line of an uncaught error.
-    const build = await Bun.build({
-      ...output,
-      outdir: fresh,
-      target: "node",
-      metafile: true,
-      ...withRuntimeGlobals(output.format),
-      plugins: [
-        withEngine,
-        withPage,
-        withRegexLibrary,
-        withPortableRequire,
-        withInlineImports,
-        withUsedMetricTypes,
-      ],
-    });
-    inputs.push(...inputsOf(build));
-    for (const { kind, path } of build.outputs) (kind === "sourcemap" ? shrinkSourceMap : tuneForV8)(path);
-  }
-  writeIndex(fresh);
+  const inputs = [await buildPage(), await buildCommandLine(fresh), await buildLibrary(fresh)].flatMap(
+    inputsOf,
+  );
+  for (const file of readdirSync(fresh)) if (file.endsWith(".map")) shrinkSourceMap(`${fresh}/${file}`);
   makeExecutable(`${fresh}/main.js`);
   await buildEntries(fresh);
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   putInPlace(fresh);
-}
-
-/** Writes the file that `import "slotmesh"` loads. */
-function writeIndex(folder: string): void {
-  const { exports } = new Bun.Transpiler({ loader: "ts" }).scan(readFileSync(LIBRARY));
-  writeFileSync(
-    `${folder}/index.js`,
-    `import { library } from "./library.js";\nexport const { ${exports.join(", ")} } = library;\n`,
-  );
 }
 
 /** Adds the line that selects Node, and a line without positions to the source map. */
@@ -274,5 +278,4 @@ async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void>
   );
 }
 
-const [, , what, outfile] = process.argv;
-await (what === "--executable" ? buildExecutable(outfile) : buildPackage());
+await (isExecutable ? buildExecutable(process.argv[3]) : buildPackage());

@@ -2,32 +2,7 @@
 // with the amount of code, including code that never runs. `bun bench start` measures it.
 import { readFileSync, writeFileSync } from "node:fs";
 
-/** Matches `import("…")` as an expression. In a type, it follows `typeof` or precedes the name of a type. */
-const DYNAMIC_IMPORT = /(?<!typeof )\bimport(\("[^"]+"\))(?!\.[A-Z])/g;
 const PROM_CLIENT = /[\\/]prom-client[\\/]index\.js$/;
-
-/**
- * Replaces `import()` with `require()`. The module is still initialized on first use, but code splitting does not
- * move it to a file of its own. Throws if the pattern and the parser disagree, as they do inside a string.
- */
-export function inlineImports(source: string, file: string): string {
-  const imports = new Bun.Transpiler({ loader: "ts" }).scanImports(source);
-  const count = imports.filter(({ kind }) => kind === "dynamic-import").length;
-  if (count !== (source.match(DYNAMIC_IMPORT)?.length ?? 0))
-    throw new Error(`cannot bundle ${file}: write import("…") on one line, and not in a string or a comment`);
-  return source.replace(DYNAMIC_IMPORT, "Promise.resolve().then(() => require$1)");
-}
-
-/** A bundler plugin that applies `inlineImports` to each source file. */
-export const withInlineImports: Bun.BunPlugin = {
-  name: "inline-imports",
-  setup(build) {
-    build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
-      loader: "ts",
-      contents: inlineImports(readFileSync(path, "utf8"), path),
-    }));
-  },
-};
 
 /**
  * A bundler plugin that reduces prom-client to the classes that metrics/exposition.ts uses, a sixth of its code.

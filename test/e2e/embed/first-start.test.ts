@@ -35,12 +35,25 @@ test("importing the library initializes no module that is meant to load on deman
   expect(unwanted.map(([file, importer]) => `${importer} imports ${file}`)).toEqual([]);
 });
 
-test("under Node, the first server needs neither Intl nor a large built-in module", async () => {
+test.each([
+  "src/embed/cluster.ts",
+  "src/sentinel/",
+  "src/scripting/sandbox/",
+  "src/search/query/",
+  "src/io/tls/context.ts",
+  "src/http/",
+  "node_modules/",
+])("importing the library does not parse %s", (path) => {
+  const isIn = (file: string): boolean => readFileSync(`${ROOT}dist/${file}`).includes(`\n// ${path}`);
+  expect([isIn("core.cjs"), isIn("on-demand.cjs")]).toEqual([false, true]);
+});
+
+test("under Node, the first server needs no on-demand code, no Intl and no large built-in module", async () => {
   const { code, output } = await run(["node", `${ROOT}test/support/embed/first-start.mjs`]);
   expect([code, output]).toEqual([0, ""]);
 });
 
-test.each(["library.js", "slotmesh.js", "index.cjs"])(
+test.each(["core.cjs", "on-demand.cjs"])(
   "dist/%s is ASCII, and has neither the command line nor re2js as code",
   (file) => {
     const text = readFileSync(`${ROOT}dist/${file}`, "latin1");

@@ -69,9 +69,8 @@ test("the package is no larger than the documented size", () => {
 /** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
 function expectNotices(folder: string): string {
   const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
-  const sources = ["library", "main", "slotmesh"].flatMap(
-    (name) =>
-      (JSON.parse(readFileSync(`${ROOT}dist/${name}.js.map`, "utf8")) as { sources: string[] }).sources,
+  const sources = ["core.cjs", "on-demand.cjs", "main.js"].flatMap(
+    (name) => (JSON.parse(readFileSync(`${ROOT}dist/${name}.map`, "utf8")) as { sources: string[] }).sources,
   );
   const bundled = sources.flatMap((file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   expect(bundled).toContain("../node_modules/msgpackr");

@@ -1,0 +1,117 @@
+// Writes the library's files in dist/. The ES module and the CommonJS entry share all other files.
+// - index.js, index.cjs: pass the built-in modules to the loader, and export the API.
+// - loader.cjs: loader/loader.ts, with the layout of this build.
+// - core.cjs: the chunks that importing the library runs.
+// - on-demand.cjs: the other chunks.
+// - assets.cjs: the WebAssembly modules and other embedded files.
+import { readFileSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
+import { fileURLToPath } from "node:url";
+import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec";
+import { Chunk } from "./chunks.ts";
+import { escapeToAscii } from "./load-time.ts";
+import type { Layout } from "./loader/loader.ts";
+
+const API = fileURLToPath(new URL("../embed/index.ts", import.meta.url));
+const LOADER = fileURLToPath(new URL("loader/loader.ts", import.meta.url));
+const LOADER_BUILTINS = ["node:fs", "node:path", "node:vm"];
+
+interface Part {
+  readonly chunk: Chunk;
+  readonly code: string;
+  readonly mapFile: string;
+}
+
+export async function writeLibraryFiles(
+  folder: string,
+  build: Bun.BuildOutput,
+  assets: string,
+): Promise<void> {
+  const files = build.outputs.filter(({ kind }) => kind !== "sourcemap").map(({ path }) => path);
+  const chunks = files.map((file, id) => new Chunk(id, escapeToAscii(readFileSync(file, "utf8"), file)));
+  const chunkAt = (path: string): Chunk => {
+    const chunk = chunks[files.findIndex((file) => `./${basename(file)}` === path)];
+    if (chunk === undefined) throw new Error(`cannot bundle the import of ${path}: it is not a source file`);
+    return chunk;
+  };
+  const parts = chunks.map((chunk) => ({
+    chunk,
+    code: chunk.toFunction(chunkAt),
+    mapFile: `${files[chunk.id]}.map`,
+  }));
+  const importsOf = (chunk: Chunk): string[] => chunk.imports.map(({ source }) => source.value);
+  const entry = chunkAt("./library.js");
+  const core = new Set([entry]);
+  for (const chunk of core)
+    for (const path of importsOf(chunk)) if (path.startsWith(".")) core.add(chunkAt(path));
+
+  const hash = Bun.hash(parts.map(({ code }) => code).join() + assets).toString(16);
+  const header = `/* slotmesh build ${hash} */ module.exports = `;
+  // V8 compiles a function in parentheses at once, instead of parsing it again at its first call.
+  const eager = parts.filter(({ chunk }) => core.has(chunk));
+  for (const part of eager) part.code = `(${part.code})`;
+  writeChunks(`${folder}/core.cjs`, header, eager);
+  const ranges = writeChunks(
+    `${folder}/on-demand.cjs`,
+    header,
+    parts.filter(({ chunk }) => !core.has(chunk)),
+  );
+  writeFileSync(`${folder}/assets.cjs`, `${header}"${assets}";\n`);
+  await writeLoader(folder, { header, entry: entry.id, ...ranges });
+  const builtins = chunks.flatMap(importsOf).filter((path) => !path.startsWith("."));
+  writeEntries(folder, [...new Set([...LOADER_BUILTINS, ...builtins])]);
+}
+
+/** Writes a module that exports the chunks by ID, and its source map. Returns the positions of the chunks. */
+function writeChunks(file: string, header: string, parts: readonly Part[]): Omit<Layout, "header" | "entry"> {
+  const ranges: Record<number, [number, number, number]> = {};
+  const sources: string[] = [];
+  const lines: SourceMapSegment[][] = [[]];
+  let text = `${header}({\n`;
+  for (const { chunk, code, mapFile } of parts) {
+    text += `${chunk.id}: `;
+    ranges[chunk.id] = [text.length, text.length + code.length, lines.length];
+    text += `${code},\n`;
+    const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; mappings: string };
+    const mapped = decode(map.mappings);
+    for (const segment of mapped.flat()) if (segment.length !== 1) segment[1] += sources.length;
+    sources.push(...map.sources);
+    // The function's first line precedes the chunk's code.
+    for (const i of code.split("\n").keys()) lines.push(mapped[i - 1] ?? []);
+  }
+  text += `});\n//# sourceMappingURL=${basename(file)}.map\n`;
+  writeFileSync(file, text);
+  writeFileSync(`${file}.map`, JSON.stringify({ version: 3, sources, names: [], mappings: encode(lines) }));
+  return { onDemand: ranges, onDemandBytes: text.length };
+}
+
+async function writeLoader(folder: string, layout: Layout): Promise<void> {
+  const { outputs } = await Bun.build({ entrypoints: [LOADER], target: "node" });
+  const code = (await outputs[0]!.text()).replace(/^export \{[^}]*\};/m, "");
+  // In a bundle, `__filename` would name the bundle, which must not load the files beside it.
+  const exported = `module.exports = (builtins) => loadLibrary(builtins, {
+  ...${JSON.stringify(layout)},
+  file: module.filename,
+  requireFiles: () => [require("./core.cjs"), require("./on-demand.cjs"), require("./assets.cjs")],
+}).library;`;
+  writeFileSync(`${folder}/loader.cjs`, `"use strict";\n${code}${exported}\n`);
+}
+
+function writeEntries(folder: string, builtins: readonly string[]): void {
+  const { exports } = new Bun.Transpiler({ loader: "ts" }).scan(readFileSync(API));
+  const library = `load({ ${builtins.map((name, i) => `"${name}": builtin${i}`).join(", ")} })`;
+  const write = (file: string, lines: string[]): void =>
+    writeFileSync(`${folder}/${file}`, `${lines.join("\n")}\n`);
+  write("index.js", [
+    ...builtins.map((name, i) => `import * as builtin${i} from "${name}";`),
+    'import load from "./loader.cjs";',
+    `export const { ${exports.join(", ")} } = ${library};`,
+  ]);
+  write("index.cjs", [
+    ...builtins.map((name, i) => `const builtin${i} = require("${name}");`),
+    'const load = require("./loader.cjs");',
+    `const library = ${library};`,
+    'Object.defineProperty(exports, "__esModule", { value: true });',
+    ...exports.map((name) => `exports.${name} = library.${name};`),
+  ]);
+}

@@ -1,0 +1,123 @@
+// The run-time half of the npm package's library, shipped as dist/loader.cjs. It compiles the chunks that a
+// single server needs, and each other chunk on first use. library-files.ts writes the files that it loads.
+//
+// All files are read when the library is imported, so that an upgrade on disk cannot affect a running node.
+import type * as Fs from "node:fs";
+import type * as Path from "node:path";
+import type * as Vm from "node:vm";
+import { CompileCache } from "./compile-cache.ts";
+
+/** The entry file supplies the built-in modules, because a bundled ES module has no `require` for them. */
+interface Builtins {
+  readonly "node:fs": typeof Fs;
+  readonly "node:path": typeof Path;
+  readonly "node:vm": typeof Vm;
+}
+
+/** What the code of a chunk can use, as `$loader`. */
+export interface Loader {
+  readonly builtins: Builtins;
+  /** Returns the exports of a chunk, and runs the chunk if it has not run yet. */
+  chunk(id: number): unknown;
+  /** Returns a range of the text in assets.cjs. */
+  asset(start: number, end: number): string;
+  saveCache(): void;
+}
+
+type Chunk = (loader: Loader) => unknown;
+type Chunks = Readonly<Record<number, Chunk>>;
+
+export interface Layout {
+  /** The start of each file, up to the exported value. It contains a hash of the build. */
+  readonly header: string;
+  readonly entry: number;
+  /** The size of on-demand.cjs. A patch that changes the size invalidates the ranges. */
+  readonly onDemandBytes: number;
+  /** The byte range of each chunk in on-demand.cjs, and the number of lines before it. */
+  readonly onDemand: Readonly<Record<number, readonly [start: number, end: number, line: number]>>;
+}
+
+interface Package extends Layout {
+  /** The path of loader.cjs. Undefined or relative inside an application's bundle. */
+  readonly file: string | undefined;
+  /** Loads the files with `require`, which bundlers follow. */
+  readonly requireFiles: () => readonly [core: Chunks, onDemand: Chunks, assets: string];
+}
+
+interface Source extends Pick<Loader, "asset" | "saveCache"> {
+  compile(id: number): Chunk;
+}
+
+/** Returns the exports of a new instance of the library. */
+export function loadLibrary(builtins: Builtins, files: Package): unknown {
+  const { compile, asset, saveCache } = readSource(builtins, files) ?? requireSource(files);
+  const loaded: unknown[] = [];
+  const running = new Set<number>();
+  const run = (id: number): unknown => {
+    if (running.has(id)) throw new Error("a module uses a deferred module while it initializes");
+    running.add(id);
+    try {
+      return compile(id)(loader);
+    } finally {
+      running.delete(id);
+    }
+  };
+  const loader: Loader = { builtins, asset, saveCache, chunk: (id) => (loaded[id] ??= run(id)) };
+  return loader.chunk(files.entry);
+}
+
+/** Works everywhere, but parses all chunks at once. */
+function requireSource({ requireFiles }: Package): Source {
+  const [core, onDemand, assets] = requireFiles();
+  return {
+    compile: (id) => core[id] ?? onDemand[id]!,
+    asset: (start, end) => assets.slice(start, end),
+    saveCache: () => {},
+  };
+}
+
+/** Reads the files as bytes. Returns undefined if the runtime's module loader must load them. */
+function readSource(builtins: Builtins, files: Package): Source | undefined {
+  const { file, header, onDemand, onDemandBytes } = files;
+  const { "node:fs": fs, "node:path": path, "node:vm": vm } = builtins;
+  // Bun and Deno have caches of their own. A runtime applies source maps only to files that it has loaded.
+  const isNode = !("bun" in process.versions || "deno" in process.versions);
+  if (file === undefined || !isNode || process.sourceMapsEnabled !== false) return undefined;
+  try {
+    if (!path.isAbsolute(file)) return undefined;
+    const read = (name: string) => {
+      const filename = path.join(file, "..", name);
+      const bytes = fs.readFileSync(filename);
+      if (bytes.toString("latin1", 0, header.length) !== header) throw new Error("not of this build");
+      return {
+        filename,
+        size: bytes.length,
+        text: (start: number, end?: number) => bytes.toString("latin1", start, end),
+      };
+    };
+    // Jest runs a test file in its own realm. Only `eval` creates that realm's arrays and errors.
+    const isMainRealm = vm.runInThisContext("Object") === Object;
+    const run = (code: string, filename: string): unknown =>
+      isMainRealm
+        ? vm.runInThisContext(code, { filename })
+        : (0, eval)(`${code}\n//# sourceURL=${filename.replace(/\s/g, encodeURIComponent)}`); // oxlint-disable-line no-eval
+
+    const cache = isMainRealm ? CompileCache.of(path.join(file, "../core.cjs"), header, fs, path) : undefined;
+    const [core, rest, assets] = [read("core.cjs"), read("on-demand.cjs"), read("assets.cjs")];
+    if (rest.size !== onDemandBytes) return undefined;
+    const code = core.text(header.length);
+    const chunks = (cache?.run(code, vm) ?? run(code, core.filename)) as Chunks;
+    const compileOnDemand = (id: number): Chunk => {
+      const [start, end, line] = onDemand[id]!;
+      return run(`${"\n".repeat(line)}(${rest.text(start, end)})`, rest.filename) as Chunk;
+    };
+    const afterQuote = header.length + 1;
+    return {
+      compile: (id) => chunks[id] ?? compileOnDemand(id),
+      asset: (start, end) => assets.text(afterQuote + start, afterQuote + end),
+      saveCache: () => cache?.save(),
+    };
+  } catch {
+    return undefined; // for example, a test has mocked node:fs
+  }
+}
