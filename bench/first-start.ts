@@ -1,6 +1,7 @@
 // Benchmark: what every test file pays under Node for loading the library and starting its first server,
 // compared with ioredis-mock.
 import { execFileSync } from "node:child_process";
+import { rmSync } from "node:fs";
 import { ROOT } from "../test/support/servers.ts";
 import { median, type Options, pairedRatio, type Table, times } from "./report.ts";
 
@@ -21,19 +22,36 @@ const FORMATS = [
 ] as const;
 type Format = (typeof FORMATS)[number];
 
-/** `start` is JavaScript that uses `library` and sets `stop`. */
-const SUBJECTS = [
+interface Subject {
+  readonly name: string;
+  readonly variant?: string;
+  /** JavaScript that uses `library` and sets `stop`. */
+  readonly start: string;
+  /** The state of slotmesh's compile cache. Default: as the previous start left it. */
+  readonly cache?: "empty" | "disabled";
+}
+
+const slotmesh = (options = ""): Subject => ({
+  name: "slotmesh",
+  start: `const server = await library.startServer(${options}); stop = () => server.stop();`,
+});
+
+const SUBJECTS: readonly Subject[] = [
   {
     name: "ioredis-mock",
     start:
       "const redis = new (library.default ?? library)(); await redis.ping(); stop = () => redis.disconnect();",
   },
-  { name: "slotmesh", start: "const server = await library.startServer(); stop = () => server.stop();" },
-] as const;
-type Subject = (typeof SUBJECTS)[number];
+  { ...slotmesh(), variant: "no cache", cache: "disabled" },
+  { ...slotmesh(), variant: "cold cache", cache: "empty" },
+  { ...slotmesh(), variant: "warm cache" },
+  { ...slotmesh('{ intercept: "redis://127.0.0.1:23079" }'), variant: "warm cache, intercept" },
+];
 
 /** Measures one start in a new process. In the checkout, Node resolves `slotmesh` to dist/. */
-function measure({ type, load }: Format, { name, start }: Subject): Sample {
+function measure({ type, load }: Format, { name, start, cache }: Subject): Sample {
+  if (cache === "empty") rmSync(`${ROOT}node_modules/.cache/slotmesh`, { recursive: true, force: true });
+  const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: cache === "disabled" ? "1" : undefined };
   const program = `(async () => {
     const [cpuAtStart, startedAtMs] = [process.cpuUsage(), performance.now()];
     const library = ${load}("${name}");
@@ -46,7 +64,7 @@ function measure({ type, load }: Format, { name, start }: Subject): Sample {
     console.log(JSON.stringify({ loadedMs, readyMs, cpuMs: (user + system) / 1000 }));
   })();`;
   const args = [`--input-type=${type}`, "--eval", program];
-  return JSON.parse(execFileSync("node", args, { cwd: ROOT, encoding: "utf8" })) as Sample;
+  return JSON.parse(execFileSync("node", args, { cwd: ROOT, env, encoding: "utf8" })) as Sample;
 }
 
 export function compareFirstStarts({ isQuick, rounds }: Options, figures: Record<string, number>): Table {
@@ -56,8 +74,8 @@ export function compareFirstStarts({ isQuick, rounds }: Options, figures: Record
     const pairs = Array.from({ length: starts }, () => SUBJECTS.map((subject) => measure(format, subject)));
     const valuesOf = (subject: number, field: keyof Sample): number[] =>
       pairs.map((pair) => pair[subject]![field]);
-    return SUBJECTS.map(({ name }, i) => {
-      const title = `${name}, ${format.name}`;
+    return SUBJECTS.map(({ name, variant }, i) => {
+      const title = [name, format.name, variant].filter(Boolean).join(", ");
       const shareOfMock = (field: keyof Sample): number =>
         pairedRatio(valuesOf(i, field), valuesOf(0, field));
       const medianMs = (field: keyof Sample): number => Math.round(median(valuesOf(i, field)));
@@ -74,7 +92,7 @@ export function compareFirstStarts({ isQuick, rounds }: Options, figures: Record
   });
   return {
     title: "loading the library and starting the first server under Node, ms",
-    note: `medians of ${starts} alternating starts, each in a new process; the ratios are multiples of ioredis-mock's time, so lower is better`,
+    note: `medians of ${starts} alternating starts, each in a new process; a start with a cold cache also writes the compile cache; the ratios are multiples of ioredis-mock's time, so lower is better`,
     columns: ["", "loaded", "ready", "ratio", "CPU time", "ratio"],
     rows,
   };
