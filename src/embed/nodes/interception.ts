@@ -79,7 +79,7 @@ export class Interception implements Route {
   async retire(): Promise<void> {
     this.disable();
     this.memory.abandonApplication();
-    await this.#started?.then((handle) => handle.stop()).catch(() => {}); // nobody needs the data
+    await this.#started?.then((handle) => handle.stop()).catch(() => {}); // the data is no longer needed
   }
 
   /** The directives that make a master or a replica listen in memory. */

@@ -2,6 +2,7 @@
 // miniature with slotmesh's manifests. A soak installs slotmesh itself, and runs a documented test.
 import { afterEach, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, succeeds } from "../../support/install/installs.ts";
