@@ -8,7 +8,7 @@ import { isIgnored, printWarning, SAME_SIGNAL_MS } from "./process.ts";
 import { randomFraction } from "./random.ts";
 import { pollUntil } from "./time/polling.ts";
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2"] as const;
 type Signal = (typeof SIGNALS)[number];
 
 /** The environment variable that identifies the command's descendants, even after their parents have exited. */

@@ -102,6 +102,13 @@ test("a file and repeated directives apply, and the log stays off standard outpu
   expect(await slotmeshRun(args, dir)).toMatchObject({ code: 0, output: "a\nb\nc\ndefault\n" });
 });
 
+test("a file's dir is refused, because the data would not be kept there", async () => {
+  const dir = tempDir(scope);
+  writeFileSync(join(dir, "redis.conf"), `dir ${dir}\n`);
+  const result = await slotmeshRun(["redis.conf", "--", "echo", "ran"], dir);
+  expect(result).toEqual({ code: 1, stdout: "", output: expect.stringContaining("pass --dir") });
+});
+
 test("the command does not run if --port is in use", async () => {
   const args = ["--port", String(await freePort()), "--"];
   const result = await slotmeshRun([...args, ...slotmesh(TESTED_RUNTIME), "run", ...args, "echo", "ran"]);
