@@ -104,7 +104,7 @@ export interface InterceptOptions {
    * One or more URLs, such as `redis://cache.internal:6379`. The nodes then open no socket, and this thread's
    * `node:net` and `node:tls` connections to these addresses reach them in memory, until `stop`. A `rediss://` address
    * needs no certificate, and a URL's credentials are accepted. The nodes of a cluster, or the sentinels, use the
-   * first URL's host and consecutive ports; the second URL leads to the second node, and so on. Idle nodes do not keep
+   * first URL's host and consecutive ports; the second URL is an address of the second node, and so on. Idle nodes do not keep
    * the process alive. After a failed start, the addresses refuse connections. Cannot be combined with `port` or `tls`.
    * Default: the nodes listen on TCP ports.
    */

@@ -26,14 +26,7 @@ import { readUsers } from "./nodes/users.ts";
 
 const MAX_COUNT = 1000;
 /** Directives that conflict with `intercept`. */
-const SOCKET_DIRECTIVES = new Set([
-  "bind",
-  "unixsocket",
-  "tls-port",
-  "tls-cluster",
-  "tls-replication",
-  "cluster-announce-ip",
-]);
+const SOCKET_DIRECTIVE = /^(bind|unixsocket|tls-(port|cluster|replication)|\w+-announce-(?!human).*)$/;
 
 const READERS = {
   masters: (value: unknown) => readCount("masters", value, 1),
@@ -73,9 +66,9 @@ function refuseConflicts({ config = {}, intercept, port, tls, users = {} }: Serv
       throw new ArgumentError("intercept and port cannot be combined: put the port in the URL");
     if (tls === true)
       throw new ArgumentError("intercept and tls cannot be combined: a rediss:// URL needs no certificate");
-    const directive = names.find((name) => SOCKET_DIRECTIVES.has(name));
+    const directive = names.find((name) => SOCKET_DIRECTIVE.test(name));
     if (directive !== undefined)
-      throw new ArgumentError(`intercepted nodes have no sockets: remove ${directive} from config`);
+      throw new ArgumentError(`intercept sets the addresses of the nodes: remove ${directive} from config`);
   }
   const managed = names.find((name) => MANAGED_DIRECTIVES.has(name));
   if (tls === true && managed !== undefined)

@@ -27,34 +27,41 @@ export class ImplicitRoute implements Route {
   starting: Promise<EmbeddedServer> | undefined;
   /** Undefined until the server has started. */
   server: EmbeddedServer | undefined;
-  /** Every value that `REDIS_URL` has had. A client keeps its address after the variable has changed. */
-  readonly #urls = new Map<string, RedisUrl | undefined>();
-  /** Resolves when the server of the worker's previous test file has stopped. */
-  readonly #previousStop: Promise<void> | undefined;
+  /** The credentials of each value that `REDIS_URL` has had. */
+  readonly #logins = new Map<string, RedisUrl["logins"]>();
+  /** Resolves when the servers of the worker's previous test file have stopped. */
+  #previousStop: Promise<void> | undefined;
 
   /** Throws an Error if `REDIS_URL` is invalid. */
   constructor() {
     const previous = table.routes.find(({ memory }) => memory === undefined);
     addRoute(this);
     this.#previousStop = previous?.retire();
-    if (this.#readUrls().length < this.#urls.size)
-      throw new Error(`slotmesh/intercept cannot intercept REDIS_URL: it must be ${URL_FORM}`);
+    this.#readUrl((message) => {
+      throw new Error(message);
+    });
   }
 
-  /** Reads the variable for each connection, because an application may load its .env file late. */
-  #readUrls(): RedisUrl[] {
+  /** Called for each connection, because an application may load its .env file late. */
+  #readUrl(onInvalid: (message: string) => void = process.emitWarning): void {
     const text = process.env["REDIS_URL"];
-    if (text && !this.#urls.has(text)) this.#urls.set(text, parseRedisUrl(text));
-    return [...this.#urls.values()].filter((url) => url !== undefined);
+    if (!text || this.#logins.has(text)) return;
+    const url = parseRedisUrl(text);
+    this.#logins.set(text, url?.logins ?? []);
+    if (url === undefined) onInvalid(`slotmesh/intercept cannot intercept REDIS_URL: it must be ${URL_FORM}`);
+    else table.urlAddresses.add(url.host).add(`${url.host} ${url.port}`);
   }
 
   has(host: string, port: number): boolean {
+    this.#readUrl();
+    if (table.embeddedAddresses.has(`${host} ${port}`)) return false;
     if (port === DEFAULT_PORT && (host === IMPLICIT_HOST || /^127\.[\d.]+$/.test(host))) return true;
-    return this.#readUrls().some((url) => url.host === host && url.port === port);
+    return table.urlAddresses.has(`${host} ${port}`);
   }
 
   hasHost(host: string): boolean {
-    return this.#readUrls().some((url) => url.host === host);
+    this.#readUrl();
+    return table.urlAddresses.has(host);
   }
 
   start(): Promise<EmbeddedServer> {
@@ -68,7 +75,7 @@ export class ImplicitRoute implements Route {
   }
 
   async dial<T>(host: string, port: number, dialer: Dialer<T>): Promise<MemorySocket<T>> {
-    const urlLogins = this.#readUrls().flatMap(({ logins }) => logins);
+    const urlLogins = [...this.#logins.values()].flat();
     let failure: unknown;
     await this.start().catch((error: unknown) => (failure = error));
     const dialing = findServerRoute()?.dial(IMPLICIT_HOST, DEFAULT_PORT, { ...dialer, urlLogins });
@@ -83,8 +90,15 @@ export class ImplicitRoute implements Route {
   }
 
   async retire(): Promise<void> {
+    this.#readUrl(() => {});
     removeRoute(this);
-    await Promise.allSettled([this.#previousStop, this.starting]);
+    const unstopped = table.routes.filter(({ realm }) => realm === this.realm);
+    await Promise.allSettled([
+      this.#previousStop,
+      this.starting,
+      ...unstopped.map((route) => route.retire()),
+    ]);
+    this.#previousStop = undefined; // the chain of promises would keep every test file in memory
     await findServerRoute()?.retire();
   }
 }

@@ -46,7 +46,13 @@ export class Interception implements Route {
    * start they are refused, so that a test which continues cannot reach a real server.
    */
   start<Handle extends Stoppable>(launch: () => Promise<Handle>): Promise<Handle> {
-    this.enable();
+    try {
+      this.enable();
+    } catch (error) {
+      const free = this.urls.filter((url) => this.#findOwner(url)?.realm !== globalThis);
+      if (free.length === 0 || free.length === this.urls.length) throw error;
+      return new Interception(free).start(() => Promise.reject(error));
+    }
     const started = keepAliveUntil(launch());
     started.catch(() => (this.realm = {}));
     return (this.#started = started);
@@ -60,7 +66,7 @@ export class Interception implements Route {
     }));
     const stale = new Set<Route>();
     for (const { host, port } of [...this.urls, ...ownAddresses, { ...this.first, host: this.memory.ip }]) {
-      const other = table.routes.find((each) => each !== this && each.memory && each.has(host, port));
+      const other = this.#findOwner({ host, port });
       if (other?.realm === globalThis)
         throw new StartError(
           `${formatAddress(host, port)} is already intercepted: stop the other handle first`,
@@ -70,6 +76,10 @@ export class Interception implements Route {
     this.#nodeCount = Math.max(this.#nodeCount, nodeCount);
     addRoute(this);
     for (const route of stale) void route.retire();
+  }
+
+  #findOwner({ host, port }: Pick<RedisUrl, "host" | "port">): Route | undefined {
+    return table.routes.find((each) => each !== this && each.memory && each.has(host, port));
   }
 
   disable(): void {

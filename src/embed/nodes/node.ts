@@ -13,6 +13,7 @@ import { reachableHost } from "../../launch/node-address.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { removeUntilUsed } from "../../io/files/on-demand-directory.ts";
+import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { pollUntil } from "../../io/time/polling.ts";
@@ -24,6 +25,7 @@ import type { ClientAccess } from "../client-options.ts";
 import type { Interception } from "./interception.ts";
 import type { EmbeddedTls } from "./tls.ts";
 import { resumeClock, trackNode } from "./clock.ts";
+import { saveAtExit } from "./exit-save.ts";
 import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
 import type { PortClaim } from "./ports.ts";
@@ -53,6 +55,8 @@ export class EmbeddedNode {
   #pendingChanges = 0;
   #isClosed = false;
   #files: DataFiles | undefined;
+  /** Undoes `#register`. */
+  #unregister: (() => void) | undefined;
 
   /**
    * @param node a node that has not been started yet
@@ -76,10 +80,12 @@ export class EmbeddedNode {
     const { onCrash = printCrash, interception } = this.options;
     node.domain.keepsProcessAlive = interception === undefined;
     trackNode(node);
-    await node.start().catch((error: unknown) => {
-      if (error instanceof StartError) logStartupError(node.config, error);
-      throw error;
-    });
+    await node
+      .start(() => this.#register())
+      .catch((error: unknown) => {
+        if (error instanceof StartError) logStartupError(node.config, error);
+        throw error;
+      });
     this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     if (interception?.isImplicit && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
@@ -87,6 +93,19 @@ export class EmbeddedNode {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       queueMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
     };
+  }
+
+  /** Exempts a TCP address from `slotmesh/intercept`, or protects the data of an intercepted node. */
+  #register(): void {
+    this.#unregister?.();
+    if (this.options.interception === undefined) {
+      const address = `${canonicalHost(this.host)} ${this.port}`;
+      table.embeddedAddresses.add(address);
+      this.#unregister = () => {
+        table.embeddedAddresses.delete(address);
+        this.#unregister = undefined;
+      };
+    } else if (this.node.isDurable) this.#unregister = saveAtExit(this.node);
   }
 
   /** The node's data files, as of the last successful start. */
@@ -201,6 +220,7 @@ export class EmbeddedNode {
       if (this.options.isSingle) {
         this.options.claim.releaseLater(); // this is usually the server's last call
         this.options.interception?.disable();
+        this.#unregister?.();
       }
       this.#releaseClaimUnderDeno();
       this.#removeDir();
@@ -330,6 +350,7 @@ export class EmbeddedNode {
         node.stop();
       };
       if (this.isRunning) node.domain.run(end, undefined, undefined);
+      this.#unregister?.();
       this.options.claim.release();
       this.#removeDir();
       return isSaved ? undefined : this.#saveFailureMessage;

@@ -19,19 +19,22 @@ export interface RedisUrl {
   readonly logins: readonly UrlLogin[];
 }
 
-/** Returns undefined unless the text names one TCP address. As in ioredis, the scheme is optional. */
+/** Returns undefined unless the text names one TCP address. Accepts the forms of ioredis too. */
 export function parseRedisUrl(text: string): RedisUrl | undefined {
-  const whole = text.trim().replace(/^(?![\w+.-]+:\/\/)(\/\/)?/, "redis://");
+  const whole = text
+    .trim()
+    .replace(/^(?=\d+$)/, "localhost:")
+    .replace(/^(?![\w+.-]+:\/\/)(\/\/)?/, "redis://");
   if (!/^(redis|valkey)s?:/i.test(whole) || !URL.canParse(whole)) return undefined;
   const url = new URL(whole);
-  if (!/^(\[.*\]|[\w.-]+)$/.test(url.hostname) || /^\d+$/.test(url.hostname) || url.port === "0")
-    return undefined;
-  const read = (part: "username" | "password"): string =>
+  const read = (part: "username" | "password" | "port"): string =>
     unescape(url[part]) || (url.searchParams.get(part) ?? "");
+  const port = Number(read("port") || DEFAULT_PORT);
+  if (!/^(\[.*\]|[\w.-]+)$/.test(url.hostname) || !(port >= 1 && port <= 65_535)) return undefined;
   const [username, password] = [read("username"), read("password")];
   return {
     host: canonicalHost(url.hostname),
-    port: Number(url.port || DEFAULT_PORT),
+    port,
     isTls: /^(rediss|valkeys):/.test(url.protocol),
     logins: username === "" && password === "" ? [] : [{ username: username || "default", password }],
   };

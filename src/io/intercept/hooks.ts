@@ -2,8 +2,8 @@
 // in `Socket.prototype.connect`, so the hook also covers a client that was loaded earlier.
 import type { Socket } from "node:net";
 import { builtin } from "../runtime.ts";
-import { hookLookup, withRealLookup } from "./lookup.ts";
-import { defineValue, patch } from "./patch.ts";
+import { hookLookups, withRealLookup } from "./lookup.ts";
+import { defineValue, type Method, patch } from "./patch.ts";
 import { canonicalHost, findRoute, type Route, table } from "./routes.ts";
 
 type Connect = (this: Socket, ...args: unknown[]) => Socket;
@@ -30,8 +30,20 @@ export function removeRoute(route: Route): void {
 }
 
 function installHooks(): () => void {
-  const { prototype } = builtin("node:net").Socket;
-  const undos = [patch(prototype, "connect", withRoutes), hookNewSockets(prototype), hookLookup()];
+  const net = builtin("node:net");
+  const undos = [
+    patch(net.Socket.prototype, "connect", withRoutes),
+    hookNewSockets(net.Socket.prototype),
+    patch<Method>(
+      net.Server.prototype,
+      "listen",
+      (listen) =>
+        function (...args) {
+          return withRealLookup(() => listen.apply(this, args));
+        },
+    ),
+    ...hookLookups(),
+  ];
   return () => undos.forEach((undo) => undo());
 }
 

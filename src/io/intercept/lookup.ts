@@ -1,5 +1,5 @@
-// Answers `dns.lookup` for intercepted host names. The cluster client of ioredis resolves a name itself, and would
-// then connect to the real server's IP address. The answer is an address that hooks.ts turns into the name again, so
+// Answers `dns.lookup` for intercepted host names. node-redis and the cluster client of ioredis resolve the name
+// themselves. The answer is an address that hooks.ts turns into the name again, so
 // the host's other ports stay reachable.
 //
 // ioredis reads `dns.lookup` when it is loaded, so the hook replaces what that function calls, where that is possible.
@@ -10,28 +10,35 @@ import { canonicalHost, privateIpFor, table } from "./routes.ts";
 
 interface LookupOptions {
   readonly family?: unknown;
+  readonly flags?: unknown;
 }
 type BunLookup = (name: string, options?: LookupOptions) => Promise<unknown>;
 type NodeRequest = { oncomplete(error: number, addresses: string[]): void };
-type GetAddrInfo = (request: NodeRequest, name: string, family: number, ...rest: unknown[]) => number;
+type GetAddrInfo = (
+  request: NodeRequest,
+  name: string,
+  family: number,
+  hints: number,
+  ...rest: unknown[]
+) => number;
 type Lookup = (name: string, ...rest: unknown[]) => unknown;
 
 let isBypassed = false;
 
-/** Runs `connect` for an address that is not intercepted. Its host name may have an intercepted port too. */
-export function withRealLookup<T>(connect: () => T): T {
+/** Runs `connect` or `listen` for an address that is not intercepted. Its host name may have an intercepted port too. */
+export function withRealLookup<T>(open: () => T): T {
   const wasBypassed = isBypassed;
   isBypassed = true;
   try {
-    return connect();
+    return open();
   } finally {
     isBypassed = wasBypassed;
   }
 }
 
-/** @param family set by UDP sockets, which need the real address */
-function answerFor(name: unknown, family: unknown): string | undefined {
-  if (isBypassed || family || typeof name !== "string") return undefined;
+/** @param hasOptions truthy for the lookups of sockets, which need the real address. Redis clients pass no options. */
+function answerFor(name: unknown, hasOptions: unknown): string | undefined {
+  if (isBypassed || hasOptions || typeof name !== "string") return undefined;
   const host = canonicalHost(name);
   if (/^[\d.]+$|:/.test(host) || !table.routes.some((route) => route.hasHost(host))) return undefined;
   const ip = privateIpFor(host);
@@ -39,23 +46,41 @@ function answerFor(name: unknown, family: unknown): string | undefined {
   return ip;
 }
 
-/** Returns a function that removes the hook. */
-export function hookLookup(): () => void {
+/** Returns the functions that remove the hooks. */
+export function hookLookups(): (() => void)[] {
+  const undos = [hookCallbackLookup()];
+  // Under Bun, one function serves both interfaces.
+  return runtimeName === "Bun" ? undos : [...undos, hookPromiseLookup()];
+}
+
+function hookPromiseLookup(): () => void {
+  return patch<Lookup>(builtin("node:dns/promises"), "lookup", (lookup) => (name, options) => {
+    const address = answerFor(name, options);
+    return address === undefined ? lookup(name, options) : Promise.resolve({ address, family: 4 });
+  });
+}
+
+function hookCallbackLookup(): () => void {
   if (runtimeName === "Bun")
     return patch<BunLookup>(Bun.dns, "lookup", (lookup) => (name, options) => {
-      const address = answerFor(name, options?.family);
+      const address = answerFor(name, options?.family || options?.flags);
       return address === undefined
         ? lookup(name, options)
         : Promise.resolve([{ address, family: 4, ttl: 0 }]);
     });
   const resolver = findNodeResolver();
   if (resolver !== undefined)
-    return patch<GetAddrInfo>(resolver, "getaddrinfo", (lookup) => (request, name, family, ...rest) => {
-      const address = answerFor(name, family);
-      if (address === undefined) return lookup(request, name, family, ...rest);
-      setImmediate(() => request.oncomplete(0, [address]));
-      return 0;
-    });
+    return patch<GetAddrInfo>(
+      resolver,
+      "getaddrinfo",
+      (lookup) =>
+        (request, name, family, hints, ...rest) => {
+          const address = answerFor(name, family || hints);
+          if (address === undefined) return lookup(request, name, family, hints, ...rest);
+          setImmediate(() => request.oncomplete(0, [address]));
+          return 0;
+        },
+    );
   return patch<Lookup>(builtin("node:dns"), "lookup", (lookup) => (name, ...rest) => {
     const [done] = rest;
     const address = typeof done === "function" ? answerFor(name, undefined) : undefined;
@@ -66,9 +91,13 @@ export function hookLookup(): () => void {
 
 function findNodeResolver(): object | undefined {
   if (runtimeName !== "Node") return undefined;
+  const { noDeprecation } = process;
+  Reflect.set(process, "noDeprecation", true); // `binding` would warn under --pending-deprecation
   try {
     return (process as unknown as { binding(name: string): object }).binding("cares_wrap");
   } catch {
     return undefined; // Node's permission model forbids the call
+  } finally {
+    Reflect.set(process, "noDeprecation", noDeprecation);
   }
 }

@@ -25,6 +25,13 @@ export const table = threadState("routes", () => ({
   routes: [] as readonly Route[],
   /** The host names that lookup.ts has answered for, by the IP address of the answer. */
   names: new Map<string, string>(),
+  /**
+   * Each `host` and `host port` that `REDIS_URL` has named. A client keeps its address after the variable has
+   * changed, and may reconnect after its test file has finished. Objects would keep that file in memory.
+   */
+  urlAddresses: new Set<string>(),
+  /** The `host port` of each embedded node that uses TCP, until its `stop`. */
+  embeddedAddresses: new Set<string>(),
   removeHooks: undefined as (() => void) | undefined,
 }));
 

@@ -53,6 +53,7 @@ test.each<[ServerOptions, string]>([
   [{ port: 7000 }, "put the port in the URL"],
   [{ tls: true }, "needs no certificate"],
   [{ config: { unixsocket: "redis.sock" } }, "remove unixsocket from config"],
+  [{ config: { "cluster-announce-hostname": "real.invalid" } }, "remove cluster-announce-hostname"],
 ])("%j is refused", async (options, message) => {
   const intercept = "redis://cache.invalid";
   await expect(startServer({ intercept, ...options })).rejects.toThrow(message);

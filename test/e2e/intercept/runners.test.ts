@@ -35,6 +35,22 @@ const VITEST_TIMERS = `import { test, vi } from "vitest"; ${fakeTimersTest("vi.u
 /** The file ends while its server is starting. */
 const EARLY_END = `test("ends at once", () => void require("node:net").connect(6379).write('EVAL "return 1" 0\\r\\n'));`;
 
+/** Each copy checks that the earlier files of its worker left no data and were freed, and that their address stays intercepted. */
+const WORKER_TEST = `
+  test("a file is independent of the earlier ones", async () => {
+    const ask = async (...address) =>
+      String(await require("node:events").once(require("node:net").connect(...address).end("INCR files\\r\\n"), "data"));
+    const MainWeakRef = require("node:vm").runInThisContext("WeakRef");
+    const files = (require("node:os").files ??= []);
+    expect(await ask(6379)).toBe(":1\\r\\n");
+    if (files.length > 0) expect(await ask(1, "late.invalid")).toBe(":2\\r\\n");
+    else await (await require("slotmesh").startServer({ intercept: "localhost" })).command("INCR", "files");
+    if (files.push(new MainWeakRef(globalThis)) === 1) process.env.REDIS_URL = "late.invalid:1";
+    if (files.length < 12) return;
+    for (let i = 0; i < 3; i++) gc();
+    expect(files.filter((file) => file.deref()).length).toBeLessThan(8);
+  });`;
+
 const HTTP_MOCKS = `
   import assert from "node:assert/strict";
   import { http, HttpResponse } from "msw";
@@ -95,6 +111,7 @@ beforeAll(async () => {
     "node-timers.test.js": `const { mock, test } = require("node:test"); ${fakeTimersTest("mock.timers.enable()", "mock.timers.reset()")}`,
     "bun-clients.test.mjs": clientTests("bun:test"),
     "bun-timers.test.js": JEST_TIMERS,
+    ...Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`worker-${i}.test.js`, WORKER_TEST])),
     "http-mocks.mjs": HTTP_MOCKS,
   });
   for (const name of ["clients.cjs", "no-sockets.cjs"])
@@ -104,7 +121,7 @@ beforeAll(async () => {
   copyPackage(cwd);
 }, INSTALL_MS);
 
-const JEST = ["node", "node_modules/jest/bin/jest.js", "--testTimeout=120000", "/jest-"];
+const JEST = ["node", "--expose-gc", "node_modules/jest/bin/jest.js", "--testTimeout=120000", "--runInBand"];
 const NODE = ["node", "--import=slotmesh/intercept", "--test", "--test-reporter=tap"];
 const BUN = [process.execPath, "test", "--timeout=120000"];
 
@@ -123,7 +140,8 @@ async function expectToPrint(command: readonly string[], summary: string, NODE_O
 }
 
 test.each([
-  ["Jest", [...JEST, "--runInBand"], "7 passed"],
+  ["Jest", [...JEST, "/jest-"], "7 passed"],
+  ["Jest with many files in a worker", [...JEST, "/worker-"], "12 passed"],
   ["Vitest", [...VITEST, "vitest-", "--pool=forks"], "7 passed"],
   ["Vitest with threads", [...VITEST, "vitest-", "--pool=threads"], "7 passed"],
   ["node:test", [...NODE, "node-clients.test.mjs", "node-timers.test.js"], "# pass 5"],

@@ -55,3 +55,11 @@ describe("the set-up line", () => {
     expect(output).not.toContain("hunter2");
   });
 });
+
+test("a node with a directory saves its data if the process exits without stop", async () => {
+  const options = JSON.stringify({ intercept: "cache.invalid", dir: tempDir(scope) });
+  const program = `require("slotmesh").startServer(${options}).then((server) => server.command("INCR", "runs")).then(console.log)`;
+  const command = ["node", "--pending-deprecation", "-e", program];
+  for (const output of ["1\n", "2\n"])
+    expect(await run(command, { cwd: ROOT })).toMatchObject({ code: 0, output });
+});

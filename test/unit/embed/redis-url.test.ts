@@ -7,6 +7,8 @@ test.each([
   ["valkeys://[fd00::1]:7000", { host: "fd00::1", port: 7000, isTls: true }],
   ["redis://[::1]", { host: "127.0.0.1" }],
   ["localhost:6380", { host: "127.0.0.1", port: 6380 }],
+  ["6380", { host: "127.0.0.1", port: 6380 }],
+  ["redis://cache?port=6380", { port: 6380 }],
   ["//cache:6380", { host: "cache", port: 6380 }],
   ["redis://:p%40ss@cache", { logins: [{ username: "default", password: "p@ss" }] }],
   ["redis://app:100%@cache", { logins: [{ username: "app", password: "100%" }] }],
@@ -17,7 +19,7 @@ test.each([
 
 test.each([
   "",
-  "6380",
+  "cache?port=x",
   "/run/redis.sock",
   "unix:///run/redis.sock",
   "http://cache",
