@@ -8,10 +8,7 @@ import { setImmediate } from "../time/real-time.ts";
 import { patch } from "./patch.ts";
 import { canonicalHost, privateIpFor, table } from "./routes.ts";
 
-interface LookupOptions {
-  readonly family?: unknown;
-  readonly flags?: unknown;
-}
+type LookupOptions = Partial<Record<"family" | "flags" | "hints" | "all", unknown>>;
 type BunLookup = (name: string, options?: LookupOptions) => Promise<unknown>;
 type NodeRequest = { oncomplete(error: number, addresses: string[]): void };
 type GetAddrInfo = (
@@ -36,7 +33,7 @@ export function withRealLookup<T>(open: () => T): T {
   }
 }
 
-/** @param hasOptions truthy for the lookups of sockets, which need the real address. Redis clients pass no options. */
+/** @param hasOptions truthy for the lookups of sockets, which need the real address. Redis clients set no family or hints. */
 function answerFor(name: unknown, hasOptions: unknown): string | undefined {
   if (isBypassed || hasOptions || typeof name !== "string") return undefined;
   const host = canonicalHost(name);
@@ -55,7 +52,10 @@ export function hookLookups(): (() => void)[] {
 
 function hookPromiseLookup(): () => void {
   return patch<Lookup>(builtin("node:dns/promises"), "lookup", (lookup) => (name, options) => {
-    const address = answerFor(name, options);
+    const { family, hints, all } = (
+      typeof options === "number" ? { family: options } : (options ?? {})
+    ) as LookupOptions;
+    const address = answerFor(name, family || hints || all);
     return address === undefined ? lookup(name, options) : Promise.resolve({ address, family: 4 });
   });
 }

@@ -1,12 +1,12 @@
 // Checks which connections are intercepted, beside real servers on the loopback interface.
 import assert from "node:assert/strict";
 import dns from "node:dns";
-import dnsPromises from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer, Socket } from "node:net";
 import process from "node:process";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
+import { createClient } from "redis";
 import { startServer } from "../../../dist/index.js";
 
 async function listen() {
@@ -56,7 +56,9 @@ assert.equal(await reach(port), "real");
 const named = await startServer({ intercept: "redis://cache.invalid" });
 const ip = await promisify((done) => dns.lookup("cache.invalid", done))();
 assert.equal(await reach(6379, ip), OK);
-assert.equal((await dnsPromises.lookup("cache.invalid")).address, ip);
+const nodeRedis = await createClient({ url: named.url }).connect();
+assert.equal(await nodeRedis.ping(), "PONG");
+nodeRedis.destroy();
 const lookup = (name, _options, done) => setImmediate(() => done(new Error(`looked up ${name}`)));
 assert.equal(await ask(connect({ host: ip, port: otherPort, lookup })), "looked up cache.invalid");
 await named.stop();
