@@ -178,11 +178,11 @@ const PLUGINS = [withEngine, withPage, withRegexLibrary, withPortableRequire, wi
 const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as const;
 
 /** Writes main.js. It loads no file on demand, so a running node is not affected by an upgrade on disk. */
-async function buildCommandLine(folder: string): Promise<Bun.BuildOutput> {
+async function buildCommandLine(folder: string, values: string): Promise<Bun.BuildOutput> {
   const build = await Bun.build({
     ...PACKAGE_OPTIONS,
     ...withRuntimeGlobals(
-      'import $assets from "./assets.cjs"; const $loader = { asset: (start, end) => $assets.slice(start, end) };',
+      `import "./assets.cjs"; const $loader = { asset: (start, end) => ${values}[2].slice(start, end) };`,
     ),
     entrypoints: [MAIN],
     outdir: folder,
@@ -193,7 +193,8 @@ async function buildCommandLine(folder: string): Promise<Bun.BuildOutput> {
   return build;
 }
 
-async function buildLibrary(folder: string): Promise<Bun.BuildOutput> {
+/** Writes the library, and then the CLI, which uses the same assets. */
+async function buildCode(folder: string): Promise<Bun.BuildOutput[]> {
   const outdir = `${folder}.chunks`; // beside dist/, because the source maps have relative paths
   try {
     const build = await Bun.build({
@@ -205,8 +206,10 @@ async function buildLibrary(folder: string): Promise<Bun.BuildOutput> {
       sourcemap: "external",
       plugins: [...PLUGINS, withDeferredModules],
     });
-    await writeLibraryFiles(folder, build, assets);
-    return build;
+    const written = assets;
+    const commandLine = await buildCommandLine(folder, await writeLibraryFiles(folder, build, written));
+    if (assets !== written) throw new Error("the CLI embeds a file that the library lacks");
+    return [build, commandLine];
   } finally {
     rmSync(outdir, { recursive: true, force: true });
   }
@@ -214,9 +217,8 @@ async function buildLibrary(folder: string): Promise<Bun.BuildOutput> {
 
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
-  const inputs = [await buildPage(), await buildCommandLine(fresh), await buildLibrary(fresh)].flatMap(
-    inputsOf,
-  );
+  mkdirSync(fresh, { recursive: true });
+  const inputs = [await buildPage(), ...(await buildCode(fresh))].flatMap(inputsOf);
   for (const file of readdirSync(fresh)) if (file.endsWith(".map")) shrinkSourceMap(`${fresh}/${file}`);
   makeExecutable(`${fresh}/main.js`);
   await buildEntries(fresh);

@@ -1,9 +1,11 @@
 // Writes the library's files in dist/. The ES module and the CommonJS entry share all other files.
 // - index.js, index.cjs: pass the built-in modules to the loader, and export the API.
+// - bundled.js: index.js for bundlers, some of which do not accept CommonJS.
 // - loader.cjs: loader/loader.ts, with the layout of this build.
 // - core.cjs: the chunks that importing the library runs.
 // - on-demand.cjs: the other chunks.
 // - assets.cjs: the WebAssembly modules and other embedded files.
+// The last three store their values in a global array, so that they are valid in both module formats.
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,6 +17,9 @@ import type { Layout } from "./loader/loader.ts";
 const API = fileURLToPath(new URL("../embed/index.ts", import.meta.url));
 const LOADER = fileURLToPath(new URL("loader/loader.ts", import.meta.url));
 const LOADER_BUILTINS = ["node:fs", "node:path", "node:vm"];
+const FILES = ["./core.cjs", "./on-demand.cjs", "./assets.cjs"];
+/** These modules export a function. ncc and older webpack leave their namespace objects empty. */
+const FUNCTION_MODULE = /^node:(assert|events|module|stream)$/;
 
 interface Part {
   readonly chunk: Chunk;
@@ -22,11 +27,12 @@ interface Part {
   readonly mapFile: string;
 }
 
+/** Resolves to an expression for the global array. */
 export async function writeLibraryFiles(
   folder: string,
   build: Bun.BuildOutput,
   assets: string,
-): Promise<void> {
+): Promise<string> {
   const files = build.outputs.filter(({ kind }) => kind !== "sourcemap").map(({ path }) => path);
   const chunks = files.map((file, id) => new Chunk(id, escapeToAscii(readFileSync(file, "utf8"), file)));
   const chunkAt = (path: string): Chunk => {
@@ -46,24 +52,30 @@ export async function writeLibraryFiles(
     for (const path of importsOf(chunk)) if (path.startsWith(".")) core.add(chunkAt(path));
 
   const hash = Bun.hash(parts.map(({ code }) => code).join() + assets).toString(16);
-  const header = `/* slotmesh build ${hash} */ module.exports = `;
+  const values = `globalThis[Symbol.for("slotmesh.${hash}")]`;
+  const headers = FILES.map((_, i) => `(${values} ??= [])[${i}] = `);
   // V8 compiles a function in parentheses at once, instead of parsing it again at its first call.
   const eager = parts.filter(({ chunk }) => core.has(chunk));
   for (const part of eager) part.code = `(${part.code})`;
-  writeChunks(`${folder}/core.cjs`, header, eager);
+  writeChunks(`${folder}/core.cjs`, headers[0]!, eager);
   const ranges = writeChunks(
     `${folder}/on-demand.cjs`,
-    header,
+    headers[1]!,
     parts.filter(({ chunk }) => !core.has(chunk)),
   );
-  writeFileSync(`${folder}/assets.cjs`, `${header}"${assets}";\n`);
-  await writeLoader(folder, { header, entry: entry.id, ...ranges });
+  writeFileSync(`${folder}/assets.cjs`, `${headers[2]}"${assets}";\n`);
   const builtins = chunks.flatMap(importsOf).filter((path) => !path.startsWith("."));
-  writeEntries(folder, [...new Set([...LOADER_BUILTINS, ...builtins])]);
+  const layout = { headers, entry: entry.id, ...ranges };
+  await writeEntries(folder, [...new Set([...LOADER_BUILTINS, ...builtins])], layout, values);
+  return values;
 }
 
 /** Writes a module that exports the chunks by ID, and its source map. Returns the positions of the chunks. */
-function writeChunks(file: string, header: string, parts: readonly Part[]): Omit<Layout, "header" | "entry"> {
+function writeChunks(
+  file: string,
+  header: string,
+  parts: readonly Part[],
+): Omit<Layout, "headers" | "entry"> {
   const ranges: Record<number, [number, number, number]> = {};
   const sources: string[] = [];
   const lines: SourceMapSegment[][] = [[]];
@@ -85,28 +97,32 @@ function writeChunks(file: string, header: string, parts: readonly Part[]): Omit
   return { onDemand: ranges, onDemandBytes: text.length };
 }
 
-async function writeLoader(folder: string, layout: Layout): Promise<void> {
+async function writeEntries(
+  folder: string,
+  builtins: string[],
+  layout: Layout,
+  values: string,
+): Promise<void> {
   const { outputs } = await Bun.build({ entrypoints: [LOADER], target: "node" });
   const code = (await outputs[0]!.text()).replace(/^export \{[^}]*\};/m, "");
-  // In a bundle, `__filename` would name the bundle, which must not load the files beside it.
-  const exported = `module.exports = (builtins) => loadLibrary(builtins, {
-  ...${JSON.stringify(layout)},
-  file: module.filename,
-  requireFiles: () => [require("./core.cjs"), require("./on-demand.cjs"), require("./assets.cjs")],
-}).library;`;
-  writeFileSync(`${folder}/loader.cjs`, `"use strict";\n${code}${exported}\n`);
-}
-
-function writeEntries(folder: string, builtins: readonly string[]): void {
+  const loader = (fields: string): string =>
+    `${code}const load = (builtins) => loadLibrary(builtins, { ...${JSON.stringify(layout)}, ${fields} }).library;`;
   const { exports } = new Bun.Transpiler({ loader: "ts" }).scan(readFileSync(API));
   const library = `load({ ${builtins.map((name, i) => `"${name}": builtin${i}`).join(", ")} })`;
   const write = (file: string, lines: string[]): void =>
     writeFileSync(`${folder}/${file}`, `${lines.join("\n")}\n`);
-  write("index.js", [
-    ...builtins.map((name, i) => `import * as builtin${i} from "${name}";`),
-    'import load from "./loader.cjs";',
-    `export const { ${exports.join(", ")} } = ${library};`,
-  ]);
+  // In a bundle, `__filename` would name the bundle, which must not load the files beside it.
+  const requires = FILES.map((file) => `require("${file}")`).join(", ");
+  const fields = `file: module.filename, requireFiles: () => (${requires}, ${values})`;
+  write("loader.cjs", ['"use strict";', loader(fields), "module.exports = load;"]);
+  const imports = builtins.map(
+    (name, i) => `import ${FUNCTION_MODULE.test(name) ? "" : "* as "}builtin${i} from "${name}";`,
+  );
+  // Both ES modules export the same instance, because slotmesh/vitest imports index.js and must share the clock.
+  const exported = `export const { ${exports.join(", ")} } = ((${values} ??= []).library ??= ${library});`;
+  write("index.js", [...imports, 'import load from "./loader.cjs";', exported]);
+  const files = FILES.map((file) => `import "${file}";`);
+  write("bundled.js", [...imports, ...files, loader(`requireFiles: () => ${values}`), exported]);
   write("index.cjs", [
     ...builtins.map((name, i) => `const builtin${i} = require("${name}");`),
     'const load = require("./loader.cjs");',

@@ -28,8 +28,8 @@ type Chunk = (loader: Loader) => unknown;
 type Chunks = Readonly<Record<number, Chunk>>;
 
 export interface Layout {
-  /** The start of each file, up to the exported value. It contains a hash of the build. */
-  readonly header: string;
+  /** The start of each file, up to its value. All have the same length, and contain a hash of the build. */
+  readonly headers: readonly string[];
   readonly entry: number;
   /** The size of on-demand.cjs. A patch that changes the size invalidates the ranges. */
   readonly onDemandBytes: number;
@@ -78,7 +78,8 @@ function requireSource({ requireFiles }: Package): Source {
 
 /** Reads the files as bytes. Returns undefined if the runtime's module loader must load them. */
 function readSource(builtins: Builtins, files: Package): Source | undefined {
-  const { file, header, onDemand, onDemandBytes } = files;
+  const { file, headers, onDemand, onDemandBytes } = files;
+  const header = headers[0]!;
   const { "node:fs": fs, "node:path": path, "node:vm": vm } = builtins;
   // Bun and Deno have caches of their own. A runtime applies source maps only to files that it has loaded.
   const isNode = !("bun" in process.versions || "deno" in process.versions);
@@ -88,7 +89,7 @@ function readSource(builtins: Builtins, files: Package): Source | undefined {
     const read = (name: string) => {
       const filename = path.join(file, "..", name);
       const bytes = fs.readFileSync(filename);
-      if (bytes.toString("latin1", 0, header.length) !== header) throw new Error("not of this build");
+      if (!headers.includes(bytes.toString("latin1", 0, header.length))) throw new Error("not of this build");
       return {
         filename,
         size: bytes.length,

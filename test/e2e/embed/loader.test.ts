@@ -163,7 +163,7 @@ describe("code that loads on first use", () => {
   test("each chunk can be the first to run", async () => {
     const project = new Project();
     const program = `
-      const [core, rest] = ["core", "on-demand"].map((name) => require("${project.dist}/" + name + ".cjs"));
+      const [core, rest] = ["core", "on-demand"].map((name) => (0, eval)(fs.readFileSync("${project.dist}/" + name + ".cjs", "utf8")));
       const builtins = new Proxy({}, { get: (_, name) => require(name) });
       let loaded = [];
       const loader = { builtins, chunk: (id) => (loaded[id] ??= (core[id] ?? rest[id])(loader)) };

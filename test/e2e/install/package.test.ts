@@ -144,6 +144,8 @@ describe("a fresh project installs the package and passes its tests", () => {
   const representatives = new Set([
     "jest with jsdom",
     "bundled by esbuild as cjs",
+    "bundled by vite as esm",
+    "bundled by webpack@5.98 as cjs",
     "types, node16",
     "types of the fixtures, node16",
   ]);

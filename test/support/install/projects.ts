@@ -23,10 +23,12 @@ const VERSIONS = {
   redis: "6.3.1",
   "ts-jest": "29.4.15",
   typescript: "6.0.3",
+  vite: "7.1.12",
   vitest: "4.1.12",
   "vitest@3.1": "3.1.4",
   "vitest@3.2": "3.2.0",
   webpack: "5.114.3",
+  "webpack@5.98": "5.98.0",
   "@types/node": "20.19.25",
 } as const;
 
@@ -175,6 +177,13 @@ mkdirSync(path);
 if (tool === "esbuild") {
   const { build } = await import("esbuild");
   await build({ entryPoints: ["app.mjs"], bundle: true, platform: "node", format, outfile: path + "/" + filename });
+} else if (tool === "vite") {
+  // Vite's development server evaluates every file as an ES module.
+  const { createServer, build } = await import("vite");
+  const ssr = { noExternal: true };
+  const vite = await createServer({ ssr, server: { middlewareMode: true, ws: false } });
+  await vite.ssrLoadModule("./app.mjs").finally(() => vite.close());
+  await build({ ssr, build: { ssr: "app.mjs", outDir: path } });
 } else {
   const { default: webpack } = await import("webpack");
   const options = { mode: "production", optimization: { minimize: false }, target: "node", entry: "./app.mjs" };
@@ -185,7 +194,7 @@ const printed = execFileSync(process.execPath, [filename], { cwd: path, encoding
 if (printed !== "served\\n") throw new Error("the bundle printed: " + printed);
 `;
 
-const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project => ({
+const bundled = (tool: "esbuild" | "vite" | "webpack" | "webpack@5.98", format: "cjs" | "esm"): Project => ({
   name: `bundled by ${tool} as ${format}`,
   packages: [tool],
   files: {
@@ -359,7 +368,9 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   },
   bundled("esbuild", "cjs"),
   bundled("esbuild", "esm"),
+  bundled("vite", "esm"),
   bundled("webpack", "cjs"),
+  bundled("webpack@5.98", "cjs"),
   ...Object.entries(MODULE_FLAGS).flatMap(typed),
 ];
 
