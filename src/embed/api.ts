@@ -30,7 +30,6 @@ export type OnCrash = (error: Error, port: number) => void;
 
 /**
  * The reason why a node could not start, such as an invalid option, a port in use or an unusable directory.
- * The message is one line.
  */
 export declare class StartError extends Error {
   /**
@@ -76,7 +75,7 @@ export interface TlsAccess {
   readonly tlsFiles?: TlsCredentials;
 }
 
-/** The user and the password in the options of a client. A handle supplies the value of `requirepass`. */
+/** The user and the password in the options of a client. A handle supplies the credentials of `intercept`, or else `requirepass`. */
 export interface ClientLogin {
   /** The ACL user. Default: the default user. */
   readonly username?: string;

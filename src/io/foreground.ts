@@ -8,7 +8,7 @@ import { isIgnored, printWarning, SAME_SIGNAL_MS } from "./process.ts";
 import { randomFraction } from "./random.ts";
 import { pollUntil } from "./time/polling.ts";
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2"] as const;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 type Signal = (typeof SIGNALS)[number];
 
 /** The environment variable that identifies the command's descendants, even after their parents have exited. */
@@ -30,6 +30,7 @@ export class ForegroundCommand {
   constructor() {
     for (const name of isWindows ? (["SIGINT"] as const) : SIGNALS)
       if (name !== "SIGHUP" || !isIgnored(name)) process.on(name, () => void this.#forward(name));
+    if (!isWindows) process.on("SIGUSR2", () => sendSignal({ pid: this.#pid }, "SIGUSR2"));
   }
 
   /**

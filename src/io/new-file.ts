@@ -94,6 +94,8 @@ export class NewFile implements Resource {
     attempt(path, () => {
       this.flush();
       if (this.#problem !== undefined) throw this.#problem;
+      // A test may have stubbed node:fs, so that writes only appear to succeed.
+      if (fs.fstatSync(this.#file).size < this.#written) throw new Error("The file is incomplete");
       if (this.isDurable) syncFile(this.#file);
       this.#close();
       if (this.isDurable) syncDirectory(path, () => this.#replace(path));

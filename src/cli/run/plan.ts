@@ -42,7 +42,8 @@ export function planRun(args: readonly string[]): RunPlan {
   if (isSentinel || engine !== undefined) throw own.error("--sentinel and --engine are not supported");
   const config = configure(own.rest);
   const ignored = (["dir", "port"] as const).find((name) => !config.isDefault(name) && !own.has(name));
-  if (ignored !== undefined) throw own.error(`'${ignored}' in a file has no effect: pass --${ignored}`);
+  if (ignored !== undefined)
+    throw own.error(`'${ignored}' in a file has no effect: remove it or pass --${ignored}`);
   if (!isAccepted(configuredUsers(config, commandTable), defaultLogin(config)))
     throw own.error("REDIS_URL needs the default user: enable it, and pass its password with --requirepass");
   if (isCluster && readDirectives("run", own.rest, config.number("port")).tls !== undefined)

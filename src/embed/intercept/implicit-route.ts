@@ -54,7 +54,7 @@ export class ImplicitRoute implements Route {
 
   has(host: string, port: number): boolean {
     this.#readUrl();
-    if (table.embeddedAddresses.has(`${host} ${port}`)) return false;
+    if (table.embeddedAddresses.get(`${host} ${port}`) === this.realm) return false;
     if (port === DEFAULT_PORT && (host === IMPLICIT_HOST || /^127\.[\d.]+$/.test(host))) return true;
     return table.urlAddresses.has(`${host} ${port}`);
   }

@@ -1,5 +1,6 @@
 // Saves the data of intercepted nodes when the process exits. These nodes do not keep the process alive, so a
 // missing `stop` would otherwise lose their writes unnoticed.
+import { printError } from "../../io/process.ts";
 import type { Node } from "../../server/node.ts";
 
 const saves = new Set<() => void>();
@@ -10,7 +11,10 @@ export function saveAtExit(node: Node): () => void {
   const save = (): void => {
     if (node.isStopped) return;
     node.domain.resume();
-    node.domain.repeat(() => void node.shutdown.prepare({ save: undefined, now: true, force: false }));
+    node.domain.repeat(() => {
+      if (node.shutdown.prepare({ save: undefined, now: true, force: false }) !== undefined)
+        printError(`slotmesh: the data in ${node.directory} could not be saved: see the log\n`);
+    });
   };
   if (saves.add(save).size === 1) process.on("exit", saveAll);
   return () => {

@@ -100,7 +100,7 @@ export class EmbeddedNode {
     this.#unregister?.();
     if (this.options.interception === undefined) {
       const address = `${canonicalHost(this.host)} ${this.port}`;
-      table.embeddedAddresses.add(address);
+      table.embeddedAddresses.set(address, globalThis);
       this.#unregister = () => {
         table.embeddedAddresses.delete(address);
         this.#unregister = undefined;
@@ -183,7 +183,9 @@ export class EmbeddedNode {
 
   get clientAccess(): ClientAccess {
     const password = toUnicode(this.node.config.text("requirepass"));
-    return { tls: this.options.certificates?.access.tls, login: password === "" ? {} : { password } };
+    const { certificates, interception } = this.options;
+    const login = interception?.first.logins[0] ?? (password === "" ? {} : { password });
+    return { tls: certificates?.access.tls, login };
   }
 
   /** Keeps the process alive until `work` settles. An intercepted node does not do that by itself. */

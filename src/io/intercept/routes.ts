@@ -30,8 +30,8 @@ export const table = threadState("routes", () => ({
    * changed, and may reconnect after its test file has finished. Objects would keep that file in memory.
    */
   urlAddresses: new Set<string>(),
-  /** The `host port` of each embedded node that uses TCP, until its `stop`. */
-  embeddedAddresses: new Set<string>(),
+  /** The `host port` of each embedded node that uses TCP, until its `stop`, with the realm that started it. */
+  embeddedAddresses: new Map<string, object>(),
   removeHooks: undefined as (() => void) | undefined,
 }));
 

@@ -29,6 +29,7 @@ test("servers on the same port of different hosts are separate, and can replicat
 test("a URL's credentials are accepted only while the default user needs no password", async () => {
   await using server = await startServer({ intercept: "redis://app:p%40ss%C3%A9@cache.invalid:65000" });
   const client = await Client.open(server.port, { host: server.host });
+  expect(server.ioredisOptions).toMatchObject({ username: "app", password: "p@ssé" });
   const password = Buffer.from("p@ssé");
   await client.ok("AUTH", "app", password);
   await client.ok("AUTH", password);

@@ -62,4 +62,10 @@ test("a node with a directory saves its data if the process exits without stop",
   const command = ["node", "--pending-deprecation", "-e", program];
   for (const output of ["1\n", "2\n"])
     expect(await run(command, { cwd: ROOT })).toMatchObject({ code: 0, output });
+  const withStub = `${program}.then(() => {
+    const { writeSync } = fs;
+    fs.writeSync = (file, ...rest) => (file === 2 ? writeSync(file, ...rest) : rest[0].length);
+  })`;
+  expect((await run(["node", "-e", withStub], { cwd: ROOT })).output).toContain("could not be saved");
+  expect((await run(command, { cwd: ROOT })).output).toBe("3\n");
 });
