@@ -144,7 +144,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   memory: { run: memory, seconds: 60, topic: "memory per key and of an empty node", needs: [] },
   pauses: { run: pauses, seconds: 600, topic: "latency with 5 million keys", needs: ["redis-server"] },
   elements: { run: elements, seconds: 600, topic: "memory per collection element", needs: ["redis-server"] },
-  start: { run: start, seconds: 30, topic: "startup time", needs: ["redis-cli", "node"] },
+  start: { run: start, seconds: 100, topic: "startup time", needs: ["redis-cli", "node"] },
   restore: {
     run: restore,
     seconds: 20,

@@ -7,6 +7,23 @@ import type { RawSocket, SocketEvents, UrlLogin } from "./transport.ts";
 
 const RECEIVE_BUFFER_BYTES = 262_144;
 
+/** Spare immediates let one event-loop iteration, with its one system call, serve several awaited requests. */
+const IMMEDIATES_PER_BATCH = 8;
+const tasks: (() => void)[] = [];
+let immediateCount = 0;
+
+/** Runs each task in an immediate of its own, so that promises settle between two events, as with real sockets. */
+function scheduleTask(task: () => void): void {
+  if (tasks.push(task) <= immediateCount) return;
+  for (let i = 0; i < IMMEDIATES_PER_BATCH; i++) setImmediate(runTask);
+  immediateCount += IMMEDIATES_PER_BATCH;
+}
+
+function runTask(): void {
+  immediateCount--;
+  tasks.shift()?.();
+}
+
 export interface SocketEnd<T> {
   readonly address: string;
   readonly port: number;
@@ -138,7 +155,7 @@ export class MemorySocket<T = unknown> implements RawSocket<T> {
     this.#isScheduled = true;
     // Not `queueMicrotask`, which test runners fake.
     if (this.own.isEager === true) void Promise.resolve().then(this.#emitEvents);
-    else setImmediate(this.#emitEvents);
+    else scheduleTask(this.#emitEvents);
   }
 
   /** A handler may pause or close either end, so each step reads the state again. */
