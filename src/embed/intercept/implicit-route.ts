@@ -3,7 +3,7 @@
 import { connectInMemory } from "../../io/intercept/application-socket.ts";
 import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
 import { findRoute, refusal, type Route, table } from "../../io/intercept/routes.ts";
-import { setImmediate } from "../../io/time/real-time.ts";
+import { untilNextTask } from "../../io/time/tasks.ts";
 import type { Dialer } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
 import type { EmbeddedServer } from "../api.ts";
@@ -80,7 +80,7 @@ export class ImplicitRoute implements Route {
     await this.start().catch((error: unknown) => (failure = error));
     const dialing = findServerRoute()?.dial(IMPLICIT_HOST, DEFAULT_PORT, { ...dialer, urlLogins });
     const socket = await dialing?.catch(() => undefined);
-    if (socket === undefined) await new Promise<void>((resolve) => setImmediate(resolve));
+    if (socket === undefined) await untilNextTask();
     if (!table.routes.includes(this)) {
       socket?.abandon();
       return new Promise(() => {}); // the client's test file has finished

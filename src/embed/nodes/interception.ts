@@ -2,13 +2,13 @@
 // route leads the application's addresses to them.
 import { devNull } from "node:os";
 import { BUS_OFFSET } from "../../cluster/options.ts";
-import { untilSoon } from "../../io/clock.ts";
 import { connectInMemory } from "../../io/intercept/application-socket.ts";
 import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
 import { privateIpFor, refusal, type Route, table } from "../../io/intercept/routes.ts";
 import { formatAddress } from "../../io/serving/addresses.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
+import { untilNextTask } from "../../io/time/tasks.ts";
 import { type Dialer, MemoryHost } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
 import type { Directives } from "../api.ts";
@@ -112,7 +112,7 @@ export class Interception implements Route {
   }
 
   async dial<T>(host: string, port: number, dialer: Dialer<T>): Promise<MemorySocket<T>> {
-    await untilSoon();
+    await untilNextTask();
     if (dialer.isApplication)
       await this.#started?.catch((error: unknown) => Promise.reject(refusal(host, port, error)));
     const urlLogins = dialer.urlLogins ?? this.urls.flatMap(({ logins }) => logins);

@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { keepAliveWhile, stopKeepingAlive } from "../time/keep-alive.ts";
-import { setImmediate } from "../time/real-time.ts";
+import { scheduleTask } from "../time/tasks.ts";
 import type { MemorySocket } from "../transport/memory-socket.ts";
 import type { Route } from "./routes.ts";
 
@@ -29,11 +29,11 @@ const bytesOf = ({ chunk, encoding }: Chunk): Uint8Array =>
 
 export function connectInMemory(socket: Socket, route: Route, host: string, port: number): void {
   const adapter = new SocketAdapter(socket as RuntimeSocket);
-  // `setImmediate` makes an exception in one of the application's listeners an uncaught exception.
+  // The application's listeners run in a task of their own, outside this promise chain.
   route.dial(host, port, { data: undefined, events: adapter, isApplication: true }).then(
     (memory) => {
       memory.pause();
-      setImmediate(() => adapter.open(memory));
+      scheduleTask(() => adapter.open(memory));
     },
     (error: unknown) => adapter.error(undefined, error),
   );

@@ -12,7 +12,7 @@ export interface Route {
   readonly memory?: MemoryHost;
   has(host: string, port: number): boolean;
   hasHost(host: string): boolean;
-  /** Settles in a later event-loop iteration. Rejects with ECONNREFUSED if no node listens. */
+  /** Settles in a later task. Rejects with ECONNREFUSED if no node listens. */
   dial<T>(host: string, port: number, dialer: Dialer<T>): Promise<MemorySocket<T>>;
   /** `connectInMemory` of the route's own copy of slotmesh. */
   readonly attach: (socket: Socket, route: Route, host: string, port: number) => void;

@@ -79,7 +79,7 @@ function startRealTimeout(run: () => void, delayMs: number): RealTimeout {
   return { cancel: () => clearTimeout(timeout), unref: () => void timeout.unref() };
 }
 
-interface AsyncAtomics {
+export interface AsyncAtomics {
   waitAsync(cell: Int32Array, index: number, value: number, timeoutMs: number): { readonly value: unknown };
 }
 

@@ -2,27 +2,10 @@
 // separately, and never calls an event handler from inside one of its methods.
 import { Buffer } from "node:buffer";
 import { plainBytes } from "../../resp/copies.ts";
-import { setImmediate } from "../time/real-time.ts";
+import { scheduleTask } from "../time/tasks.ts";
 import type { RawSocket, SocketEvents, UrlLogin } from "./transport.ts";
 
 const RECEIVE_BUFFER_BYTES = 262_144;
-
-/** Spare immediates let one event-loop iteration, with its one system call, serve several awaited requests. */
-const IMMEDIATES_PER_BATCH = 8;
-const tasks: (() => void)[] = [];
-let immediateCount = 0;
-
-/** Runs each task in an immediate of its own, so that promises settle between two events, as with real sockets. */
-function scheduleTask(task: () => void): void {
-  if (tasks.push(task) <= immediateCount) return;
-  for (let i = 0; i < IMMEDIATES_PER_BATCH; i++) setImmediate(runTask);
-  immediateCount += IMMEDIATES_PER_BATCH;
-}
-
-function runTask(): void {
-  immediateCount--;
-  tasks.shift()?.();
-}
 
 export interface SocketEnd<T> {
   readonly address: string;
@@ -147,7 +130,7 @@ export class MemorySocket<T = unknown> implements RawSocket<T> {
     this.#receivedBytes = 0;
     this.own.onClosing?.();
     this.#peer.#schedule();
-    if (state === "closed") setImmediate(() => this.own.events.close(this));
+    if (state === "closed") scheduleTask(() => this.own.events.close(this));
   }
 
   #schedule(): void {

@@ -48,6 +48,17 @@ test("a URL's credentials are accepted only while the default user needs no pass
   }
 });
 
+test("a reply arrives while Bun's expect runs a nested event loop", async () => {
+  await using server = await startServer({ intercept: "cache.invalid" });
+  const open = () => Client.open(server.port, { host: server.host });
+  const [first, second] = [await open(), await open()];
+  for (let i = 0; i < 200; i++) {
+    const [early, late] = [first.must("PING"), second.must("PING")];
+    await early;
+    await expect(late).resolves.toBe("PONG");
+  }
+});
+
 test.each<[ServerOptions, string]>([
   [{ intercept: "http://cache.invalid" }, "intercept must be a URL"],
   [{ intercept: [] }, "intercept must be a URL"],
