@@ -82,6 +82,7 @@ export class Peer {
   readonly remotePort: number;
   readonly localAddress = "127.0.0.1";
   readonly localPort = 1;
+  readonly urlLogins = [];
   readonly isPaused = false;
   readonly descriptor = -1;
   readonly barrierBytes = 0;

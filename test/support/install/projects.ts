@@ -179,11 +179,10 @@ if (tool === "esbuild") {
   await build({ entryPoints: ["app.mjs"], bundle: true, platform: "node", format, outfile: path + "/" + filename });
 } else if (tool === "vite") {
   // Vite's development server evaluates every file as an ES module.
-  const { createServer, build } = await import("vite");
-  const ssr = { noExternal: true };
-  const vite = await createServer({ ssr, server: { middlewareMode: true, ws: false } });
-  await vite.ssrLoadModule("./app.mjs").finally(() => vite.close());
-  await build({ ssr, build: { ssr: "app.mjs", outDir: path } });
+  const { createServer } = await import("vite");
+  const vite = await createServer({ ssr: { noExternal: true }, server: { middlewareMode: true, ws: false } });
+  await (await vite.ssrLoadModule("./app.mjs")).finished;
+  process.exit();
 } else {
   const { default: webpack } = await import("webpack");
   const options = { mode: "production", optimization: { minimize: false }, target: "node", entry: "./app.mjs" };
@@ -198,7 +197,7 @@ const bundled = (tool: "esbuild" | "vite" | "webpack" | "webpack@5.98", format: 
   name: `bundled by ${tool} as ${format}`,
   packages: [tool],
   files: {
-    "app.mjs": `${EXERCISE_IMPORTS}${EXERCISE}exercise().then(() => console.log("served"));`,
+    "app.mjs": `${EXERCISE_IMPORTS}${EXERCISE}export const finished = exercise().then(() => console.log("served"));`,
     "bundle.mjs": BUNDLE_AND_RUN,
   },
   command: ["node", "bundle.mjs", tool, format],
