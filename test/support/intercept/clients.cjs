@@ -37,13 +37,14 @@ module.exports = ({ test, afterEach }, { server }, { startCluster }) => {
 
   test("a cluster of six nodes fails over", async () => {
     const intercept = "redis://cluster.invalid:7000";
-    const cluster = await startCluster({ intercept, config: { "cluster-node-timeout": 1000 } });
+    const cluster = await startCluster({ intercept });
     const clients = [Cluster, Valkey.Cluster].map(
       (Client) => new Client([intercept], cluster.ioredisOptions),
     );
     for (const client of clients) await client.on("error", () => {}).incr("key");
     await cluster.until("ok");
     await cluster.ownerOf("key").kill();
+    await cluster.clock.advance(20_000); // a short node timeout could also expire while the process stalls
     await cluster.until("failed over");
     await cluster.until("ok");
     for (const client of clients) assert.equal(await client.get("key"), "2");
