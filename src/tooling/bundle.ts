@@ -29,7 +29,7 @@ const IMPORTS = `
   import { Buffer } from "node:buffer";
   import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
 
-/** The embedded files in base64, one after another. The library and the CLI share this text, as assets.cjs. */
+/** The embedded files in base64, one after another. The library and the CLI share this text. */
 let assets = "";
 
 /** Returns an expression that evaluates to a Buffer of `bytes`. It needs `IMPORTS`. */
@@ -45,6 +45,12 @@ function embedded(bytes: Buffer): string {
 const compressed = (bytes: Buffer): string =>
   `builtin("node:zlib").inflateRawSync(${embedded(deflateRawSync(bytes, { level: 9 }))})`;
 
+/** Creates the replacement now. The bundler loads modules in a varying order, which would change the assets. */
+function replaceModule(build: Bun.PluginBuilder, filter: RegExp, create: () => Bun.OnLoadResult): void {
+  const replacement = create();
+  build.onLoad({ filter }, () => replacement);
+}
+
 /**
  * A bundler plugin that replaces src/engine/wasm-files.ts, which reads the WebAssembly files from disk. The
  * replacement embeds the release build of the keyspace engine and the Lua interpreter.
@@ -52,7 +58,7 @@ const compressed = (bytes: Buffer): string =>
 const withEngine: Bun.BunPlugin = {
   name: "engine",
   setup(build) {
-    build.onLoad({ filter: WASM_FILES }, () => {
+    replaceModule(build, WASM_FILES, () => {
       // Each text has its own function, so that reading one module does not compile the others' texts.
       const readers = Object.entries({ engine: embedded, lua: compressed, "lua.routines": embedded }).map(
         ([name, embed]) => `"${name}": function () { return ${embed(readFileSync(moduleFile(name)))}; }`,
@@ -76,7 +82,7 @@ const withEngine: Bun.BunPlugin = {
 const withPage: Bun.BunPlugin = {
   name: "page",
   setup(build) {
-    build.onLoad({ filter: PAGE_FILES }, () => {
+    replaceModule(build, PAGE_FILES, () => {
       const files = Object.entries(readPageFiles()).map(
         ([name, bytes]) => `"${name}": ${embedded(Buffer.from(bytes))}`,
       );
@@ -96,7 +102,7 @@ const withPage: Bun.BunPlugin = {
 const withRegexLibrary: Bun.BunPlugin = {
   name: "regex-library",
   setup(build) {
-    build.onLoad({ filter: REGEX_LIBRARY }, () => {
+    replaceModule(build, REGEX_LIBRARY, () => {
       const transpiler = new Bun.Transpiler({ loader: "js", minifyWhitespace: true });
       const source = transpiler.transformSync(readFileSync(`${ROOT}node_modules/re2js/build/index.cjs`));
       return {
@@ -178,12 +184,10 @@ const PLUGINS = [withEngine, withPage, withRegexLibrary, withPortableRequire, wi
 const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as const;
 
 /** Writes main.js. It loads no file on demand, so a running node is not affected by an upgrade on disk. */
-async function buildCommandLine(folder: string, values: string): Promise<Bun.BuildOutput> {
+async function buildCommandLine(folder: string, assetsImport: string): Promise<Bun.BuildOutput> {
   const build = await Bun.build({
     ...PACKAGE_OPTIONS,
-    ...withRuntimeGlobals(
-      `import "./assets.cjs"; const $loader = { asset: (start, end) => ${values}[2].slice(start, end) };`,
-    ),
+    ...withRuntimeGlobals(assetsImport),
     entrypoints: [MAIN],
     outdir: folder,
     sourcemap: "linked",

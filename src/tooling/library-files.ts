@@ -2,10 +2,11 @@
 // - index.js, index.cjs: pass the built-in modules to the loader, and export the API.
 // - bundled.js: index.js for bundlers, some of which do not accept CommonJS.
 // - loader.cjs: loader/loader.ts, with the layout of this build.
-// - core.cjs: the chunks that importing the library runs.
-// - on-demand.cjs: the other chunks.
-// - assets.cjs: the WebAssembly modules and other embedded files.
+// - core.HASH.cjs: the chunks that importing the library runs.
+// - on-demand.HASH.cjs: the other chunks.
+// - assets.HASH.cjs: the WebAssembly modules and other embedded files.
 // The last three store their values in a global array, so that they are valid in both module formats.
+// Their names change with the build, because Deno's code cache identifies a large script by its path and length.
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -17,7 +18,6 @@ import type { Layout } from "./loader/loader.ts";
 const API = fileURLToPath(new URL("../embed/index.ts", import.meta.url));
 const LOADER = fileURLToPath(new URL("loader/loader.ts", import.meta.url));
 const LOADER_BUILTINS = ["node:fs", "node:path", "node:vm"];
-const FILES = ["./core.cjs", "./on-demand.cjs", "./assets.cjs"];
 /** These modules export a function. ncc and older webpack leave their namespace objects empty. */
 const FUNCTION_MODULE = /^node:(assert|events|module|stream)$/;
 
@@ -27,7 +27,7 @@ interface Part {
   readonly mapFile: string;
 }
 
-/** Resolves to an expression for the global array. */
+/** Resolves to the code with which another bundle in the folder reads the assets. */
 export async function writeLibraryFiles(
   folder: string,
   build: Bun.BuildOutput,
@@ -53,21 +53,22 @@ export async function writeLibraryFiles(
 
   const hash = Bun.hash(parts.map(({ code }) => code).join() + assets).toString(16);
   const values = `globalThis[Symbol.for("slotmesh.${hash}")]`;
-  const headers = FILES.map((_, i) => `(${values} ??= [])[${i}] = `);
+  const names = [`core.${hash}.cjs`, `on-demand.${hash}.cjs`, `assets.${hash}.cjs`] as const;
+  const headers = names.map((_, i) => `(${values} ??= [])[${i}] = `);
   // V8 compiles a function in parentheses at once, instead of parsing it again at its first call.
   const eager = parts.filter(({ chunk }) => core.has(chunk));
   for (const part of eager) part.code = `(${part.code})`;
-  writeChunks(`${folder}/core.cjs`, headers[0]!, eager);
+  writeChunks(`${folder}/${names[0]}`, headers[0]!, eager);
   const ranges = writeChunks(
-    `${folder}/on-demand.cjs`,
+    `${folder}/${names[1]}`,
     headers[1]!,
     parts.filter(({ chunk }) => !core.has(chunk)),
   );
-  writeFileSync(`${folder}/assets.cjs`, `${headers[2]}"${assets}";\n`);
+  writeFileSync(`${folder}/${names[2]}`, `${headers[2]}"${assets}";\n`);
   const builtins = chunks.flatMap(importsOf).filter((path) => !path.startsWith("."));
-  const layout = { headers, entry: entry.id, ...ranges };
+  const layout = { names, headers, entry: entry.id, ...ranges };
   await writeEntries(folder, [...new Set([...LOADER_BUILTINS, ...builtins])], layout, values);
-  return values;
+  return `import "./${names[2]}"; const $loader = { asset: (start, end) => ${values}[2].slice(start, end) };`;
 }
 
 /** Writes a module that exports the chunks by ID, and its source map. Returns the positions of the chunks. */
@@ -75,7 +76,7 @@ function writeChunks(
   file: string,
   header: string,
   parts: readonly Part[],
-): Omit<Layout, "headers" | "entry"> {
+): Pick<Layout, "onDemand" | "onDemandBytes"> {
   const ranges: Record<number, [number, number, number]> = {};
   const sources: string[] = [];
   const lines: SourceMapSegment[][] = [[]];
@@ -112,7 +113,7 @@ async function writeEntries(
   const write = (file: string, lines: string[]): void =>
     writeFileSync(`${folder}/${file}`, `${lines.join("\n")}\n`);
   // In a bundle, `__filename` would name the bundle, which must not load the files beside it.
-  const requires = FILES.map((file) => `require("${file}")`).join(", ");
+  const requires = layout.names.map((file) => `require("./${file}")`).join(", ");
   const fields = `file: module.filename, requireFiles: () => (${requires}, ${values})`;
   write("loader.cjs", ['"use strict";', loader(fields), "module.exports = load;"]);
   const imports = builtins.map(
@@ -121,7 +122,7 @@ async function writeEntries(
   // Both ES modules export the same instance, because slotmesh/vitest imports index.js and must share the clock.
   const exported = `export const { ${exports.join(", ")} } = ((${values} ??= []).library ??= ${library});`;
   write("index.js", [...imports, 'import load from "./loader.cjs";', exported]);
-  const files = FILES.map((file) => `import "${file}";`);
+  const files = layout.names.map((file) => `import "./${file}";`);
   write("bundled.js", [...imports, ...files, loader(`requireFiles: () => ${values}`), exported]);
   write("index.cjs", [
     ...builtins.map((name, i) => `const builtin${i} = require("${name}");`),

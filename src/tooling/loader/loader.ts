@@ -19,7 +19,7 @@ export interface Loader {
   readonly builtins: Builtins;
   /** Returns the exports of a chunk, and runs the chunk if it has not run yet. */
   chunk(id: number): unknown;
-  /** Returns a range of the text in assets.cjs. */
+  /** Returns a range of the text in the assets file. */
   asset(start: number, end: number): string;
   saveCache(): void;
 }
@@ -28,12 +28,13 @@ type Chunk = (loader: Loader) => unknown;
 type Chunks = Readonly<Record<number, Chunk>>;
 
 export interface Layout {
+  readonly names: readonly [core: string, onDemand: string, assets: string];
   /** The start of each file, up to its value. All have the same length, and contain a hash of the build. */
   readonly headers: readonly string[];
   readonly entry: number;
-  /** The size of on-demand.cjs. A patch that changes the size invalidates the ranges. */
+  /** The size of the on-demand file. A patch that changes the size invalidates the ranges. */
   readonly onDemandBytes: number;
-  /** The byte range of each chunk in on-demand.cjs, and the number of lines before it. */
+  /** The byte range of each chunk in the on-demand file, and the number of lines before it. */
   readonly onDemand: Readonly<Record<number, readonly [start: number, end: number, line: number]>>;
 }
 
@@ -78,7 +79,7 @@ function requireSource({ requireFiles }: Package): Source {
 
 /** Reads the files as bytes. Returns undefined if the runtime's module loader must load them. */
 function readSource(builtins: Builtins, files: Package): Source | undefined {
-  const { file, headers, onDemand, onDemandBytes } = files;
+  const { file, names, headers, onDemand, onDemandBytes } = files;
   const header = headers[0]!;
   const { "node:fs": fs, "node:path": path, "node:vm": vm } = builtins;
   // Bun and Deno have caches of their own. A runtime applies source maps only to files that it has loaded.
@@ -103,8 +104,10 @@ function readSource(builtins: Builtins, files: Package): Source | undefined {
         ? vm.runInThisContext(code, { filename })
         : (0, eval)(`${code}\n//# sourceURL=${filename.replace(/\s/g, encodeURIComponent)}`); // oxlint-disable-line no-eval
 
-    const cache = isMainRealm ? CompileCache.of(path.join(file, "../core.cjs"), header, fs, path) : undefined;
-    const [core, rest, assets] = [read("core.cjs"), read("on-demand.cjs"), read("assets.cjs")];
+    const cache = isMainRealm
+      ? CompileCache.of(path.join(file, "..", names[0]), header, fs, path)
+      : undefined;
+    const [core, rest, assets] = [read(names[0]), read(names[1]), read(names[2])];
     if (rest.size !== onDemandBytes) return undefined;
     const code = core.text(header.length);
     const chunks = (cache?.run(code, vm) ?? run(code, core.filename)) as Chunks;

@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { hashedFile } from "../../support/install/linked-project.ts";
 import { run } from "../../support/process.ts";
 import { ROOT } from "../../support/servers.ts";
 
@@ -44,8 +45,8 @@ test.each([
   "src/http/",
   "node_modules/",
 ])("importing the library does not parse %s", (path) => {
-  const isIn = (file: string): boolean => readFileSync(`${ROOT}dist/${file}`).includes(`\n// ${path}`);
-  expect([isIn("core.cjs"), isIn("on-demand.cjs")]).toEqual([false, true]);
+  const isIn = (file: string): boolean => readFileSync(hashedFile(file)).includes(`\n// ${path}`);
+  expect([isIn("core"), isIn("on-demand")]).toEqual([false, true]);
 });
 
 test("under Node, the first server needs no on-demand code, no Intl and no large built-in module", async () => {
@@ -53,10 +54,10 @@ test("under Node, the first server needs no on-demand code, no Intl and no large
   expect([code, output]).toEqual([0, ""]);
 });
 
-test.each(["core.cjs", "on-demand.cjs"])(
-  "dist/%s is ASCII, and has neither the command line nor re2js as code",
+test.each(["core", "on-demand"])(
+  "the %s file is ASCII, and has neither the command line nor re2js as code",
   (file) => {
-    const text = readFileSync(`${ROOT}dist/${file}`, "latin1");
+    const text = readFileSync(hashedFile(file), "latin1");
     expect(text.match(/[\x80-\xff].*/)?.[0]).toBeUndefined();
     expect(text.match(/^\/\/ (src\/cli|node_modules\/(yaml|re2js))\/.*/m)?.[0]).toBeUndefined();
   },

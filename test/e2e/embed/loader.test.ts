@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
-import { linkedProject } from "../../support/install/linked-project.ts";
+import { hashedFile, linkedProject } from "../../support/install/linked-project.ts";
 import { run } from "../../support/process.ts";
 import { ROOT } from "../../support/servers.ts";
 
@@ -68,7 +68,10 @@ describe("the compile cache", () => {
     ["is truncated", ({ cache }) => fs.truncateSync(cache, 100_000)],
     ["is damaged", ({ cache }) => edit(cache, (text) => `${text.slice(0, 9000)}damage${text.slice(9006)}`)],
     ["is writable by its group", ({ cache }) => fs.chmodSync(cache, 0o664)],
-    ["predates a patch", ({ dist }) => edit(`${dist}/core.cjs`, (text) => text.replace("// src", "// SRC"))],
+    [
+      "predates a patch",
+      ({ dist }) => edit(hashedFile("core", dist), (text) => text.replace("// src", "// SRC")),
+    ],
   ])("a file that %s is replaced", (_, change) => expectReplacedAfter(change));
 
   rootTest("another user's file is replaced", () =>
@@ -143,7 +146,7 @@ describe("code that loads on first use", () => {
 
   test("works after a patch has moved it", async () => {
     const project = new Project();
-    edit(`${project.dist}/on-demand.cjs`, (text) => text.replace("// src", "// patched\n$&"));
+    edit(hashedFile("on-demand", project.dist), (text) => text.replace("// src", "// patched\n$&"));
     expect(await project.node(moduleOf(USE_FEATURES))).toBe("1,key\n");
   });
 
@@ -156,14 +159,14 @@ describe("code that loads on first use", () => {
       naming: "app.mjs",
     });
     fs.cpSync(project.dist, project.dir, { recursive: true });
-    edit(`${project.dir}/core.cjs`, (text) => text.replace("// src", "process.exit(1); $&"));
+    edit(hashedFile("core", project.dir), (text) => text.replace("// src", "process.exit(1); $&"));
     expect(await project.node(["app.mjs"])).toBe("none");
   });
 
   test("each chunk can be the first to run", async () => {
     const project = new Project();
     const program = `
-      const [core, rest] = ["core", "on-demand"].map((name) => (0, eval)(fs.readFileSync("${project.dist}/" + name + ".cjs", "utf8")));
+      const [core, rest] = ["${hashedFile("core")}", "${hashedFile("on-demand")}"].map((file) => (0, eval)(fs.readFileSync(file, "utf8")));
       const builtins = new Proxy({}, { get: (_, name) => require(name) });
       let loaded = [];
       const loader = { builtins, chunk: (id) => (loaded[id] ??= (core[id] ?? rest[id])(loader)) };
@@ -177,12 +180,12 @@ describe("code that loads on first use", () => {
     expect(Number(await project.node(["-e", program]))).toBeGreaterThan(10);
   });
 
-  test.each(["core", "on-demand"])("the source map of %s.cjs has the line of each class", async (name) => {
+  test.each(["core", "on-demand"])("the source map of %s has the line of each class", async (name) => {
     const project = new Project();
     const program = `
       const read = (file) => fs.readFileSync(file, "utf8");
-      const map = new (await import("node:module")).SourceMap(JSON.parse(read("${project.dist}/${name}.cjs.map")));
-      for (const [i, line] of read("${project.dist}/${name}.cjs").split("\\n").entries()) {
+      const map = new (await import("node:module")).SourceMap(JSON.parse(read("${hashedFile(name)}.map")));
+      for (const [i, line] of read("${hashedFile(name)}").split("\\n").entries()) {
         if (!line.startsWith("class ")) continue;
         const { originalSource, originalLine } = map.findEntry(i, 0);
         console.log(read("${ROOT}dist/" + originalSource).split("\\n")[originalLine]);

@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
+import { hashedFile } from "../../support/install/linked-project.ts";
 import { freePort } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
@@ -69,8 +70,8 @@ test("the package is no larger than the documented size", () => {
 /** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
 function expectNotices(folder: string): string {
   const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
-  const sources = ["core.cjs", "on-demand.cjs", "main.js"].flatMap(
-    (name) => (JSON.parse(readFileSync(`${ROOT}dist/${name}.map`, "utf8")) as { sources: string[] }).sources,
+  const sources = [hashedFile("core"), hashedFile("on-demand"), `${ROOT}dist/main.js`].flatMap(
+    (name) => (JSON.parse(readFileSync(`${name}.map`, "utf8")) as { sources: string[] }).sources,
   );
   const bundled = sources.flatMap((file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   expect(bundled).toContain("../node_modules/msgpackr");

@@ -10,7 +10,7 @@ globalThis.Intl = new Proxy({}, { get: (_, name) => console.log(`Intl.${String(n
 const { runInThisContext } = vm;
 const compiled = [];
 vm.runInThisContext = (code, options) => {
-  if (options?.filename.endsWith("on-demand.cjs")) compiled.push(code.match(/^\/\/ .*/gm));
+  if (options?.filename.includes("/on-demand.")) compiled.push(code.match(/^\/\/ .*/gm));
   return runInThisContext(code, options);
 };
 syncBuiltinESMExports();

@@ -1,6 +1,6 @@
 // Creates user projects without a package registry. slotmesh is a copy of dist/, and the other packages are links into
 // this repository's node_modules.
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Scope } from "../cleanup.ts";
 import { ROOT } from "../servers.ts";
@@ -44,3 +44,7 @@ export function writeFiles(dir: string, files: Readonly<Record<string, object | 
     writeFileSync(`${dir}/${name}`, typeof content === "string" ? content : JSON.stringify(content));
   }
 }
+
+/** Returns the path of a library file whose name has the build's hash, such as that of `core`. */
+export const hashedFile = (name: string, dist = `${ROOT}dist`): string =>
+  `${dist}/${readdirSync(dist).find((file) => new RegExp(`^${name}\\.\\w+\\.cjs$`).test(file))}`;
