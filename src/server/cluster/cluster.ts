@@ -18,6 +18,7 @@ import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
+import { findMemoryHost } from "../../io/intercept/routes.ts";
 import { machineAddresses } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { hmac, isSameSecret } from "../../io/hash.ts";
@@ -311,10 +312,7 @@ export class Cluster implements ClusterApi {
   #readSaved(): NodesConf {
     try {
       const saved = this.#parseSaved();
-      const { config } = this.parts;
-      return config.text("cluster-announce-ip") === ""
-        ? withoutForeignIp(saved, config.value("bind"))
-        : saved;
+      return this.parts.config.text("cluster-announce-ip") === "" ? withoutForeignIp(saved) : saved;
     } catch (error) {
       this.#lock?.release();
       throw error;
@@ -396,9 +394,10 @@ function lockNodesFile(path: string): FileLock {
  * Clears the node's saved IP if this machine does not have it: the address was announced earlier, or the
  * machine has moved. Peers then report the address at which they reach the node.
  */
-function withoutForeignIp(saved: NodesConf, bind: readonly string[]): NodesConf {
+function withoutForeignIp(saved: NodesConf): NodesConf {
   // Listing the addresses opens a socket, which an in-memory node must avoid.
-  const isOwn = (ip: string): boolean => ip === "" || bind.includes(ip) || machineAddresses().has(ip);
+  const isOwn = (ip: string): boolean =>
+    ip === "" || findMemoryHost(ip) !== undefined || machineAddresses().has(ip);
   const nodes = saved.nodes.map((node) =>
     (node.flags & FLAG_MYSELF) === 0 || isOwn(node.ip) ? node : { ...node, ip: "" },
   );
