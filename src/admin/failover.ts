@@ -20,8 +20,8 @@ const INDEX_POLL_INTERVAL_MS = 100;
 const interruptMessage = (): string => "Interrupted. The failover continues in the background.";
 
 /** Runs CLUSTER FAILOVER on a replica. Returns false if the replica is not promoted in time. */
-export async function promote(replica: Pick<CommandLink, "text">): Promise<boolean> {
-  await replica.text("CLUSTER", "FAILOVER");
+export async function promote(replica: Pick<CommandLink, "ask">): Promise<boolean> {
+  await replica.ask("CLUSTER", "FAILOVER");
   const isMaster = async (): Promise<boolean> => (await viewOf(replica)).myself.masterId === undefined;
   return (await pollUntil(isMaster, CLUSTER_WAIT)) ?? false;
 }

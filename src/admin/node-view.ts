@@ -5,8 +5,9 @@ import type { Address } from "../client/address.ts";
 import { OperatorError } from "../client/errors.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import { UNFILLED } from "../cluster/slot-table.ts";
-import type { CommandLink } from "../client/command-link.ts";
+import type { Requester } from "../client/info.ts";
 import { printableLine } from "../resp/printable.ts";
+import { readClusterNodes } from "./listed-secrets.ts";
 
 export const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
@@ -49,17 +50,9 @@ export const idOf = ({ view }: NodeReport): string => view.myself.id;
 export const knows = ({ view }: NodeReport, other: NodeReport): boolean =>
   view.nodes.some(({ id }) => id === idOf(other));
 
-/**
- * Valkey misreads the internal secret of a Redis 8 node as that node's address. CLUSTER NODES then shows its 40
- * hex digits, followed by arbitrary packet bytes. The secret must reach neither a terminal nor a DNS server.
- */
-const SECRET_AS_ADDRESS = /(?<=^[0-9a-f]{40} )[0-9a-f]{40}.*?(?=:\d+@\d+)/gms;
-
-export const listsSecret = (clusterNodes: string): boolean => clusterNodes.search(SECRET_AS_ADDRESS) >= 0;
-
-/** Parses the reply to CLUSTER NODES. Throws an OperatorError that quotes a malformed line. */
+/** Parses the result of `readClusterNodes`. Throws an OperatorError that quotes a malformed line. */
 export function parseView(text: string): NodeView {
-  const nodes = text.replace(SECRET_AS_ADDRESS, "").split("\n").filter(Boolean).map(parseLine);
+  const nodes = text.split("\n").filter(Boolean).map(parseLine);
   const myself = nodes.find((node) => node.flags.has("myself"));
   if (myself === undefined) throw new OperatorError("CLUSTER NODES names no node as myself");
   return { myself, nodes };
@@ -182,8 +175,7 @@ export function signatureOf({ nodes }: NodeView): string {
 }
 
 /** Asks a node for its view of the cluster. */
-export const viewOf = async (node: Pick<CommandLink, "text">): Promise<NodeView> =>
-  parseView(await node.text("CLUSTER", "NODES"));
+export const viewOf = async (node: Requester): Promise<NodeView> => parseView(await readClusterNodes(node));
 
 /** True if the node has neither slots nor peers. */
 export const isUnjoined = ({ myself, nodes }: NodeView): boolean =>

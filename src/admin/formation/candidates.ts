@@ -4,13 +4,14 @@ import type { Ask } from "../../client/link-pool.ts";
 import { OperatorError, shortReasonOf } from "../../client/errors.ts";
 import type { Part } from "../../resp/encode.ts";
 import { type Info, infoFields, keyCountsIn } from "../../resp/info-fields.ts";
-import { type NodeView, parseView } from "../node-view.ts";
+import type { ReplyValue } from "../../resp/reply-reader.ts";
+import { type NodeView, viewOf } from "../node-view.ts";
 import type { Candidate, Request } from "./plan.ts";
 
-/** Returns the reply as text. Rejects with an OperatorError that names the node. */
-async function askText(ask: Ask, address: Address, ...request: readonly Part[]): Promise<string> {
+/** Rejects with an OperatorError that names the node. */
+async function askAt(ask: Ask, address: Address, ...request: readonly Part[]): Promise<ReplyValue> {
   try {
-    return String(await ask(address, ...request));
+    return await ask(address, ...request);
   } catch (error) {
     throw new OperatorError(`${addressText(address)}: ${shortReasonOf(error)}`, { cause: error });
   }
@@ -18,10 +19,10 @@ async function askText(ask: Ask, address: Address, ...request: readonly Part[]):
 
 /** @param request INFO with its section, or CLUSTER INFO */
 export const infoAt = async (ask: Ask, address: Address, ...request: readonly Part[]): Promise<Info> =>
-  infoFields(await askText(ask, address, ...request));
+  infoFields(String(await askAt(ask, address, ...request)));
 
-export const viewAt = async (ask: Ask, address: Address): Promise<NodeView> =>
-  parseView(await askText(ask, address, "CLUSTER", "NODES"));
+export const viewAt = (ask: Ask, address: Address): Promise<NodeView> =>
+  viewOf({ ask: (...request) => askAt(ask, address, ...request) });
 
 /** Rejects with an OperatorError if a node does not answer, or if two addresses lead to the same node. */
 export async function readCandidates(ask: Ask, addresses: readonly Address[]): Promise<Candidate[]> {
@@ -49,5 +50,5 @@ async function readCandidate(ask: Ask, address: Address): Promise<Candidate> {
 
 /** Sends the requests in order. Rejects with an OperatorError at the first failure. */
 export async function sendAll(ask: Ask, requests: readonly Request[]): Promise<void> {
-  for (const { address, words } of requests) await askText(ask, address, ...words);
+  for (const { address, words } of requests) await askAt(ask, address, ...words);
 }

@@ -1,6 +1,7 @@
 // Checks that the snapshots of a cluster's masters have every slot exactly once, and that no master had been replaced.
 import { ignoreNodeFailure, OperatorError } from "../../client/errors.ts";
 import { addRanges, emptyBitmap, firstShared, rangesOf, rangeText } from "../../cluster/bus/slot-bitmap.ts";
+import { readClusterNodes } from "../../admin/listed-secrets.ts";
 import { isAlive, LiveCluster } from "../../admin/live-cluster.ts";
 import { type NodeLine, type NodeView, parseView, viewOf } from "../../admin/node-view.ts";
 import { withMasters } from "../connected-masters.ts";
@@ -103,7 +104,9 @@ async function readReachable({ shards }: Deployment, nodes: Iterable<NodeLine>):
   const cluster = await LiveCluster.connect(shards[0]!.target, REPLY_TIMEOUT_MS);
   cluster.close();
   const replies = await Promise.all(
-    lines.map((line) => cluster.askOnce(line, "CLUSTER", "NODES").catch(ignoreNodeFailure)),
+    lines.map((line) =>
+      readClusterNodes({ ask: (...request) => cluster.askOnce(line, ...request) }).catch(ignoreNodeFailure),
+    ),
   );
   return replies.filter((reply) => typeof reply === "string").map(parseView);
 }

@@ -11,7 +11,7 @@ import { withoutArguments } from "../../resp/errors.ts";
 import { count } from "../../admin/text/numbers.ts";
 import { hasCredentials } from "../keys/redaction.ts";
 import type { ConnectableNode, Monitor } from "../monitor.ts";
-import { listsSecret } from "../../admin/node-view.ts";
+import { listsSecret } from "../../admin/listed-secrets.ts";
 import { type CommandLine, parseCommandLine } from "./command-line.ts";
 import { type Effect, effectOf } from "./effects.ts";
 import { type Exchange, exchange } from "./exchange.ts";

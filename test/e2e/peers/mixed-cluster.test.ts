@@ -1,7 +1,7 @@
 // Runs a cluster in which every shard has one slotmesh node and one node of a peer. The tests of a peer share the
 // cluster and run in order.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { countSlots, viewOf } from "../../../src/admin/node-view.ts";
+import { countSlots, parseView } from "../../../src/admin/node-view.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { changes, type ClusterContents } from "../../support/clusters/cluster-data.ts";
@@ -73,7 +73,7 @@ async function reshardWithCli(peer: PeerName, from: Member, to: Member, count: n
       peerProgram(peer, "cli"),
       ...`--cluster ${command} ${from.server.address} --cluster-yes${flags}`.split(" "),
     ]);
-  const countOwned = async () => countSlots((await viewOf(to.client)).myself.slots);
+  const countOwned = async () => countSlots(parseView(await to.client.text("CLUSTER", "NODES")).myself.slots);
   const wanted = (await countOwned()) + count;
   for (let attempt = 1, left = count; left > 0; attempt++, left = wanted - (await countOwned())) {
     const flags = ` --cluster-from ${from.id} --cluster-to ${to.id} --cluster-slots ${left}`;

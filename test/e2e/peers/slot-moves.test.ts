@@ -17,8 +17,10 @@ describe.skipIf(!PEERS.every(hasPeer))("Redis 8, Valkey and slotmesh", () => {
 
   beforeAll(async () => {
     const flags = { ...MASTER_FLAGS, "cluster-ping-interval": 100 };
+    // Valkey prints uninitialized memory after Redis's secret, which could mislead `cluster.slots()`.
+    const env = { JE_MALLOC_CONF: "zero:true" };
     const peers = (["redis", "redis", "valkey"] as const).map((peer) =>
-      startPeer(scope, peer, flags, { password }),
+      startPeer(scope, peer, flags, { password, env }),
     );
     const servers = [
       startRedis(scope, MASTER_FLAGS, { password }),

@@ -30,9 +30,8 @@ test("invalid CLUSTER NODES output throws an error that names the problem", () =
   expect(() => parseView(whole.replace("myself,", ""))).toThrow("myself");
 });
 
-test.each(["", "Bj\x04\x01", " ,:@\r\n\uFFFD"])("a secret in place of an address is dropped: %j", (rest) => {
-  const view = parseView(whole.replace("127.0.0.1:7002", `${"5f".repeat(20)}${rest}:7002`));
-  expect(view).toEqual(parseView(whole.replace("127.0.0.1:7002", ":7002")));
+test("a line may lack its IP address", () => {
+  const view = parseView(whole.replace("127.0.0.1:7002", ":7002"));
   expect(view.nodes[1]).toMatchObject({ ip: "", port: 7002, hostname: "host.name" });
 });
 

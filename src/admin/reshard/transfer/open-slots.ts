@@ -1,5 +1,6 @@
 // Reads the slots that a master has open for a key-by-key migration.
 import { slotsIn } from "../../../cluster/bus/slot-bitmap.ts";
+import { readClusterNodes } from "../../listed-secrets.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 import { type NodeView, parseView } from "../../node-view.ts";
 
@@ -13,7 +14,7 @@ export interface SlotStates {
 }
 
 export async function readSlotStates(node: LiveNode): Promise<SlotStates> {
-  const text = await node.text("CLUSTER", "NODES");
+  const text = await readClusterNodes(node);
   const view = parseView(text);
   const { slots, migratingSlots } = view.myself;
   return {

@@ -1,10 +1,11 @@
 // The masters of the target and their links. Distinguishes a new master, to which slots may move during a copy, from
 // a promoted replica, which may lack writes that its master has acknowledged.
-import { readInfo } from "../../../client/info.ts";
+import { readInfo, type Requester } from "../../../client/info.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
+import { readClusterNodes } from "../../../admin/listed-secrets.ts";
 import { isAlive } from "../../../admin/live-cluster.ts";
 import { type NodeView, parseView } from "../../../admin/node-view.ts";
 import type { Deployment } from "../../deployment.ts";
@@ -116,10 +117,12 @@ export class TargetMasters {
 }
 
 async function viewOf(link: TargetLink): Promise<NodeView> {
-  const request = ["CLUSTER", "NODES"];
-  const reply = await link.ask(...request);
-  if (reply instanceof ReplyError) throw refusalError(link.address, encodeRequest(request), reply.message);
-  return parseView(String(reply));
+  const ask: Requester["ask"] = async (...request) => {
+    const reply = await link.ask(...request);
+    if (reply instanceof ReplyError) throw refusalError(link.address, encodeRequest(request), reply.message);
+    return reply;
+  };
+  return parseView(await readClusterNodes({ ask }));
 }
 
 /** Returns undefined if the node has never been promoted, or if it denies INFO. */
