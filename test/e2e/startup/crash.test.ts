@@ -137,16 +137,14 @@ describe("slotmesh cluster", () => {
   async function start(
     masters: number,
     replicas: number,
-    ...flags: readonly string[]
+    { flags = [] as string[], bunFlags = [] as string[] } = {},
   ): Promise<{ child: Child; ports: number[] }> {
     const count = masters * (1 + replicas);
     const firstPort = await freePortRun(count);
     const shape = ["--masters", String(masters), "--replicas", String(replicas), "--port", String(firstPort)];
     const directives = ["--cluster-node-timeout", "1000", "--enable-debug-command", "yes"];
-    const child = spawn(scope, [process.execPath, MAIN, "cluster", ...shape, ...directives, ...flags], {
-      cwd: ROOT,
-      group: true,
-    });
+    const command = [process.execPath, ...bunFlags, MAIN, "cluster", ...shape, ...directives, ...flags];
+    const child = spawn(scope, command, { cwd: ROOT, group: true });
     await child.waitForOutput("ready in");
     return { child, ports: Array.from({ length: count }, (_, i) => firstPort + i) };
   }
@@ -222,25 +220,26 @@ describe("slotmesh cluster", () => {
   }, 120_000);
 
   test("stops restarting a node that crashes repeatedly", async () => {
-    const { child, ports } = await start(1, 0);
+    // The supervisor's clock is frozen, because three restarts can take longer than 10 s on a busy machine.
+    const preload = `${tempDir(scope)}/frozen-clock.js`;
+    writeFileSync(preload, `Date.now = () => ${Date.now()};`);
+    const { child, ports } = await start(1, 0, { bunFlags: ["--preload", preload] });
     const [port = 0] = ports;
-    const crashUntilSupervisorExits = async (): Promise<boolean> => {
-      if (!child.isRunning) return true;
-      const client = await Client.open(port);
-      await client.ask("DEBUG", "PANIC").catch(() => {});
-      client.close();
-      return false;
-    };
-    await eventually(crashUntilSupervisorExits, 40_000, "the supervisor exits"); // each poll crashes the node as soon as it is up
+    for (let restarts = 1; restarts <= 3; restarts++) {
+      await crash(port);
+      await child.waitForOutput(new RegExp(`(was restarted.*){${restarts}}`, "s"));
+    }
+    await crash(port);
+    await child.waitForOutput("All nodes have exited.");
     const { code, output } = await child.exited;
-    expect(output.match(/crashed because of an internal error/g)?.length).toBeGreaterThan(3);
+    expect(output.match(/crashed because of an internal error/g)).toHaveLength(4);
     expect(output).toContain("(exit code 70), more than 3 times in 10 s. All nodes have exited.");
     expect(code).toBe(1);
   }, 120_000);
 
   test("exits when its last node has crashed and cannot be restarted", async () => {
     const dir = tempDir(scope);
-    const { child, ports } = await start(1, 0, "--dir", dir);
+    const { child, ports } = await start(1, 0, { flags: ["--dir", dir] });
     const [port = 0] = ports;
     const log = `${dir}/node-1/node.log`;
     renameSync(log, `${log}.old`);
