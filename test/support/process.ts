@@ -33,6 +33,8 @@ const KILL_WITH_PARENT = Bun.which("setpriv") === null ? [] : ["setpriv", "--pde
 const GRACE_MS = 20_000;
 /** Maximum wait for the remaining output after exit. A grandchild process may keep the pipe open. */
 const LAST_OUTPUT_MS = 3000;
+/** Output can follow three process starts in sequence: npm, a supervisor and its nodes. */
+const OUTPUT_WAIT_MS = 3 * DEFAULT_WAIT_MS;
 
 export class Child {
   /** Standard output and standard error, interleaved in arrival order. */
@@ -79,7 +81,7 @@ export class Child {
    * Waits until the output contains `text` at or after index `from`. Throws with the output if the process
    * exits first.
    */
-  async waitForOutput(text: string | RegExp, timeoutMs = DEFAULT_WAIT_MS, from = 0): Promise<void> {
+  async waitForOutput(text: string | RegExp, timeoutMs = OUTPUT_WAIT_MS, from = 0): Promise<void> {
     const found = (): boolean =>
       typeof text === "string" ? this.output.includes(text, from) : text.test(this.output.slice(from));
     await eventually(() => found() || !this.isRunning, timeoutMs, `'${text}' in the output`).catch(

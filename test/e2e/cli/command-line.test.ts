@@ -35,10 +35,13 @@ test("the overview groups the commands, and a command's own flags precede the co
   expect(helpOf("cluster")).not.toContain("connection:");
 });
 
-test("docs/operators/command-line.md matches --help (regenerate it with `bun run docs`)", async () => {
-  const page = readFileSync(`${ROOT}docs/operators/command-line.md`, "utf8");
-  for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);
-});
+test.each(commandEntries.map(([name]) => name))(
+  "docs/operators/command-line.md matches %s --help (regenerate it with `bun run docs`)",
+  async (name) => {
+    const page = readFileSync(`${ROOT}docs/operators/command-line.md`, "utf8");
+    expect(page).toContain((await slotmesh(name, "--help")).stdout);
+  },
+);
 
 test("`help` is a command, with or without a topic", async () => {
   for (const [words, text] of [

@@ -28,4 +28,4 @@ test("the process exits after stopping a node that has a peer in another process
   const peer = await startSlotmesh(scope);
   const ended = await run([process.execPath, "-e", SCRIPT, String(await freePort()), String(peer.port)]);
   expect(ended.code, ended.output).toBe(0);
-}, 30_000);
+});

@@ -9,7 +9,6 @@ import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-const START_MS = 30_000;
 const READY = /PID: (\d+)[^]*Ready to accept connections/;
 
 test("the node restarts when a source file changes", async () => {
@@ -28,14 +27,14 @@ test("the node restarts when a source file changes", async () => {
       cwd: copy,
     },
   );
-  await dev.waitForOutput(READY, START_MS);
+  await dev.waitForOutput(READY);
   const first = READY.exec(dev.output)?.[1];
   const seen = dev.output.length;
   appendFileSync(join(copy, "src/main.ts"), "\n// changed\n");
-  await dev.waitForOutput(READY, START_MS, seen);
+  await dev.waitForOutput(READY, undefined, seen);
   const second = READY.exec(dev.output.slice(seen))?.[1];
   expect(second).toMatch(/^\d+$/);
   expect(second).not.toBe(first);
   await dev.stop();
   expect(() => process.kill(Number(second), 0)).toThrow();
-}, 120_000);
+});

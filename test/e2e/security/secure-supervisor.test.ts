@@ -7,6 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
+import { SENTINEL_TIMEOUT_MS } from "../../support/replication/sentinels.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -21,17 +22,18 @@ type Words = readonly (string | number)[];
 
 async function startCluster(...args: Words): Promise<Child> {
   const child = spawn(scope, [...slotmesh(TESTED_RUNTIME), "cluster", ...args.map(String)], options);
-  await child.waitForOutput("Ctrl-C stops", 40_000);
+  await child.waitForOutput("Ctrl-C stops");
   return child;
 }
 
 const cli = async (...args: Words): Promise<string> =>
   (await run([...slotmesh(TESTED_RUNTIME), ...args.map(String)], options)).output;
 
-/** Runs the redis-cli command that the cluster printed. */
+/** Runs the redis-cli command that the cluster printed. `request` replaces the suggested request, if any. */
 async function runSuggested(cluster: Child, request = ""): Promise<string> {
   const [, command = ""] = /^next: (.*?)( --askpass)? {3}/m.exec(cluster.output)!;
-  return (await run(["sh", "-c", `${command} ${request}`], options)).stdout;
+  const line = request === "" ? command : `${command.replace(/ sentinel \S+ \S+/, "")} ${request}`;
+  return (await run(["sh", "-c", line], options)).stdout;
 }
 
 test("--tls with users: subcommands, faults and a restart from the same directory", async () => {
@@ -92,9 +94,11 @@ test("sentinels fail over with the certificates and the aclfile of a configurati
     port + 2,
   );
   expect(await runSuggested(cluster)).toContain(`${port}\n`);
+  expect(await runSuggested(cluster, "sentinel debug tilt-period 100")).toBe("OK\n");
   expect(await cli("chaos", "kill", port, "--port", port)).toContain("was killed");
   await eventually(
     async () => (await runSuggested(cluster)).includes(`${port + 1}\n`),
+    SENTINEL_TIMEOUT_MS,
     "the replica is promoted",
   );
 });

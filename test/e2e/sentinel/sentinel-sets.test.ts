@@ -55,7 +55,7 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
   const [sentinel] = sentinels as [Client, ...Client[]];
   expect(await masterPort(sentinel)).toBe(port);
   const watchers = [0, 1, 2].map((i) => ({ port: sentinelPort + i }));
-  await setDownAfter(watchers, LONG_DOWN_AFTER_MS, "mymaster2"); // prevents a failover of the second master on a busy machine
+  await setDownAfter(watchers, 600_000, "mymaster2"); // prevents a failover of the second master on a busy machine
   const master = await open(port);
   const pid = /^process_id:(\d+)/m.exec(await master.text("INFO", "server"))?.[1];
   process.kill(Number(pid), "SIGKILL");
@@ -65,7 +65,7 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
     "all sentinels report the promoted replica as the master",
   );
   expect((await fieldsOf(sentinel, "master", "mymaster2")).get("port")).toBe(String(port + 1));
-  await setDownAfter(watchers, LONG_DOWN_AFTER_MS); // prevents a failover during the restart
+  await setDownAfter(watchers, 600_000); // prevents a failover during the restart
   await child.stop("SIGINT");
 
   const again = await startSet(flags, port, 4);
