@@ -154,11 +154,12 @@ function planFormation(nodes: readonly NodeReport[], masters: number): Request[]
  * Gossip alone updates the address of a known node only after that node is suspected to have failed.
  */
 function planReintroduction(nodes: readonly NodeReport[]): Request[] {
-  const addresses = new Map(nodes.map((node) => [idOf(node), node.address]));
+  const byId = new Map(nodes.map((node) => [idOf(node), node]));
   const isCurrent = ({ view }: NodeReport): boolean =>
-    view.nodes.every(({ id, ip, port }) => {
-      const address = addresses.get(id);
-      return address?.port === port && (address.host === ip || id === view.myself.id);
+    view.nodes.every(({ id, ip, port, busPort }) => {
+      const node = byId.get(id);
+      if (node?.address.port !== port || node.view.myself.busPort !== busPort) return false;
+      return node.address.host === ip || id === view.myself.id;
     });
   if (nodes.every(isCurrent)) return [];
   return nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => meetRequest(from, to)));

@@ -312,6 +312,8 @@ export class Cluster implements ClusterApi {
   #readSaved(): NodesConf {
     try {
       const saved = this.#parseSaved();
+      const memory = findMemoryHost(this.parts.config.text("bind"));
+      if (memory !== undefined) return movedTo(memory.ip, saved);
       return this.parts.config.text("cluster-announce-ip") === "" ? withoutForeignIp(saved) : saved;
     } catch (error) {
       this.#lock?.release();
@@ -395,11 +397,19 @@ function lockNodesFile(path: string): FileLock {
  * machine has moved. Peers then report the address at which they reach the node.
  */
 function withoutForeignIp(saved: NodesConf): NodesConf {
-  // Listing the addresses opens a socket, which an in-memory node must avoid.
-  const isOwn = (ip: string): boolean =>
-    ip === "" || findMemoryHost(ip) !== undefined || machineAddresses().has(ip);
+  const isOwn = (ip: string): boolean => ip === "" || machineAddresses().has(ip);
   const nodes = saved.nodes.map((node) =>
     (node.flags & FLAG_MYSELF) === 0 || isOwn(node.ip) ? node : { ...node, ip: "" },
   );
+  return { ...saved, nodes };
+}
+
+/**
+ * Gives an in-memory address to the node and to the peers that shared its saved IP. A real server may listen at the
+ * saved address, so neither a link nor a redirect may lead there.
+ */
+function movedTo(ip: string, saved: NodesConf): NodesConf {
+  const previous = saved.nodes.find(({ flags }) => (flags & FLAG_MYSELF) !== 0)?.ip;
+  const nodes = saved.nodes.map((node) => (node.ip === previous && previous !== "" ? { ...node, ip } : node));
   return { ...saved, nodes };
 }
