@@ -94,8 +94,7 @@ export class NewFile implements Resource {
     attempt(path, () => {
       this.flush();
       if (this.#problem !== undefined) throw this.#problem;
-      // A test may have stubbed node:fs, so that writes only appear to succeed.
-      if (fs.fstatSync(this.#file).size < this.#written) throw new Error("The file is incomplete");
+      this.#requireComplete();
       if (this.isDurable) syncFile(this.#file);
       this.#close();
       if (this.isDurable) syncDirectory(path, () => this.#replace(path));
@@ -110,6 +109,7 @@ export class NewFile implements Resource {
       if (problem !== undefined) return done(problem);
       try {
         attempt(this.#path, () => {
+          this.#requireComplete();
           this.#close();
           if (this.isDurable) syncDirectoryInBackground(this.#path, () => this.#replace(), synced);
           else this.#replace();
@@ -142,6 +142,11 @@ export class NewFile implements Resource {
 
   abort(): void {
     this.abandon();
+  }
+
+  /** A test may have stubbed node:fs, so that writes only appear to succeed. */
+  #requireComplete(): void {
+    if (fs.fstatSync(this.#file).size < this.#written) throw new Error("The file is incomplete");
   }
 
   #replace(path = this.#path): void {

@@ -58,7 +58,7 @@ describe("the set-up line", () => {
 
 test("a node with a directory saves its data if the process exits without stop", async () => {
   const options = JSON.stringify({ intercept: "cache.invalid", dir: tempDir(scope) });
-  const program = `require("slotmesh").startServer(${options}).then((server) => server.command("INCR", "runs")).then(console.log)`;
+  const program = `require("slotmesh").startServer(${options}).then((handle) => (globalThis.server = handle).command("INCR", "runs")).then(console.log)`;
   const command = ["node", "--pending-deprecation", "-e", program];
   for (const output of ["1\n", "2\n"])
     expect(await run(command, { cwd: ROOT })).toMatchObject({ code: 0, output });
@@ -66,6 +66,11 @@ test("a node with a directory saves its data if the process exits without stop",
     const { writeSync } = fs;
     fs.writeSync = (file, ...rest) => (file === 2 ? writeSync(file, ...rest) : rest[0].length);
   })`;
-  expect((await run(["node", "-e", withStub], { cwd: ROOT })).output).toContain("could not be saved");
+  const inBackground = `${withStub}.then(async () => {
+    await server.command("BGSAVE");
+    while (/rdb_bgsave_in_progress:1/.test(await server.command("INFO"))) await timers.promises.setTimeout(5);
+  })`;
+  for (const each of [withStub, inBackground])
+    expect((await run(["node", "-e", each], { cwd: ROOT })).output).toContain("could not be saved");
   expect((await run(command, { cwd: ROOT })).output).toBe("3\n");
 });
