@@ -27,8 +27,16 @@ let cell: Int32Array | undefined;
  */
 function scheduleNotification(task: () => void): void {
   cell ??= new Int32Array(new SharedArrayBuffer(4));
-  void Promise.resolve((Atomics as unknown as AsyncAtomics).waitAsync(cell, 0, 0, Infinity).value).then(task);
+  const { value } = (Atomics as unknown as AsyncAtomics).waitAsync(cell, 0, 0, Infinity);
+  Promise.resolve(value).then(task).catch(throwUncaught);
   Atomics.notify(cell, 0);
+}
+
+/** The exception of a real socket's listener is an uncaught exception, not an unhandled rejection. */
+function throwUncaught(error: unknown): void {
+  setImmediate(() => {
+    throw error;
+  });
 }
 
 export const scheduleTask = runtimeName === "Bun" ? scheduleNotification : scheduleImmediate;

@@ -122,6 +122,14 @@ const CASES = {
     assert.equal(await server.command("LLEN", "jobs"), 1);
   },
 
+  async "reports the exception of a listener as uncaught"() {
+    const socket = await open();
+    socket.on("data", () => assert.fail("thrown by the listener")).write("PING\r\n");
+    const [error, origin] = await once(process, "uncaughtException");
+    assert.deepEqual([error.message, origin], ["thrown by the listener", "uncaughtException"]);
+    socket.destroy();
+  },
+
   async "can be destroyed while it connects"() {
     assert.ok(!(await eventsOf(dial().destroy())).includes("connect"));
   },
