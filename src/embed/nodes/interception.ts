@@ -20,9 +20,12 @@ interface Stoppable {
   stop(): Promise<void>;
 }
 
+/** False if the route's start has failed, or if its test file has finished. */
+const isInUse = (route: Route | undefined): boolean => route?.realm === globalThis && !route.hasFailed;
+
 export class Interception implements Route {
-  /** An object that is no realm once the start has failed, so that any later start may replace the route. */
-  realm: object = globalThis;
+  readonly realm = globalThis;
+  hasFailed = false;
   readonly memory: MemoryHost;
   readonly attach = connectInMemory;
   /** The address of the first node. */
@@ -49,25 +52,39 @@ export class Interception implements Route {
     try {
       this.enable();
     } catch (error) {
-      const free = this.urls.filter((url) => this.#findOwner(url)?.realm !== globalThis);
+      const free = this.urls.filter((url) => !isInUse(this.#findOwner(url)));
       if (free.length === 0 || free.length === this.urls.length) throw error;
       return new Interception(free).start(() => Promise.reject(error));
     }
     const started = keepAliveUntil(launch());
-    started.catch(() => (this.realm = {}));
+    started.catch(() => this.#refuseAddresses());
     return (this.#started = started);
+  }
+
+  /** Leaves one refusing route per address, because a later start may replace only some of them. */
+  #refuseAddresses(): void {
+    if (!table.routes.includes(this)) return;
+    for (const address of this.#addresses(this.#nodeCount)) {
+      if (this.#findOwner(address) !== undefined) continue;
+      const route = new Interception([address]);
+      route.#started = this.#started;
+      route.hasFailed = true;
+      addRoute(route);
+    }
+    this.disable();
+  }
+
+  #addresses(nodeCount: number): RedisUrl[] {
+    const { first, urls } = this;
+    return [...urls, ...Array.from({ length: nodeCount }, (_, i) => ({ ...first, port: first.port + i }))];
   }
 
   /** Throws a StartError if another handle intercepts one of the addresses. */
   enable(nodeCount = this.#nodeCount): void {
-    const ownAddresses = Array.from({ length: nodeCount }, (_, i) => ({
-      ...this.first,
-      port: this.first.port + i,
-    }));
     const stale = new Set<Route>();
-    for (const { host, port } of [...this.urls, ...ownAddresses, { ...this.first, host: this.memory.ip }]) {
+    for (const { host, port } of [...this.#addresses(nodeCount), { ...this.first, host: this.memory.ip }]) {
       const other = this.#findOwner({ host, port });
-      if (other?.realm === globalThis)
+      if (isInUse(other))
         throw new StartError(
           `${formatAddress(host, port)} is already intercepted: stop the other handle first`,
         );

@@ -10,6 +10,8 @@ export interface Route {
   readonly realm: object;
   /** Where the nodes listen. Undefined for the route of `slotmesh/intercept`, which leads to another route. */
   readonly memory?: MemoryHost;
+  /** True if the route only refuses connections after a failed start. */
+  readonly hasFailed?: boolean;
   has(host: string, port: number): boolean;
   hasHost(host: string): boolean;
   /** Settles in a later task. Rejects with ECONNREFUSED if no node listens. */
@@ -37,7 +39,7 @@ export const table = threadState("routes", () => ({
 
 export const LOOPBACK = "127.0.0.1";
 /** Other spellings with which a client reaches a server on the loopback interface. */
-const LOOPBACK_ALIAS = /^(|localhost|ip6-localhost|0\.0\.0\.0|[0:]*:0*1?)$/;
+const LOOPBACK_ALIAS = /^(|localhost|ip6-localhost|0(\.0){0,3}|127(\.0)?\.1|::ffff:7f00:1|[0:]*:0*1?)$/;
 
 export function canonicalHost(host: string): string {
   const plain = host

@@ -23,7 +23,7 @@ const clientTests = (runner: string) => `
 const fakeTimersTest = (install: string, uninstall: string) => `
   test("the server starts empty under fake timers", async () => {
     ${install};
-    const redis = new (require("ioredis"))(process.env.REDIS_URL);
+    const redis = new (require("ioredis"))(process.env.REDIS_URL, { connectTimeout: 0 });
     require("node:assert").equal(await redis.eval("return redis.call('INCR', 'files')", 0), 1);
     require("node:assert").equal(await redis.blpop("jobs", 0.01), null);
     ${uninstall};
@@ -45,6 +45,8 @@ const WORKER_TEST = `
     expect(await ask(6379)).toBe(":1\\r\\n");
     if (files.length > 0) expect(await ask(1, "late.invalid")).toBe(":2\\r\\n");
     else await (await require("slotmesh").startServer({ intercept: "localhost" })).command("INCR", "files");
+    const invalid = { intercept: "localhost", config: { maxmemory: "plenty" } };
+    if (files.length === 1) await expect(require("slotmesh").startServer(invalid)).rejects.toThrow("maxmemory");
     if (files.push(new MainWeakRef(globalThis)) === 1) process.env.REDIS_URL = "late.invalid:1";
     if (files.length < 12) return;
     for (let i = 0; i < 3; i++) gc();
@@ -64,7 +66,9 @@ const HTTP_MOCKS = `
     return result;
   };
   async function check(body) {
-    for (const redis of [new Redis(), new Redis(process.env.REDIS_URL)]) assert.equal(await redis.ping(), "PONG");
+    const options = { connectTimeout: 0 }; // the first connections wait for the server's start
+    for (const redis of [new Redis(options), new Redis(process.env.REDIS_URL, options)])
+      assert.equal(await redis.ping(), "PONG");
     if (body) assert.equal(await (await fetch("http://localhost/")).text(), body);
   }
   nock.disableNetConnect();

@@ -30,7 +30,7 @@ const [original, earlySocket] = [descriptors(), new Socket()];
 const starting = startServer({ intercept });
 assert.equal(await reach(port), OK);
 const server = await starting;
-for (const host of ["LOCALHOST", "::1", "::ffff:127.0.0.1"])
+for (const host of ["LOCALHOST", "::1", "::ffff:127.0.0.1", "::ffff:7f00:1", "127.1", "0"])
   assert.equal(await reach(String(port), host), OK);
 assert.equal(await ask(earlySocket.connect(port)), OK);
 assert.equal(await reach(otherPort), "real");
@@ -47,10 +47,12 @@ await server.restart();
 assert.equal(await reach(port), OK);
 await server.stop();
 
-await assert.rejects(startServer({ intercept, config: { maxmemory: "plenty" } }));
+await assert.rejects(startServer({ intercept: [intercept, otherUrl], config: { maxmemory: "plenty" } }));
 assert.match(await reach(port), /ECONNREFUSED[^]*maxmemory/);
 await (await startServer({ intercept })).stop();
 assert.equal(await reach(port), "real");
+assert.match(await reach(otherPort), /ECONNREFUSED[^]*maxmemory/);
+await (await startServer({ intercept: otherUrl })).stop();
 
 // A client that resolves the name itself reaches the server. The host's other ports are looked up as usual.
 const named = await startServer({ intercept: "redis://cache.invalid" });
