@@ -13,6 +13,7 @@ import { Emitter } from "../base/emitter.ts";
 import { NEEDS_ACKS } from "../base/gates.ts";
 import type { Stats } from "../base/stats.ts";
 import { ClientEviction } from "./client-eviction.ts";
+import { ClientTotals } from "./client-totals.ts";
 import { ClientConnection, type ClientHost } from "./client.ts";
 import { OutputLimits } from "./output-limits.ts";
 import { ClientOutput, type ReplyBarrier, type ReplyCondition } from "./reply-barrier.ts";
@@ -59,6 +60,7 @@ export class Clients implements ClientHost {
   readonly users: Users;
   readonly outputLimits: OutputLimits;
   readonly eviction: ClientEviction;
+  readonly totals: ClientTotals = new ClientTotals(this);
   readonly #all = TransientMap.byNumber<ClientConnection>();
   #lastId = 0;
   #peakResetAtMs = 0;

@@ -40,14 +40,10 @@ export function memoryAdmin(
 
 function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
   const { aof, backlog, clients, cluster, config, defrag, functions, keys, memory, scripting, stats } = parts;
-  let replicaBuffers = parts.master.fullSyncBytes;
-  let clientBuffers = 0;
-  let jsHeapBytes = replicaBuffers;
-  for (const client of clients.all()) {
-    if (client.kind === "replica") replicaBuffers += client.memoryBytes;
-    else clientBuffers += client.memoryBytes;
-    jsHeapBytes += client.jsHeapBytes;
-  }
+  const totals = clients.totals.read();
+  let replicaBuffers = parts.master.fullSyncBytes + totals.replicaBytes;
+  const clientBuffers = totals.normalBytes;
+  const jsHeapBytes = parts.master.fullSyncBytes + totals.jsHeapBytes;
   const engineUsed = memory.usedBytes;
   // Backlog beyond `repl-backlog-size` is retained for lagging replicas, and counts as their buffers.
   const logged = backlog.memoryBytes;

@@ -28,14 +28,7 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
 
 function clientFields(parts: PeerParts): readonly Field[] {
   const { blockedClients, clients, cluster, config, replication, tracking } = parts;
-  let blocked = 0;
-  let largestInputBytes = 0;
-  let largestOutputBytes = 0;
-  for (const client of clients.all()) {
-    if (client.isWaiting) blocked++;
-    largestInputBytes = Math.max(largestInputBytes, client.inputBytes);
-    largestOutputBytes = Math.max(largestOutputBytes, client.outputBytes);
-  }
+  const { blocked, largestInputBytes, largestOutputBytes } = clients.totals.read();
   return [
     ["connected_clients", clients.count - replication.master.replicas.length],
     ["cluster_connections", cluster?.bus.connectionCount ?? 0],

@@ -1,15 +1,11 @@
 // The INFO fields that Redis added after 7.0. INFO has them with `compat-version 8`, and the metrics always read
 // them. A field that slotmesh does not measure is omitted.
 import type { SlotMigrations } from "../../../commands/migration.ts";
-import { nowMs, steadyMs } from "../../../io/clock.ts";
+import { steadyMs } from "../../../io/clock.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
 import type { Field } from "../../../resp/info-fields.ts";
-import type { ClientConnection } from "../../connections/client.ts";
 import { ratio, type Sections } from "../info.ts";
 import type { Parts } from "../parts.ts";
-
-/** Redis's window for `active_clients`. */
-const ACTIVE_MS = 512;
 
 /** Memory that slotmesh never uses: jemalloc's, values that replies refer to, and second buffers or tables. */
 const ABSENT_MEMORY = [
@@ -57,14 +53,12 @@ function listenerFields({ config }: Redis8Parts): readonly Field[] {
 }
 
 function clientFields({ blocking, clients, transactions }: Redis8Parts): readonly Field[] {
-  const connected = [...clients.all()];
-  const count = (matches: (client: ClientConnection) => boolean): number => connected.filter(matches).length;
-  const activeSinceMs = nowMs() - ACTIVE_MS;
+  const { active, subscribers, watching } = clients.totals.read();
   const { all, onDeletion } = blocking.keyCounts();
   return [
-    ["pubsub_clients", count(({ kind }) => kind === "pubsub")],
-    ["watching_clients", count(({ watchedCount }) => watchedCount > 0)],
-    ["active_clients", count(({ lastActiveAtMs }) => lastActiveAtMs > activeSinceMs)],
+    ["pubsub_clients", subscribers],
+    ["watching_clients", watching],
+    ["active_clients", active],
     ["total_watched_keys", transactions.watchedKeyCount],
     ["total_blocking_keys", all],
     ["total_blocking_keys_on_nokey", onDeletion],
