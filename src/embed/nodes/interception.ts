@@ -30,12 +30,15 @@ export class Interception implements Route {
   readonly attach = connectInMemory;
   /** The address of the first node. */
   readonly first: RedisUrl;
+  /** The credentials of the URLs that stand for the default user. */
+  logins: RedisUrl["logins"];
   /** The number of nodes that the first host has, on consecutive ports. */
   #nodeCount = 1;
   #started: Promise<Stoppable> | undefined;
 
   constructor(private readonly urls: readonly RedisUrl[]) {
     this.first = urls[0]!;
+    this.logins = urls.flatMap(({ logins }) => logins);
     this.memory = new MemoryHost(privateIpFor(`${this.first.host}:${this.first.port}`));
   }
 
@@ -132,7 +135,7 @@ export class Interception implements Route {
     await untilNextTask();
     if (dialer.isApplication)
       await this.#started?.catch((error: unknown) => Promise.reject(refusal(host, port, error)));
-    const urlLogins = dialer.urlLogins ?? this.urls.flatMap(({ logins }) => logins);
+    const urlLogins = dialer.urlLogins ?? this.logins;
     const socket = this.memory.connect(this.#findNodePort(host, port)!, { ...dialer, urlLogins });
     if (socket === undefined) throw refusal(host, port);
     return socket;

@@ -15,7 +15,8 @@ import type { Target } from "../../client/resp-client.ts";
 import { removeUntilUsed } from "../../io/files/on-demand-directory.ts";
 import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
+import type { UrlLogin } from "../../io/transport/transport.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
 import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
@@ -84,8 +85,11 @@ export class EmbeddedNode {
       .start(() => this.#register())
       .catch((error: unknown) => {
         if (error instanceof StartError) logStartupError(node.config, error);
+        if (this.#files === undefined) this.#unregister?.(); // after a failed first start, no handle can stop the node
         throw error;
       });
+    // A configured user must not turn into the default user after ACL DELUSER.
+    if (interception) interception.logins = interception.logins.filter((each) => !this.#namesAclUser(each));
     this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     if (interception?.isImplicit && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
@@ -184,8 +188,16 @@ export class EmbeddedNode {
   get clientAccess(): ClientAccess {
     const password = toUnicode(this.node.config.text("requirepass"));
     const { certificates, interception } = this.options;
-    const login = interception?.first.logins[0] ?? (password === "" ? {} : { password });
+    const inUrl = interception?.first.logins[0];
+    const isDefault = inUrl === undefined || !this.#namesAclUser(inUrl);
+    const login = isDefault && password !== "" ? { password } : (inUrl ?? {});
     return { tls: certificates?.access.tls, login };
+  }
+
+  /** True if the node has this user, and it is not the default user. */
+  #namesAclUser({ username }: UrlLogin): boolean {
+    const { users } = this.node.layers.access.acl;
+    return (users.get(fromUnicode(username)) ?? users.default) !== users.default;
   }
 
   /** Keeps the process alive until `work` settles. An intercepted node does not do that by itself. */

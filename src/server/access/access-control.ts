@@ -64,7 +64,7 @@ export class NodeAccessControl implements AccessControl {
 
   /**
    * The credentials of an intercepted URL stand for the default user. That gives a client no further permission,
-   * because it applies only while that user needs no password. Older clients send only the URL's password.
+   * because that user's own password still applies. Older clients send only the URL's password.
    */
   #findUser(
     { connection }: ClientConnection,
@@ -73,16 +73,19 @@ export class NodeAccessControl implements AccessControl {
   ): User | undefined {
     const { users } = this;
     const name = given ?? DEFAULT_USER;
-    if (users.default.rules.isPasswordless && (users.get(name) ?? users.default) === users.default) {
-      const logins = connection.urlLogins.filter(
-        (each) => name === DEFAULT_USER || name === fromUnicode(each.username),
-      );
-      if (logins.some((each) => fromUnicode(each.password) === byteText(password)))
-        return users.authenticate(DEFAULT_USER, password);
-      if (logins.length > 0) return undefined;
-      if (given === undefined) throw NO_PASSWORD;
+    if ((users.get(name) ?? users.default) !== users.default) return users.authenticate(name, password);
+    const logins = connection.urlLogins.filter(
+      (each) => name === DEFAULT_USER || name === fromUnicode(each.username),
+    );
+    const { isPasswordless } = users.default.rules;
+    if (logins.length === 0) {
+      if (isPasswordless && given === undefined) throw NO_PASSWORD;
+      return users.authenticate(name, password);
     }
-    return users.authenticate(name, password);
+    const accepted = logins.map((each) => fromUnicode(each.password));
+    if (given === DEFAULT_USER) accepted.push(""); // the HTTP API checks its login in this way
+    if (isPasswordless && !accepted.includes(byteText(password))) return undefined;
+    return users.authenticate(DEFAULT_USER, password);
   }
 
   /** Checks a request, by default the current one, and logs it if it is denied. */

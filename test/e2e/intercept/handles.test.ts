@@ -6,6 +6,7 @@ import { type ServerOptions, startCluster, startSentinels, startServer } from ".
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
+import { freePortRun } from "../../support/ports.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -26,7 +27,7 @@ test("servers on the same port of different hosts are separate, and can replicat
   await eventually(async () => (await client.get("key")) === "a", "the replica has the key");
 });
 
-test("a URL's credentials are accepted only while the default user needs no password", async () => {
+test("a URL's credentials do not replace the password of a user", async () => {
   await using server = await startServer({ intercept: "redis://app:p%40ss%C3%A9@cache.invalid:65000" });
   const client = await Client.open(server.port, { host: server.host });
   expect(server.ioredisOptions).toMatchObject({ username: "app", password: "p@ssé" });
@@ -46,6 +47,39 @@ test("a URL's credentials are accepted only while the default user needs no pass
     await expect(other.must("AUTH", "app", password)).rejects.toThrow("WRONGPASS");
     await server.reset();
   }
+});
+
+test("with requirepass, the URL's user and the client options log in", async () => {
+  for (const credentials of ["app:secret", "app:other", ":other"]) {
+    const intercept = `redis://${credentials}@cache.invalid`;
+    await using server = await startServer({ intercept, config: { requirepass: "secret" } });
+    using redis = disposable(new Redis(server.ioredisOptions));
+    expect(await redis.acl("WHOAMI")).toBe("default");
+    const logIn = (name: string, password: string) => redis.auth(name, password).catch(String);
+    expect(await logIn("app", "secret")).toContain(credentials.startsWith("app") ? "OK" : "WRONGPASS");
+    expect(await logIn("app", "other")).toContain("WRONGPASS");
+    expect(await logIn("unknown", "secret")).toContain("WRONGPASS");
+  }
+});
+
+test("a deleted user does not become the default user", async () => {
+  const users = { app: "on >secret ~* +get" };
+  await using server = await startServer({ intercept: "redis://app:secret@cache.invalid", users });
+  await server.command("ACL", "DELUSER", "app");
+  const client = await Client.open(server.port, { host: server.host });
+  await expect(client.must("AUTH", "app", "secret")).rejects.toThrow("WRONGPASS");
+});
+
+test("a token of the HTTP API stays valid if the URL has a password", async () => {
+  await using server = await startServer({ intercept: "redis://:secret@cache.invalid" });
+  const upstash = new Upstash(await server.rest());
+  await upstash.set("key", "value");
+  await server.command("CONFIG", "RESETSTAT");
+  const logins = await eventually(async () => {
+    await upstash.get("key");
+    return /cmdstat_auth:.*/.exec(await server.command<string>("INFO", "commandstats"))?.[0];
+  }, "the API has checked its login");
+  expect(logins).toContain("failed_calls=0");
 });
 
 test("a reply arrives while Bun's expect runs a nested event loop", async () => {
@@ -110,6 +144,19 @@ test("a cluster's directory opens again, with and without interception", async (
     await using cluster = await startCluster({ ...options, intercept });
     expect(await cluster.command<number>("INCR", "starts")).toBe(i + 1);
   }
+});
+
+test.each([0, 1])("a directory from TCP does not lead to its old ports (%d replicas)", async (replicas) => {
+  const shape = { masters: 1, replicas };
+  const [dir, port] = [tempDir(scope), await freePortRun(2)];
+  await (await startCluster({ ...shape, dir, port })).stop();
+  await using real = await startCluster({ masters: 1, replicas: 0, port });
+  await using cluster = await startCluster({ ...shape, dir, intercept: `cluster.invalid:${port}` });
+  using client = disposable(new Cluster(cluster.urls));
+  await client.set("key", "value");
+  expect(await cluster.command<string>("GET", "key")).toBe("value");
+  expect(await real.command<number>("DBSIZE")).toBe(0);
+  expect(await real.nodes[0]!.command<string>("INFO", "commandstats")).not.toContain("replconf");
 });
 
 test("sentinels on several hosts replace a master", async () => {
