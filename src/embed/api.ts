@@ -479,7 +479,7 @@ export interface ClusterMember extends BreakableNode {
  *   agrees with them about slot ownership. Replicas have caught up with the writes that their masters
  *   received before the wait.
  * - `"failed over"`: a replica has been promoted, and every node that it can reach knows that. A failover
- *   that happened before the call also counts, unless an earlier call has already waited for it.
+ *   that happened before the call also counts, unless `failover` or an earlier call has already waited for it.
  * - `"resharded"`: no slot is being migrated, and all running nodes agree about slot ownership.
  */
 export type ClusterCondition = "ok" | "failed over" | "resharded";

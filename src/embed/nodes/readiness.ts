@@ -68,6 +68,8 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
     .peers()
     .find((node) => (stopped.has(node.id) ? node.slotCount > 0 : !isHealthyPeer(node)));
   if (unhealthy !== undefined) {
+    if (!stopped.has(unhealthy.id) && isReachable(unhealthy))
+      return `port ${port} has not yet seen the replica on port ${unhealthy.port} in sync with its master`;
     const problem = stopped.has(unhealthy.id)
       ? "still assigns slots to the stopped node on"
       : "has not yet seen a healthy node on";
@@ -82,15 +84,12 @@ export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NO
   return online < wanted ? `port ${port} has ${online} of ${wanted} replicas online` : undefined;
 }
 
-/**
- * Returns true if the node is connected, has completed its handshake and is not flagged as failing. A replica
- * must also have a nonzero replication offset, because CLUSTER SLOTS omits it until then.
- */
+/** A replica must have a nonzero replication offset, because CLUSTER SLOTS omits it until then. */
 const isHealthyPeer = (node: ClusterNode): boolean =>
-  node.linkUp &&
-  !isInHandshake(node) &&
-  !isSuspectedOrFailed(node) &&
-  (isMaster(node) || node.replicationOffset > 0);
+  isReachable(node) && (isMaster(node) || node.replicationOffset > 0);
+
+const isReachable = (node: ClusterNode): boolean =>
+  node.linkUp && !isInHandshake(node) && !isSuspectedOrFailed(node);
 
 /** Returns the first unmet condition among the items. */
 export function firstUnmet<T>(items: readonly T[], check: (item: T) => UnmetCondition): UnmetCondition {
