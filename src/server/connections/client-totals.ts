@@ -1,4 +1,4 @@
-// The figures of INFO that need a pass over all clients. ioredis sends INFO on every new connection, so a pass per
+// The figures of INFO that need a scan of all clients. ioredis sends INFO on every new connection, so a scan per
 // request would make the cost of many new connections quadratic.
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import type { ClientConnection } from "./client.ts";

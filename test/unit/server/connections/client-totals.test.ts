@@ -1,4 +1,4 @@
-// Tests how often INFO passes over all clients.
+// Tests how often INFO scans all clients.
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { replaceTime, type Time } from "../../../../src/io/time/real-time.ts";
 import { ClientTotals } from "../../../../src/server/connections/client-totals.ts";
