@@ -74,6 +74,8 @@ export class Users {
   readonly superuser: User;
   /** Called with the users that were changed or deleted. */
   onChanged: (users: ReadonlySet<User>) => void = () => {};
+  /** Collects the names of deleted users, if it is defined. */
+  deletedNames: Set<string> | undefined;
   readonly #byName = new Map<string, User>();
 
   constructor(readonly environment: AclEnvironment) {
@@ -90,6 +92,11 @@ export class Users {
 
   get(name: string): User | undefined {
     return this.#byName.get(name);
+  }
+
+  /** True if the name belongs to a user other than the default user, or is in `deletedNames`. */
+  isNamedUser(name: string): boolean {
+    return name !== DEFAULT_USER && (this.#byName.has(name) || this.deletedNames?.has(name) === true);
   }
 
   /** Returns all users, sorted by name. */
@@ -118,6 +125,7 @@ export class Users {
       const user = this.#byName.get(name);
       if (user === undefined || user === this.default) continue;
       this.#byName.delete(name);
+      this.deletedNames?.add(name);
       user.isDeleted = true;
       deleted.add(user);
     }

@@ -15,6 +15,8 @@ import type { Directives } from "../api.ts";
 import { IMPLICIT_HOST, type RedisUrl } from "../validation/redis-url.ts";
 
 const MAX_PORT = 65_535;
+/** The HTTP API sends this login to check that the default user still needs no password. */
+const EMPTY_LOGIN = { username: "default", password: "" };
 
 interface Stoppable {
   stop(): Promise<void>;
@@ -30,15 +32,14 @@ export class Interception implements Route {
   readonly attach = connectInMemory;
   /** The address of the first node. */
   readonly first: RedisUrl;
-  /** The credentials of the URLs that stand for the default user. */
-  logins: RedisUrl["logins"];
   /** The number of nodes that the first host has, on consecutive ports. */
   #nodeCount = 1;
+  /** Exceeds `#nodeCount` if another handle has one of those ports. */
+  #wantedCount = 1;
   #started: Promise<Stoppable> | undefined;
 
   constructor(private readonly urls: readonly RedisUrl[]) {
     this.first = urls[0]!;
-    this.logins = urls.flatMap(({ logins }) => logins);
     this.memory = new MemoryHost(privateIpFor(`${this.first.host}:${this.first.port}`));
   }
 
@@ -67,7 +68,7 @@ export class Interception implements Route {
   /** Leaves one refusing route per address, because a later start may replace only some of them. */
   #refuseAddresses(): void {
     if (!table.routes.includes(this)) return;
-    for (const address of this.#addresses(this.#nodeCount)) {
+    for (const address of this.#addresses(this.#wantedCount)) {
       if (this.#findOwner(address) !== undefined) continue;
       const route = new Interception([address]);
       route.#started = this.#started;
@@ -84,6 +85,7 @@ export class Interception implements Route {
 
   /** Throws a StartError if another handle intercepts one of the addresses. */
   enable(nodeCount = this.#nodeCount): void {
+    this.#wantedCount = Math.max(this.#wantedCount, nodeCount);
     const stale = new Set<Route>();
     for (const { host, port } of [...this.#addresses(nodeCount), { ...this.first, host: this.memory.ip }]) {
       const other = this.#findOwner({ host, port });
@@ -135,7 +137,8 @@ export class Interception implements Route {
     await untilNextTask();
     if (dialer.isApplication)
       await this.#started?.catch((error: unknown) => Promise.reject(refusal(host, port, error)));
-    const urlLogins = dialer.urlLogins ?? this.logins;
+    const given = dialer.urlLogins ?? this.urls.flatMap(({ logins }) => logins);
+    const urlLogins = dialer.isApplication || given.length === 0 ? given : [...given, EMPTY_LOGIN];
     const socket = this.memory.connect(this.#findNodePort(host, port)!, { ...dialer, urlLogins });
     if (socket === undefined) throw refusal(host, port);
     return socket;

@@ -15,7 +15,6 @@ import type { Target } from "../../client/resp-client.ts";
 import { removeUntilUsed } from "../../io/files/on-demand-directory.ts";
 import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
-import type { UrlLogin } from "../../io/transport/transport.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
@@ -88,8 +87,8 @@ export class EmbeddedNode {
         if (this.#files === undefined) this.#unregister?.(); // after a failed first start, no handle can stop the node
         throw error;
       });
-    // A configured user must not turn into the default user after ACL DELUSER.
-    if (interception) interception.logins = interception.logins.filter((each) => !this.#namesAclUser(each));
+    // The user of an intercepted URL must not turn into the default user after ACL DELUSER.
+    if (interception !== undefined) node.layers.access.acl.users.deletedNames = new Set();
     this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     if (interception?.isImplicit && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
@@ -188,16 +187,11 @@ export class EmbeddedNode {
   get clientAccess(): ClientAccess {
     const password = toUnicode(this.node.config.text("requirepass"));
     const { certificates, interception } = this.options;
+    const { users } = this.node.layers.access.acl;
     const inUrl = interception?.first.logins[0];
-    const isDefault = inUrl === undefined || !this.#namesAclUser(inUrl);
+    const isDefault = inUrl === undefined || !users.isNamedUser(fromUnicode(inUrl.username));
     const login = isDefault && password !== "" ? { password } : (inUrl ?? {});
     return { tls: certificates?.access.tls, login };
-  }
-
-  /** True if the node has this user, and it is not the default user. */
-  #namesAclUser({ username }: UrlLogin): boolean {
-    const { users } = this.node.layers.access.acl;
-    return (users.get(fromUnicode(username)) ?? users.default) !== users.default;
   }
 
   /** Keeps the process alive until `work` settles. An intercepted node does not do that by itself. */

@@ -126,6 +126,7 @@ export class UsersSnapshot {
   /** Deletes added users, and restores the other users without disconnecting their clients. */
   restore(users: Users): void {
     users.retain(this.#rules);
+    users.deletedNames?.clear();
     for (const [name, words] of this.#rules)
       if (this.#hasChanged(users, name)) users.define(name, parseUser(users.environment, name, words));
   }

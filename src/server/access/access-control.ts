@@ -73,7 +73,7 @@ export class NodeAccessControl implements AccessControl {
   ): User | undefined {
     const { users } = this;
     const name = given ?? DEFAULT_USER;
-    if ((users.get(name) ?? users.default) !== users.default) return users.authenticate(name, password);
+    if (users.isNamedUser(name)) return users.authenticate(name, password);
     const logins = connection.urlLogins.filter(
       (each) => name === DEFAULT_USER || name === fromUnicode(each.username),
     );
@@ -83,7 +83,6 @@ export class NodeAccessControl implements AccessControl {
       return users.authenticate(name, password);
     }
     const accepted = logins.map((each) => fromUnicode(each.password));
-    if (given === DEFAULT_USER) accepted.push(""); // the HTTP API checks its login in this way
     if (isPasswordless && !accepted.includes(byteText(password))) return undefined;
     return users.authenticate(DEFAULT_USER, password);
   }

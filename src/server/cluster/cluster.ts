@@ -18,7 +18,7 @@ import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
-import { findMemoryHost } from "../../io/intercept/routes.ts";
+import { findMemoryHost, LOOPBACK } from "../../io/intercept/routes.ts";
 import { machineAddresses } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { hmac, isSameSecret } from "../../io/hash.ts";
@@ -405,11 +405,12 @@ function withoutForeignIp(saved: NodesConf): NodesConf {
 }
 
 /**
- * Gives an in-memory address to the node and to the peers that shared its saved IP. A real server may listen at the
+ * Gives an in-memory address to the node and to the peers on its former host. A real server may listen at the
  * saved address, so neither a link nor a redirect may lead there.
  */
 function movedTo(ip: string, saved: NodesConf): NodesConf {
   const previous = saved.nodes.find(({ flags }) => (flags & FLAG_MYSELF) !== 0)?.ip;
-  const nodes = saved.nodes.map((node) => (node.ip === previous && previous !== "" ? { ...node, ip } : node));
+  const isLocal = (each: string): boolean => each === LOOPBACK || (each === previous && each !== "");
+  const nodes = saved.nodes.map((node) => (isLocal(node.ip) ? { ...node, ip } : node));
   return { ...saved, nodes };
 }

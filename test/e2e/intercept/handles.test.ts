@@ -37,6 +37,7 @@ test("a URL's credentials do not replace the password of a user", async () => {
   for (const wrong of [
     ["app", "wrong"],
     ["default", "wrong"],
+    ["default", ""],
     ["other", password],
   ])
     await expect(client.must("AUTH", ...wrong)).rejects.toThrow("WRONGPASS");
@@ -62,12 +63,26 @@ test("with requirepass, the URL's user and the client options log in", async () 
   }
 });
 
-test("a deleted user does not become the default user", async () => {
-  const users = { app: "on >secret ~* +get" };
-  await using server = await startServer({ intercept: "redis://app:secret@cache.invalid", users });
-  await server.command("ACL", "DELUSER", "app");
-  const client = await Client.open(server.port, { host: server.host });
-  await expect(client.must("AUTH", "app", "secret")).rejects.toThrow("WRONGPASS");
+test.each<ServerOptions>([{}, { users: { app: "on" }, config: { requirepass: "secret" } }])(
+  "a deleted user does not become the default user: %j",
+  async (options) => {
+    await using server = await startServer({ intercept: "redis://app:secret@cache.invalid", ...options });
+    await server.command("ACL", "SETUSER", "app", "on", ">secret");
+    await server.command("ACL", "DELUSER", "app");
+    const client = await Client.open(server.port, { host: server.host });
+    await expect(client.must("AUTH", "app", "secret")).rejects.toThrow("WRONGPASS");
+    expect(server.ioredisOptions).toMatchObject({ username: "app" });
+  },
+);
+
+test("after a conflict on one port, a cluster's other ports refuse connections", async () => {
+  const options = { intercept: "conflict.invalid:7000", replicas: 0 };
+  await using server = await startServer({ intercept: "conflict.invalid:7002" });
+  await expect(startCluster(options)).rejects.toThrow("already intercepted");
+  await expect(Client.open(7001, { host: server.host })).rejects.toThrow("already intercepted");
+  await (await Client.open(7002, { host: server.host })).ok("QUIT");
+  await server.stop();
+  await (await startCluster(options)).stop();
 });
 
 test("a token of the HTTP API stays valid if the URL has a password", async () => {
@@ -151,12 +166,15 @@ test.each([0, 1])("a directory from TCP does not lead to its old ports (%d repli
   const [dir, port] = [tempDir(scope), await freePortRun(2)];
   await (await startCluster({ ...shape, dir, port })).stop();
   await using real = await startCluster({ masters: 1, replicas: 0, port });
+  const countConnections = async () =>
+    /total_connections_received:\d+/.exec(await real.nodes[0]!.command<string>("INFO"))![0];
+  const before = await countConnections();
   await using cluster = await startCluster({ ...shape, dir, intercept: `cluster.invalid:${port}` });
   using client = disposable(new Cluster(cluster.urls));
   await client.set("key", "value");
   expect(await cluster.command<string>("GET", "key")).toBe("value");
   expect(await real.command<number>("DBSIZE")).toBe(0);
-  expect(await real.nodes[0]!.command<string>("INFO", "commandstats")).not.toContain("replconf");
+  expect(await countConnections()).toBe(before);
 });
 
 test("sentinels on several hosts replace a master", async () => {
