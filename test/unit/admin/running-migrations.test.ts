@@ -19,9 +19,8 @@ test("an open slot counts as interrupted only after another tool has stopped sen
   let migrateCalls = 0;
   const node = (id: "a" | "b") => ({
     id,
-    text: async () => VIEWS[id],
-    async ask(command: string) {
-      if (command === "CLUSTER") return [];
+    async ask(command: string, subcommand: string) {
+      if (command === "CLUSTER") return subcommand === "NODES" ? VIEWS[id] : [];
       if (id === "b") return "";
       migrateCalls = Math.min(migrateCalls + 1, 15);
       return `cmdstat_migrate:calls=${migrateCalls},usec=1\r\n`;
@@ -37,7 +36,7 @@ test("an open slot counts as interrupted only after another tool has stopped sen
 });
 
 test("a slot is no longer open between two nodes once the target is a replica", async () => {
-  const statesOf = (view: string) => readSlotStates({ text: async () => view } as unknown as LiveNode);
+  const statesOf = (view: string) => readSlotStates({ ask: async () => view } as unknown as LiveNode);
   const source = await statesOf(VIEWS.a);
   expect(isOpenBetween(source, await statesOf(VIEWS.b), 7)).toBe(true);
   const demoted = await statesOf(VIEWS.b.replace("myself,master -", "myself,slave c"));
@@ -49,13 +48,13 @@ test("a key-by-key move succeeds if its emptied source is already loading a full
   const loading = new NodeReplyError("a", "CLUSTER", "LOADING Redis is loading the dataset in memory");
   const source = {
     id: "a",
-    text: async () => (isLoading ? Promise.reject(loading) : VIEWS.a),
-    async ask() {
+    async ask(_command: string, subcommand: string) {
+      if (subcommand === "NODES" && !isLoading) return VIEWS.a;
       isLoading = true;
       throw loading;
     },
   };
-  const target = { id: "b", text: async () => VIEWS.b.replace("[7-<-a]", "7") };
+  const target = { id: "b", ask: async () => VIEWS.b.replace("[7-<-a]", "7") };
   const sender = { send: async () => {}, close() {} };
   using _ = spyOn(KeySender, "open").mockResolvedValue(sender as unknown as KeySender);
   const moved: number[] = [];
