@@ -2,7 +2,7 @@
 // digits, followed by arbitrary bytes of Valkey's memory. The secret must reach neither a terminal nor a DNS server.
 import { ignoreNodeFailure } from "../client/errors.ts";
 import type { Requester } from "../client/info.ts";
-import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
+import { nodeFieldIn } from "../client/replies.ts";
 
 const ID_LENGTH = 40;
 /** Ends too early if the arbitrary bytes contain an address. */
@@ -26,15 +26,10 @@ export async function readClusterNodes(node: Requester): Promise<string> {
       node.ask("CLUSTER", "SHARDS").catch(ignoreNodeFailure),
     ]);
     if (!Array.isArray(shards)) break;
-    const cleaned = withoutSecrets(text, ipsById(shards));
+    const cleaned = withoutSecrets(text, nodeFieldIn(shards, "ip"));
     if (cleaned !== undefined) return cleaned;
   }
   return first.replace(SECRET_AS_ADDRESS, "");
-}
-
-function ipsById(shards: readonly ReplyValue[]): ReadonlyMap<string, string> {
-  const nodes = shards.flatMap((shard) => fieldsOf(shard).get("nodes") ?? []).map(fieldsOf);
-  return new Map(nodes.map((node) => [String(node.get("id")), String(node.get("ip"))]));
 }
 
 /** Returns undefined if the text does not match `ips`. */

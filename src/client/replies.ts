@@ -1,5 +1,5 @@
 // Checks the form of replies, and reads the replies that several tools request.
-import type { RawReply } from "../resp/reply-reader.ts";
+import { fieldsOf, type RawReply, type ReplyValue } from "../resp/reply-reader.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { OperatorError } from "./errors.ts";
@@ -43,3 +43,16 @@ const numberOf = (reply: RawReply | undefined): number =>
 /** Returns the Unix milliseconds in a reply to TIME, which may contain strings or integers. Otherwise NaN. */
 export const timeMsIn = (reply: RawReply | undefined): number =>
   Array.isArray(reply) ? numberOf(reply[0]) * 1000 + numberOf(reply[1]) / 1000 : NaN;
+
+const listOf = (reply: ReplyValue | undefined): readonly ReplyValue[] => (Array.isArray(reply) ? reply : []);
+
+/** Returns one field of the nodes in a reply to CLUSTER SHARDS, by node ID. Omits empty values. */
+export function nodeFieldIn(shards: ReplyValue | undefined, name: string): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const node of listOf(shards).flatMap((shard) => listOf(fieldsOf(shard).get("nodes")))) {
+    const fields = fieldsOf(node);
+    const value = String(fields.get(name) ?? "");
+    if (value !== "") values.set(String(fields.get("id")), value);
+  }
+  return values;
+}

@@ -1,8 +1,9 @@
 // Reads the failure domains of a running cluster.
 import { ignoreNodeFailure } from "../../client/errors.ts";
 import { readInfo } from "../../client/info.ts";
+import { nodeFieldIn } from "../../client/replies.ts";
 import { printableLine } from "../../resp/printable.ts";
-import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
+import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 import type { PlacedNode } from "./model.ts";
@@ -57,17 +58,8 @@ export function placeNodes(
 }
 
 /** Returns the zones by node ID from a reply to CLUSTER SHARDS. */
-export function zonesIn(shards: ReplyValue | undefined): Map<string, string> {
-  const listOf = (reply: ReplyValue | undefined): readonly ReplyValue[] =>
-    Array.isArray(reply) ? reply : [];
-  const zones = new Map<string, string>();
-  for (const node of listOf(shards).flatMap((shard) => listOf(fieldsOf(shard).get("nodes")))) {
-    const fields = fieldsOf(node);
-    const zone = String(fields.get("availability-zone") ?? "");
-    if (zone !== "") zones.set(String(fields.get("id")), zone);
-  }
-  return zones;
-}
+export const zonesIn = (shards: ReplyValue | undefined): Map<string, string> =>
+  nodeFieldIn(shards, "availability-zone");
 
 /** Maps domains to printable names: the zone, or else the host's announced hostname or its IP address. */
 export function domainNamesOf(nodes: readonly NodeLine[]): (domain: string) => string {

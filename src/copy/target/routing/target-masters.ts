@@ -5,9 +5,8 @@ import type { Target } from "../../../client/resp-client.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
-import { readClusterNodes } from "../../../admin/listed-secrets.ts";
 import { isAlive } from "../../../admin/live-cluster.ts";
-import { type NodeView, parseView } from "../../../admin/node-view.ts";
+import { type NodeView, viewOf } from "../../../admin/node-view.ts";
 import type { Deployment } from "../../deployment.ts";
 import { failoverError, refusalError } from "./errors.ts";
 import { type LinkOwner, TargetLink } from "./target-link.ts";
@@ -46,7 +45,7 @@ export class TargetMasters {
   async recordRoles(): Promise<void> {
     await Promise.all(this.links.map(async (link) => this.#histories.set(link, await historyOf(link))));
     if (!this.deployment.isCluster) return;
-    const { nodes } = await viewOf(this.links[0]!);
+    const { nodes } = await viewThrough(this.links[0]!);
     for (const { id, masterId } of nodes)
       if (masterId !== undefined && !this.#byId.has(id)) this.#replicaIds.add(id);
   }
@@ -74,7 +73,7 @@ export class TargetMasters {
       if (!(await isMaster(link))) throw failoverError(`${link.address} has become a replica`);
       return;
     }
-    const view = await viewOf(link);
+    const view = await viewThrough(link);
     this.#checkView(view);
     for (const line of view.nodes)
       if (line.slots.length > 0 && isAlive(line) && !this.#byId.has(line.id))
@@ -93,7 +92,7 @@ export class TargetMasters {
 
   async #adopt(target: Target): Promise<TargetLink> {
     const link = this.#connect(target);
-    const view = await viewOf(link);
+    const view = await viewThrough(link);
     this.#checkView(view);
     // A redirect can name a known master by its hostname.
     const known = this.#byId.get(view.myself.id);
@@ -116,13 +115,13 @@ export class TargetMasters {
   }
 }
 
-async function viewOf(link: TargetLink): Promise<NodeView> {
+function viewThrough(link: TargetLink): Promise<NodeView> {
   const ask: Requester["ask"] = async (...request) => {
     const reply = await link.ask(...request);
     if (reply instanceof ReplyError) throw refusalError(link.address, encodeRequest(request), reply.message);
     return reply;
   };
-  return parseView(await readClusterNodes({ ask }));
+  return viewOf({ ask });
 }
 
 /** Returns undefined if the node has never been promoted, or if it denies INFO. */
