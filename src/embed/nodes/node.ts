@@ -52,6 +52,8 @@ interface EmbeddedNodeOptions {
 export class EmbeddedNode {
   /** Serializes graceful stops and restarts. */
   readonly #changes = new Sequence();
+  /** Outlasts a restart, because ACL SAVE can make a deletion permanent. */
+  readonly #deletedUsers = new Set<string>();
   #pendingChanges = 0;
   #isClosed = false;
   #files: DataFiles | undefined;
@@ -88,7 +90,7 @@ export class EmbeddedNode {
         throw error;
       });
     // The user of an intercepted URL must not turn into the default user after ACL DELUSER.
-    if (interception !== undefined) node.layers.access.acl.users.deletedNames = new Set();
+    if (interception !== undefined) node.layers.access.acl.users.deletedNames = this.#deletedUsers;
     this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
     if (interception?.isImplicit && !this.#files.hasSnapshot) removeUntilUsed(this.dir);

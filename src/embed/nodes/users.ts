@@ -95,12 +95,16 @@ export function libraryLogin(users: Users, config: Config): Login {
 export class UsersSnapshot {
   readonly #rules: ReadonlyMap<string, readonly string[]>;
 
-  private constructor(rules: ReadonlyMap<string, readonly string[]>) {
+  private constructor(
+    rules: ReadonlyMap<string, readonly string[]>,
+    private readonly deletedNames: readonly string[],
+  ) {
     this.#rules = rules;
   }
 
   static of(users: Users): UsersSnapshot {
-    return new UsersSnapshot(new Map(users.all().map(({ name, rules }) => [name, rules.describe()])));
+    const described = new Map(users.all().map(({ name, rules }) => [name, rules.describe()]));
+    return new UsersSnapshot(described, [...(users.deletedNames ?? [])]);
   }
 
   /**
@@ -113,7 +117,10 @@ export class UsersSnapshot {
     const isOwn = (name: string): boolean =>
       name === INTERNAL_USER || (name === DEFAULT_USER && isDefaultKept);
     const saved = [...this.#rules].filter(([name]) => !isOwn(name));
-    return new UsersSnapshot(new Map([...saved, ...[...base.#rules].filter(([name]) => isOwn(name))]));
+    return new UsersSnapshot(
+      new Map([...saved, ...[...base.#rules].filter(([name]) => isOwn(name))]),
+      this.deletedNames,
+    );
   }
 
   /** True if clients may have connected without the default user's initial password. */
@@ -127,6 +134,7 @@ export class UsersSnapshot {
   restore(users: Users): void {
     users.retain(this.#rules);
     users.deletedNames?.clear();
+    for (const name of this.deletedNames) users.deletedNames?.add(name);
     for (const [name, words] of this.#rules)
       if (this.#hasChanged(users, name)) users.define(name, parseUser(users.environment, name, words));
   }

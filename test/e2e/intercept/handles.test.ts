@@ -75,6 +75,22 @@ test.each<ServerOptions>([{}, { users: { app: "on" }, config: { requirepass: "se
   },
 );
 
+test("a user's deletion outlasts a restart, travels with a snapshot, and ends with reset", async () => {
+  await using server = await startServer({ intercept: "redis://app:secret@cache.invalid" });
+  const logIn = async () =>
+    (await Client.open(server.port, { host: server.host })).must("AUTH", "app", "secret").catch(String);
+  await server.command("ACL", "SETUSER", "app");
+  await server.command("ACL", "DELUSER", "app");
+  const snapshot = await server.snapshot();
+  await server.restart();
+  expect(await logIn()).toContain("WRONGPASS");
+  await server.kill();
+  await server.reset();
+  expect(await logIn()).toBe("OK");
+  await server.restore(snapshot);
+  expect(await logIn()).toContain("WRONGPASS");
+});
+
 test("after a conflict on one port, a cluster's other ports refuse connections", async () => {
   const options = { intercept: "conflict.invalid:7000", replicas: 0 };
   await using server = await startServer({ intercept: "conflict.invalid:7002" });
