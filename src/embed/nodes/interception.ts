@@ -12,7 +12,7 @@ import { untilNextTask } from "../../io/time/tasks.ts";
 import { type Dialer, MemoryHost } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
 import type { Directives } from "../api.ts";
-import { IMPLICIT_HOST, type RedisUrl } from "../validation/redis-url.ts";
+import { IMPLICIT_HOST, parseRedisUrl, type RedisUrl } from "../validation/redis-url.ts";
 
 const MAX_PORT = 65_535;
 /** The HTTP API sends this login to check that the default user still needs no password. */
@@ -22,12 +22,15 @@ interface Stoppable {
   stop(): Promise<void>;
 }
 
+const keyOf = ({ host, port }: Pick<RedisUrl, "host" | "port">): string => `${host} ${port}`;
+
 /** False if the route's start has failed, or if its test file has finished. */
-const isInUse = (route: Route | undefined): boolean => route?.realm === globalThis && !route.hasFailed;
+const isInUse = (route: Route | undefined): boolean =>
+  route?.realm === globalThis && route.refused === undefined;
 
 export class Interception implements Route {
   readonly realm = globalThis;
-  hasFailed = false;
+  refused: Set<string> | undefined;
   readonly memory: MemoryHost;
   readonly attach = connectInMemory;
   /** The address of the first node. */
@@ -65,17 +68,9 @@ export class Interception implements Route {
     return (this.#started = started);
   }
 
-  /** Leaves one refusing route per address, because a later start may replace only some of them. */
   #refuseAddresses(): void {
-    if (!table.routes.includes(this)) return;
-    for (const address of this.#addresses(this.#wantedCount)) {
-      if (this.#findOwner(address) !== undefined) continue;
-      const route = new Interception([address]);
-      route.#started = this.#started;
-      route.hasFailed = true;
-      addRoute(route);
-    }
-    this.disable();
+    const free = this.#addresses(this.#wantedCount).filter((each) => this.#findOwner(each) === undefined);
+    this.refused = new Set(free.map(keyOf));
   }
 
   #addresses(nodeCount: number): RedisUrl[] {
@@ -86,8 +81,9 @@ export class Interception implements Route {
   /** Throws a StartError if another handle intercepts one of the addresses. */
   enable(nodeCount = this.#nodeCount): void {
     this.#wantedCount = Math.max(this.#wantedCount, nodeCount);
+    const addresses = this.#addresses(nodeCount);
     const stale = new Set<Route>();
-    for (const { host, port } of [...this.#addresses(nodeCount), { ...this.first, host: this.memory.ip }]) {
+    for (const { host, port } of [...addresses, { ...this.first, host: this.memory.ip }]) {
       const other = this.#findOwner({ host, port });
       if (isInUse(other))
         throw new StartError(
@@ -97,7 +93,10 @@ export class Interception implements Route {
     }
     this.#nodeCount = Math.max(this.#nodeCount, nodeCount);
     addRoute(this);
-    for (const route of stale) void route.retire();
+    for (const route of stale) {
+      for (const address of addresses) route.refused?.delete(keyOf(address));
+      if (!route.refused?.size) void route.retire();
+    }
   }
 
   #findOwner({ host, port }: Pick<RedisUrl, "host" | "port">): Route | undefined {
@@ -126,7 +125,7 @@ export class Interception implements Route {
   }
 
   has(host: string, port: number): boolean {
-    return this.#findNodePort(host, port) !== undefined;
+    return this.refused?.has(keyOf({ host, port })) ?? this.#findNodePort(host, port) !== undefined;
   }
 
   hasHost(host: string): boolean {
@@ -137,11 +136,16 @@ export class Interception implements Route {
     await untilNextTask();
     if (dialer.isApplication)
       await this.#started?.catch((error: unknown) => Promise.reject(refusal(host, port, error)));
-    const given = dialer.urlLogins ?? this.urls.flatMap(({ logins }) => logins);
+    const given = dialer.urlLogins ?? this.#logins;
     const urlLogins = dialer.isApplication || given.length === 0 ? given : [...given, EMPTY_LOGIN];
     const socket = this.memory.connect(this.#findNodePort(host, port)!, { ...dialer, urlLogins });
     if (socket === undefined) throw refusal(host, port);
     return socket;
+  }
+
+  get #logins(): RedisUrl["logins"] {
+    if (this.isImplicit) return parseRedisUrl(process.env["REDIS_URL"] ?? "")?.logins ?? [];
+    return this.urls.flatMap(({ logins }) => logins);
   }
 
   #isNodePort(port: number): boolean {

@@ -10,8 +10,8 @@ export interface Route {
   readonly realm: object;
   /** Where the nodes listen. Undefined for the route of `slotmesh/intercept`, which leads to another route. */
   readonly memory?: MemoryHost;
-  /** True if the route only refuses connections after a failed start. */
-  readonly hasFailed?: boolean;
+  /** Defined after a failed start: each `host port` that no later start has intercepted. */
+  readonly refused?: Set<string> | undefined;
   has(host: string, port: number): boolean;
   hasHost(host: string): boolean;
   /** Settles in a later task. Rejects with ECONNREFUSED if no node listens. */
