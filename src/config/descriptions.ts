@@ -193,6 +193,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-host-state": "set by `slotmesh host`, which shares its state with the other hosts through it",
   "cluster-solo":
     "let a node without peers or slots serve all keys and databases, including cross-slot commands",
+  "cluster-pinned-databases":
+    "offer the databases from 1 up in a cluster, each whole on one shard; set it on all nodes",
   "cluster-config-file": "file in which the node saves the cluster state",
   "cluster-node-timeout": "milliseconds that a node may be unreachable before it is considered failing",
   "cluster-port": "port of the cluster bus; 0 = port + 10000",

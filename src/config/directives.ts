@@ -294,6 +294,7 @@ const cluster = {
   "cluster-host-state": emptyString({ hidden: "row" }),
   /** slotmesh only: a node that has never met another node and owns no slot serves every key. */
   "cluster-solo": yes(),
+  "cluster-pinned-databases": no(),
   "cluster-config-file": row(fileName(), "nodes.conf", START),
   "cluster-node-timeout": count(15000, 0, LONG_MAX),
   "cluster-port": port(0, START),
