@@ -74,6 +74,8 @@ export class Users {
   readonly superuser: User;
   /** Called with the users that were changed or deleted. */
   onChanged: (users: ReadonlySet<User>) => void = () => {};
+  /** Called before a user is created, changed or deleted. */
+  onRevised: (() => void) | undefined;
   /** Collects the names of deleted users, if it is defined. */
   deletedNames: Set<string> | undefined;
   readonly #byName = new Map<string, User>();
@@ -112,6 +114,7 @@ export class Users {
 
   /** Creates a user, or replaces its rules in place, so that its clients keep their user. */
   define(name: string, rules: UserRules): void {
+    this.onRevised?.();
     const user = this.#byName.get(name);
     if (user === undefined) return void this.#byName.set(name, new User(name, rules));
     user.rules = rules;
@@ -120,6 +123,7 @@ export class Users {
 
   /** Returns the number of users that were deleted. Ignores the default user. */
   delete(names: readonly string[]): number {
+    this.onRevised?.();
     const deleted = new Set<User>();
     for (const name of names) {
       const user = this.#byName.get(name);

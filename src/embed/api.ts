@@ -300,6 +300,14 @@ export interface RestEndpoint {
   readonly token: string;
 }
 
+/** The address at which a cluster looks like a single server. */
+export interface ProxyEndpoint {
+  /** `redis://host:port`, or `rediss://` with the `tls` option. It has no credentials and no database number. */
+  readonly url: string;
+  /** The port in `url`. */
+  readonly port: number;
+}
+
 /** The result of `snapshot`: an opaque, immutable value that can be restored any number of times in this process. */
 export interface Snapshot {
   /** Always `"snapshot"`. The contents are not accessible, and a copy of the object cannot be restored. */
@@ -563,6 +571,13 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
   readonly urls: string[];
   /** All nodes, including stopped ones, in the order of `ports`. */
   readonly nodes: ClusterMember[];
+  /**
+   * Serves clients without cluster support on a free loopback port until `stop`, or in memory with `intercept`.
+   * Later calls resolve to the same address, which stays valid across `reset`, restarts and failovers. The proxy
+   * has the users and certificates of the nodes. With `config: { "cluster-pinned-databases": true }`, `${url}/1`
+   * is a database in which transactions and scripts can use any keys. Rejects with an Error after `stop`.
+   */
+  proxy(): Promise<ProxyEndpoint>;
   /**
    * For ioredis: `new Cluster(cluster.urls, cluster.ioredisOptions)`. A request waits up to a minute for a
    * failover.

@@ -74,6 +74,7 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     heal: () => cluster.heal(),
     delay: (from, to, ms) => cluster.network.delay(from, to, ms),
     drop: (rate) => cluster.network.drop(rate),
+    proxy: () => cluster.proxy(),
     events: () => cluster.events(),
     ...sharedMethods({ kind: "cluster", cluster }, cluster.services),
     stop: () => cluster.stop(),

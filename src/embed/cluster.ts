@@ -15,6 +15,7 @@ import type {
   ClusterMember,
   ClusterPredicate,
   EmbeddedCluster,
+  ProxyEndpoint,
   SlotRange,
 } from "./api.ts";
 import { changesSince, snapshotOf } from "./changes.ts";
@@ -24,6 +25,7 @@ import type { Member } from "./member.ts";
 import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
+import type { EmbeddedProxy } from "./proxy.ts";
 import { trackCall } from "./requests/calls.ts";
 import { type UnmetCondition, READY_TIMEOUT_MS, untilMet } from "./nodes/readiness.ts";
 import { requireCapacity } from "./reshard-capacity.ts";
@@ -38,6 +40,7 @@ export class Cluster {
   readonly state: State;
   readonly #conditions: Conditions;
   readonly #network = new ClusterNetwork(() => this.members);
+  #proxy: EmbeddedProxy | undefined;
   #resetCount = 0;
   #isStopped = false;
 
@@ -56,7 +59,7 @@ export class Cluster {
         members,
         this.#conditions,
         (from, to) => this.#network.isPartitioned(from, to),
-        (reset) => this.#reset(reset),
+        (reset, keepsSetup) => this.#reset(reset, keepsSetup),
       ),
     );
     this.handles = members.map(({ handle }) => handle);
@@ -96,6 +99,7 @@ export class Cluster {
       timeoutMs,
     );
     if (condition === "failed over") this.#conditions.forgetFailovers();
+    await this.#proxy?.catchUp();
   }
 
   async failover(node: EmbeddedNode): Promise<void> {
@@ -114,11 +118,19 @@ export class Cluster {
     return trackCall(this.members[0]!.node, (call) => fill(count, (key) => this.ownerOf(key), call));
   }
 
-  async #reset(resetNodes: () => Promise<void>): Promise<void> {
+  async proxy(): Promise<ProxyEndpoint> {
+    const loaded = await import("./proxy.ts");
+    this.#proxy = await this.services.open("proxy", () => loaded.EmbeddedProxy.start(() => this.#nodes));
+    return this.#proxy.endpoint;
+  }
+
+  async #reset(resetNodes: () => Promise<void>, keepsSetup: boolean): Promise<void> {
+    if (!keepsSetup) this.#proxy?.disconnectStatefulClients();
     this.#resetCount++;
     this.heal();
     await resetNodes().finally(() => this.#updateHandles());
     this.#conditions.forgetFailovers();
+    await this.#proxy?.catchUp();
   }
 
   /** @param master the master that the new node replicates; undefined adds a master without slots */

@@ -1,4 +1,4 @@
-// The HTTP servers of a handle. Each starts on first use, and stops with the handle.
+// The HTTP servers and the proxy of a handle. Each starts on first use, and stops with the handle.
 
 export interface Service {
   stop(): Promise<void>;

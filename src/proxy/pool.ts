@@ -3,7 +3,7 @@ import { pollUntil } from "../io/time/polling.ts";
 import { Users } from "../acl/users.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
-import { after, nowMs, pause } from "../io/clock.ts";
+import { after, nowMs, waitAtMost } from "../io/clock.ts";
 import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
 import type { StatsTree } from "./stats-tree.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -25,7 +25,7 @@ import { PubSubHub } from "./pubsub-hub.ts";
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 import { RequestTable } from "./request-table.ts";
 import { ClusterShards } from "./shards/cluster-shards.ts";
-import { FixedShards } from "./shards/fixed-shards.ts";
+import { FixedShards, RETIRED_MS } from "./shards/fixed-shards.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import { errorBytes, ReplyCollector } from "./shards/reply-collector.ts";
 import { StatsServer } from "./stats.ts";
@@ -61,6 +61,8 @@ export class Pool {
   readonly #buffer = new GrowingBytes();
   readonly #reply = new Reply(this.#buffer);
   #listeners: readonly Listener[] = [];
+  /** The former sets whose pending requests may still complete. */
+  readonly #retired = new Set<ShardSet>();
   #hasStopped = false;
   acceptedCount = 0;
   /** Number of parts that multi-key requests were split into. */
@@ -90,10 +92,10 @@ export class Pool {
     const { listen, statsPort } = this.settings;
     this.#listeners = await this.listenTo(listen);
     if (statsPort !== 0 && !isTetheredChild()) await this.#stats.start(statsPort);
-    await Promise.race([
+    await waitAtMost(
+      COMMAND_DISCOVERY_WAIT_MS,
       new Promise<void>((onDiscovered) => this.#discoverCommands(onDiscovered)),
-      pause(COMMAND_DISCOVERY_WAIT_MS),
-    ]);
+    );
     await waitUntilLocated(this.set);
     this.#serve();
   }
@@ -148,6 +150,8 @@ export class Pool {
     this.databases.clear();
     this.hub.reroute(next);
     before.retire();
+    this.#retired.add(before);
+    after(RETIRED_MS, () => this.#retired.delete(before), false);
   }
 
   async #locateShards(settings: PoolSettings): Promise<ShardSet> {
@@ -172,7 +176,7 @@ export class Pool {
     this.#stats.stop();
     for (const client of this.clients) client.connection.close();
     this.hub.close();
-    this.set.stop();
+    for (const set of [this.set, ...this.#retired]) set.stop();
   }
 
   closeForOutputLimit(client: ProxyClient, unread: number): void {

@@ -13,9 +13,13 @@ import {
 } from "../../admin/users/login.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
+import { withShared } from "../../config/shared/stored.ts";
+import { configure } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { Member } from "./formation.ts";
 
 const SUPERVISOR_COMMANDS = ["cluster", "info", "ping"];
 const HOST_COMMANDS = [...SUPERVISOR_COMMANDS, "config|get", "config|set", "function|list", "function|load"];
@@ -60,6 +64,19 @@ export function requireReplicationAccess(config: Config): void {
   const login = withCertificate(configuredPeerLogin(config), certifiedName(config));
   if (!canRun(configuredUsers(config, commandTable), login, REPLICATION_COMMANDS))
     throw accessError("replicate", REPLICATION_COMMANDS);
+}
+
+/** Returns the configuration with which the node would start now. Throws a FatalConfigError or a DiskError. */
+export function configOf(member: Member): Config {
+  const [, file, ...flags] = member.args();
+  return withShared(configure([fromUnicode(file!), ...flags]));
+}
+
+/** The proxy checks the clients' permissions itself, and forwards all requests as the supervisor's user. */
+export function requireUnrestricted(member: Member): void {
+  const users = configuredUsers(configOf(member), commandTable);
+  if (users.get(userOf(users, member.login()))!.isRestricted)
+    throw new StartError("--proxy-port needs a masteruser with the rules '~* &* +@all'");
 }
 
 const accessError = (action: string, commands: readonly string[]): StartError =>

@@ -9,6 +9,7 @@ import { inColour } from "../../io/terminal.ts";
 import { type RestAccess, environmentLines } from "../rest/endpoint.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ready } from "./formation.ts";
+import type { OwnProxy } from "./own-proxy.ts";
 
 export interface Announcement {
   readonly ready: Ready;
@@ -24,6 +25,8 @@ export interface Announcement {
   readonly dashboard?: string | undefined;
   /** Undefined without `--rest`. */
   readonly rest?: RestAccess | undefined;
+  /** Undefined without `--proxy-port`. */
+  readonly proxy?: OwnProxy["endpoint"] | undefined;
   /** Returns the PID of the node on a port, or undefined if this command did not start that node. */
   readonly pidOf: (port: number) => number | undefined;
 }
@@ -31,7 +34,7 @@ export interface Announcement {
 export const ROLE_COLOURS = { master: "green", replica: "cyan", sentinel: "yellow" } as const;
 
 export function tableOf(announcement: Announcement): string {
-  const { ready, plan, dir, tls, login, tookMs, pidOf, dashboard, rest } = announcement;
+  const { ready, plan, dir, tls, login, tookMs, pidOf, dashboard, rest, proxy } = announcement;
   const { headline, rows, summary, next } = ready;
   const { host } = plan;
   const cells = rows.map(({ port, role, serves }) => [`${port}`, `${pidOf(port) ?? "-"}`, role, serves]);
@@ -50,6 +53,7 @@ export function tableOf(announcement: Announcement): string {
       lines[i]!.replace(role, inColour(role, role === "-" ? "red" : ROLE_COLOURS[role])),
     ),
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
+    ...(proxy === undefined ? [] : [`proxy: ${inColour(proxy.url, "bold")}`]),
     ...(dashboard === undefined ? [] : [`dashboard: ${inColour(dashboard, "bold")}`]),
     ...(rest === undefined ? [] : environmentLines(rest)),
     `next: ${inColour(`${redisCli} ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
@@ -57,7 +61,16 @@ export function tableOf(announcement: Announcement): string {
   ].join("\n");
 }
 
-export function jsonOf({ ready, plan: { host }, dir, tls, pidOf, dashboard, rest }: Announcement): string {
+export function jsonOf({
+  ready,
+  plan: { host },
+  dir,
+  tls,
+  pidOf,
+  dashboard,
+  rest,
+  proxy,
+}: Announcement): string {
   const nodes = ready.rows.map(({ port, role, jsonFields }) => ({
     port,
     pid: pidOf(port),
@@ -65,5 +78,5 @@ export function jsonOf({ ready, plan: { host }, dir, tls, pidOf, dashboard, rest
     ...jsonFields,
   }));
   const tlsFiles = tls && { ca: tls.caCertFile || undefined, cert: tls.certFile, key: tls.keyFile };
-  return `${JSON.stringify({ host, dir, tlsFiles, dashboard, rest, nodes })}\n`;
+  return `${JSON.stringify({ host, dir, tlsFiles, dashboard, rest, proxy, nodes })}\n`;
 }

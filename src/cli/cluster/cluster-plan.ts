@@ -37,6 +37,7 @@ export interface ClusterPlan {
   /** True if `--json` was given. */
   readonly isJson: boolean;
   readonly hasDashboard: boolean;
+  readonly proxyPort: number | undefined;
   /** Undefined without `--rest`. Port 0 stands for a free port. */
   readonly rest: { readonly port: number; readonly tokens: readonly TokenEntry[] } | undefined;
   /** The host at which the nodes are reached. */
@@ -58,6 +59,8 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   const own = new OwnFlags("cluster", args);
   const sentinels = own.count("sentinels", 0, 0);
   const isCluster = sentinels === 0;
+  if (!isCluster && own.has("proxy-port"))
+    throw own.error("--proxy-port needs cluster mode: with --sentinels, run slotmesh proxy");
   const masters = own.count("masters", isCluster ? 3 : 1, 1);
   const replicas = own.count("replicas", 1, 0);
   const firstPort = own.count("port", isCluster ? 8001 : 6379, 1);
@@ -93,6 +96,7 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     engine,
     isJson: own.has("json"),
     hasDashboard: own.has("dashboard"),
+    proxyPort: own.count("proxy-port", undefined, 1),
     rest: planRest(own),
     host: reachableHost(config),
     hasMasterAuth: config.text("masterauth") !== "",

@@ -53,6 +53,7 @@ import { provideCertificates } from "../../launch/local-tls.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";
+import type { OwnProxy } from "./own-proxy.ts";
 import type { Dashboard } from "../../http/dashboard.ts";
 import type { RestService } from "../rest/service.ts";
 
@@ -92,6 +93,7 @@ class Supervisor implements Supervised {
   readonly #links: CommandLink[] = [];
   readonly #faults = new Faults(this);
   #launcher: Launcher | undefined;
+  #proxy: OwnProxy | undefined;
   #isReady = false;
   #isStopping = false;
   #isStopRequested = false;
@@ -121,27 +123,42 @@ class Supervisor implements Supervised {
     try {
       for (const warning of this.plan.warnings) printWarning(warning);
       const ports = [...this.#formation.ports, ...this.plan.metricsPorts];
+      const { proxyPort } = this.plan;
+      if (proxyPort !== undefined)
+        ports.push({ port: proxyPort, what: `port ${proxyPort}, the proxy port,` });
       requireDistinct(ports);
       await requireFreePorts(this.plan.host, ports);
       provideEngine(this.plan.engine);
       await this.#startNodes();
       const ready = await this.#untilReady();
-      if (ready !== undefined) {
+      if (ready !== undefined) await this.#startProxy();
+      if (ready !== undefined && !this.#isStopping) {
         const dashboard = await this.#startDashboard();
         const rest = await this.#startRest();
         const control = await this.#openControlSocket();
-        this.#announce(ready, nowMs() - startedAtMs, { dashboard: dashboard?.url, rest: rest?.endpoint });
+        this.#announce(ready, nowMs() - startedAtMs, {
+          dashboard: dashboard?.url,
+          rest: rest?.endpoint,
+          proxy: this.#proxy?.endpoint,
+        });
         await this.#ended;
         control?.stop();
         await dashboard?.stop();
         await rest?.stop();
       }
     } finally {
+      await this.#proxy?.stop();
       await this.#stopNodes();
       this.#launcher?.removeSecrets();
       if (this.plan.dir === undefined) removeDirectory(this.#dir);
     }
     if (!this.#isStopRequested) throw new StartError("all nodes have exited");
+  }
+
+  async #startProxy(): Promise<void> {
+    if (this.plan.proxyPort === undefined) return;
+    const { startOwnProxy } = await import("./own-proxy.ts");
+    this.#proxy = await startOwnProxy(this.plan, this.#dir, this.nodes[0]!, () => this.#isStopping);
   }
 
   async #startDashboard(): Promise<Dashboard | undefined> {
@@ -325,7 +342,11 @@ class Supervisor implements Supervised {
     return await retryWhile(isTransient, open, { intervalMs: POLL_MS, timeoutMs });
   }
 
-  #announce(ready: Ready, tookMs: number, services: Pick<Announcement, "dashboard" | "rest">): void {
+  #announce(
+    ready: Ready,
+    tookMs: number,
+    services: Pick<Announcement, "dashboard" | "rest" | "proxy">,
+  ): void {
     const { plan } = this;
     const pidOf = (port: number): number | undefined =>
       this.nodes.find((node) => node.port === port)?.child.pid;

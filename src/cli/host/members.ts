@@ -2,15 +2,8 @@
 import type { HostRecord } from "../../admin/host/host.ts";
 import { initialReplicas } from "../../admin/host/formation.ts";
 import { STATE_DIRECTIVE } from "../../admin/host/shared-state.ts";
-import { userOf } from "../../admin/users/login.ts";
-import { commandTable } from "../../commands/families.ts";
-import type { Config } from "../../config/config.ts";
-import { withShared } from "../../config/shared/stored.ts";
-import { configure } from "../../config/start.ts";
-import { configuredUsers } from "../../config/users.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 import { nodeDirectory } from "../../launch/node-directories.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
+import { configOf, requireUnrestricted } from "../cluster/access.ts";
 import type { Member } from "../cluster/formation.ts";
 import { Launcher } from "../cluster/launcher.ts";
 import { metricsPortsOf } from "../cluster/ports.ts";
@@ -23,12 +16,6 @@ import type { OwnAddress } from "./own-address.ts";
 export interface Changing {
   readonly record: HostRecord;
   readonly stateText: string;
-}
-
-/** Returns the configuration with which the node would start now. Throws a FatalConfigError or a DiskError. */
-export function configOf(member: Member): Config {
-  const [, file, ...flags] = member.args();
-  return withShared(configure([fromUnicode(file!), ...flags]));
 }
 
 /** Throws a StartError if the configuration is unsafe or locks the supervisor out, or a DiskError. */
@@ -67,11 +54,4 @@ export function prepareMembers(
   if (!address.isLoopbackOnly && !plan.isInsecure) members.map(configOf).forEach(requireAuthentication);
   if (plan.proxyPort !== undefined) requireUnrestricted(members[0]!);
   return { launcher, members };
-}
-
-/** The proxy checks the clients' permissions itself, and forwards all requests as the supervisor's user. */
-function requireUnrestricted(member: Member): void {
-  const users = configuredUsers(configOf(member), commandTable);
-  if (users.get(userOf(users, member.login()))!.isRestricted)
-    throw new StartError("--proxy-port needs a masteruser with the rules '~* &* +@all'");
 }

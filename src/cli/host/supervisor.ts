@@ -18,11 +18,12 @@ import type { Launcher } from "../cluster/launcher.ts";
 import { describeExit } from "../describe-exit.ts";
 import type { HostPlan } from "./host-plan.ts";
 import { fetchSettings } from "./incoming-settings.ts";
-import { SupervisedProcess } from "./supervised-process.ts";
-import { configOf, prepareMembers } from "./members.ts";
+import { SupervisedProcess } from "../supervised-process.ts";
+import { configOf } from "../cluster/access.ts";
+import { prepareMembers } from "./members.ts";
 import { readStoppedNode } from "./node-files.ts";
 import { type OwnAddress, resolvePeer } from "./own-address.ts";
-import { HostProxy } from "./proxy.ts";
+import { ProxyProcess } from "../cluster/proxy-process.ts";
 import { Readiness } from "./readiness.ts";
 import { RecordFile } from "./record-file.ts";
 
@@ -38,7 +39,7 @@ export class HostSupervisor {
   readonly #agent: HostAgent;
   readonly #readiness: Readiness;
   readonly #nodes: readonly SupervisedProcess[];
-  readonly #proxy: HostProxy | undefined;
+  readonly #proxy: ProxyProcess | undefined;
   #stopRequestedAtMs: number | undefined;
   #requestStop: () => void = () => {};
   readonly #resolve = (name: string): Promise<string | undefined> => resolvePeer(this.address, name);
@@ -74,7 +75,15 @@ export class HostSupervisor {
     const nodes = addressesOf(settings);
     if (plan.proxyPort !== undefined) {
       const listen = { host: address.listenIp, port: plan.proxyPort };
-      this.#proxy = new HostProxy({ dir: plan.dir, listen, nodes, member: members[0]!, pool, log, onChange });
+      this.#proxy = new ProxyProcess({
+        dir: plan.dir,
+        listen,
+        nodes,
+        member: members[0]!,
+        pool,
+        log,
+        onChange,
+      });
     }
     const proxy = plan.proxyPort === undefined ? "" : `, and the proxy listens on port ${plan.proxyPort}`;
     const size = `${count(nodes.length, "node")} from ${addressText(nodes[0]!)}`;

@@ -23,7 +23,7 @@ export class ClusterTopology implements Topology {
     private readonly members: { readonly node: EmbeddedNode }[],
     private readonly conditions: Conditions,
     readonly isPartitioned: (from: EmbeddedNode, to: EmbeddedNode) => boolean,
-    readonly aroundReset: (reset: () => Promise<void>) => Promise<void>,
+    readonly aroundReset: (reset: () => Promise<void>, keepsSetup: boolean) => Promise<void>,
   ) {
     this.#nodesConfs = new Map(members.map(({ node }) => [node, node.cluster.nodesConf]));
   }

@@ -100,7 +100,7 @@ export class State {
     const earlier = unfinishedCallsOn(topology.nodes);
     return this.inTurn(async (requireStarted) => {
       const run = (): Promise<void> => new Reset(topology, this.#initial, keepsSetup, requireStarted).run();
-      const reset = (): Promise<void> => topology.aroundReset?.(run) ?? run();
+      const reset = (): Promise<void> => topology.aroundReset?.(run, keepsSetup) ?? run();
       // A fault can delay a call until the reset has removed that fault. A second reset undoes what the call then does.
       if (earlier.some(isUnfinished)) {
         await reset();

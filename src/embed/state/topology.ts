@@ -25,7 +25,7 @@ export interface Topology {
   readonly hasForeignMaster?: boolean;
 
   /** Runs a reset, with whatever has to precede or follow it. Default: nothing does. */
-  aroundReset?(reset: () => Promise<void>): Promise<void>;
+  aroundReset?(reset: () => Promise<void>, keepsSetup: boolean): Promise<void>;
   /** Returns true if the nodes have their initial roles, peers and slots. Called only if all nodes are running. */
   isIntact(): boolean;
   /** Returns true if a setting has changed that `keepSetup` keeps, and that only a restart undoes. */

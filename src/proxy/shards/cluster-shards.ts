@@ -193,7 +193,7 @@ export class ClusterShards implements ShardSet, Redirects {
 
   retire(): void {
     for (const node of this.#destinations) node.retire();
-    after(RETIRED_MS, () => this.stop());
+    after(RETIRED_MS, () => this.stop(), false);
   }
 
   stop(): void {

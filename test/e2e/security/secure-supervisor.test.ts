@@ -102,3 +102,17 @@ test("sentinels fail over with the certificates and the aclfile of a configurati
     "the replica is promoted",
   );
 });
+
+test("--proxy-port serves the nodes' users with their certificate, and stops with them", async () => {
+  const port = await freePortRun(3);
+  const flags = ["--masters", 2, "--replicas", 0, "--port", port, "--dir", "proxied", "--tls"];
+  expect(await cli("cluster", ...flags, "--proxy-port", port + 1)).toContain("is also needed as");
+  const directives = [...USERS, ...PEER_LOGIN].map((line) => `--${line}`);
+  const cluster = await startCluster(...flags, "--proxy-port", port + 2, ...directives);
+  expect(cluster.output).toStartWith("created a new cluster");
+  expect(cluster.output).toContain(`\nproxy: rediss://127.0.0.1:${port + 2}\n`);
+  await eventually(async () => (await runSuggested(cluster, `-p ${port + 2} mset a 1 b 2`)) === "OK\n");
+  expect(await runSuggested(cluster, `-p ${port + 2} --user other get a`)).toContain("NOAUTH");
+  await cluster.stop();
+  expect(await runSuggested(cluster, `-p ${port + 2} ping 2>&1`)).toContain("refused");
+});

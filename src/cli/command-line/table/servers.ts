@@ -39,6 +39,7 @@ export const SERVER_COMMANDS = {
       },
       "sentinel-port": { value: "port", about: "port of the first sentinel (default: --port + 20000)" },
       tls: { about: "use only TLS, with a throwaway CA and certificates unless tls-cert-file is set" },
+      "proxy-port": { value: "port", about: "also serve clients without cluster support on this port" },
       dashboard: { about: "serve the dashboard on loopback, and print its URL" },
       rest: { about: "serve Upstash's HTTP API on loopback, and print its URL and a random token" },
       "rest-port": { value: "port", about: "with --rest: port of the HTTP API (default: a free port)" },

@@ -1,10 +1,10 @@
-// Keeps one child process of a host running: restarts it whenever it exits, with a growing delay.
-import type { HostLog } from "../../admin/host/host.ts";
-import { type Child, type ExitStatus, startChild } from "../../io/children.ts";
-import { monotonicMs, pause } from "../../io/clock.ts";
-import { pathAndReasonOf } from "../../io/disk.ts";
-import { ownCommand } from "../../io/process.ts";
-import { describeExit } from "../describe-exit.ts";
+// Keeps one child process running: restarts it whenever it exits, with a growing delay.
+import type { HostLog } from "../admin/host/host.ts";
+import { type Child, type ExitStatus, startChild } from "../io/children.ts";
+import { monotonicMs, pause } from "../io/clock.ts";
+import { pathAndReasonOf } from "../io/disk.ts";
+import { ownCommand } from "../io/process.ts";
+import { describeExit } from "./describe-exit.ts";
 
 const FIRST_DELAY_MS = 100;
 /** A process that has run for this long is restarted after the first delay again. */
@@ -14,6 +14,8 @@ const PREPARE_POLL_MS = 200;
 export interface ProcessOptions {
   /** Such as `node 7000`. */
   readonly name: string;
+  /** Default: the output of this process. */
+  readonly logPath?: string | undefined;
   /** Returns the arguments after the program name. */
   args(): readonly string[];
   /** Returns the reason why the process must not start yet, or undefined. A rejection counts as a reason. */
@@ -42,7 +44,7 @@ export class SupervisedProcess {
       const args = await this.#untilPrepared();
       if (args === undefined || this.#isStopping) return;
       const startedAtMs = monotonicMs();
-      this.#child = startChild([...ownCommand(), ...args]);
+      this.#child = startChild([...ownCommand(), ...args], this.options.logPath);
       this.log.notice(`Started ${name} as process ${this.#child.pid}.`);
       this.#report(undefined);
       const ending = await this.#child.ended;

@@ -1,14 +1,15 @@
-// Runs the proxy of `slotmesh host --proxy-port`, and keeps its users equal to those of the nodes.
+// Runs the proxy of `--proxy-port`, and keeps its users equal to those of the nodes.
 import type { HostLog } from "../../admin/host/host.ts";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { sharedFileOf } from "../../config/shared/stored.ts";
 import { pause } from "../../io/clock.ts";
 import { absolute, versionOf } from "../../io/disk.ts";
-import type { Member } from "../cluster/formation.ts";
-import { SupervisedProcess } from "./supervised-process.ts";
-import { configOf } from "./members.ts";
-import { proxyFileIn, type ProxySource, writeProxyFiles } from "./proxy-files.ts";
+import type { ProxySource } from "../../proxy/config/cluster-pool.ts";
+import type { Member } from "./formation.ts";
+import { SupervisedProcess } from "../supervised-process.ts";
+import { configOf } from "./access.ts";
+import { proxyFileIn, writeProxyFiles } from "./proxy-files.ts";
 
 const UPDATE_INTERVAL_MS = 1000;
 const PROBE_INTERVAL_MS = 50;
@@ -21,10 +22,12 @@ interface ProxyParts {
   readonly member: Member;
   readonly pool: LinkPool;
   readonly log: HostLog;
+  /** The file for the output of the proxy. Default: the output of this process. */
+  readonly logPath?: string;
   readonly onChange: () => void;
 }
 
-export class HostProxy {
+export class ProxyProcess {
   readonly #process: SupervisedProcess;
   /** The node's settings, as of one version of its files. */
   #node: (Pick<ProxySource, "config" | "login"> & { readonly version: string }) | undefined;
@@ -35,6 +38,7 @@ export class HostProxy {
     const options = {
       name: "the proxy",
       args: () => ["proxy", proxyFileIn(parts.dir)],
+      logPath: parts.logPath,
       prepare: async () => void (await this.#writeFiles()),
       onChange: parts.onChange,
       onRestart: () => (this.#isListening = false),

@@ -1,0 +1,27 @@
+// Writes the configuration for `--proxy-port`. The proxy has the users and the certificates of the nodes,
+// and reloads its files when they change.
+import type { Address } from "../../client/address.ts";
+import type { LinkPool } from "../../client/link-pool.ts";
+import { absolute } from "../../io/disk.ts";
+import { updatePrivateFile } from "../../io/files/private-file.ts";
+import { clusterPoolText, type ProxySource } from "../../proxy/config/cluster-pool.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+
+export const proxyFileIn = (dir: string): string => absolute("proxy.yml", dir);
+
+/** Rejects if no node lists its users. Writes a file only if it has changed. */
+export async function writeProxyFiles(dir: string, pool: LinkPool, source: ProxySource): Promise<void> {
+  const aclFile = absolute("proxy.acl", dir);
+  updatePrivateFile(aclFile, `${await listUsers(pool, source.nodes)}\n`);
+  updatePrivateFile(proxyFileIn(dir), fromUnicode(clusterPoolText(source, { acl_file: aclFile })));
+}
+
+async function listUsers(pool: LinkPool, [node, ...others]: readonly Address[]): Promise<string> {
+  try {
+    const link = await pool.linkTo(node!);
+    return ((await link.askBytes("ACL", "LIST")) as readonly string[]).join("\n");
+  } catch (error) {
+    if (others.length === 0) throw error;
+    return await listUsers(pool, others);
+  }
+}

@@ -1,0 +1,75 @@
+// Tests `cluster.proxy()` with a client that has no cluster support.
+import { afterEach, expect, test } from "bun:test";
+import { Redis, type RedisOptions } from "ioredis";
+import { startCluster } from "../../../src/embed/index.ts";
+import { eventually } from "../../support/eventually.ts";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+
+const clients: Redis[] = [];
+afterEach(() => clients.splice(0).forEach((client) => client.disconnect()));
+
+function connect(url: string, options: Pick<RedisOptions, "username" | "password" | "tls"> = {}): Redis {
+  const client = new Redis(url, { retryStrategy: () => null, enableReadyCheck: false, ...options });
+  clients.push(client.on("error", () => {}));
+  return client;
+}
+
+test("the address outlasts an added node, a reset and a restart", async () => {
+  await using cluster = await startCluster({ masters: 2, replicas: 0 });
+  const [endpoint, again] = await Promise.all([cluster.proxy(), cluster.proxy()]);
+  expect(again).toEqual({ url: `redis://127.0.0.1:${endpoint.port}`, port: endpoint.port });
+  const [redis, subscriber] = [connect(endpoint.url), connect(endpoint.url)];
+  await redis.mset("a", 1, "b", 2);
+  await subscriber.subscribe("news");
+  await cluster.reshard({ slots: [{ start: 3300, end: 3300 }], to: await cluster.addNode() });
+  expect(await redis.mget("a", "b")).toEqual(["1", "2"]);
+  expect(await redis.dbsize()).toBe(2);
+
+  await cluster.reset();
+  await eventually(() => subscriber.status === "end");
+  expect(await eventually(() => redis.mget("a", "b"))).toEqual([null, null]);
+  await redis.set("b", "kept");
+  await cluster.ownerOf("b").restart({ keepData: true });
+  expect(await eventually(() => redis.get("b"))).toBe("kept");
+
+  await cluster.stop();
+  await eventually(() => redis.status === "end");
+  expect(await cluster.proxy().catch(String)).toContain("the cluster was stopped");
+});
+
+test("the proxy has the certificates and the current users of the nodes", async () => {
+  const users = { default: "off", app: "on >pässword ~app:* +@all" };
+  await using cluster = await startCluster({ masters: 2, replicas: 0, tls: true, users });
+  const { url } = await cluster.proxy();
+  expect(url).toStartWith("rediss://");
+  const redis = connect(url, { tls: cluster.tls, username: "app", password: "pässword" });
+  expect(await eventually(() => redis.set("app:1", 1))).toBe("OK");
+  expect(await redis.get("other").catch(String)).toContain("NOPERM");
+  expect(await connect(url, { tls: cluster.tls }).get("app:1").catch(String)).toContain("NOAUTH");
+
+  await cluster.command("ACL", "SETUSER", "late", "on", ">secret", "~*", "+@all");
+  expect(await redis.auth("late", "secret")).toBe("OK");
+  await cluster.reset();
+  await eventually(() => redis.status === "end");
+});
+
+test.each([
+  ["after stop()", {}, "await cluster.stop();"],
+  ["without stop() if the cluster is intercepted", { intercept: "redis://cache.test:7000" }, ""],
+])("the proxy follows requirepass, and the process exits %s", async (_, options, end) => {
+  const program = `
+    import { Redis } from "ioredis";
+    import { startCluster } from "./src/embed/index.ts";
+    import { eventually } from "./test/support/eventually.ts";
+    const cluster = await startCluster({ replicas: 0, config: { requirepass: "old" }, ...${JSON.stringify(options)} });
+    const redis = new Redis((await cluster.proxy()).url, { password: "old" });
+    await redis.mset("a", 1, "b", 2);
+    await cluster.command("CONFIG", "SET", "requirepass", "new");
+    await eventually(() => redis.auth("new"));
+    console.log(String(await redis.mget("a", "b")));
+    redis.disconnect();
+    ${end}`;
+  const result = await run([process.execPath, "-e", program], { cwd: ROOT });
+  expect(result).toMatchObject({ output: "1,2\n", code: 0 });
+});
