@@ -1,10 +1,13 @@
 // Compares the clocks of servers. An expiry time is absolute, so it means another remaining time on another clock.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { duration } from "../admin/text/numbers.ts";
+import { PINNED_SLOTS } from "../engine/pinned-slots.ts";
 import { nowMs } from "../io/clock.ts";
 import { slotOf } from "../client/slots.ts";
 import type { ClockOffset, Deployment, CopiedShard } from "./deployment.ts";
 import { readOptionalInfo } from "../client/info.ts";
+import { databaseSlot, keySlot, layoutOf, type SlotLayout } from "./key-slots.ts";
+import type { Selection } from "./selection.ts";
 import { createReadingLink } from "./source/live/link.ts";
 import type { CommandLink } from "../client/command-link.ts";
 import { bulkOf, itemsOf, timeMsIn } from "../client/replies.ts";
@@ -99,32 +102,60 @@ export class ExpiryShift {
   readonly text: string | undefined;
   /** The least shift of any key. */
   readonly leastMs: number;
-  readonly #bySlot = new Float64Array(SLOT_COUNT);
+  readonly #layout: SlotLayout;
+  /** The shifts of the keys that have the same slot on both sides. */
+  readonly #bySlot: Float64Array;
+  /** The shifts by the hash slot of a key's name, for each source database whose keys change their slots. */
+  readonly #byDatabase = new Map<number, Float64Array>();
 
   /** @param biasMs added to each measured difference before it is rounded */
-  constructor(from: readonly CopiedShard[], to: readonly CopiedShard[], biasMs = 0) {
-    let greatestMs = 0;
-    const targets: CopiedShard[] = [];
-    for (const shard of to)
-      for (const { start, end } of shard.slots)
-        for (let slot = start; slot <= end; slot++) targets[slot] = shard;
-    for (const { address, clock, slots } of from)
-      for (const { start, end } of slots)
-        for (let slot = start; slot <= end; slot++) {
-          const ms = (this.#bySlot[slot] = difference(clock, targets[slot]?.clock, biasMs));
-          if (Math.abs(ms) <= greatestMs) continue;
-          greatestMs = Math.abs(ms);
-          this.text = `The clock of ${address} is ${leadText(-ms)} that of ${targets[slot]!.address}.`;
-        }
-    this.leastMs = this.#bySlot.reduce((least, ms) => Math.min(least, ms));
+  constructor(from: readonly CopiedShard[], to: readonly CopiedShard[], selection?: Selection, biasMs = 0) {
+    const [sources, targets] = [ownersBySlot(from), ownersBySlot(to)];
+    let [greatestMs, leastMs] = [0, Infinity];
+    let text: string | undefined;
+    const shiftsOf = (fromSlot?: number, toSlot?: number): Float64Array =>
+      new Float64Array(SLOT_COUNT).map((_, slot) => {
+        const [source, target] = [sources[fromSlot ?? slot], targets[toSlot ?? slot]];
+        const ms = difference(source?.clock, target?.clock, biasMs);
+        if (Math.abs(ms) > greatestMs)
+          text = `The clock of ${source!.address} is ${leadText(-ms)} that of ${target!.address}.`;
+        greatestMs = Math.max(greatestMs, Math.abs(ms));
+        leastMs = Math.min(leastMs, ms);
+        return ms;
+      });
+    this.#layout = layoutOf(from);
+    this.#bySlot = shiftsOf();
+    const mapped = selection?.options.mappedDatabases;
+    for (const database of [...PINNED_SLOTS.map((_, i) => i + 1), ...(mapped?.keys() ?? [])]) {
+      const fromSlot = databaseSlot(this.#layout, database);
+      const toSlot = databaseSlot(layoutOf(to), mapped?.get(database) ?? database);
+      if (fromSlot !== toSlot) this.#byDatabase.set(database, shiftsOf(fromSlot, toSlot));
+    }
+    this.text = text;
+    this.leastMs = leastMs;
   }
 
-  of(key: Uint8Array): number {
-    return this.text === undefined ? 0 : this.#bySlot[slotOf(key, 0, key.length)]!;
+  /** @param database the key's database in the source */
+  of(database: number, key: Uint8Array): number {
+    if (this.text === undefined) return 0;
+    const byName = this.#byDatabase.get(database);
+    return byName?.[slotOf(key, 0, key.length)] ?? this.#bySlot[keySlot(this.#layout, database, key)]!;
   }
 
-  /** Returns the greatest difference between the two shifts of any key. */
+  /** Returns the greatest difference between the two shifts of any key. Both are for the same sides, or NONE. */
   distanceMs(other: ExpiryShift): number {
-    return this.#bySlot.reduce((most, ms, slot) => Math.max(most, Math.abs(ms - other.#bySlot[slot]!)), 0);
+    const distance = (own = this.#bySlot, others = other.#bySlot): number =>
+      own.reduce((most, ms, slot) => Math.max(most, Math.abs(ms - others[slot]!)), 0);
+    const databases = [...new Set([...this.#byDatabase.keys(), ...other.#byDatabase.keys()])];
+    const distances = databases.map((each) =>
+      distance(this.#byDatabase.get(each), other.#byDatabase.get(each)),
+    );
+    return Math.max(distance(), ...distances);
   }
+}
+
+function ownersBySlot(shards: readonly CopiedShard[]): (CopiedShard | undefined)[] {
+  const owners = Array.from<CopiedShard | undefined>({ length: SLOT_COUNT });
+  for (const shard of shards) for (const { start, end } of shard.slots) owners.fill(shard, start, end + 1);
+  return owners;
 }

@@ -1,9 +1,9 @@
 // Finds the masters of a deployment: a cluster or a single server of slotmesh, Redis or Valkey.
 import { ignoreErrorReply, OperatorError } from "../client/errors.ts";
-import { slotOf } from "../client/slots.ts";
+import { PINNED_DATABASES_FIELD } from "../engine/pinned-slots.ts";
 import { pollUntil } from "../io/time/polling.ts";
 import { identify } from "../client/identify.ts";
-import { readClusterInfo, readOptionalInfo } from "../client/info.ts";
+import { readClusterInfo, readOptionalInfo, type Requester } from "../client/info.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Target } from "../client/resp-client.ts";
@@ -27,11 +27,15 @@ import {
   requireFilled,
   viewOf,
 } from "../admin/node-view.ts";
+import { fieldsOf } from "../resp/reply-reader.ts";
+import { keySlot, type SlotLayout } from "./key-slots.ts";
 
 /** How long the masters may disagree about the slot owners, as they do for a moment during a migration. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
 const CONNECT_TIMEOUT_MS = 10_000;
 const RETRY_MS = 100;
+/** The Redis version that Valkey reports with `extended-redis-compatibility yes`. */
+const VALKEY_AS_REDIS = "7.2.4";
 /** A server that serializes or loads a large value can be busy for a long time. */
 export const REPLY_TIMEOUT_MS = 120_000;
 
@@ -43,7 +47,7 @@ export interface ClockOffset {
 }
 
 /** A master of a cluster as the master describes itself, or a single server with all slots. */
-export interface CopiedShard extends Pick<NodeLine, "slots" | "openSlots" | "migratingSlots"> {
+export interface CopiedShard extends SlotLayout, Pick<NodeLine, "slots" | "openSlots" | "migratingSlots"> {
   /** Undefined for a single server. */
   readonly nodeId: string | undefined;
   readonly address: string;
@@ -70,11 +74,11 @@ export interface SurveyOptions {
 }
 
 /** Returns a predicate for the keys in the shard's slots. */
-export function ownershipOf({ nodeId, slots }: CopiedShard): (key: Uint8Array) => boolean {
-  if (nodeId === undefined) return () => true;
+export function ownershipOf(shard: CopiedShard): (database: number, key: Uint8Array) => boolean {
+  if (shard.nodeId === undefined) return () => true;
   const owned = emptyBitmap();
-  addRanges(owned, slots);
-  return (key) => hasSlot(owned, slotOf(key, 0, key.length));
+  addRanges(owned, shard.slots);
+  return (database, key) => hasSlot(owned, keySlot(shard, database, key));
 }
 
 /** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */
@@ -163,7 +167,28 @@ async function readMasters(cluster: LiveCluster): Promise<readonly CopiedShard[]
       }),
     ),
   );
-  return shards.filter((shard) => shard !== undefined);
+  return withCommonLayout(shards.filter((shard) => shard !== undefined));
+}
+
+/**
+ * A slotmesh cluster has no databases from 1 up but pinned ones. It therefore counts as pinned even if no master
+ * shows the directive, which the user may be unable to read, and which may be turned on during a copy.
+ */
+function withCommonLayout(shards: readonly CopiedShard[]): CopiedShard[] {
+  const stated = shards.map((shard) => shard.pinsDatabases);
+  const mayBeSlotmesh = shards.some(({ product = "slotmesh" }) => product === "slotmesh");
+  const pinsDatabases = stated.includes(true) || (mayBeSlotmesh && !stated.includes(false));
+  return shards.map((shard) => ({ ...shard, pinsDatabases }));
+}
+
+/** Returns true for a master that shows the directive, false for Valkey, and otherwise undefined. */
+async function readPinning(node: Requester, info: Info): Promise<boolean | undefined> {
+  if (info.has(PINNED_DATABASES_FIELD)) return true;
+  const { product } = releaseIn(info);
+  if (product !== undefined) return product === "Valkey" ? false : undefined;
+  // Unlike INFO, HELLO needs no permission.
+  const hello = fieldsOf(await node.ask("HELLO", 2).catch(ignoreErrorReply));
+  return hello.get("server") === "valkey" || hello.get("version") === VALKEY_AS_REDIS ? false : undefined;
 }
 
 /** Returns undefined if the node has become a replica. */
@@ -174,7 +199,8 @@ async function readMaster(cluster: LiveCluster, line: NodeLine): Promise<CopiedS
   requireFilled(myself);
   const { id: nodeId, slots, openSlots, migratingSlots } = myself;
   const { address, target } = node;
-  return { nodeId, address, target, slots, openSlots, migratingSlots, ...releaseIn(info) };
+  const pinsDatabases = await readPinning(node, info);
+  return { nodeId, address, target, slots, openSlots, migratingSlots, pinsDatabases, ...releaseIn(info) };
 }
 
 /** Describes a slot that two shards have, or the required slots that none has. Otherwise returns undefined. */

@@ -78,13 +78,18 @@ export class Meter {
 export function shiftedSink(sink: KeySink, shift: ExpiryShift): KeySink {
   if (shift.text === undefined) return sink;
   // The greatest exact number stands for all later times.
-  const moved = (key: Uint8Array, atMs: number): number =>
-    atMs >= Number.MAX_SAFE_INTEGER ? atMs : Math.min(Number.MAX_SAFE_INTEGER, atMs + shift.of(key));
+  const moved = (database: number, key: Uint8Array, atMs: number): number =>
+    atMs >= Number.MAX_SAFE_INTEGER
+      ? atMs
+      : Math.min(Number.MAX_SAFE_INTEGER, atMs + shift.of(database, key));
   const shifted = (key: SourceKey): SourceKey =>
-    key.expireAtMs === undefined ? key : { ...key, expireAtMs: moved(key.key, key.expireAtMs) };
-  const shiftField = ([name, key, atMs, ...rest]: readonly Uint8Array[]): Part[] | undefined =>
+    key.expireAtMs === undefined ? key : { ...key, expireAtMs: moved(key.database, key.key, key.expireAtMs) };
+  const shiftField = (
+    database: number,
+    [name, key, atMs, ...rest]: readonly Uint8Array[],
+  ): Part[] | undefined =>
     byteText(name!) === "HPEXPIREAT"
-      ? [name!, key!, Math.max(1, moved(key!, Number(byteText(atMs!)))), ...rest]
+      ? [name!, key!, Math.max(1, moved(database, key!, Number(byteText(atMs!)))), ...rest]
       : undefined;
   return overrideSink(sink, {
     wants: (key) => sink.wants(shifted(key)),
@@ -93,8 +98,9 @@ export function shiftedSink(sink: KeySink, shift: ExpiryShift): KeySink {
     pieces(key, type) {
       const pieces = sink.pieces(shifted(key), type);
       if (type !== "hash") return pieces;
+      const { database } = key;
       return {
-        add: (requests) => pieces.add(rewriteCommands(requests, shiftField)),
+        add: (requests) => pieces.add(rewriteCommands(requests, (words) => shiftField(database, words))),
         end: () => pieces.end(),
       };
     },

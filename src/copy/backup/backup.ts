@@ -158,7 +158,8 @@ class Backup {
       const files = await this.#downloader.run(masters, snapshots);
       const { entry, isCluster, shards } = deployment;
       const { product, version } = shards[0]!;
-      const source = { address: `${entry.host}:${entry.port}`, isCluster, product, version };
+      const layout = this.#downloader.hasPinnedKeys && ({ pinsDatabases: true } as const);
+      const source = { address: `${entry.host}:${entry.port}`, isCluster, product, version, ...layout };
       return { createdAt, source, guarantee: masters.guarantee, files };
     } finally {
       masters.close();

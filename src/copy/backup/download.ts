@@ -1,6 +1,7 @@
 // Writes the snapshots of all masters to files, and measures each file for the manifest.
 import { Sha256 } from "../../io/hash.ts";
 import type { CopiedShard } from "../deployment.ts";
+import { databaseSlot } from "../key-slots.ts";
 import { nameSink } from "../sinks.ts";
 import { RdbKeys } from "../source/rdb-keys.ts";
 import type { ReplicaLink } from "../source/replica-link.ts";
@@ -20,6 +21,8 @@ export class Downloader {
   bytes = 0;
   /** True if the current attempt has received the marker key of an unfinished restore or import. */
   isUnfinished = false;
+  /** True if the current attempt has received a key of a pinned database, even a leftover. */
+  hasPinnedKeys = false;
 
   constructor(
     private readonly directory: BackupDirectory,
@@ -29,7 +32,7 @@ export class Downloader {
   /** Resolves when all files are on disk and the snapshots are confirmed. After a failure, no file remains. */
   async run(masters: MasterLinks, snapshots: Snapshots): Promise<BackupFile[]> {
     this.keys = this.bytes = 0;
-    this.isUnfinished = false;
+    this.isUnfinished = this.hasPinnedKeys = false;
     const { shards } = masters.deployment;
     const downloads = masters.links.map(async (link, i) => {
       await snapshots.untilStarted(link);
@@ -56,8 +59,9 @@ export class Downloader {
   ): Promise<BackupFile> {
     const file = this.directory.createFile(name);
     const hash = new Sha256();
-    const counter = new KeyCounter(slots);
+    const counter = new KeyCounter(slots, shard);
     const sink = nameSink((key) => {
+      this.hasPinnedKeys ||= databaseSlot(shard, key.database) !== undefined;
       if (counter.add(key) === "leftover") return;
       this.keys++;
       this.isUnfinished ||= isMarkerKey(key.key);

@@ -4,7 +4,7 @@ import { numberIn } from "../../resp/info-fields.ts";
 import { addCount, sum } from "../../admin/text/numbers.ts";
 import type { Deployment } from "../deployment.ts";
 import { Selection } from "../selection.ts";
-import { readDatabases } from "../source/live/databases.ts";
+import { readDatabases, withoutUnserved } from "../source/live/databases.ts";
 import { readOptionalInfo } from "../../client/info.ts";
 import { createReadingLink } from "../source/live/link.ts";
 
@@ -32,10 +32,11 @@ const CHANGES = "rdb_changes_since_last_save";
 
 export async function readKeyStats({ shards }: Deployment): Promise<KeyStats> {
   const parts = await Promise.all(
-    shards.map(({ target }) =>
-      withLink(createReadingLink(target), (link) =>
-        Promise.all([readDatabases(link), readOptionalInfo(link, "default")]),
-      ),
+    shards.map((shard) =>
+      withLink(createReadingLink(shard.target), async (link) => {
+        const [databases, info] = await Promise.all([readDatabases(link), readOptionalInfo(link, "default")]);
+        return [{ ...databases, keys: await withoutUnserved(link, shard, databases.keys) }, info] as const;
+      }),
     ),
   );
   const keys = new Map<number, number>();

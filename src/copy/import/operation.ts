@@ -155,11 +155,11 @@ class ImportRun {
   }
 
   async #clockWarnings(): Promise<string[]> {
-    const { source, target, shift, hasHiddenClock } = this.plan;
+    const { source, target, selection, shift, hasHiddenClock } = this.plan;
     if (hasHiddenClock) return this.writer.expiredKeys > 0 ? [HIDDEN_CLOCK] : [];
     // The import is complete, so the source may be gone.
     const sides = await Promise.all([source, target].map(withClocks)).catch(() => undefined);
-    const current = sides && new ExpiryShift(sides[0]!.shards, sides[1]!.shards);
+    const current = sides && new ExpiryShift(sides[0]!.shards, sides[1]!.shards, selection);
     return current !== undefined && current.distanceMs(shift) > 2 * CLOCK_STEP_MS ? [CHANGED_CLOCK] : [];
   }
 

@@ -53,7 +53,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const surveyed = await withClocks(await surveyDeployment(options.source));
   const target = await withClocks(await surveyDeployment(options.target));
   const source = assumeClocks(surveyed, target);
-  const shift = new ExpiryShift(source.shards, target.shards);
+  const shift = new ExpiryShift(source.shards, target.shards, selection);
   await refuseOverlap(source, target);
   const { method, reason } = await chooseMethod(source, options);
   const tracks = options.follow !== undefined && method === "scan";

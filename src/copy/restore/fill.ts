@@ -14,6 +14,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { earliestClock, withClocks } from "../clocks.ts";
 import { withMasters } from "../connected-masters.ts";
 import type { CopiedShard } from "../deployment.ts";
+import { layoutOf } from "../key-slots.ts";
 import { type KeySink, warningLine } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, Selection } from "../selection.ts";
@@ -55,6 +56,7 @@ export async function prepareFill(
     shards: targets.map(shardOf),
   });
   await decoder.adaptTo(deployment);
+  const layout = layoutOf(deployment.shards);
   const slots = targets.flatMap((target) => target.slots);
   // A surviving shard has the current libraries and indexes. The pattern leaves out those of the backup.
   const isTotalLoss = countSlots(slots) === SLOT_COUNT;
@@ -64,10 +66,10 @@ export async function prepareFill(
       ui,
       verb,
       () => ({ keys: keys(), bytes: source.fraction * source.sizeBytes, fraction: source.fraction }),
-      () => source.read(filteredSink(sink, inSlots(slots))),
+      () => source.read(filteredSink(sink, inSlots(slots, layout))),
     );
 
-  const needs = new NeedsSink(nowMs() + (earliestClock(deployment.shards)?.ms ?? 0));
+  const needs = new NeedsSink(nowMs() + (earliestClock(deployment.shards)?.ms ?? 0), layout);
   const check = new SourceCheck(selection, needs);
   await read("checking", check, () => needs.keys);
   splitter.isFirstRead = false;
@@ -132,4 +134,5 @@ const shardOf = (master: FillTarget): CopiedShard => ({
   migratingSlots: [],
   product: "slotmesh",
   version: VERSION,
+  pinsDatabases: true,
 });

@@ -4,6 +4,7 @@ import { addCount, sum } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { earliestClock } from "../clocks.ts";
 import type { Deployment } from "../deployment.ts";
+import { layoutOf } from "../key-slots.ts";
 import type { SourceKey, StoredSource } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
@@ -47,7 +48,8 @@ export async function checkSource(
   target: Deployment,
   ui: OperatorUi,
 ): Promise<SourceCheck> {
-  const check = new SourceCheck(selection, new NeedsSink(nowMs() + (earliestClock(target.shards)?.ms ?? 0)));
+  const needs = new NeedsSink(nowMs() + (earliestClock(target.shards)?.ms ?? 0), layoutOf(target.shards));
+  const check = new SourceCheck(selection, needs);
   const position = () => ({
     keys: check.sourceKeys,
     bytes: source.fraction * source.sizeBytes,

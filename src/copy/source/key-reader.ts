@@ -88,7 +88,7 @@ export class KeyReader {
    */
   async read(database: number, keys: readonly Uint8Array[], sink: KeySink): Promise<Uint8Array[]> {
     const items = keys.map((key): Item => {
-      const target = this.#routes.ownerOf(key);
+      const target = this.#routes.ownerOf(database, key);
       return { key, target, isAsking: false, state: "new", sizeBytes: 0, usesDump: true, piecewiseReads: [] };
     });
     for (let open = items, attempt = 0; open.length > 0; open = open.filter(isOpen), attempt++) {
@@ -246,7 +246,7 @@ export class KeyReader {
   }
 
   /** Points the item to the server that a MOVED or ASK error names. Throws for any other error. */
-  #redirect({ link }: KeyServer, item: Item, command: string, { message }: ReplyError): void {
+  #redirect({ link, database }: KeyServer, item: Item, command: string, { message }: ReplyError): void {
     const redirect = parseRedirect(message);
     if (redirect === undefined) {
       const hint = message.startsWith("NOPERM")
@@ -256,7 +256,7 @@ export class KeyReader {
         `${link.address} rejected ${command} of key ${keyText(item.key)}: ${message}${hint}`,
       );
     }
-    item.target = this.#routes.follow(link.target, item.key, redirect);
+    item.target = this.#routes.follow(link.target, database, item.key, redirect);
     item.isAsking = redirect.kind === "ASK";
   }
 }

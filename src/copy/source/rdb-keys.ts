@@ -1,5 +1,5 @@
 // Parses a streamed RDB, from a file or from a full sync, and passes its keys to a KeySink.
-import { EXPORTED_DATABASE, IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { slotOf } from "../../client/slots.ts";
 import { SMALL_VALUE_BYTES } from "../../rdb/collected-value.ts";
 import { RdbError } from "../../rdb/errors.ts";
@@ -7,6 +7,7 @@ import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-forma
 import { RdbReader } from "../../rdb/reader.ts";
 import type { RdbKey, RdbSink, RdbValue } from "../../rdb/sink.ts";
 import { skipModuleFields } from "../../rdb/skipped-values.ts";
+import { stagingName } from "../../rdb/staging-databases.ts";
 import { type Parse, type TextHead, ValueParser } from "../../rdb/value-parser.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { plainBytes } from "../../resp/copies.ts";
@@ -25,7 +26,7 @@ const DESCRIPTIVE_AUX =
 /** All methods throw an OperatorError that names the input, or the sink's error. */
 export class RdbKeys {
   readonly #reader: RdbReader;
-  /** 1 for each slot that Valkey was importing. Undefined if there is none. */
+  /** 1 for each slot that Valkey was importing, in all of its databases. Undefined if there is none. */
   #importedSlots: Uint8Array | undefined;
   #trailer = "";
   /** The time of the snapshot in Unix seconds, once its AUX field has been read. */
@@ -131,7 +132,7 @@ export class RdbKeys {
 
   /** Skips the keys of an atomic slot migration, which clients of the server could not see, without asking the sink. */
   #isWanted(key: SourceKey): boolean {
-    const isStaged = key.database === IMPORTING_DATABASE || key.database === EXPORTED_DATABASE;
+    const isStaged = stagingName(key.database) !== undefined;
     if (!isStaged && this.#importedSlots?.[slotOf(key.key, 0, key.key.length)] !== 1)
       return this.sink.wants(key);
     this.sink.skipped?.("hiddenKeys");

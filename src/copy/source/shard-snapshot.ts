@@ -49,7 +49,7 @@ export class ShardSnapshot {
     const owns = ownershipOf(this.shard);
     const wants = (key: SourceKey): boolean => {
       this.#keys++;
-      if (owns(key.key)) return sink.wants(key);
+      if (owns(key.database, key.key)) return sink.wants(key);
       sink.skipped?.("hiddenKeys");
       return false;
     };

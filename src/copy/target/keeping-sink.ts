@@ -70,7 +70,7 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
   #add({ database, key, expireAtMs }: SourceKey, commands: readonly (readonly Part[])[]): void {
     const { writer } = this;
     const request = joinBytes(commands.map((command) => encodeRequest(command)));
-    writer.send(database, slotOf(key, 0, key.length), request, commands.length, (replies) => {
+    writer.send(database, writer.slotOf(database, key), request, commands.length, (replies) => {
       const last = replies.at(-1)!;
       const result: ReplyValue = Array.isArray(last)
         ? last[0]
@@ -85,6 +85,7 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
     });
   }
 
+  /** The two names have the same hash slot, so they share a slot whether or not their database is pinned. */
   #temporaryKeyFor(key: Uint8Array): Uint8Array {
     const slot = slotOf(key, 0, key.length);
     while (this.#temporaryKeys[slot] === undefined) {

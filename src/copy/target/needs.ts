@@ -1,10 +1,10 @@
 // Describes what a target must provide for a source, so that a copy can be refused before its first write.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { nowMs } from "../../io/clock.ts";
-import { slotOf } from "../../client/slots.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { addCount } from "../../admin/text/numbers.ts";
 import type { CopiedShard } from "../deployment.ts";
+import { keySlot, type SlotLayout } from "../key-slots.ts";
 import { CommandCursor } from "../resp-cursor.ts";
 import { Compressibility } from "./compressibility.ts";
 import { Libraries } from "./libraries.ts";
@@ -74,7 +74,10 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
   readonly #lists = new Compressibility();
 
   /** @param startedAtMs the time on the target's clock */
-  constructor(private readonly startedAtMs = nowMs()) {}
+  constructor(
+    private readonly startedAtMs = nowMs(),
+    private readonly target: SlotLayout = {},
+  ) {}
 
   wants({ key }: SourceKey): boolean {
     return !isMarkerKey(key);
@@ -148,7 +151,7 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     // The writer selects the database of an expired key too, to remove an older key of that name.
     addCount(this.keysByDatabase, database);
     if (expireAtMs !== undefined && expireAtMs < this.startedAtMs) return void this.expiredKeys++;
-    const slot = slotOf(key, 0, key.length);
+    const slot = keySlot(this.target, database, key);
     this.bytes += key.length + valueBytes;
     this.bySlot.keys[slot]!++;
     this.bySlot.dataBytes[slot]! += key.length + valueBytes;

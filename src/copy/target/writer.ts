@@ -1,11 +1,11 @@
 // The sink that writes keys to a cluster or a single server. It overwrites existing keys, and applies the writes of
 // a slot exactly once and in order, also while the slot migrates. A failover or a lost connection stops it.
-import { slotOf } from "../../client/slots.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { type Deployment, REPLY_TIMEOUT_MS } from "../deployment.ts";
+import { keySlot, layoutOf, type SlotLayout } from "../key-slots.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import { Omissions } from "../omissions.ts";
 import { CommandCursor } from "../resp-cursor.ts";
@@ -37,7 +37,8 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
 
   private constructor(
     private readonly router: Router,
-    readonly isCluster: boolean,
+    private readonly isCluster: boolean,
+    private readonly layout: SlotLayout,
     readonly clock: TargetClock,
   ) {
     this.#pastMs = clock.earliestMs;
@@ -55,6 +56,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
       return new TargetWriter(
         router,
         deployment.isCluster,
+        layoutOf(deployment.shards),
         await TargetClock.read(router.masters.links, deployment.shards),
       );
     } catch (error) {
@@ -93,13 +95,13 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
 
   string(key: SourceKey, value: Uint8Array): void {
     if (this.#dropIfExpired(key)) return;
-    encodeSet(this.router, this.#slotOf(key.key), key, value);
+    encodeSet(this.router, this.slotOf(key.database, key.key), key, value);
     this.tally.add(key.expireAtMs);
   }
 
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
     if (this.#dropIfExpired(key)) return;
-    encodeRestore(this.router, this.#slotOf(key.key), key, blocks);
+    encodeRestore(this.router, this.slotOf(key.database, key.key), key, blocks);
     this.tally.add(key.expireAtMs);
   }
 
@@ -117,7 +119,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     this.hasAppended ||= type === "list" || type === "string" || type === "stream";
     const { database, expireAtMs } = source;
     const key = new Uint8Array(source.key);
-    const slot = this.#slotOf(key);
+    const slot = this.slotOf(database, key);
     /** A hash vanishes with its last field, which cannot happen before its latest field expiry. */
     let lastFieldExpiryMs: number | undefined;
     return {
@@ -142,7 +144,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   }
 
   delete(database: number, key: Uint8Array): void {
-    encodeUnlink(this.router, database, this.#slotOf(key), key);
+    encodeUnlink(this.router, database, this.slotOf(database, key), key);
   }
 
   /**
@@ -195,7 +197,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   setMarker(text: string | undefined): void {
     this.#marker = text;
     if (text === undefined) this.delete(0, MARKER_KEY);
-    else this.send(0, this.#slotOf(MARKER_KEY), encodeRequest(["SET", MARKER_KEY, text]), 1);
+    else this.send(0, this.slotOf(0, MARKER_KEY), encodeRequest(["SET", MARKER_KEY, text]), 1);
   }
 
   /** Returns the value of the marker key after all earlier writes. */
@@ -203,7 +205,7 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     let text = "";
     this.send(
       0,
-      this.#slotOf(MARKER_KEY),
+      this.slotOf(0, MARKER_KEY),
       encodeRequest(["GET", MARKER_KEY]),
       1,
       ([reply]) => (text = String(reply)),
@@ -245,8 +247,9 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     sendChecked(link, ANY_DATABASE, request, this.keepsLibraries ? onConflict : undefined);
   }
 
-  #slotOf(key: Uint8Array): number {
-    return this.isCluster ? slotOf(key, 0, key.length) : 0;
+  /** Returns the slot of a key in a database of the target. All keys of a single server count as slot 0. */
+  slotOf(database: number, key: Uint8Array): number {
+    return this.isCluster ? keySlot(this.layout, database, key) : 0;
   }
 
   /** Returns true, and counts the key, if it has expired on the target's clock. */

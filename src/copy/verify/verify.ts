@@ -73,7 +73,9 @@ async function compareAcrossClocks(
   limit: number,
 ): Promise<{ readonly outcome: Outcome; readonly clockNotes: readonly string[] }> {
   const [a, b] = [sides.A.shards ?? [], sides.B.shards ?? []];
-  const shifts = [0, -CLOCK_STEP_MS / 4, CLOCK_STEP_MS / 4].map((biasMs) => new ExpiryShift(a, b, biasMs));
+  const shifts = [0, -CLOCK_STEP_MS / 4, CLOCK_STEP_MS / 4].map(
+    (biasMs) => new ExpiryShift(a, b, sides.A.selection, biasMs),
+  );
   const distinct = [...shifts, ExpiryShift.NONE].filter(
     (shift, i, all) => all.findIndex((other) => other.distanceMs(shift) === 0) === i,
   );

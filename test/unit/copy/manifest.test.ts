@@ -52,7 +52,14 @@ test.each<[Partial<BackupFile>, string]>([
 });
 
 test("a newer format version is refused by name", () => {
-  expect(() => parse(VALID.replace('"formatVersion": 1', '"formatVersion": 2'))).toThrow("format version 2");
+  expect(() => parse(VALID.replace('"formatVersion": 1', '"formatVersion": 3'))).toThrow("format version 3");
+});
+
+test("only a backup with pinned databases has version 2, which earlier releases refuse", () => {
+  const plain = manifestWith({});
+  const text = formatManifest({ ...plain, source: { ...plain.source, pinsDatabases: true } });
+  expect([VALID, text].map((each) => JSON.parse(each).formatVersion)).toEqual([1, 2]);
+  expect([VALID, text].map((each) => parse(each).source.pinsDatabases)).toEqual([undefined, true]);
 });
 
 test("every change of one character is noticed", () => {

@@ -4,7 +4,6 @@
 // ahead of the stream. That is harmless, because the later XCLAIM commands cause another copy.
 import { NodeReplyError } from "../../../client/errors.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
-import { slotOf } from "../../../client/slots.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
@@ -20,7 +19,7 @@ export class GroupCounters {
   readonly #staleStreams = new Map<string, KeyName>();
 
   constructor(
-    private readonly writer: Pick<TargetWriter, "send" | "flushed">,
+    private readonly writer: Pick<TargetWriter, "send" | "slotOf" | "flushed">,
     private readonly databases: Databases,
   ) {}
 
@@ -44,8 +43,9 @@ export class GroupCounters {
       const [name, lastId] = [bulkOf(fieldOf(group, "name")), bulkOf(fieldOf(group, "last-delivered-id"))];
       const entriesRead = Number(fieldOf(group, "entries-read") ?? -1);
       const request = encodeRequest(["XGROUP", "SETID", key, name, lastId, "ENTRIESREAD", entriesRead]);
+      const target = this.databases.targetOf(database);
       // The command fails for a group that the stream has yet to create.
-      this.writer.send(this.databases.targetOf(database), slotOf(key, 0, key.length), request, 1, () => {});
+      this.writer.send(target, this.writer.slotOf(target, key), request, 1, () => {});
     }
   }
 }

@@ -7,13 +7,13 @@ import { type Row, UNKNOWN } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
 import { parseControlRecord } from "../../../migration/control-records.ts";
 import { parsePeerRecord } from "../../../migration/peer-records.ts";
-import { slotOf } from "../../../client/slots.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ExpiryShift } from "../../clocks.ts";
 import { type CopiedShard, ownershipOf } from "../../deployment.ts";
 import type { Selection } from "../../selection.ts";
 import { migrationError } from "../../source/source-master.ts";
+import type { TargetWriter } from "../../target/writer.ts";
 import type { Change, KeyName, Replay, Unit } from "./changes.ts";
 import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
@@ -33,18 +33,17 @@ export const viewsOf = (args: Args, from = 0, to = args.count): Uint8Array[] =>
 /** Every method throws an OperatorError if the import cannot continue. */
 export class Translator {
   readonly #found = new KeyPositions();
-  readonly #owns: (key: Uint8Array) => boolean;
+  readonly #owns: (database: number, key: Uint8Array) => boolean;
   /** Undefined for a staging database, whose keys belong to another shard. */
   #database: number | undefined = 0;
   /** True if the counters of a stream may be stale, so that RENAME or COPY would spread them. */
   #hasClaims = false;
   #transaction: { readonly changes: Change[]; readonly database: number | undefined } | undefined;
 
-  /** @param isTargetCluster false if the target accepts commands that span slots */
   constructor(
     private readonly shard: CopiedShard,
     private readonly selection: Selection,
-    private readonly isTargetCluster: boolean,
+    private readonly target: Pick<TargetWriter, "slotOf">,
     private readonly shift = ExpiryShift.NONE,
   ) {
     this.#owns = ownershipOf(shard);
@@ -76,7 +75,7 @@ export class Translator {
 
   /** Returns the selected ones of the keys that a command has written. */
   selectWritten(database: number, keys: readonly Uint8Array[]): KeyName[] {
-    const foreign = keys.find((key) => !this.#owns(key));
+    const foreign = keys.find((key) => !this.#owns(database, key));
     if (foreign !== undefined)
       throw migrationError(`${this.shard.address} wrote key ${keyText(foreign)} of another master's slot`);
     return keys.filter((key) => this.selection.includes(database, key)).map((key) => ({ database, key }));
@@ -107,21 +106,24 @@ export class Translator {
 
   #keyed(row: Row, args: Args, request: Uint8Array, database: number): Change[] {
     const { keys, inputs, outputs } = this.#keysOf(row, args);
-    const written = this.selectWritten(database, outputs);
     const otherDatabase = otherDatabaseOf(row, args);
-    if (otherDatabase !== undefined)
-      return recopy([...written, ...this.selectWritten(otherDatabase, outputs)]);
+    if (otherDatabase !== undefined) {
+      // The name that COPY writes in a pinned database may belong to another master in database 0.
+      const owned = outputs.filter((key) => this.#owns(database, key));
+      return recopy([...this.selectWritten(database, owned), ...this.selectWritten(otherDatabase, outputs)]);
+    }
+    const written = this.selectWritten(database, outputs);
     const expiries = expiriesOf(row, args);
-    const slot = this.#slotOf(keys[0]!);
+    const slot = this.#slotOf(database, keys[0]!);
     const effect = this.#effectOf(row, keys.length);
     const canReplay =
       expiries !== undefined &&
-      !this.#needsShift(keys[0]!, expiries) &&
+      !this.#needsShift(database, keys[0]!, expiries) &&
       isRepeatable(row) &&
       !(effect === "transfer" && this.#hasClaims) &&
       // RENAME and COPY keep an expiry time, which is wrong for a key whose masters have other clocks.
-      keys.every((key) => this.shift.of(key) === this.shift.of(keys[0]!)) &&
-      keys.every((key) => this.#slotOf(key) === slot && this.selection.includes(database, key));
+      keys.every((key) => this.shift.of(database, key) === this.shift.of(database, keys[0]!)) &&
+      keys.every((key) => this.#slotOf(database, key) === slot && this.selection.includes(database, key));
     if (!canReplay) return recopy(written);
     return [{ type: "replay", database, slot, request, inputs, outputs, expiries, effect }];
   }
@@ -159,14 +161,18 @@ export class Translator {
     return positions.flatMap((at): Change[] => {
       const key = args.view(at);
       // A master deletes the leftover keys of slots that it has lost.
-      if (isDeletion && !this.#owns(key)) return [];
+      if (isDeletion && !this.#owns(database, key)) return [];
       const written = this.selectWritten(database, [key]);
-      if (written.length === 0 || (options.length > 0 && !hasExpiry) || this.#needsShift(key, expiries))
+      if (
+        written.length === 0 ||
+        (options.length > 0 && !hasExpiry) ||
+        this.#needsShift(database, key, expiries)
+      )
         return recopy(written);
       const parts: Part[] = isDeletion
         ? [args.view(0), key]
         : ["SET", key, args.view(at + 1), ...options.map((each) => args.view(each))];
-      const [request, slot] = [encodeRequest(parts), this.#slotOf(key)];
+      const [request, slot] = [encodeRequest(parts), this.#slotOf(database, key)];
       const effect = isDeletion ? "removal" : "other";
       return [{ type: "replay", database, slot, request, inputs: [], outputs: [key], expiries, effect }];
     });
@@ -210,16 +216,16 @@ export class Translator {
   }
 
   /** A value can look like an expiry option, so the time in a command is never rewritten. */
-  #needsShift(key: Uint8Array, expiries: readonly number[]): boolean {
-    return expiries.length > 0 && this.shift.of(key) !== 0;
+  #needsShift(database: number, key: Uint8Array, expiries: readonly number[]): boolean {
+    return expiries.length > 0 && this.shift.of(database, key) !== 0;
   }
 
   #isSkipped(database: number | undefined): boolean {
     return database === undefined || this.selection.targetDatabase(database) === undefined;
   }
 
-  #slotOf(key: Uint8Array): number {
-    return this.isTargetCluster ? slotOf(key, 0, key.length) : 0;
+  #slotOf(database: number, key: Uint8Array): number {
+    return this.target.slotOf(this.selection.targetDatabase(database) ?? database, key);
   }
 }
 

@@ -1,7 +1,6 @@
 // Makes keys and function libraries of the target equal to the source's current state. The methods must run one
 // at a time, or an older value could overwrite a newer one.
 import { OperatorError } from "../../../client/errors.ts";
-import { slotOf } from "../../../client/slots.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
@@ -104,7 +103,7 @@ export class Mirror {
   #delete(database: number, key: Uint8Array): void {
     this.options.writer.send(
       database,
-      slotOf(key, 0, key.length),
+      this.options.writer.slotOf(database, key),
       encodeRequest(["UNLINK", key]),
       1,
       ([reply]) => {

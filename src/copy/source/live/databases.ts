@@ -3,6 +3,8 @@ import { ignoreRefused } from "../../../client/errors.ts";
 import { readKeyCounts } from "../../../client/info.ts";
 import type { CommandLink } from "../../../client/command-link.ts";
 import { isError, isRefusal } from "../../../client/replies.ts";
+import type { RawReply } from "../../../resp/reply-reader.ts";
+import { databaseSlot, type SlotLayout } from "../../key-slots.ts";
 
 /** The number of databases that one pipeline probes. It covers the default of 16, and the first invalid index. */
 const PROBED_DATABASES = 17;
@@ -12,6 +14,28 @@ export interface Databases {
   readonly keys: ReadonlyMap<number, number | undefined>;
   /** False if the user may run neither INFO nor SELECT, so that further databases may have keys. */
   readonly isComplete: boolean;
+}
+
+/**
+ * Returns true for the reply to DBSIZE in a pinned database that has no keys for clients on this node. TRYAGAIN means
+ * that the slot is migrating key by key, which requires an empty database.
+ */
+export const isUnserved = (reply: RawReply | undefined): boolean =>
+  isError(reply) && /^(MOVED |TRYAGAIN |CLUSTERDOWN Hash slot not served)/.test(reply.message);
+
+/** Removes the pinned databases that have left the node. It asks the node, because a target may be resharded. */
+export async function withoutUnserved<T>(
+  link: CommandLink,
+  layout: SlotLayout,
+  keys: ReadonlyMap<number, T>,
+): Promise<ReadonlyMap<number, T>> {
+  const served = new Map(keys);
+  for (const database of keys.keys()) {
+    if (databaseSlot(layout, database) === undefined) continue;
+    const [, size] = await link.pipeline([["SELECT", database], ["DBSIZE"], ["SELECT", 0]]);
+    if (isUnserved(size)) served.delete(database);
+  }
+  return served;
 }
 
 export async function readDatabases(link: CommandLink): Promise<Databases> {
@@ -32,7 +56,8 @@ async function probeDatabases(link: CommandLink): Promise<Databases> {
         if (/out of range|invalid DB index|cluster mode/i.test(selected.message))
           return { keys, isComplete: !isDenied };
         isDenied = true;
-      } else if (isRefusal(size)) keys.set(database, undefined);
+      } else if (database > 0 && isUnserved(size)) continue;
+      else if (isRefusal(size)) keys.set(database, undefined);
       else if (link.checked("DBSIZE", size) !== 0) keys.set(database, Number(size));
     }
     if (isDenied) return { keys, isComplete: false };

@@ -1,8 +1,9 @@
 // Lists the key names of all masters and databases with SCAN.
 import { ownershipOf } from "../../deployment.ts";
 import { byteText } from "../../../resp/byte-text.ts";
+import { ownsDatabase } from "../../key-slots.ts";
 import { Selection } from "../../selection.ts";
-import { readDatabases } from "./databases.ts";
+import { readDatabases, isUnserved } from "./databases.ts";
 import type { Request } from "../../../client/command-link.ts";
 import type { LiveMasters, Master } from "./masters.ts";
 import { bulkOf, itemsOf, textOf } from "../../../client/replies.ts";
@@ -82,7 +83,11 @@ export class KeyListing {
     if (!isComplete) this.partlyHidden.add(master.link.address);
     const selected = [...keys].filter(([database]) => this.selection.targetDatabase(database) !== undefined);
     for (const [, size = 0] of selected) this.#expectedKeys += size;
-    for (const [database] of selected) yield* this.#pagesOf(master, database);
+    for (const [database, size = 0] of selected) {
+      // A node that has lost a pinned database redirects SCAN.
+      if (ownsDatabase(master.shard, database) !== false) yield* this.#pagesOf(master, database);
+      else for (let left = size; left > 0; left--) this.onHiddenKey?.();
+    }
   }
 
   async *#pagesOf({ link, shard }: Master, database: number): AsyncGenerator<Page, undefined> {
@@ -95,13 +100,14 @@ export class KeyListing {
     const owns = ownershipOf(shard);
     // A node can keep the keys of a slot that it has lost.
     const isOwned = (key: Uint8Array): boolean => {
-      if (owns(key)) return true;
+      if (owns(database, key)) return true;
       this.onHiddenKey?.();
       return false;
     };
     let cursor = "0";
     do {
       const [reply] = await link.pipeline([["SCAN", cursor, "COUNT", PAGE_KEYS, ...filters]], database);
+      if (isUnserved(reply)) await this.masters.check(); // names the migration or failover
       const [next, names] = itemsOf(link.checked("SCAN", reply));
       const keys = itemsOf(names).map(bulkOf);
       cursor = textOf(next);

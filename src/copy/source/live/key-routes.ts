@@ -3,32 +3,34 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import type { Redirect } from "../../../client/redirect.ts";
 import type { Target } from "../../../client/resp-client.ts";
-import { slotOf } from "../../../client/slots.ts";
 import type { Deployment } from "../../deployment.ts";
+import { keySlot, layoutOf, type SlotLayout } from "../../key-slots.ts";
 import { createReadingLink } from "./link.ts";
 import type { CommandLink } from "../../../client/command-link.ts";
 
 export class KeyRoutes {
   readonly #owners: Target[];
+  readonly #layout: SlotLayout;
   /** By address. */
   readonly #sharedLinks = new Map<string, CommandLink>();
   readonly #ownLinks = new Set<CommandLink>();
   #isClosed = false;
 
   constructor(private readonly deployment: Deployment) {
+    this.#layout = layoutOf(deployment.shards);
     this.#owners = Array.from({ length: SLOT_COUNT }, () => deployment.entry);
     for (const { slots, target } of deployment.shards)
       for (const { start, end } of slots) this.#owners.fill(target, start, end + 1);
   }
 
-  ownerOf(key: Uint8Array): Target {
-    return this.#owners[this.deployment.isCluster ? slotOf(key, 0, key.length) : 0]!;
+  ownerOf(database: number, key: Uint8Array): Target {
+    return this.#owners[this.deployment.isCluster ? keySlot(this.#layout, database, key) : 0]!;
   }
 
   /** Returns the server to ask instead of `from`. After MOVED, that server is the slot's owner. */
-  follow(from: Target, key: Uint8Array, { kind, host, port }: Redirect): Target {
+  follow(from: Target, database: number, key: Uint8Array, { kind, host, port }: Redirect): Target {
     const { target } = this.linkTo({ ...from, host: host || from.host, port });
-    if (kind === "MOVED") this.#owners[slotOf(key, 0, key.length)] = target;
+    if (kind === "MOVED") this.#owners[keySlot(this.#layout, database, key)] = target;
     return target;
   }
 

@@ -18,6 +18,7 @@ import { RdbError } from "../../../rdb/errors.ts";
 import { bytesOf, fromUnicode } from "../../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../../resp/words.ts";
 import { count, grouped, sizeText, sum } from "../../../admin/text/numbers.ts";
+import { ownsDatabase, type SlotLayout } from "../../key-slots.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../model.ts";
 import { nameSink } from "../../sinks.ts";
 import { filteredSink, inSlots, KeyCounter, type KeyFilter } from "./file-keys.ts";
@@ -42,6 +43,7 @@ export class StoredBackup implements StoredSource {
   readonly description: string;
   readonly sizeBytes: number;
   readonly fingerprint: string;
+  readonly #layout: SlotLayout;
   #readBytes = 0;
 
   /** Throws an OperatorError or a DiskError. */
@@ -53,6 +55,7 @@ export class StoredBackup implements StoredSource {
     const { checksum, ...manifest } = readManifest(directory);
     const { createdAt, files, guarantee, source } = manifest;
     this.manifest = manifest;
+    this.#layout = { pinsDatabases: source.pinsDatabases ?? isPinnedInVersion1(manifest) };
     this.fingerprint = checksum;
     this.sizeBytes = sum(files.map((file) => file.sizeBytes));
     const size = `${count(files.length, "file")}, ${sizeText(this.sizeBytes)}`;
@@ -68,20 +71,25 @@ export class StoredBackup implements StoredSource {
   async read(sink: KeySink): Promise<void> {
     this.#checkSizes();
     this.#readBytes = 0;
-    const { files } = this.manifest;
+    const { files, source } = this.manifest;
     for (const name of listDirectory(this.directory))
       if (/\.(rdb|aof)\b/.test(name) && !files.some((file) => file.name === name))
         sink.warning?.(
           `${quoteIfNeeded(fromUnicode(name))} is not read, because the manifest does not list it.`,
         );
-    const isOpen = inSlots(files.flatMap((file) => file.importingSlots));
+    const isOpen = inSlots(
+      files.flatMap((file) => file.importingSlots),
+      this.#layout,
+    );
     const owners = new Set<BackupFile>();
     const importers = new Set<BackupFile>();
     let nameBytes = 0;
     for (const file of files) {
-      const counter = new KeyCounter(file);
+      const counter = new KeyCounter(file, source);
+      const classifier = new KeyCounter(file, this.#layout);
       const accepts: KeyFilter = (key) => {
-        const kind = counter.add(key);
+        const counted = counter.add(key);
+        const kind = key.database === 0 ? counted : classifier.add(key);
         if (kind === "leftover") sink.skipped?.("hiddenKeys");
         if (kind === "imported") importers.add(file);
         if (kind === "owned" && isOpen(key)) {
@@ -112,13 +120,13 @@ export class StoredBackup implements StoredSource {
   ): Promise<void> {
     const ownedNames = new Set<string>();
     for (const file of owners) {
-      const isOwned = inSlots(file.slots);
+      const isOwned = inSlots(file.slots, this.#layout);
       const collect = (key: SourceKey): unknown =>
         isDue(key) && isOwned(key) && ownedNames.add(qualifiedName(key));
       await this.#readFile(file, nameSink(collect));
     }
     for (const file of importers) {
-      const isImported = inSlots(file.importingSlots);
+      const isImported = inSlots(file.importingSlots, this.#layout);
       const accepts: KeyFilter = (key) => {
         if (!isDue(key) || !isImported(key)) return false;
         if (!ownedNames.has(qualifiedName(key))) return true;
@@ -156,6 +164,16 @@ export class StoredBackup implements StoredSource {
     return new OperatorError(`${join(this.directory, name)} ${problem}. ${DAMAGED}`);
   }
 }
+
+/**
+ * Release 0.2.0 saves pinned databases whole, although its manifest counts their keys as if they were sharded.
+ * `product` describes only the first master, so the counts must also rule out Valkey masters with several databases.
+ */
+const isPinnedInVersion1 = ({ source, files }: Manifest): boolean =>
+  source.product === "slotmesh" &&
+  files.every(({ slots, keys }) =>
+    Object.keys(keys).every((each) => ownsDatabase({ slots, pinsDatabases: true }, Number(each)) !== false),
+  );
 
 /** The backup has parsed each file while it wrote it, so a file that cannot be parsed was altered. */
 function explainDamage(error: unknown): never {

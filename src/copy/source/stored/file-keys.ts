@@ -1,8 +1,8 @@
 // Selects and counts the keys in the RDB file of one master.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { addRanges, emptyBitmap, hasSlot, type SlotRange } from "../../../cluster/bus/slot-bitmap.ts";
-import { slotOf } from "../../../client/slots.ts";
 import { countSlots } from "../../../admin/node-view.ts";
+import { keySlot, type SlotLayout } from "../../key-slots.ts";
 import type { KeySink, SourceKey } from "../../model.ts";
 import { overrideSink } from "../../sinks.ts";
 import type { BackupFile, KeyCounts } from "./manifest.ts";
@@ -10,12 +10,12 @@ import type { BackupFile, KeyCounts } from "./manifest.ts";
 export type KeyFilter = (key: SourceKey) => boolean;
 
 /** Returns a filter that accepts the keys in these slots. */
-export function inSlots(ranges: readonly SlotRange[]): KeyFilter {
+export function inSlots(ranges: readonly SlotRange[], layout: SlotLayout): KeyFilter {
   if (ranges.length === 0) return () => false;
   if (countSlots(ranges) === SLOT_COUNT) return () => true;
   const slots = emptyBitmap();
   addRanges(slots, ranges);
-  return ({ key }) => hasSlot(slots, slotOf(key, 0, key.length));
+  return ({ database, key }) => hasSlot(slots, keySlot(layout, database, key));
 }
 
 /** Counts the keys for the `keys` field of a manifest. */
@@ -24,9 +24,9 @@ export class KeyCounter {
   readonly #isOwned: KeyFilter;
   readonly #isImported: KeyFilter;
 
-  constructor({ slots, importingSlots }: Pick<BackupFile, "slots" | "importingSlots">) {
-    this.#isOwned = inSlots(slots);
-    this.#isImported = inSlots(importingSlots);
+  constructor({ slots, importingSlots }: Pick<BackupFile, "slots" | "importingSlots">, layout: SlotLayout) {
+    this.#isOwned = inSlots(slots, layout);
+    this.#isImported = inSlots(importingSlots, layout);
   }
 
   /** Counts the key unless it is a leftover. */

@@ -10,7 +10,10 @@ export const MANIFEST_NAME = "manifest.json";
 /** Becomes the manifest. It is created first and exclusively, so two backups cannot share a directory. */
 export const DRAFT_NAME = "incomplete";
 const FORMAT = "slotmesh-backup";
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 2;
+
+/** Only pinned databases need version 2: a reader of version 1 would take most of their keys for leftovers. */
+const versionOf = ({ source }: Manifest): number => (source.pinsDatabases === true ? FORMAT_VERSION : 1);
 
 /**
  * - `consistent-cut`: if write B began after write A was acknowledged, the backup does not have B without A.
@@ -43,6 +46,8 @@ export interface Manifest {
   readonly source: {
     readonly address: string;
     readonly isCluster: boolean;
+    /** True if a file has keys of a pinned database, and otherwise absent. */
+    readonly pinsDatabases?: true;
     /** Undefined if the server denied INFO. */
     readonly product: string | undefined;
     readonly version: string | undefined;
@@ -60,7 +65,7 @@ export function formatManifest(manifest: Manifest): string {
     slots: file.slots.map(rangeText),
     importingSlots: file.importingSlots.map(rangeText),
   }));
-  const body = { format: FORMAT, formatVersion: FORMAT_VERSION, ...manifest, files };
+  const body = { format: FORMAT, formatVersion: versionOf(manifest), ...manifest, files };
   return `${JSON.stringify({ ...body, checksum: checksumOf(body) }, undefined, 2)}\n`;
 }
 
@@ -76,8 +81,9 @@ export function parseManifest(text: string, path: string): Manifest & { readonly
       );
     if (checksum !== checksumOf(body))
       throw new OperatorError("does not match its checksum: it was edited or damaged. Use another backup.");
-    if (version !== FORMAT_VERSION) throw invalid("formatVersion");
-    return { ...manifestOf(body), checksum };
+    const manifest = manifestOf(body);
+    if (version !== versionOf(manifest)) throw invalid("formatVersion");
+    return { ...manifest, checksum };
   } catch (error) {
     if (error instanceof OperatorError) throw new OperatorError(`${path} ${error.message}`);
     // Excessive nesting causes a RangeError.
@@ -113,6 +119,7 @@ function manifestOf(body: Fields): Manifest {
       isCluster,
       product: optionalTextOf(source.product, "source.product"),
       version: optionalTextOf(source.version, "source.version"),
+      ...(source.pinsDatabases === true && { pinsDatabases: true }),
     },
     guarantee,
     files,

@@ -13,6 +13,7 @@ import { rdbVersionOf } from "../../rdb-versions.ts";
 import { WITHOUT_LIBRARIES } from "../libraries.ts";
 import { MARKER_KEY, MARKER_NAME } from "../marker.ts";
 import type { Needs } from "../needs.ts";
+import { pinningAdvice } from "../routing/errors.ts";
 import { readSetting } from "./contents.ts";
 
 /** Returns the error reply to a request, or "" if it succeeds. */
@@ -52,7 +53,7 @@ export async function requireDatabases(master: ConnectedMaster, { keysByDatabase
   const numbers = missing.map(([database]) => database);
   throw new OperatorError(
     `the source has keys in ${named}, which ${master.address} does not offer (${reason}). ` +
-      `Pass ${numbers.map((database) => `--map-db ${database}=0`).join(" ")} to merge the keys into database 0, or --skip-db ${numbers.join(",")} to leave them out.`,
+      `Pass ${numbers.map((database) => `--map-db ${database}=0`).join(" ")} to merge the keys into database 0, or --skip-db ${numbers.join(",")} to leave them out.${pinningAdvice(reason)}`,
   );
 }
 

@@ -7,6 +7,7 @@ import { type NodeMemory, readMemory } from "../../../admin/reshard/memory/node-
 import { OperatorError } from "../../../client/errors.ts";
 import type { ConnectedMaster } from "../../connected-masters.ts";
 import type { Product } from "../../../resp/info-fields.ts";
+import { ownsDatabase } from "../../key-slots.ts";
 import type { Needs } from "../needs.ts";
 import { readSetting } from "./contents.ts";
 
@@ -22,17 +23,31 @@ const MEASURED_RANGE = [0.8, 2] as const;
 const SAME_RELEASE_RANGE = [0.7, 1.2] as const;
 const OTHER_RELEASE_RANGE = [0.25, 1.5] as const;
 
+type Receiver = Pick<ConnectedMaster, "slots" | "product" | "version" | "pinsDatabases">;
+
+/** Returns the expected part of the keys that the master receives. */
+function fractionOfKeys({ keysByDatabase }: Needs, master: Receiver): number {
+  const ofSlots = countSlots(master.slots) / SLOT_COUNT;
+  const total = sum(keysByDatabase.values());
+  const own = [...keysByDatabase].map(
+    ([database, keys]) => keys * Number(ownsDatabase(master, database) ?? ofSlots),
+  );
+  return total === 0 ? ofSlots : sum(own) / total;
+}
+
 /**
  * Returns the low and the high estimate of the memory that the master's part of the source needs.
  * @param compressesLists true if the master may compress the inner nodes of a list
  */
 export function estimateBytes(
-  { bytes, reporter, bySlot }: Needs,
-  { slots, product, version }: Pick<ConnectedMaster, "slots" | "product" | "version">,
+  needs: Needs,
+  master: Receiver,
   compressesLists: boolean,
 ): readonly [number, number] {
+  const { bytes, reporter, bySlot } = needs;
+  const { slots, product, version } = master;
   if (bySlot === undefined) {
-    const share = (bytes * countSlots(slots)) / SLOT_COUNT;
+    const share = bytes * fractionOfKeys(needs, master);
     const isSameRelease =
       product !== undefined && reporter?.product === product && reporter.version === version;
     const [low, high] = isSameRelease ? SAME_RELEASE_RANGE : OTHER_RELEASE_RANGE;
@@ -82,10 +97,17 @@ export async function checkCapacity(
   // Without sizes by slot, only the total is certain.
   const isTotalTooLarge = sum(rooms.map(({ low }) => low)) > sum(rooms.map(({ roomBytes }) => roomBytes));
   const full = rooms.find(({ low, roomBytes }) => low > roomBytes);
-  if (!skipsMemoryCheck && full !== undefined && (needs.bySlot !== undefined || isTotalTooLarge))
+  const pinned = [...needs.keysByDatabase.keys()].filter((each) => full && ownsDatabase(full.master, each));
+  const receivesAll = pinned.length > 0 && pinned.length === needs.keysByDatabase.size;
+  const whole = pinned.map((database) => ` Database ${database} is pinned to that master.`).join("");
+  if (
+    !skipsMemoryCheck &&
+    full !== undefined &&
+    (needs.bySlot !== undefined || isTotalTooLarge || receivesAll)
+  )
     throw new OperatorError(
       `the data does not fit: ${full.master.address} needs an estimated ${sizeText(full.low)} of memory or more, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
-        `${evicts(full.memory) ? ", and would evict keys" : ""}. ${remedy}. If the estimate is too high, pass --skip-memory-check.`,
+        `${evicts(full.memory) ? ", and would evict keys" : ""}.${whole} ${remedy}. If the estimate is too high, pass --skip-memory-check.`,
     );
   const lines = rooms
     .filter(({ high, freeBytes }) => high > freeBytes)

@@ -1,10 +1,11 @@
 // Reads how many keys the masters of a target have.
 import { ignoreErrorReply } from "../../../client/errors.ts";
-import { readInfo } from "../../../client/info.ts";
+import { readInfo, readKeyCounts } from "../../../client/info.ts";
 import { numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import { sum } from "../../../admin/text/numbers.ts";
-import { type ConnectedMaster, readKeyCount } from "../../connected-masters.ts";
+import type { ConnectedMaster } from "../../connected-masters.ts";
+import { isUnserved, withoutUnserved } from "../../source/live/databases.ts";
 
 /** Without INFO, only this many databases are counted. */
 const MAX_PROBED_DATABASES = 1024;
@@ -18,13 +19,14 @@ export const countKeys = async (masters: readonly ConnectedMaster[]): Promise<nu
   sum(await Promise.all(masters.map(countOwnKeys)));
 
 async function countOwnKeys(master: ConnectedMaster): Promise<number> {
-  const reported = await readKeyCount(master);
-  if (reported !== undefined) return reported;
+  const reported = await readKeyCounts(master).catch(ignoreErrorReply);
+  if (reported !== undefined) return sum((await withoutUnserved(master, master, reported)).values());
   let keys = Number(await master.ask("DBSIZE"));
   let database = 1;
   for (; database < MAX_PROBED_DATABASES; database++) {
     if ((await master.ask("SELECT", database).catch(ignoreErrorReply)) === undefined) break;
-    keys += Number(await master.ask("DBSIZE"));
+    const size = await master.askRaw("DBSIZE");
+    if (!isUnserved(size)) keys += Number(master.checked("DBSIZE", size));
   }
   if (database > 1) await master.ask("SELECT", 0);
   return keys;

@@ -3,6 +3,7 @@ import { sizeText } from "../../../admin/text/numbers.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import { withoutSecret } from "../../../client/redirect.ts";
 import type { Failure, Target } from "../../../client/resp-client.ts";
+import { PINNED_SLOTS } from "../../../engine/pinned-slots.ts";
 import { keyText } from "../../../rdb/errors.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
 import { printableLine } from "../../../resp/printable.ts";
@@ -68,9 +69,15 @@ export function refusalError(address: string, request: Uint8Array, error: string
   return new OperatorError(`${address} rejected ${requestText(request)}: ${reason}. ${step}, then ${RERUN}.`);
 }
 
+/** Returns a further sentence for the error with which a node has refused SELECT, if the directive resolves it. */
+export const pinningAdvice = (error: string): string =>
+  error.includes("cluster mode")
+    ? ` To keep databases 1 to ${PINNED_SLOTS.length} in a slotmesh cluster, set cluster-pinned-databases yes on all of its nodes.`
+    : "";
+
 export const missingDatabaseError = (address: string, database: number, error: string): OperatorError =>
   new OperatorError(
-    `${address} cannot select database ${database}: ${printableLine(error)}. Pass --map-db ${database}=0 or --skip-db ${database}.`,
+    `${address} cannot select database ${database}: ${printableLine(error)}. Pass --map-db ${database}=0 or --skip-db ${database}.${pinningAdvice(error)}`,
   );
 
 export const silenceError = (address: string, timeoutMs: number): OperatorError =>

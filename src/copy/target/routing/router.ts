@@ -2,6 +2,7 @@
 // failure closes all links and rejects everything that waits.
 import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { OperatorError } from "../../../client/errors.ts";
+import { pinnedDatabaseOf } from "../../../engine/pinned-slots.ts";
 import { every, type Timer } from "../../../io/clock.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import type { Deployment } from "../../deployment.ts";
@@ -23,6 +24,7 @@ export class Router implements LinkOwner, RedirectQueueOwner {
   #rejectFailure!: (error: unknown) => void;
   #stopped: { readonly error: unknown } | undefined;
   readonly #redirectQueues = new Map<number, RedirectQueue>();
+  readonly #pinnedQueues = new Set<RedirectQueue>();
   #pendingBytes = 0;
   readonly #onReady: (() => void)[] = [];
   /** The rejection callbacks of the pending `wait` calls. */
@@ -102,6 +104,10 @@ export class Router implements LinkOwner, RedirectQueueOwner {
 
   addPending(bytes: number): void {
     this.#pendingBytes += bytes;
+    this.#wakeIfRoom();
+  }
+
+  #wakeIfRoom(): void {
     if (this.#onReady.length > 0 && this.#hasRoom) for (const resolve of this.#onReady.splice(0)) resolve();
   }
 
@@ -119,13 +125,20 @@ export class Router implements LinkOwner, RedirectQueueOwner {
   }
 
   get #hasRoom(): boolean {
+    if (this.#pinnedQueues.size > 0) return false;
     return this.#pendingBytes < WINDOW_BYTES + 2 * BATCH_BYTES * this.masters.links.length;
   }
 
   #startQueue(link: TargetLink, slot: number): RedirectQueue {
     const queue = new RedirectQueue(this);
     this.#redirectQueues.set(slot, queue);
-    queue.run(link, () => this.#redirectQueues.delete(slot)).catch((error: unknown) => this.fail(error));
+    // A source could refill the queue of a pinned database forever, so `ready` waits until pipelining has resumed.
+    if (pinnedDatabaseOf(slot) !== undefined) this.#pinnedQueues.add(queue);
+    const onEmpty = (): void => {
+      this.#redirectQueues.delete(slot);
+      if (this.#pinnedQueues.delete(queue)) this.#wakeIfRoom();
+    };
+    queue.run(link, onEmpty).catch((error: unknown) => this.fail(error));
     return queue;
   }
 }

@@ -4,6 +4,7 @@ import type { CopiedShard } from "../../../../src/copy/deployment.ts";
 import type { Change, Replay } from "../../../../src/copy/follow/psync/changes.ts";
 import { StreamParser } from "../../../../src/copy/follow/psync/stream-parser.ts";
 import { commandText, Translator } from "../../../../src/copy/follow/psync/translator.ts";
+import { keySlot } from "../../../../src/copy/key-slots.ts";
 import { Selection, type SelectionOptions } from "../../../../src/copy/selection.ts";
 import { byteText, bytesOf } from "../../../../src/resp/byte-text.ts";
 import { joinBytes } from "../../../../src/resp/copies.ts";
@@ -27,7 +28,9 @@ const encode = (lines: readonly string[]): Uint8Array =>
   joinBytes(lines.map((line) => encodeRequest(line.split(" ").map((word) => word.replaceAll("_", " ")))));
 
 const translatorOf = (shard = SINGLE, options: SelectionOptions = {}, isCluster = true): Translator =>
-  new Translator(shard, new Selection(options), isCluster);
+  new Translator(shard, new Selection(options), {
+    slotOf: (database, key) => (isCluster ? keySlot(shard, database, key) : 0),
+  });
 
 const changesOf = (translator: Translator, ...lines: string[]): Change[] =>
   new StreamParser(0).feed(encode(lines)).flatMap((command) => translator.translate(command)?.changes ?? []);
@@ -176,4 +179,18 @@ describe("Translator", () => {
     ];
     expect(translate(translatorOf(SHARD), ...lines)).toEqual(["0: INCR b"]);
   });
+});
+
+test("in a pinned database, a master owns every key, and a command may have any keys", () => {
+  const pinned = { ...SHARD, pinsDatabases: true };
+  const lines = ["COPY b a DB 1", "SELECT 1", "RENAME a b", "DEL a", "MOVE a 4"];
+  expect(translate(translatorOf(pinned), ...lines)).toEqual([
+    "recopy 1:a",
+    "1: RENAME a b",
+    "1: DEL a",
+    "recopy 1:a 4:a",
+  ]);
+  const merging = translatorOf(pinned, { mappedDatabases: new Map([[1, 0]]) });
+  expect(translate(merging, "SELECT 1", "RENAME a b")).toEqual(["recopy 1:a 1:b"]);
+  expect(() => translate(translatorOf(pinned), "SELECT 2", "SET b 1")).toThrow("another master's slot");
 });
