@@ -33,6 +33,8 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
       "masteruser node",
       `masterauth ${randomHex(SECRET_BYTES)}`,
       `cluster-bus-secret ${randomHex(SECRET_BYTES)}`,
+      "# Each database from 1 up lives whole on one shard. Database 0 is sharded by key.",
+      "cluster-pinned-databases yes",
       ...(usesNames ? [REDIRECT_TO_NAMES] : []),
       "",
     ].join("\n"),

@@ -63,6 +63,15 @@ test("a repeated run changes nothing, and needs neither the CA's key nor the pas
   expect(changedIn(directory)).toEqual([]);
 });
 
+test("only a new cluster gets pinned databases", async () => {
+  const line = "cluster-pinned-databases yes\n";
+  expect(before["hosts/a/shared.conf"]).toContain(line);
+  const directory = copy();
+  writeFileSync(join(directory, "shared.conf"), before["shared.conf"]!.replace(line, ""));
+  await mustInit(directory, "--hosts", "d=127.0.0.14");
+  expect(Object.values(filesIn(directory)).join()).not.toContain(line);
+});
+
 test("--renew replaces only the hosts' certificates", async () => {
   const directory = copy();
   expect(await mustInit(directory, "--renew", "--days", "10")).toContain(
