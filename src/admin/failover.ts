@@ -11,6 +11,7 @@ import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts"
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
 import { healthInfoOf } from "./placement/sync.ts";
 import { requireTypesOf } from "./type-support.ts";
+import { requirePinningOf } from "./pinned/guards.ts";
 
 /** The nodes themselves abort a manual failover after five seconds. */
 const CLUSTER_WAIT = { intervalMs: 10, timeoutMs: 6000 };
@@ -38,6 +39,7 @@ export async function failover(
   const master = masterToReplace(replica, nodes);
   const [name, masterName] = [nameOf(replica.id), nameOf(master.id)];
   await requireTypesOf(await cluster.connectTo(master), await cluster.connectTo(replica));
+  await requirePinningOf(cluster.node(master.id), cluster.node(replica.id));
   const readHealth = async (): Promise<Health> => {
     const readReplica = (): Promise<Info> => healthInfoOf(cluster, replica);
     return await measureHealth(await readReplica(), await healthInfoOf(cluster, master), readReplica);

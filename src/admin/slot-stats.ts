@@ -5,6 +5,7 @@ import { type SlotRange, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotMetric } from "../commands/administration.ts";
 import { fieldsOf, type ReplyValue } from "../resp/reply-reader.ts";
 import { ALL_SLOTS } from "./node-view.ts";
+import { pinnedKeysInSlot, readPinnedInfo } from "./pinned/databases.ts";
 
 export const SLOT_STATS_DIRECTIVE = "cluster-slot-stats-enabled";
 
@@ -47,7 +48,11 @@ export async function countKeys(node: Connection, slots: readonly SlotRange[]): 
   // A node that has not joined a cluster yet reports all slots.
   if (counts !== undefined) return new Map(slotsIn(slots).map((slot) => [slot, counts.get(slot) ?? 0]));
   await countOne(0); // if this is denied too, fail before thousands of requests do
-  return new Map(await Promise.all(slotsIn(slots).map(countOne)));
+  const [info, counted] = await Promise.all([
+    readPinnedInfo(node),
+    Promise.all(slotsIn(slots).map(countOne)),
+  ]);
+  return new Map(counted.map(([slot, keys]) => [slot, keys + pinnedKeysInSlot(info, slot)]));
 }
 
 function parsePairs(reply: ReplyValue): SlotReading | undefined {

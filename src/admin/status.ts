@@ -10,8 +10,10 @@ import { measureHealth, readHealthInfo } from "./health/measure.ts";
 import { ALL_SLOTS, isUnreachable, type NodeLine, type NodeView, viewOf } from "./node-view.ts";
 import type { LiveCluster, LiveNode } from "./live-cluster.ts";
 import { type DifferingUsers, UserComparison } from "./users/comparison.ts";
+import type { DatabaseLocation } from "./pinned/location.ts";
 import { placeNodes } from "./placement/survey.ts";
 import { findViolations } from "./placement/violations.ts";
+import { locateDatabases } from "./pinned/databases.ts";
 
 /** Statistics that a node reports about itself. */
 export interface NodeStats {
@@ -46,6 +48,8 @@ export interface ClusterStatus {
   readonly differingUsers: DifferingUsers;
   /** True if the nodes span several failure domains, and one domain has a whole shard or half of the masters. */
   readonly isPlacementUnsafe: boolean;
+  /** Undefined unless the cluster has pinned databases. */
+  readonly databases: readonly DatabaseLocation[] | undefined;
 }
 
 export class StatusCollector {
@@ -80,6 +84,11 @@ export class StatusCollector {
     const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof stats[i]![1] === "string");
     const responding = stats.filter(([, own]) => typeof own !== "string").map(([id]) => id);
     const differingUsers = await this.#compareUsers(responding.map((id) => this.cluster.node(id)));
+    const described = nodes.map(async ({ id, slots }) => ({
+      id,
+      slots,
+      info: await infos.get(id)!.catch(() => undefined),
+    }));
     return {
       isOk: isOk && unreachable.length + unwritable.length === 0,
       unreachable,
@@ -88,6 +97,7 @@ export class StatusCollector {
       stats: new Map(stats),
       differingUsers,
       isPlacementUnsafe: isPlacementUnsafe(nodes, new Map(stats)),
+      databases: locateDatabases(await Promise.all(described)),
     };
   }
 

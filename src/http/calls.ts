@@ -11,12 +11,13 @@ import { scanKeys } from "../monitor/keys/scan.ts";
 import { readSlowLog } from "../monitor/keys/slow-log.ts";
 import type { ConnectableNode, Monitor } from "../monitor/monitor.ts";
 import { SlotValueReader } from "../monitor/slot-values.ts";
-import { isHealthy, servesKeys } from "../monitor/snapshot.ts";
+import { isHealthy, servesKeys, pinnedOwnerOf } from "../monitor/snapshot.ts";
 import { nodeWithId } from "./actions/operations.ts";
 import type { ActionRunner } from "./actions/runner.ts";
 import { HttpError } from "./http-error.ts";
 import type { Api, FaultRequest, Permissions } from "./protocol.ts";
 import { parseRequest, type RequestOf } from "./requests.ts";
+import { pinnedSlotOf } from "../engine/pinned-slots.ts";
 
 /** Each call may open a connection to every node. */
 const MAX_CONCURRENT_CALLS = 16;
@@ -87,15 +88,19 @@ export class Calls {
     key: async ({ key, node, database }) => {
       const masters = await this.#masters(database);
       const isSolo = masters.length === 1 && masters[0]!.slots.length > 0;
-      if (this.monitor.kind === "cluster" || isSolo) return describeClusterKey(masters, key);
+      const pinnedSlot = pinnedOwnerOf(masters, database) && pinnedSlotOf(database!);
+      if (this.monitor.kind === "cluster" || isSolo) return describeClusterKey(masters, key, pinnedSlot);
       const chosen = masters.filter(({ name }) => name === node); // empty after a failover
       return describeStandaloneKey(chosen.length > 0 ? chosen : masters, key);
     },
-    scan: async ({ pattern, cursor, database }) => scanKeys(await this.#masters(database), pattern, cursor),
-    bigKeys: async ({ cursor, database }) => findBigKeys(await this.#masters(database), cursor),
-    databases: async () => ({
-      count: await countDatabases((await this.#servers()).find(isHealthy), this.monitor.kind === "cluster"),
-    }),
+    scan: async ({ pattern, cursor, database }) =>
+      scanKeys(await this.#mastersToScan(database), pattern, cursor),
+    bigKeys: async ({ cursor, database }) => findBigKeys(await this.#mastersToScan(database), cursor),
+    databases: async () => {
+      const servers = await this.#servers();
+      const count = await countDatabases(servers.find(isHealthy), this.monitor.kind === "cluster");
+      return { count: Math.max(count, 1 + Math.max(...servers.flatMap(({ databases = [] }) => databases))) };
+    },
     hotKeys: async (query) => readHotKeys(await this.#servers(), query),
     slowLog: async () => readSlowLog(await this.#servers()),
     doctor: async () => {
@@ -118,6 +123,12 @@ export class Calls {
 
   async #masters(database: number | undefined): Promise<(ConnectableNode & NamedNode)[]> {
     return (await this.monitor.nodes()).filter(servesKeys).map((node) => Object.assign(node, { database }));
+  }
+
+  async #mastersToScan(database: number | undefined): Promise<NamedNode[]> {
+    const masters = await this.#masters(database);
+    const owner = pinnedOwnerOf(masters, database);
+    return owner === undefined ? masters : [owner];
   }
 
   async #servers(): Promise<ConnectableNode[]> {

@@ -60,6 +60,8 @@ export type Reading =
 
 export interface NodeState extends Member {
   readonly reading: Reading;
+  /** The pinned databases whose slots the node owns. Present if the cluster has pinned databases. */
+  readonly databases?: readonly number[];
 }
 
 export interface Migration {

@@ -5,7 +5,7 @@ import { attributesIn, type Info, keyCountsIn, numberIn } from "../resp/info-fie
 import { sum } from "../admin/text/numbers.ts";
 import type { NodeMetrics } from "./model.ts";
 
-const SECTIONS = ["clients", "memory", "replication", "keyspace", "commandstats"] as const;
+const SECTIONS = ["clients", "memory", "replication", "cluster", "keyspace", "commandstats"] as const;
 /** Commands that monitors and replicas send. They would distort the figures of the application. */
 const BACKGROUND_COMMANDS = /^cmdstat_(info|cluster|ping|replconf|memory|config|acl|slowlog|hotkeys)\b/;
 

@@ -5,6 +5,7 @@ import type { NodeMetrics, NodeState, Point, Reading, Snapshot } from "./model.t
 import { lagBetween } from "./node-metrics.ts";
 import type { ProbeResult } from "./probe.ts";
 import type { LocatedMember, Topology } from "./source.ts";
+import { databasesIn, highestPinnedIn } from "../admin/pinned/databases.ts";
 
 export function snapshotOf(
   kind: Snapshot["kind"],
@@ -18,10 +19,14 @@ export function snapshotOf(
     if (host === "" || port === 0) return id.slice(0, 8);
     return isOneHost ? String(port) : addressText({ host, port });
   };
+  const infos = [...results.values()].flatMap((result) => (result.kind === "reachable" ? result.info : []));
+  const highestPinned =
+    kind === "cluster" ? Math.max(0, ...infos.map(({ fields }) => highestPinnedIn(fields))) : 0;
   const stateOfNode = ({ address: _address, ...member }: LocatedMember): NodeState => ({
     ...member,
     name: nameOf(member),
     reading: readingOf(results.get(member.id)!, results.get(member.masterId ?? "")),
+    ...(highestPinned > 0 && { databases: databasesIn(member.slots, highestPinned) }),
   });
   const nodes = members.map(stateOfNode).toSorted((a, b) => byNumber.compare(a.name, b.name));
   return { kind, state: overallState(nodes, isServing), nodes, migrations };
@@ -38,6 +43,12 @@ function readingOf(own: ProbeResult, master: ProbeResult | undefined): Reading {
 /** True for a master that owns slots, that sentinels monitor, or that is standalone and has not been replaced. */
 export const servesKeys = ({ role, slots, masterName, hasAllKeys = false }: NodeState): boolean =>
   role === "master" && (slots.length > 0 || masterName !== undefined || hasAllKeys);
+
+/** Returns the master that has the whole database, or undefined if the database is not pinned. */
+export const pinnedOwnerOf = <Node extends NodeState>(
+  nodes: readonly Node[],
+  database = 0,
+): Node | undefined => nodes.find(({ databases }) => databases?.includes(database));
 
 const isReachable = ({ reading }: NodeState): boolean => reading.kind === "reachable";
 

@@ -15,12 +15,15 @@ import { checkSecurity } from "./checks/security.ts";
 import { checkTopology } from "./checks/topology.ts";
 import type { DoctorSurvey } from "./facts.ts";
 import { type Domain, type Finding, FINDING_IDS, type Report, SEVERITIES } from "./model.ts";
+import { locateDatabases } from "../pinned/databases.ts";
+import { checkDatabases } from "./checks/databases.ts";
 
 const CHECKS = [
   checkTopology,
   checkElections,
   checkPlacement,
   checkReplication,
+  checkDatabases,
   checkCapacity,
   checkPersistence,
   checkSecurity,
@@ -45,10 +48,14 @@ export function diagnose(survey: DoctorSurvey): Report {
       nodes: [...new Set(nodes.map(({ address }) => printableLine(address)))],
     }))
     .toSorted((a, b) => rankOf(a) - rankOf(b));
+  const databases = locateDatabases(
+    survey.nodes.map(({ id, slots, info }) => ({ id: printableLine(id), slots, info })),
+  );
   return {
     ok: findings.every(({ severity }) => severity !== "serious"),
     findings,
     domains: domainsOf(sorted),
+    ...(databases && { databases }),
   };
 }
 

@@ -1,5 +1,6 @@
-// The result of `slotmesh doctor`. These types are plain JSON, and this file has no imports, because the
+// The result of `slotmesh doctor`. These types are plain JSON, and this file imports no code, because the
 // dashboard page uses them too.
+import type { DatabaseLocation } from "../pinned/location.ts";
 
 /** Most severe first. */
 export const SEVERITIES = ["serious", "warning", "note"] as const;
@@ -22,6 +23,8 @@ export const FINDING_IDS = [
   "too-few-masters",
   "no-replica",
   "replica-lacks-type",
+  "databases-not-pinned",
+  "database-stranded",
   "writes-refused",
   "writes-at-risk",
   "fewer-replicas",
@@ -74,4 +77,6 @@ export interface Report {
   /** Most severe first. */
   readonly findings: readonly Finding[];
   readonly domains: readonly Domain[];
+  /** Present if the cluster has pinned databases. */
+  readonly databases?: readonly DatabaseLocation[];
 }

@@ -13,6 +13,7 @@ import type { HostLog, HostSettings, RecordStore } from "./host.ts";
 import { findPredecessors, findUnlistedLostHost, planForgetting } from "./replacement.ts";
 import type { SharedState } from "./shared-state.ts";
 import { type Network, type PeerReport, seesSlots, survey, type HostSurvey, tryReport } from "./survey.ts";
+import { PINNED_DIRECTIVE } from "../pinned/databases.ts";
 
 /** A member queries this many peers in a step, in rotation. */
 const PEERS_PER_STEP = 5;
@@ -128,7 +129,7 @@ export class Membership {
     const outside = nodes.filter(
       (node) => !this.#hasJoined(node) && !(knows(node, seed) && knows(seed, node)),
     );
-    const mismatch = outside[0] && (await findWeakerAcks(network.ask, outside[0], seed));
+    const mismatch = outside[0] && (await findWeakerSetting(network.ask, outside[0], seed));
     if (mismatch !== undefined) return mismatch;
     await sendAll(
       network.ask,
@@ -218,15 +219,19 @@ function chooseSeed({ peers }: HostSurvey, own: readonly NodeReport[]): NodeRepo
 }
 
 /** The cluster may have a value that is neither in this host's file nor cluster state. */
-async function findWeakerAcks(ask: Ask, node: NodeReport, seed: NodeReport): Promise<string | undefined> {
-  const name = "cluster-write-acks";
-  const read = async ({ address }: NodeReport): Promise<number> =>
-    Number(fieldsOf(await ask(address, "CONFIG", "GET", name)).get(name) ?? 0);
+async function findWeakerSetting(ask: Ask, node: NodeReport, seed: NodeReport): Promise<string | undefined> {
+  const names = ["cluster-write-acks", PINNED_DIRECTIVE];
+  const read = async ({ address }: NodeReport): Promise<ReadonlyMap<string, unknown>> =>
+    fieldsOf(await ask(address, "CONFIG", "GET", ...names));
   const [own, wanted] = await Promise.all([read(node), read(seed)]);
-  return own < wanted
-    ? `the cluster has ${name} ${wanted}, but this host has ${own}: set it in the file`
-    : undefined;
+  const name = names.find((each) => strengthOf(own.get(each)) < strengthOf(wanted.get(each)));
+  return (
+    name &&
+    `the cluster has ${name} ${wanted.get(name)}, but this host has ${own.get(name)}: set it in the file`
+  );
 }
+
+const strengthOf = (value: unknown): number => (value === "yes" ? 1 : Number(value) || 0);
 
 function describeLostMaster({ id }: NodeLine, { nodes }: NodeView): string {
   return nodes.some((line) => line.masterId === id && !isUnreachable(line))

@@ -32,6 +32,8 @@ import { type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 import { keyCountsIn, otherDatabasesIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
+import { PINNED_DIRECTIVE } from "../pinned/databases.ts";
+import { enablePinning, needsPinning } from "../pinned/joining.ts";
 
 const POLL_INTERVAL_MS = 50;
 
@@ -44,6 +46,15 @@ export async function addNode(cluster: LiveCluster, options: Options, ui: Operat
   if (isNew) await requireEmpty(node);
   if (cluster.isAlone) await requireOnlyDatabaseZero(cluster.entry);
   const users = isNew ? await planUserCopy(cluster.entry, node, replicaOf !== undefined) : NO_COPY;
+  const mustPin = await needsPinning(
+    node,
+    before.masters.map(({ id }) => cluster.node(id)),
+  );
+  const preparations = [...users.plan, ...(mustPin ? [`${node.address} gets ${PINNED_DIRECTIVE} yes.`] : [])];
+  const prepare = async (): Promise<void> => {
+    await users.run(ui);
+    if (mustPin) await enablePinning(node, ui);
+  };
   cluster.add(node);
   const survey = isNew ? await surveyWithNode(before, node) : before;
   const line = survey.nodes.find(({ id }) => id === node.id)!;
@@ -69,8 +80,8 @@ export async function addNode(cluster: LiveCluster, options: Options, ui: Operat
       ...(await capacity.checkReplica(node, survey.nameOf(node.id), master)),
       ...warningsFor({ masterId: master }),
     ];
-    if (!(await ui.confirm([...users.plan, plan, ...warnings].join("\n"), "Add it?"))) return;
-    await users.run(ui);
+    if (!(await ui.confirm([...preparations, plan, ...warnings].join("\n"), "Add it?"))) return;
+    await prepare();
     if (isNew) await meet(cluster, before, node, ui);
     await replicate(node, master, survey, ui);
     // Redis does not broadcast its new role, and a master ignores the failover request of an unknown replica.
@@ -82,13 +93,13 @@ export async function addNode(cluster: LiveCluster, options: Options, ui: Operat
   const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
   const slotPlan = await makePlan(cluster, survey, masters, options, ui);
   const moves = new SlotMoves(cluster, survey, masters, ui, slotPlan);
-  await moves.check();
+  await moves.check(mustPin ? node.id : undefined);
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
   if (!isNew && moves.isEmpty)
     return ui.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
-  const plan = [...users.plan, moves.text, ...warningsFor({ hasSlots: true })];
+  const plan = [...preparations, moves.text, ...warningsFor({ hasSlots: true })];
   if (!(await ui.confirm(plan.join("\n"), question))) return;
-  await users.run(ui);
+  await prepare();
   if (isNew) {
     await copyFunctions(cluster.entry, node, (why) => ui.printLine(why));
     await meet(cluster, before, node, ui);

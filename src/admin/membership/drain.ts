@@ -17,6 +17,7 @@ import { requireCommand } from "../reshard/permissions.ts";
 import { surveyCluster } from "../reshard/survey.ts";
 import { drainHost, findHost } from "./drain-host.ts";
 import { areEmptied, planEmptying, rejoinWarnings, requireAllAlive } from "./emptying.ts";
+import { requirePinningReplicas } from "../pinned/guards.ts";
 
 export async function drain(cluster: LiveCluster, options: Options, ui: OperatorUi): Promise<void> {
   const survey = await surveyCluster(cluster, ui);
@@ -36,6 +37,7 @@ export async function drain(cluster: LiveCluster, options: Options, ui: Operator
     staying,
     staying.filter((each) => each.masterId === line.id && each.isAlive),
   );
+  await requirePinningReplicas(cluster, survey, newMasters);
   const steps = Array.from(newMasters, ([node, master]): Step => ({ kind: "replicate", node, master }));
   const plan = [
     moves.isEmpty ? "" : moves.text,

@@ -14,6 +14,7 @@ import { withSparesFirst } from "./sequence.ts";
 import { type RunOptions, StepRunner } from "./step-runner.ts";
 import { readPlacement } from "./survey.ts";
 import { remainingProblems, stepText } from "./texts.ts";
+import { requirePinningReplicas } from "../pinned/guards.ts";
 
 export interface RepairOptions extends PlacementOptions, RunOptions {
   /** Accept a plan that makes a replica evict keys. Default: false. */
@@ -52,11 +53,12 @@ export class Repair {
   }
 
   /**
-   * Returns the lines of the plan, with its warnings. Rejects if a replica lacks memory.
+   * Returns the lines of the plan, with its warnings. Rejects if a replica lacks memory or pinned databases.
    * @param moves slots that move before the repair
    */
   async describe(moves: readonly SlotMove[] = []): Promise<string[]> {
     const { cluster, survey, options } = this;
+    await requirePinningReplicas(cluster, survey, this.#newMasters);
     return [
       ...this.steps.map((step) => stepText(step, survey.nameOf)),
       ...Array.from(

@@ -9,6 +9,7 @@ import type { NodeLine } from "../node-view.ts";
 import { requireTypesOf } from "../type-support.ts";
 import { applySteps, type PlacedNode, type Step } from "./model.ts";
 import { untilInSync } from "./sync.ts";
+import { requirePinningOf } from "../pinned/guards.ts";
 
 /** Limits the network and memory load of simultaneous full syncs. */
 const MAX_PARALLEL_SYNCS = 8;
@@ -153,6 +154,7 @@ export class StepRunner {
       await this.options.beforeStep?.(); // the wait may have been long
       const replica = await this.cluster.connectTo(this.#lineOf(node));
       await requireTypesOf(await this.cluster.connectTo(this.#lineOf(master)), replica);
+      await requirePinningOf(this.cluster.node(master), replica);
       if (await promote(replica)) return;
     }
     throw new OperatorError(

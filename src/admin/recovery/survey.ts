@@ -6,6 +6,7 @@ import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { infoFields, keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { type NodeLine, type NodeView, viewOf } from "../node-view.ts";
+import { pinnedKeysInSlot } from "../pinned/databases.ts";
 
 export interface Survivor extends NodeView {
   readonly currentEpoch: number;
@@ -68,7 +69,11 @@ async function readSurvivor(
   const [info, clusterInfo] = [infoFields(await node.text("INFO")), await readClusterInfo(node)];
   const counts = await node.pipeline(slots.map((slot) => ["CLUSTER", "COUNTKEYSINSLOT", slot]));
   const keys = slots.map(
-    (slot, i) => [slot, Number(node.checked("CLUSTER COUNTKEYSINSLOT", counts[i]))] as const,
+    (slot, i) =>
+      [
+        slot,
+        Number(node.checked("CLUSTER COUNTKEYSINSLOT", counts[i])) + pinnedKeysInSlot(info, slot),
+      ] as const,
   );
   const open = new Set(view.myself.openSlots);
   const offset = numberIn(info, "slave_repl_offset");

@@ -16,6 +16,8 @@ export interface Options {
   readonly allowEviction?: boolean | undefined;
   /** Weights by the node name that the user typed. Nodes that are not listed have weight 1. */
   readonly weights: ReadonlyMap<string, number>;
+  /** For `rebalance --database`: the chosen master of each pinned database, as the user typed it. */
+  readonly databases?: ReadonlyMap<number, string> | undefined;
   /**
    * The master that the new node will replicate, or `fewest` for the master with the fewest replicas.
    * Undefined if the new node is added as a master.

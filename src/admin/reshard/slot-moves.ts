@@ -27,6 +27,7 @@ import {
 } from "./transfer/dialect.ts";
 import { KeyByKeyMigration, MAX_GROUP, MAY_BE_OPEN } from "./transfer/key-by-key.ts";
 import { findObstacle, missingReplicas } from "./transfer/obstacles.ts";
+import { checkPinnedMove } from "../pinned/guards.ts";
 
 /** An atomic batch of this size takes a few seconds, which bounds the work that is repeated after a failure. */
 export const MAX_KEYS_PER_BATCH = 100_000;
@@ -61,6 +62,7 @@ export class SlotMoves {
   readonly #dialects = new Map<string, Dialect>();
   /** A sentence for each target that would refuse writes to its new slots. */
   #replicaWarnings: readonly string[] = [];
+  #databaseNotes: readonly string[] = [];
   #movedSlots = 0;
   #movedKeys = 0;
   /** The batch that is being migrated. */
@@ -102,6 +104,7 @@ export class SlotMoves {
         (move) => moveText(move, keys, nameOf) + (isKeyByKey(move) ? " (key by key)" : ""),
       ),
       ...(this.#planned.some(isKeyByKey) ? [KEY_BY_KEY_NOTE] : []),
+      ...this.#databaseNotes,
       ...notes,
       ...this.#replicaWarnings.map((warning) => `Warning: ${warning}`),
       ...(this.isEmpty && load?.isUneven
@@ -116,9 +119,12 @@ export class SlotMoves {
 
   /**
    * Chooses the method of each move. Rejects with an OperatorError if a key-by-key move is known to fail, for
-   * example because the target cannot read the source's values.
+   * example because the target cannot read the source's values, or if a pinned database could not follow its slot.
+   * @param joiningId a new node that gets `cluster-pinned-databases` before the moves
    */
-  async check(): Promise<void> {
+  async check(joiningId?: string): Promise<void> {
+    const notes = this.#moves.map((move) => checkPinnedMove(this.cluster, this.survey, move, joiningId));
+    this.#databaseNotes = (await Promise.all(notes)).flat();
     for (const id of new Set(this.#moves.flatMap(({ source, target }) => [source, target])))
       this.#dialects.set(id, await dialectOf(this.cluster.node(id)));
     for (const move of this.#moves) {

@@ -28,6 +28,8 @@ import {
 import { describeChanges, type IfUnchanged, Rollout } from "./rollout.ts";
 import { openServers, type Servers } from "./servers.ts";
 import type { SharedChange } from "./shared.ts";
+import { PINNED_DIRECTIVE, pinnedKeysIn, readPinnedInfo } from "../pinned/databases.ts";
+import { databaseText } from "../pinned/location.ts";
 
 export interface SettingRequest {
   /** A byte string, like `value`. */
@@ -61,6 +63,8 @@ class SettingChange {
   readonly #rollout: Rollout;
   /** True if the change must reach all nodes or none. */
   readonly #needsAllNodes: boolean;
+  /** True if the change turns the pinned databases of a cluster off. */
+  readonly #isUnpinning: boolean;
 
   constructor(
     private readonly servers: Servers,
@@ -68,7 +72,11 @@ class SettingChange {
     private readonly ui: OperatorUi,
   ) {
     this.#rollout = servers.rollout;
-    this.#needsAllNodes = servers.isCluster && SHARED_CREDENTIALS.has(request.name);
+    this.#isUnpinning =
+      servers.rollout.nodeCount > 1 &&
+      request.name === PINNED_DIRECTIVE &&
+      request.value.toLowerCase() === "no";
+    this.#needsAllNodes = this.#isUnpinning || (servers.isCluster && SHARED_CREDENTIALS.has(request.name));
   }
 
   async run(): Promise<void> {
@@ -101,6 +109,7 @@ class SettingChange {
         name,
         ...(SHARED_CREDENTIALS.has(name) ? LOGIN_DIRECTIVES : []),
       );
+      if (this.#isUnpinning && !current.has(name)) return undefined; // Redis, Valkey or an earlier release
       const wanted = this.#wantedFor(current);
       await validateSettings(server, wanted).catch((error: unknown) => {
         if (!isRejection(error)) throw error;
@@ -109,6 +118,7 @@ class SettingChange {
       const passwords = name === "requirepass" ? await defaultPasswordsOf(server) : [];
       return { server, current, wanted, passwords };
     });
+    if (this.#isUnpinning) await this.#requireNoPinnedKeys(changes);
     if (rejections.length > 0)
       throw refusal(
         `rejected by ${countOf(rejections.length, this.#rollout.nodeCount, "node")}:`,
@@ -122,6 +132,26 @@ class SettingChange {
         `${withAclFile.server.address} loads its users from an aclfile at a restart: change the default user with slotmesh acl apply.`,
       );
     return changes;
+  }
+
+  /** A node with such keys could never adopt the cluster's value. */
+  async #requireNoPinnedKeys(changes: readonly NodeChange[]): Promise<void> {
+    const found = await this.#rollout.tryEach(changes, "skipped", async ({ server }) => {
+      const databases = Array.from(pinnedKeysIn(await readPinnedInfo(server)), (each) =>
+        databaseText(...each),
+      );
+      return databases.length === 0 ? undefined : `  ${server.address}: ${databases.join(", ")}`;
+    });
+    if (found.length > 0)
+      throw refusal("clients would lose access to these pinned databases:", [
+        ...found,
+        "Move their applications and keys to another server first. The databases must be empty.",
+      ]);
+    if (this.#rollout.failures.length > 0)
+      throw refusal("a node that cannot be checked may have keys of a pinned database:", [
+        ...this.#rollout.failures,
+        "Start the node, or remove it with slotmesh drain.",
+      ]);
   }
 
   /**
@@ -208,7 +238,7 @@ class SettingChange {
   async #apply(changes: readonly NodeChange[]): Promise<NodeChange[]> {
     const changed: NodeChange[] = [];
     let mustRestore = false;
-    for (const wave of [changes.slice(0, 1), changes.slice(1)]) {
+    for (const wave of this.#wavesOf(changes)) {
       await this.#rollout.tryEach(wave, "failed", async (change) => {
         await writeSettings(change.server, change.wanted).catch((error: unknown) => {
           mustRestore ||= this.#needsAllNodes || isRejection(error);
@@ -224,6 +254,13 @@ class SettingChange {
       if (mustRestore) throw await this.#restore(changed);
     }
     return changed;
+  }
+
+  /** @param changes with the replicas first */
+  #wavesOf(changes: readonly NodeChange[]): NodeChange[][] {
+    if (this.request.name !== PINNED_DIRECTIVE) return [changes.slice(0, 1), changes.slice(1)];
+    // A master must never have pinned databases while one of its replicas has none.
+    return (this.#isUnpinning ? changes.toReversed() : changes).map((change) => [change]);
   }
 
   async #restore(changed: readonly NodeChange[]): Promise<OperatorError> {

@@ -2,19 +2,21 @@
 import { count } from "../../admin/text/numbers.ts";
 import type { Finding, Report, Severity } from "../../admin/doctor/model.ts";
 import { inColour } from "../../io/terminal.ts";
+import { locationLines } from "../../admin/pinned/location.ts";
 
 const COLOURS = { serious: "red", warning: "yellow", note: "cyan" } as const;
 /** `--json` has all nodes. */
 const MAX_NODES_SHOWN = 8;
 
-export function reportText({ ok, findings, domains }: Report): string {
+export function reportText({ ok, findings, domains, databases = [] }: Report): string {
   const total = (wanted: Severity): number => findings.filter(({ severity }) => severity === wanted).length;
   const verdict = ok ? "nothing serious" : count(total("serious"), "serious finding");
-  const nodeCount = domains.flatMap(({ nodes }) => nodes).length;
-  const scope = `${count(nodeCount, "node")} in ${count(domains.length, "failure domain")}`;
+  const members = domains.flatMap(({ nodes }) => nodes);
+  const addressOf = (id: string): string => members.find((node) => node.id === id)!.address;
+  const scope = `${count(members.length, "node")} in ${count(domains.length, "failure domain")}`;
   const others = `${count(total("warning"), "warning")}, ${count(total("note"), "note")}`;
   const summary = `${scope}: ${inColour(verdict, ok ? "green" : "red")}, ${others}\n`;
-  return [...findings.map(findingText), summary].join("\n");
+  return [...findings.map(findingText), ...locationLines(databases, addressOf), summary].join("\n");
 }
 
 function findingText({ id, severity, message, remedy, nodes }: Finding): string {

@@ -33,7 +33,7 @@ async function showHotKeys(flags: Flags): Promise<number> {
   const seconds = positiveInteger(flags, "duration", MAX_TRACKING_SECONDS) ?? 5;
   const limit = positiveInteger(flags, "count", MAX_HOT_KEYS) ?? 10;
   const field = FIELDS[flags.value("by") ?? "cpu"]!;
-  const { isCluster, nodes, unreachable } = await findNodes(await readEntry(flags, flags.words[0]));
+  const { nodes, unreachable, ...layout } = await findNodes(await readEntry(flags, flags.words[0]));
 
   const interrupt = new AbortController();
   onSignal("SIGINT", () => interrupt.abort());
@@ -43,7 +43,7 @@ async function showHotKeys(flags: Flags): Promise<number> {
   const items = hottest(found.items, field, limit);
   const uncounted = (found.uncountedNodes ?? []).map((node) => ({ node, reason: UNCOUNTED }));
   const failures = [...unreachable, ...found.failures, ...uncounted];
-  print((flags.has("json") ? hotKeysJson : hotKeysTable)({ items, failures, isCluster }));
+  print((flags.has("json") ? hotKeysJson : hotKeysTable)({ items, failures, ...layout }));
   for (const { node, reason } of failures)
     printError(`slotmesh hotkeys: no results from ${node}: ${reason}\n`);
   if (interrupt.signal.aborted) return INTERRUPTED;

@@ -5,24 +5,28 @@ import type { HotKey, Merged } from "../../monitor/keys/model.ts";
 import { columns } from "../../admin/text/table.ts";
 import { slotOf } from "../../client/slots.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import type { QueriedNodes } from "./nodes.ts";
 
 const MAX_COLUMN_WIDTH = 60;
 
-export interface HotKeysResult extends Merged<HotKey> {
-  readonly isCluster: boolean;
-}
+type KeyLayout = Pick<QueriedNodes, "isCluster" | "withPinnedKeys">;
+export type HotKeysResult = Merged<HotKey> & KeyLayout;
 
-function slotOfHotKey({ key, isTruncated }: HotKey, isCluster: boolean): number | undefined {
-  if (!isCluster || isTruncated === true) return undefined;
+/** HOTKEYS does not report a key's database, and in a pinned database the name does not determine the slot. */
+function slotOfHotKey(
+  { key, node, isTruncated }: HotKey,
+  { isCluster, withPinnedKeys }: KeyLayout,
+): number | undefined {
+  if (!isCluster || isTruncated === true || withPinnedKeys?.has(node) === true) return undefined;
   const bytes = bytesOf(unescapeBytes(key));
   return slotOf(bytes, 0, bytes.length);
 }
 
-export function hotKeysTable({ items, failures, isCluster }: HotKeysResult): string {
+export function hotKeysTable({ items, failures, ...layout }: HotKeysResult): string {
   if (items.length === 0) return failures.length === 0 ? "No key accesses were recorded.\n" : "";
   const rows = items.map((item) => [
     item.isTruncated === true ? `${item.key}...` : item.key || '""',
-    String(slotOfHotKey(item, isCluster) ?? "-"),
+    String(slotOfHotKey(item, layout) ?? "-"),
     item.node,
     ...[item.cpuUs, item.networkBytes].map((value) => (value === undefined ? "-" : grouped(value))),
     ...(item.requests === undefined ? [] : [grouped(item.requests)]),
@@ -32,7 +36,7 @@ export function hotKeysTable({ items, failures, isCluster }: HotKeysResult): str
   return `${columns([header, ...rows], 1, MAX_COLUMN_WIDTH).join("\n")}\n`;
 }
 
-export function hotKeysJson({ items, failures, isCluster }: HotKeysResult): string {
-  const keys = items.map((item) => ({ ...item, slot: slotOfHotKey(item, isCluster) }));
+export function hotKeysJson({ items, failures, ...layout }: HotKeysResult): string {
+  const keys = items.map((item) => ({ ...item, slot: slotOfHotKey(item, layout) }));
   return `${JSON.stringify({ keys, failures }, (_, value: unknown) => value ?? null)}\n`;
 }

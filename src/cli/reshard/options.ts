@@ -8,6 +8,7 @@ import type { Operation } from "../command-line/commands.ts";
 import { readEntries } from "../command-line/connection.ts";
 import { profileOf } from "../command-line/profile.ts";
 import { type Confirmation, readConfirmation } from "../terminal-ui.ts";
+import { PINNED_SLOTS, pinnedSlotOf } from "../../engine/pinned-slots.ts";
 
 const MIN_WINDOW_SECONDS = 0.1;
 const MAX_WINDOW_SECONDS = 3600;
@@ -38,6 +39,8 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
   const slotFlag = SLOT_FLAGS.find((name) => flags.has(name));
   if (isPlacement && slotFlag !== undefined)
     throw usageError(operation, `--placement moves no slots, so it cannot be combined with --${slotFlag}`);
+  if (flags.has("database") && (isPlacement || slotFlag !== undefined))
+    throw usageError(operation, `--database cannot be combined with --${slotFlag ?? "placement"}`);
   const hasEntry =
     address !== undefined || flags.has("port") || flags.has("host") || !!profileOf(flags)?.addresses.length;
   const [entry, ...otherEntries] = readEntries(flags, address);
@@ -53,6 +56,7 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
     isPlacement,
     allowEviction: flags.has("allow-eviction"),
     weights: new Map(flags.all("weight").map(readWeight)),
+    databases: flags.has("database") ? new Map(flags.all("database").map(readDatabase)) : undefined,
     replicaOf: flags.text("replica-of"),
     ...readConfirmation(flags),
   };
@@ -94,6 +98,15 @@ function readWindowMs(text: string | undefined): number | undefined {
   throw new OperatorError(
     `--window must be from ${MIN_WINDOW_SECONDS} to ${MAX_WINDOW_SECONDS} seconds, not ${text}`,
   );
+}
+
+function readDatabase(text: string): [database: number, master: string] {
+  const [, database, master] = /^(\d+)=(.+)$/.exec(toUnicode(text)) ?? [];
+  if (master === undefined || pinnedSlotOf(Number(database)) === undefined)
+    throw new OperatorError(
+      `--database must have the form number=master, with a number from 1 to ${PINNED_SLOTS.length}, not ${toUnicode(text)}`,
+    );
+  return [Number(database), master];
 }
 
 function readWeight(text: string): [node: string, weight: number] {

@@ -14,6 +14,7 @@ import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
 import { rebalancePlacement } from "../../admin/placement/repair.ts";
 import { watchLoad } from "../../admin/reshard/watch.ts";
+import { moveDatabases } from "../../admin/pinned/move.ts";
 
 const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfies Record<Operation, unknown>;
 
@@ -28,8 +29,8 @@ export async function runOperation(operation: Operation, args: readonly string[]
       ? connectCluster(options.fallback)
       : Promise.reject(error),
   );
-  const run = (): Promise<void> =>
-    (options.isPlacement ? rebalancePlacement : RUN[operation])(cluster, options, ui);
+  const variant = options.isPlacement ? rebalancePlacement : options.databases && moveDatabases;
+  const run = (): Promise<void> => (variant ?? RUN[operation])(cluster, options, ui);
   if (options.isWatching) await watchLoad(cluster, options, ui, (work) => exclusively(cluster, ui, work));
   else if (operation === "failover" || options.isDryRun)
     await run(); // a failover may be urgent

@@ -7,6 +7,7 @@ import { namesOf } from "../../admin/live-cluster.ts";
 import { columns } from "../../admin/text/table.ts";
 import { count, countOf, grouped, sizeText } from "../../admin/text/numbers.ts";
 import type { ClusterStatus, NodeStats } from "../../admin/status.ts";
+import { locationLines } from "../../admin/pinned/location.ts";
 
 const MEGABYTE = 2 ** 20;
 const HEAD = [
@@ -63,6 +64,7 @@ export function statusTable(status: ClusterStatus): string {
       if (typeof own === "string") return inColour(`${text.trimEnd()}  ${own}`, "red");
       return text.replace(roleOf(line), (role) => inColour(role, ROLE_COLOURS[roleOf(line)]));
     }),
+    ...locationLines(status.databases ?? [], nameOf),
     ...inOrder.flatMap(({ id }) => {
       const own = stats.get(id);
       const problem = typeof own === "object" ? own.health.problem : undefined;
@@ -104,7 +106,14 @@ const jsonStats = (stats: NodeStats): Readonly<Record<string, string | number | 
   problem: stats.health.problem?.kind,
 });
 
-export function statusJson({ isOk, unreachable, nodes, stats, differingUsers }: ClusterStatus): string {
+export function statusJson({
+  isOk,
+  unreachable,
+  nodes,
+  stats,
+  differingUsers,
+  databases,
+}: ClusterStatus): string {
   const each = nodes.map((line) => {
     const { id, ip: host, port, masterId, slots } = line;
     const own = stats.get(id);
@@ -119,5 +128,5 @@ export function statusJson({ isOk, unreachable, nodes, stats, differingUsers }: 
       differingUsers: differingUsers.get(id),
     };
   });
-  return `${JSON.stringify({ state: isOk ? "ok" : "fail", unreachableSlots: slotsOf(unreachable), nodes: each })}\n`;
+  return `${JSON.stringify({ state: isOk ? "ok" : "fail", unreachableSlots: slotsOf(unreachable), nodes: each, databases })}\n`;
 }

@@ -17,7 +17,8 @@ import { type Effect, effectOf } from "./effects.ts";
 import { type Exchange, exchange } from "./exchange.ts";
 import type { Confirmation, ConsoleRequest, ConsoleResult, NodeReply } from "./model.ts";
 import { formatReply } from "./reply-text.ts";
-import { redirectTarget, route } from "./routing.ts";
+import { redirectTarget, route, usesDatabase } from "./routing.ts";
+import { pinnedOwnerOf } from "../snapshot.ts";
 
 const TIMEOUT_MS = 30_000;
 /** The nodes that receive a command share this limit, down to the minimum. */
@@ -49,7 +50,7 @@ export async function runLine(
 
   const needsConfirmation = ({ id }: ConnectableNode): boolean =>
     effect === "destructive" && !confirmedIds.includes(id);
-  const chosen = route(line, monitor.kind, nodes, nodeId);
+  const chosen = route(line, monitor.kind, nodes, nodeId, database);
   if (chosen.some(needsConfirmation)) return confirmationOf(line, chosen, confirmedIds);
 
   const isCluster = monitor.kind === "cluster";
@@ -61,9 +62,11 @@ export async function runLine(
   // Like the preview of a key, a read-only console should not affect eviction.
   const noTouch = !canChange && line.keys.length > 0 ? [["CLIENT", "NO-TOUCH", "ON"]] : [];
   const maxReplyBytes = Math.max(MIN_REPLY_BYTES, Math.floor(MAX_REPLY_BYTES / chosen.length));
+  const hasSlot =
+    line.keys.length > 0 || (pinnedOwnerOf(nodes, database) !== undefined && usesDatabase(line));
   async function ask(first: ConnectableNode): Promise<NodeReply | Confirmation> {
     let node = first;
-    const isClusterReplica = isCluster && node.role === "replica" && line.keys.length > 0;
+    const isClusterReplica = isCluster && node.role === "replica" && hasSlot;
     let prefixes = isClusterReplica ? [["READONLY"]] : [];
     for (let redirects = 0; ; redirects++) {
       const origin = { node: node.name, redirectedFrom: node === first ? undefined : first.name };

@@ -7,13 +7,21 @@ import { slotOf } from "../../client/slots.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Snapshot } from "../model.ts";
 import type { ConnectableNode } from "../monitor.ts";
-import { isHealthy, servesKeys } from "../snapshot.ts";
+import { isHealthy, servesKeys, pinnedOwnerOf } from "../snapshot.ts";
 import type { CommandLine } from "./command-line.ts";
 
 type Nodes = readonly ConnectableNode[];
 
 /** Returns at least one node, or throws an OperatorError. */
-export function route(line: CommandLine, kind: Snapshot["kind"], nodes: Nodes, nodeId?: string): Nodes {
+export function route(
+  line: CommandLine,
+  kind: Snapshot["kind"],
+  nodes: Nodes,
+  nodeId?: string,
+  database = 0,
+): Nodes {
+  const owner = pinnedOwnerOf(nodes, database);
+  if (nodeId === undefined && owner !== undefined && usesDatabase(line)) return [owner];
   const chosen =
     nodeId === undefined ? defaultNodes(line, kind, nodes) : nodes.filter(({ id }) => id === nodeId);
   if (chosen.length > 0) return chosen;
@@ -21,6 +29,12 @@ export function route(line: CommandLine, kind: Snapshot["kind"], nodes: Nodes, n
     `${nodeId === undefined ? "no master is known" : "that node has left"}: choose a node`,
   );
 }
+
+/** True if the command reads or writes the selected database. An unknown command usually does. */
+export const usesDatabase = ({ row, keys }: CommandLine): boolean =>
+  row === undefined || keys.some(({ flags }) => !flags.includes("not_key")) || isKeylessData(row);
+const isKeylessData = (row: { fullName: string }): boolean =>
+  /^(scan|keys|dbsize|randomkey|flushdb|eval.*|fcall.*)$/.test(row.fullName);
 
 function defaultNodes(line: CommandLine, kind: Snapshot["kind"], nodes: Nodes): Nodes {
   if (kind === "cluster") return clusterNodes(line, nodes);

@@ -4,7 +4,7 @@ import { type NamedNode, queryNodes } from "./node-queries.ts";
 
 const DEFAULT_DATABASES = 16;
 
-/** Assumes the default if the node refuses CONFIG GET. Only Valkey has several databases in a cluster. */
+/** Assumes the default if the node refuses CONFIG GET. Does not count pinned databases. */
 export async function countDatabases(node: NamedNode | undefined, isCluster: boolean): Promise<number> {
   const directive = isCluster ? "cluster-databases" : "databases";
   const { items } = await queryNodes(node === undefined ? [] : [node], async (link) => [

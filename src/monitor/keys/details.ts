@@ -14,15 +14,19 @@ import { readPreview } from "./preview.ts";
 
 const HASH_TAG = /^[^{]*\{([^}]+)\}/;
 
-/** Returns the hash tag, the slot and the owner even if the owner is down. */
+/**
+ * Returns the hash tag, the slot and the owner even if the owner is down.
+ * @param pinnedSlot the slot of all keys, if the database is pinned
+ */
 export async function describeClusterKey(
   masters: readonly (NamedNode & { slots: readonly SlotRange[] })[],
   key: string,
+  pinnedSlot?: number,
 ): Promise<KeyDetails> {
   const name = unescapeBytes(key);
   const bytes = bytesOf(name);
-  const tag = HASH_TAG.exec(name)?.[1];
-  const slot = slotOf(bytes, 0, bytes.length);
+  const tag = pinnedSlot === undefined ? HASH_TAG.exec(name)?.[1] : undefined;
+  const slot = pinnedSlot ?? slotOf(bytes, 0, bytes.length);
   const owner = masters.find(({ slots }) => slots.some(({ start, end }) => start <= slot && slot <= end));
   const placement = { hashTag: tag && escapeBytes(tag), slot };
   if (owner === undefined)

@@ -84,3 +84,12 @@ test.each([
   expect(() => read(operation, line)).toThrow(message);
   expect(() => read(operation, line)).toThrow(OperatorError);
 });
+
+test("--database takes a pinned database and its new master, and excludes the balancing flags", () => {
+  const { databases } = read("rebalance", "--database 1=8002 --database 15=a:1");
+  expect(Object.fromEntries(databases!)).toEqual({ 1: "8002", 15: "a:1" });
+  for (const value of ["0=8002", "16=8002", "1", "x=8002"])
+    expect(() => read("rebalance", `--database ${value}`)).toThrow("a number from 1 to 15");
+  for (const flag of ["--watch", "--placement", "--by keys"])
+    expect(() => read("rebalance", `--database 1=8002 ${flag}`)).toThrow("cannot be combined");
+});

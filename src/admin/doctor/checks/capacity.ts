@@ -1,5 +1,5 @@
 // Checks how close the nodes and their hosts are to their limits of memory and connections.
-import { attributesIn, numberIn } from "../../../resp/info-fields.ts";
+import { numberedIn, numberIn } from "../../../resp/info-fields.ts";
 import { percent } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
@@ -33,7 +33,7 @@ const evictsAnyKey = ({ info }: NodeFacts): boolean =>
 
 const evictsSomeKeys = ({ info }: NodeFacts): boolean =>
   info?.get("maxmemory_policy")?.startsWith("volatile-") === true &&
-  numberIn(attributesIn(info, "db0"), "expires") > 0;
+  [...numberedIn(info, "db").values()].some((database) => numberIn(database, "expires") > 0);
 
 interface Use {
   readonly node: NodeFacts;

@@ -7,6 +7,7 @@ import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
 import { type Draft, listOf, subject } from "./draft.ts";
+import { PINNED_DIRECTIVE } from "../../pinned/databases.ts";
 
 /** The settings whose difference is dangerous, each with the consequence. */
 const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence: string] } = {
@@ -33,7 +34,9 @@ const INDIVIDUAL = [
 ];
 
 const isCompared = (name: string): boolean =>
-  !isSecretDirective(name) && !INDIVIDUAL.some((pattern) => pattern.test(name));
+  name !== PINNED_DIRECTIVE && // has a finding of its own
+  !isSecretDirective(name) &&
+  !INDIVIDUAL.some((pattern) => pattern.test(name));
 
 interface Split {
   /** The nodes that lack the most common value. */

@@ -1,7 +1,7 @@
 // Reads how much memory a slotmesh, Redis or Valkey node uses and has left.
 import { ignoreErrorReply } from "../../../client/errors.ts";
 import { readInfo, type Requester } from "../../../client/info.ts";
-import { attributesIn, type Info, numberIn } from "../../../resp/info-fields.ts";
+import { type Info, numberedIn, numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import type { LiveNode } from "../../live-cluster.ts";
 
@@ -33,10 +33,8 @@ export async function readMemory(node: Requester): Promise<NodeMemory> {
   const isSlotmesh = fields?.get("mem_allocator") === "slotmesh-wasm";
   const addressSpaceBytes = isSlotmesh ? ADDRESS_SPACE_BYTES : Infinity;
   const [scope] = (fields?.get("maxmemory_policy") ?? "").split("-");
-  // An empty node may receive keys that expire.
   const canEvict =
-    scope === "allkeys" ||
-    (scope === "volatile" && attributesIn(await read("keyspace"), "db0").get("expires") !== "0");
+    scope === "allkeys" || (scope === "volatile" && mayHaveExpiringKeys(await read("keyspace")));
   return {
     usedBytes,
     datasetBytes: number("used_memory_dataset"),
@@ -46,6 +44,12 @@ export async function readMemory(node: Requester): Promise<NodeMemory> {
     isSlotmesh,
     canEvict,
   };
+}
+
+/** An empty node may receive keys that expire. */
+function mayHaveExpiringKeys(keyspace: Info | undefined): boolean {
+  const databases = [...numberedIn(keyspace, "db").values()];
+  return databases.length === 0 || databases.some((database) => database.get("expires") !== "0");
 }
 
 /** Returns true if the node applies its `maxmemory` while it is a replica, which is not the default. */

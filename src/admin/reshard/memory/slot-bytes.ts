@@ -7,6 +7,7 @@ import { readSlotMetric } from "../../slot-stats.ts";
 import { groupBySize, sumOf } from "../slot-plan.ts";
 import { keysInSlot } from "../transfer/key-sender.ts";
 import { readMemory } from "./node-memory.ts";
+import { pinnedKeysIn, readPinnedInfo } from "../../pinned/databases.ts";
 
 /** slotmesh measures this many keys in about a second, well within the reply timeout. */
 const MAX_KEYS_PER_MEASUREMENT = 1_000_000;
@@ -50,12 +51,14 @@ async function reportedBytes(
   return sizes;
 }
 
+/** Returns undefined if the node has keys of a pinned database, which a sample of database 0 would miss. */
 async function sampledBytes(
   node: LiveNode,
   slots: readonly number[],
   keys: Float64Array,
   fraction: number,
-): Promise<number[]> {
+): Promise<number[] | undefined> {
+  if (pinnedKeysIn(await readPinnedInfo(node)).size > 0) return undefined;
   const counts = keys.map((count) => Math.min(Math.ceil(count * fraction), KEYS_PER_ROUND_TRIP));
   const measure = async (slot: number): Promise<number> => {
     const names = await keysInSlot(node, slot, counts[slot]!);

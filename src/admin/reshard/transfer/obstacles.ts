@@ -20,6 +20,7 @@ import { missingTypes, readTypesInUse } from "../../type-support.ts";
 import { groupBySize } from "../slot-plan.ts";
 import type { MoveEnd, Pair } from "./dialect.ts";
 import { keysInSlot, keyText } from "./key-sender.ts";
+import { isPinning, readPinnedInfo } from "../../pinned/databases.ts";
 
 /** Limits the time that the search for unsupported values takes for one move. */
 const MAX_KEYS_EXAMINED = 100_000;
@@ -39,9 +40,10 @@ export async function findObstacle(
   keys: Float64Array,
 ): Promise<string | undefined> {
   const [source, target] = [pair.source.node, pair.target.node];
-  const keyspace = await readInfo(source, "keyspace").catch(ignoreErrorReply);
+  const keyspace = await readPinnedInfo(source);
   const [database] = otherDatabasesIn(keyspace);
-  if (database !== undefined)
+  // A pinned database hinders only the move of its own slot, which `checkPinnedMove` refuses.
+  if (database !== undefined && !isPinning(keyspace))
     return `${source.address} has keys in database ${database}, and only database 0 moves key by key.`;
   const used = slots.filter((slot) => keys[slot]! > 0);
   if (used.length === 0) return undefined;

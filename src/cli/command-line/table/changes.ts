@@ -20,6 +20,10 @@ export const CHANGE_COMMANDS = {
       ...RESHARD_FLAGS,
       watch: { about: "keep balancing by load until Ctrl-C; acts only on an imbalance that lasts" },
       placement: { about: "spread masters and replicas over the failure domains, instead of moving slots" },
+      database: {
+        value: "n=master",
+        about: "move only this pinned database to this master, as in 1=8002; repeatable",
+      },
     },
     exits: RESHARD_EXITS,
   },

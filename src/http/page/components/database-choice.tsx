@@ -1,8 +1,9 @@
 import type { VNode } from "preact";
 import { useEffect } from "preact/hooks";
-import { count, sum } from "../../../admin/text/numbers.ts";
+import { sum } from "../../../admin/text/numbers.ts";
 import { useDashboard } from "../hooks/dashboard.ts";
 import { useRequest } from "../hooks/request.ts";
+import { databaseText } from "../../../admin/pinned/location.ts";
 
 /** Higher databases are listed only if they have keys. */
 const MAX_EMPTY_CHOICES = 256;
@@ -23,8 +24,9 @@ export function DatabaseChoice(): VNode | null {
   ]);
   if (numbers.size === 1) return null;
   const textOf = (number: number): string => {
-    const keys = sum(keyCounts.map((counts) => counts[number] ?? 0));
-    return keys === 0 ? String(number) : `${number} (${count(keys, "key")})`;
+    const text = databaseText(number, sum(keyCounts.map((counts) => counts[number] ?? 0)));
+    const owner = snapshot.nodes.find(({ databases }) => databases?.includes(number));
+    return owner === undefined ? text : `${text} on ${owner.name}`;
   };
   return (
     <label class="row">

@@ -9,6 +9,7 @@ import { hasProblem, nodeCondition } from "../model/conditions.ts";
 import { bytes, compact, orDash, rangeList } from "../model/format.ts";
 import type { ShardView } from "../model/shards.ts";
 import { slotCount } from "../model/slots.ts";
+import { databaseText } from "../../../admin/pinned/location.ts";
 
 const METRICS: readonly (readonly [title: string, text: (metrics: NodeMetrics) => string])[] = [
   ["Lag", ({ lagBytes }) => orDash(lagBytes, bytes)],
@@ -24,7 +25,8 @@ function standaloneTitle(nodes: readonly NodeState[]): string {
 
 export function ShardCard({ nodes }: ShardView): VNode {
   const isStandalone = useDashboard().snapshot.kind === "standalone";
-  const { id, name, masterName, slots } = nodes[0]!;
+  const { id, name, masterName, slots, reading, databases = [] } = nodes[0]!;
+  const keys = reading.kind === "reachable" ? reading.keysByDatabase : undefined;
   return (
     <article class="card shard" data-problem={nodes.some(hasProblem)}>
       <header class="row">
@@ -52,6 +54,9 @@ export function ShardCard({ nodes }: ShardView): VNode {
           ))}
         </tbody>
       </table>
+      {databases.length > 0 && (
+        <p class="muted">Databases: {databases.map((each) => databaseText(each, keys?.[each])).join(", ")}</p>
+      )}
     </article>
   );
 }

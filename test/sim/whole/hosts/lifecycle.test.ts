@@ -187,6 +187,17 @@ scenario("a host does not join with fewer write acknowledgements than the cluste
   expect(await late.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:1\r");
 });
 
+scenario("a host joins a cluster with pinned databases only once it has the directive", async (sim) => {
+  const enable = ["CONFIG", "SET", "cluster-pinned-databases", "yes"];
+  const group = await SimHosts.start(sim, { hosts: 2, nodes: 1, replicas: 1 });
+  for (const host of group.hosts) expect(await host.call(0, ...enable)).toBe("OK");
+  const late = group.addHost().start();
+  await sim.sleep(3000);
+  expect(late.problem).toStartWith("the cluster has cluster-pinned-databases yes, but this host has no");
+  expect(await late.call(0, ...enable)).toBe("OK");
+  await late.untilReady();
+});
+
 scenario("a host that has formed a cluster alone gets replicas when two others join", async (sim) => {
   const group = new SimHosts(sim, { hosts: 3, nodes: 2, replicas: 1 });
   const [first, ...others] = group.hosts;

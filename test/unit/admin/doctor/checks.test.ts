@@ -36,7 +36,7 @@ const healthAtOffset = (offset: number, indexing = 0) =>
   );
 
 const view = ({ signature = "agreed", suspects = [] as string[], openSlots = [] as number[] }): Change => ({
-  view: { signature, suspects, myself: { openSlots, migratingSlots: [] } as unknown as NodeLine },
+  view: { signature, suspects, myself: { openSlots, migratingSlots: [], slots: [] } as unknown as NodeLine },
 });
 
 /** The node `a:2` is the node of the second shard on host `a`. A second one on that host is `a:2x`. */
@@ -106,6 +106,11 @@ const lacking = (isCertain: boolean): DoctorSurvey => ({
   typeGaps: [{ address: "b:1", types: MODULE_TYPES, isCertain }],
 });
 
+const pinned = (changes: Changes): DoctorSurvey =>
+  safe({ all: { info: { cluster_pinned_databases: 15 } }, ...changes });
+
+const UNPINNED: Change = { info: { cluster_pinned_databases: undefined } };
+const WITH_DATABASE: Change = { info: { role: "master", db1: "keys=3,expires=0" } };
 const DOWN: Change = { failure: { kind: "unreachable", reason: "no answer" } };
 const FAILED: Change = { ...DOWN, isAlive: false };
 const SUSPECTED: Change = { ...DOWN, flags: new Set(["fail?"]) };
@@ -232,6 +237,16 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ["it does not know the commands", lacking(true), "serious", "b:1"],
     ["it could not be asked", lacking(false), "warning", "b:1"],
     ["no gap", safe({})],
+  ],
+  "databases-not-pinned": [
+    ["all nodes have the directive", pinned({})],
+    ["the databases are empty", pinned({ "b:1": UNPINNED }), "warning", "b:1"],
+    ["a database has keys", pinned({ "a:1": WITH_DATABASE, "b:1": UNPINNED }), "serious", "b:1"],
+  ],
+  "database-stranded": [
+    ["keys on the owner", pinned({ "a:1": WITH_DATABASE })],
+    ["Valkey's sharded databases", safe({ "b:2": WITH_DATABASE })],
+    ["keys on another master", pinned({ "b:2": WITH_DATABASE }), "warning", "b:2"],
   ],
   "writes-refused": [
     ["1 of 2 replicas", acks("ab bca cab", 2), "serious", "a:1"],

@@ -1,0 +1,37 @@
+// Checks whether every node has pinned databases, and whether their keys are where clients look for them.
+import {
+  databasesIn,
+  isPinning,
+  PINNED_DIRECTIVE,
+  pinnedKeysIn,
+  PINNING_REMEDY,
+} from "../../pinned/databases.ts";
+import type { DoctorSurvey, NodeFacts } from "../facts.ts";
+import { type Draft, listOf, subject } from "./draft.ts";
+
+/** The node's own view counts too, because the entry node may not know of a move or a failover yet. */
+function strandedOn({ info, slots, view }: NodeFacts): number[] {
+  const owned = databasesIn([...slots, ...(view?.myself.slots ?? [])]);
+  return [...pinnedKeysIn(info).keys()].filter((database) => !owned.includes(database));
+}
+
+export function* checkDatabases({ isCluster, nodes }: DoctorSurvey): Iterable<Draft> {
+  if (!isCluster || !nodes.some(({ info }) => isPinning(info))) return;
+  const lacking = nodes.filter(({ info }) => info !== undefined && !isPinning(info));
+  yield {
+    id: "databases-not-pinned",
+    severity: nodes.some(({ info }) => pinnedKeysIn(info).size > 0) ? "serious" : "warning",
+    message: `${subject(lacking, "node", "lacks", "lack")} ${PINNED_DIRECTIVE} yes, which other nodes have. Such a node cannot serve or replicate a pinned database.`,
+    remedy: PINNING_REMEDY,
+    nodes: lacking,
+  };
+  const stranded = nodes.filter((node) => node.info?.get("role") === "master" && strandedOn(node).length > 0);
+  yield {
+    id: "database-stranded",
+    severity: "warning",
+    message: `${subject(stranded, "master", "has", "have")} keys of a pinned database (${listOf(stranded.flatMap(strandedOn).map(String))}) without owning its slot. Clients cannot reach these keys.`,
+    remedy:
+      "After a move, wait until the former owner has deleted its copy. If the finding remains, the keys may be the only copy: run BGSAVE on the node, and keep the file for slotmesh restore.",
+    nodes: stranded,
+  };
+}

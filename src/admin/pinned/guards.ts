@@ -1,0 +1,84 @@
+// Refuses a plan that would give a pinned database to a node that cannot store it. The nodes refuse too, but only
+// after the earlier steps of the plan. A node that denies INFO is not checked.
+import { ignoreLoading, OperatorError } from "../../client/errors.ts";
+import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
+import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
+import type { NodeLine } from "../node-view.ts";
+import type { SlotMove } from "../reshard/slot-plan.ts";
+import type { SlotSurvey } from "../reshard/survey.ts";
+import {
+  databasesIn,
+  isPinning,
+  PINNED_DIRECTIVE,
+  pinnedKeysIn,
+  PINNING_REMEDY,
+  readPinnedInfo,
+} from "./databases.ts";
+import { databaseText } from "./location.ts";
+
+async function lacksPinning(node: LiveNode | undefined): Promise<boolean> {
+  const info = node && (await readPinnedInfo(node));
+  return info !== undefined && !isPinning(info);
+}
+
+async function findLacking(cluster: LiveCluster, lines: readonly NodeLine[]): Promise<NodeLine | undefined> {
+  for (const line of lines)
+    if (await lacksPinning(await cluster.connectTo(line).catch(ignoreLoading))) return line;
+  return undefined;
+}
+
+/**
+ * Rejects with an OperatorError if a database with keys could not follow its slot. Returns lines for the plan.
+ * This covers key-by-key moves too, because two nodes with the directive always migrate atomically.
+ * @param joiningId a new node that gets the directive before the move
+ */
+export async function checkPinnedMove(
+  cluster: LiveCluster,
+  { nodes, nameOf }: SlotSurvey,
+  { source, target, slots }: SlotMove,
+  joiningId?: string,
+): Promise<string[]> {
+  const databases = databasesIn(rangesOf(slots));
+  const info = databases.length === 0 ? undefined : await readPinnedInfo(cluster.node(source));
+  if (!isPinning(info)) return [];
+  const shard = nodes.filter((line) => (line.masterId ?? line.id) === target && isAlive(line));
+  const lacking = await findLacking(
+    cluster,
+    shard.filter(({ id }) => id !== joiningId),
+  );
+  const cause = lacking && `${nameOf(lacking.id)} lacks ${PINNED_DIRECTIVE} yes`;
+  return databases.flatMap((database) => {
+    const keys = pinnedKeysIn(info).get(database);
+    if (keys === undefined)
+      return cause === undefined
+        ? []
+        : `Warning: the empty database ${database} becomes unusable, because ${cause}.`;
+    const [name, route] = [databaseText(database, keys), `from ${nameOf(source)} to ${nameOf(target)}`];
+    if (cause !== undefined)
+      throw new OperatorError(
+        `database ${name} cannot move ${route}, because ${cause}. Nothing was changed.\n${PINNING_REMEDY}`,
+      );
+    return `Database ${name} moves ${route}.`;
+  });
+}
+
+/** Rejects with an OperatorError if the master has pinned databases, and its present or future replica has none. */
+export async function requirePinningOf(master: LiveNode, replica: LiveNode): Promise<void> {
+  if (isPinning(await readPinnedInfo(master)) && (await lacksPinning(replica)))
+    throw new OperatorError(
+      `${replica.address} cannot store the pinned databases of ${master.address}, because it lacks ${PINNED_DIRECTIVE} yes.\n${PINNING_REMEDY}`,
+    );
+}
+
+/** @param newMasters the ID of a current master, by the ID of the node that will replicate its shard */
+export async function requirePinningReplicas(
+  cluster: LiveCluster,
+  { nodes }: SlotSurvey,
+  newMasters: ReadonlyMap<string, string>,
+): Promise<void> {
+  for (const [id, master] of newMasters)
+    await cluster
+      .connectTo(nodes.find((line) => line.id === id)!)
+      .then((replica) => requirePinningOf(cluster.node(master), replica))
+      .catch(ignoreLoading);
+}
