@@ -1,4 +1,4 @@
-// Implements INFO: the fields that client libraries check on connecting, and the shards' addresses.
+// Implements INFO: the fields that client libraries check on connecting, the masters' totals and their addresses.
 import { moduleFields } from "../commands/server/built-in-modules.ts";
 import { lowerAscii } from "../resp/ascii.ts";
 import type { Args } from "../engine/args.ts";
@@ -12,10 +12,19 @@ import type { Reply } from "../resp/reply.ts";
 import { VERSION } from "../config/version.ts";
 import { poolExpiryFields } from "./access/certificates.ts";
 import type { ProxyClient } from "./client.ts";
-import type { Pool } from "./pool.ts";
+import { replyLater } from "./merged-commands.ts";
+import { MasterInfos } from "./merged/master-infos.ts";
 import { addressText } from "../client/address.ts";
 
-const sectionsOf = (pool: Pool): readonly Section[] => [
+const DAY_MS = 86_400_000;
+const MERGED_SECTIONS = ["clients", "memory", "persistence", "stats", "cpu", "keyspace"];
+const SUMMED_STATS =
+  `total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes
+  instantaneous_input_kbps instantaneous_output_kbps expired_keys evicted_keys keyspace_hits keyspace_misses
+  total_error_replies`.split(/\s+/);
+
+/** @param masters undefined unless one of the `MERGED_SECTIONS` is requested */
+const sectionsOf = ({ pool, profile }: ProxyClient, masters?: MasterInfos): readonly Section[] => [
   [
     "Server",
     [
@@ -26,13 +35,26 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
       ["process_id", processId],
       ["tcp_port", pool.port],
       ["uptime_in_seconds", Math.floor((nowMs() - pool.startedAtMs) / 1000)],
+      ["uptime_in_days", Math.floor((nowMs() - pool.startedAtMs) / DAY_MS)],
       ...poolExpiryFields(pool.settings),
     ],
   ],
-  ["Clients", [["connected_clients", pool.clients.size]]],
-  ["Persistence", [["loading", 0]]],
+  ["Clients", [["connected_clients", pool.clients.size], ...(masters?.sums("blocked_clients") ?? [])]],
+  ["Memory", masters?.memory(profile.database) ?? []],
+  ["Persistence", [["loading", 0], ...(masters?.sums("rdb_changes_since_last_save") ?? [])]],
+  [
+    "Stats",
+    [
+      ["total_connections_received", pool.acceptedCount],
+      ...(masters?.sums(...SUMMED_STATS) ?? []),
+      ["unavailable_shards", masters?.missingCount ?? 0],
+    ],
+  ],
   ["Replication", [["role", "master"]]],
+  ["CPU", masters?.sums("used_cpu_sys", "used_cpu_user") ?? []],
   ["Modules", moduleFields(pool.commands.modules)],
+  ["Cluster", [["cluster_enabled", 0]]],
+  ["Keyspace", masters?.keyspace() ?? []],
   [
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {
@@ -42,11 +64,17 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
   ],
 ];
 
-export function info({ pool }: ProxyClient, args: Args, reply: Reply): void {
+export function info(client: ProxyClient, args: Args): void {
   const requested = new Set<string>();
   for (let i = 1; i < args.count; i++) requested.add(lowerAscii(args.latin1(i)));
   const wantsAll =
     requested.size === 0 || ["all", "everything", "default"].some((word) => requested.has(word));
-  const wanted = sectionsOf(pool).filter(([name]) => wantsAll || requested.has(name.toLowerCase()));
-  reply.verbatim("txt", bytesOf(renderSections(wanted)));
+  const isWanted = (name: string): boolean => wantsAll || requested.has(name.toLowerCase());
+  const write = (reply: Reply, masters?: MasterInfos): void =>
+    reply.verbatim(
+      "txt",
+      bytesOf(renderSections(sectionsOf(client, masters).filter(([name]) => isWanted(name)))),
+    );
+  if (MERGED_SECTIONS.some(isWanted)) replyLater(client, MasterInfos.read(client.shardSet), write);
+  else client.reply(write);
 }

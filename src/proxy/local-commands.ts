@@ -25,6 +25,7 @@ import { CLIENT_SUBCOMMANDS, type Writer } from "./client-commands.ts";
 import { sendToAllShards } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
 import { info } from "./info.ts";
+import { MERGED_COMMANDS } from "./merged-commands.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
@@ -134,6 +135,7 @@ const idOf = (client: ProxyClient, name: string): number => client.pool.commands
 
 /** Commands that wait for all earlier replies: they change connection state or use a dedicated connection. */
 export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
+  "info",
   "hello",
   "select",
   "reset",
@@ -150,7 +152,9 @@ const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalH
   ["select", outsideTransaction(select)],
   ["quit", quit],
   ["reset", reset],
-  ["info", replying(info)],
+  ...Object.entries({ info, ...MERGED_COMMANDS }).map(
+    ([name, handle]) => [name, outsideTransaction(handle)] as const,
+  ),
   ["scan", scan],
   ...Object.entries(CLIENT_SUBCOMMANDS).map(([name, write]) => [`client|${name}`, replying(write)] as const),
   ...Object.entries(ACL_SUBCOMMANDS).map(([name, write]) => [`acl|${name}`, replying(write)] as const),

@@ -130,12 +130,18 @@ export class PubSubHub implements MasterWatcher {
     return [counted, recipients];
   }
 
-  /** Returns the number of shards, beyond the first, on which this hub is subscribed to a channel. */
-  extraSubscriptionsOf(channel: string): number {
-    const topic = this.#topics.get(`channel ${channel}`);
-    return topic === undefined
-      ? 0
-      : Math.max(0, topic.feeds.filter((feed) => isActive(topic, feed)).length - 1);
+  get feeds(): readonly SubscriberLink[] {
+    return [...this.#feeds.values()];
+  }
+
+  /** Returns the number of a topic's clients, and the nodes that count this hub as one subscriber. */
+  subscriptionOf(kind: TopicKind, name: string): { clientCount: number; nodes: readonly ProxyShard[] } {
+    const topic = this.#topics.get(`${kind} ${name}`);
+    const feeds = topic?.feeds.filter((feed) => isActive(topic, feed)) ?? [];
+    return {
+      clientCount: topic && isActive(topic, topic.required[0]) ? topic.clients.size : 0,
+      nodes: feeds.map(({ shard }) => shard),
+    };
   }
 
   /** @param done called once the subscription is active, or with an error */

@@ -13,6 +13,18 @@ export const safeFieldName = (name: string): string => name.replace(/[#:\r\n]/g,
 export const safeFieldValue = (value: string | number): string =>
   typeof value === "number" ? String(value) : value.replace(/[\r\n]/g, " ");
 
+/** Formats a size for the `_human` fields, for example `1.50M`. */
+export function humanBytes(bytes: number): string {
+  if (bytes < 1024) return `${bytes}B`;
+  let unit = 0;
+  let size = bytes / 1024;
+  while (size >= 1024 && unit < 4) {
+    size /= 1024;
+    unit++;
+  }
+  return `${size.toFixed(2)}${"KMGTP"[unit]}`;
+}
+
 function renderValue(value: Field[1]): string {
   if (typeof value !== "object") return safeFieldValue(value);
   return Object.entries(value)

@@ -1,7 +1,6 @@
-// The commands that the HTTP API implements itself: Upstash's additions, and PUBSUB for a whole cluster.
-import { sendRequest } from "../../proxy/shards/reply-collector.ts";
+// The commands that the HTTP API implements itself: Upstash's additions.
 import { lowerAscii } from "../../resp/ascii.ts";
-import { bytesOf, byteText, textOrBytes, toUnicode } from "../../resp/byte-text.ts";
+import { textOrBytes, toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError, wrongArgumentCount } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { Words } from "./json-request.ts";
@@ -55,32 +54,3 @@ export const loadRewritten =
     await ask(client, rewritten);
     return bulkText(shaOf(original[2]!));
   };
-
-/** Subscribers connect to any node of a cluster, including its replicas. Unreachable nodes have none. */
-async function askAllNodes(
-  { pool, profile }: PoolClient,
-  words: Words,
-): Promise<readonly (readonly ReplyValue[])[]> {
-  const request = bytesOf(arrayText(words));
-  const replies = await Promise.all(
-    pool.set.redirects!.servingNodes.map((node) => sendRequest(node.link(profile, 0), request)),
-  );
-  const texts = replies.map((reply) => byteText(reply));
-  const answers = texts.filter((text) => !text.startsWith("-ERR shard "));
-  return valuesOf((answers.length === 0 ? texts : answers).join("")) as readonly (readonly ReplyValue[])[];
-}
-
-export function clusterPubSub(name: string, words: Words): Extension | undefined {
-  if (/^pubsub\|(shard)?channels$/.test(name))
-    return async (client) => arrayText([...new Set((await askAllNodes(client, words)).flat().map(String))]);
-  if (!/^pubsub\|(shard)?numsub$/.test(name)) return undefined;
-  return async (client) => {
-    const replies = await askAllNodes(client, words);
-    const channels = words.slice(2);
-    const hubs = name === "pubsub|numsub" ? [...client.pool.hubs] : [];
-    const countOf = (i: number): number =>
-      replies.reduce<number>((sum, reply) => sum + Number(reply[i * 2 + 1]), 0) -
-      hubs.reduce((sum, hub) => sum + hub.extraSubscriptionsOf(channels[i]!), 0);
-    return `*${channels.length * 2}\r\n${channels.map((channel, i) => `${bulkText(channel)}:${countOf(i)}\r\n`).join("")}`;
-  };
-}

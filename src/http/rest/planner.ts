@@ -4,7 +4,7 @@ import type { Row } from "../../commands/table.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type Backend, isCluster } from "./backend.ts";
 import { isRestToken, readOnlyError, refusalOf, rowOf } from "./commands.ts";
-import { clusterPubSub, type Extension, loadRewritten, restToken, scanWithType } from "./extensions.ts";
+import { type Extension, loadRewritten, restToken, scanWithType } from "./extensions.ts";
 import type { Arguments, Command, Words } from "./json-request.ts";
 import { hasKeyLockingFlag, KeyLockingScripts } from "./key-locking.ts";
 import { arrayText } from "./resp-text.ts";
@@ -77,17 +77,11 @@ export class Planner {
   }
 
   #planAllowed(row: Row, first: Arguments): Step | Promise<Step> {
-    const { pool } = this.backend;
     const name = row.fullName;
     const more = first.tail?.keep(this.#countNeededWords(row, first));
     const words = more === undefined ? first : withTail([...first, ...more], more);
     if (hasKeyLockingFlag(name, words)) return this.#planKeyLocking(row, words);
-    const run =
-      name === "scan"
-        ? scanWithType(words)
-        : row.group === "pubsub" && isCluster(pool)
-          ? clusterPubSub(name, words)
-          : undefined;
+    const run = name === "scan" ? scanWithType(words) : undefined;
     if (run !== undefined) return { kind: "extension", name, run };
     return this.#request(row, withTail(this.#scripts.translateShas(name, words), words));
   }

@@ -37,6 +37,7 @@ export class SubscriberLink {
   /** The requests that have no reply yet. */
   #requests = new Fifo<readonly [verb: string, name: string]>();
   #client: RespClient<Uint8Array> | undefined;
+  #requestCount = 0;
   #isReady = false;
   #isClosed = false;
   #retry: Timer | undefined;
@@ -69,8 +70,15 @@ export class SubscriberLink {
   }
 
   #request(verb: string, name: string): void {
+    this.#requestCount++;
     this.#requests.push([verb, name]);
     this.#client?.request(verb, bytesOf(name));
+  }
+
+  /** Returns a check that is met once no request that has been sent so far waits for its reply. */
+  createCatchUpCheck(): () => boolean {
+    const count = this.#requestCount;
+    return () => this.#requestCount - this.#requests.count >= count;
   }
 
   /** Call for each error reply. Returns the request that caused it. */

@@ -1,21 +1,9 @@
 // The Memory section of INFO.
 import type { MemoryStats } from "../../../commands/administration.ts";
 import type { Config } from "../../../config/config.ts";
-import type { Field } from "../../../resp/info-fields.ts";
+import { type Field, humanBytes } from "../../../resp/info-fields.ts";
 import type { NodeFunctions } from "../../execution/scripting/functions.ts";
 import { ratio } from "../info.ts";
-
-/** Formats a size for the `_human` fields, for example `1.50M`. */
-export function humanBytes(bytes: number): string {
-  if (bytes < 1024) return `${bytes}B`;
-  let unit = 0;
-  let size = bytes / 1024;
-  while (size >= 1024 && unit < 4) {
-    size /= 1024;
-    unit++;
-  }
-  return `${size.toFixed(2)}${"KMGTP"[unit]}`;
-}
 
 const percent = (part: number, whole: number): string =>
   `${(whole === 0 ? 0 : (part / whole) * 100).toFixed(2)}%`;

@@ -1,7 +1,6 @@
 // The Search section of INFO. Where RediSearch has the same figure, the field has its name.
-import type { Field } from "../../../resp/info-fields.ts";
+import { type Field, humanBytes } from "../../../resp/info-fields.ts";
 import type { IndexMaintenance } from "../../search/maintenance.ts";
-import { humanBytes } from "./memory.ts";
 
 export function searchFields(maintenance: IndexMaintenance): readonly Field[] {
   const indexes = [...maintenance.all()];

@@ -1,7 +1,7 @@
 // Tests a node's statistics: latency histograms, command and error counters, and the slow log.
 import { describe, expect, test } from "bun:test";
 import { Histogram } from "../../../../src/server/base/histogram.ts";
-import { humanBytes } from "../../../../src/server/introspection/sections/memory.ts";
+import { humanBytes } from "../../../../src/resp/info-fields.ts";
 
 import { Stats } from "../../../../src/server/base/stats.ts";
 
