@@ -368,8 +368,8 @@ export const DATABASE_COUNT = 16;
 export const IMPORTING_DATABASE = DATABASE_COUNT;
 /** Staging database for the keys of slots that another node has taken over, until the keys are deleted. */
 export const EXPORTED_DATABASE = DATABASE_COUNT + 1;
-/** Number of databases, including the two staging databases. */
-export const ALL_DATABASES = DATABASE_COUNT + 2;
+/** Number of databases, including the staging databases. Those of database n are 2n above those of database 0. */
+export const ALL_DATABASES = DATABASE_COUNT * 3;
 /** Default of proto-max-bulk-len: the maximum size in bytes of a string value or an argument. */
 export const STRING_LIMIT = 536870912;
 /**

@@ -106,7 +106,7 @@ function evictCandidate(candidate: usize): bool {
   if (isVolatile && !Entry.expires(entry)) return false;
   if (scoreOf(entry) < Candidate.score(candidate)) return false;
   if (pinCount != 0 && isPinned(entry)) return false;
-  if (isInTransfer(slot, entry)) return false;
+  if (isInTransfer(index, slot, entry)) return false;
   store<u32>(STATE_DB, index);
   recordEvent(EVENT_EVICTED, Entry.key(entry), Entry.keyLength(entry));
   assert(removeAt(db, slot, first, cell) == entry);

@@ -96,12 +96,12 @@ function beginExpiring(db: usize): u32 {
  * enough, because frozen slots can contain nearly all keys.
  */
 function avoidFrozen(db: usize, drawn: u32): u32 {
-  if (!isFrozen(drawn)) return drawn;
+  if (db != Database.at(0) || !isFrozen(0, drawn)) return drawn; // any other database is frozen as a whole
   const from = randomBelow(SLOT_COUNT);
   for (let offset: u32 = 0; offset < <u32>SLOT_COUNT; offset++) {
     const other = (from + offset) & (SLOT_COUNT - 1);
     const record = Database.slot(db, other);
-    if ((isVolatile ? Slot.expiring(record) : TableRecord.count(record)) != 0 && !isFrozen(other))
+    if ((isVolatile ? Slot.expiring(record) : TableRecord.count(record)) != 0 && !isFrozen(0, other))
       return other;
   }
   return drawn;
@@ -123,7 +123,7 @@ function offerChain(first: usize, skip: u32, limit: u32, database: u32): u32 {
     from = 0;
     for (; lanes != 0 && seen < limit; lanes &= lanes - 1) {
       const entry = Bucket.entry(line, ctz(lanes));
-      if (isInTransfer(slot, entry)) continue;
+      if (isInTransfer(database, slot, entry)) continue;
       offer(entry, database);
       seen++;
     }

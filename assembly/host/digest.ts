@@ -133,15 +133,15 @@ export function digestKey(key: usize, length: u32): void {
 /**
  * Stores the digest of all databases in STATE_RESULT_PTR and STATE_RESULT_LENGTH, without expiring any key.
  * Slot migration keeps the keys of importing and exported slots in two separate staging databases. These keys
- * count as part of database 0, because a Redis replica of this node stores them in database 0.
+ * count as part of their live database, because a Redis replica of this node stores them there.
  */
 export function digestAll(): void {
   memory.fill(ALL, 0, DIGEST_BYTES);
-  const importing = Database.at(IMPORTING_DATABASE);
-  const exported = Database.at(EXPORTED_DATABASE);
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
     const db = Database.at(index);
-    const stagedKeys = index == 0 ? Database.keys(importing) + Database.keys(exported) : 0;
+    const importing = Database.at(IMPORTING_DATABASE + 2 * index);
+    const exported = Database.at(EXPORTED_DATABASE + 2 * index);
+    const stagedKeys = Database.keys(importing) + Database.keys(exported);
     if (Database.keys(db) + stagedKeys == 0) continue;
     mixNumber(ALL, index);
     addSlots(db);

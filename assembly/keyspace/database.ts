@@ -9,7 +9,7 @@
 //
 // A block is a range of 128 slots: block n covers slots 128n to 128n + 127. Scans and random sampling use the
 // block counts to skip whole ranges.
-import { DATABASE_COUNT, SLOT_COUNT, STATE_DB } from "../abi";
+import { ALL_DATABASES, SLOT_COUNT, STATE_DB } from "../abi";
 import { alloc } from "../heap/heap";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
@@ -17,7 +17,7 @@ import { markDatabase, markSlot } from "./unreported";
 
 const RECORD: u32 = 1088;
 /** ALL_DATABASES records of RECORD bytes each. */
-const RECORDS: usize = memory.data(19584);
+const RECORDS: usize = memory.data(ALL_DATABASES * 1088);
 const BLOCKS: usize = 64;
 const EXPIRING_BLOCKS: usize = 576;
 const SWAP: usize = memory.data(1088);
@@ -127,7 +127,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
 
 /** Implements SWAPDB by exchanging two database records. */
 export function swapDatabases(a: u32, b: u32): void {
-  if (a >= <u32>DATABASE_COUNT || b >= <u32>DATABASE_COUNT || a == b) return;
+  if (a >= <u32>ALL_DATABASES || b >= <u32>ALL_DATABASES || a == b) return;
   markDatabase(min(a, b));
   FieldSchedule.swapDatabases(a, b);
   memory.copy(SWAP, Database.at(a), RECORD);

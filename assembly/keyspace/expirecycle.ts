@@ -70,7 +70,7 @@ function sweepSlot(db: usize, left: f64): f64 {
     slot += 128;
     return cost;
   }
-  if (Slot.expiring(record) != 0 && !isFrozen(slot)) {
+  if (Slot.expiring(record) != 0 && !isFrozen(database, slot)) {
     while (bucket < TableRecord.buckets(record)) {
       if (cost >= left) return cost;
       cost += sweepChain(db, bucketAt(record, bucket));
@@ -99,7 +99,7 @@ function sweepChain(db: usize, first: usize): f64 {
       examined += 1;
       cost += 0.25;
       const restMs = Entry.expireAt(entry) - nowMs;
-      if (restMs < 0 && !isInTransfer(slot, entry)) {
+      if (restMs < 0 && !isInTransfer(database, slot, entry)) {
         recordExpired(entry);
         const isLast = Bucket.next(line) == 0;
         dispose(removeAt(db, slot, first, Cell.of(line, index)));

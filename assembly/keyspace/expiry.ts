@@ -13,6 +13,7 @@ import {
   STATE_LRM,
   STATE_MISSES,
   STATE_NOW_MS,
+  STATE_DB,
 } from "../abi";
 import { isReplayed } from "../base/replay";
 import { Loan } from "../heap/loans";
@@ -62,7 +63,7 @@ function removeExpired(slot: u32, entry: usize): bool {
 
 /** Returns true if a read or a background task may delete the key, or its fields, once they have expired. */
 export function canExpire(slot: u32, entry: usize): bool {
-  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_DELETED && !isInTransfer(slot, entry);
+  return load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_DELETED && !isInTransfer(load<u32>(STATE_DB), slot, entry);
 }
 
 /** Like `lookup`, but never deletes an expired key. */

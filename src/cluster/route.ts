@@ -38,6 +38,8 @@ interface Redirectable {
   /** Slot of the first key. */
   readonly slot: number;
   readonly client?: ClientOrigin;
+  /** True if the request uses the slot's pinned database, which is never split between two nodes. */
+  readonly isPinned?: boolean;
 }
 
 /** The properties of a request that affect routing. */
@@ -67,7 +69,7 @@ export interface RouteRequest extends Redirectable {
 export type Verdict =
   | { readonly type: "here" }
   | { readonly type: "moved" | "ask"; readonly slot: number; readonly host: string; readonly port: number }
-  | { readonly type: "tryAgain" | "crossSlot" | "unbound" | "down" | "downForWrites" }
+  | { readonly type: "tryAgain" | "pinnedOpen" | "crossSlot" | "unbound" | "down" | "downForWrites" }
   /**
    * The slot is changing owner at the end of an atomic slot migration. The request is postponed and routed
    * again later.
@@ -108,6 +110,7 @@ function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undef
  *    if only some keys are.
  * 3. The target serves the request only after ASKING, and a multi-key request only if all its keys have
  *    arrived.
+ * 4. The source does not serve the slot's pinned database, which was empty at the start and must stay so.
  * @returns undefined to route the request as for a stable slot
  */
 function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict | undefined {
@@ -119,6 +122,7 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
   if (target === undefined && !isImporting) return undefined;
   if (request.migrate) return HERE;
   if (target !== undefined) {
+    if (request.isPinned === true) return { type: "pinnedOpen" };
     const { present, missing } = request.shardPubsub ? { present: 0, missing: 0 } : request.countKeys();
     if (missing === 0) return undefined;
     if (present > 0) return { type: "tryAgain" };
@@ -171,7 +175,7 @@ export function routeBlocked(state: ClusterState, request: BlockedRequest): Fina
   if (crossSlot) return { type: "crossSlot" };
   if (!state.ok) return { type: "down" };
   const owner = state.slots.owner(slot);
-  if (owner === state.myself || state.slots.importing.has(slot)) return HERE;
+  if (owner === state.myself || (state.slots.importing.has(slot) && request.isPinned !== true)) return HERE;
   if (owner === undefined) return { type: "unbound" };
   return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request, owner);
 }
@@ -192,6 +196,8 @@ function redirect(
 
 const REFUSALS = {
   tryAgain: "TRYAGAIN Multiple keys request during rehashing of slot",
+  pinnedOpen:
+    "TRYAGAIN The slot of this pinned database is migrating key by key. Finish or cancel that migration",
   crossSlot: "CROSSSLOT Keys in request don't hash to the same slot",
   unbound: "CLUSTERDOWN Hash slot not served",
   down: "CLUSTERDOWN The cluster is down",

@@ -4,7 +4,7 @@
 export interface DatabaseScope {
   /** The `databases` directive. */
   readonly count: number;
-  /** True on a standalone server and on a solo node. A cluster member has only database 0. */
+  /** True on a standalone server and on a solo node. A cluster member has database 0 and any pinned databases. */
   hasAll: boolean;
   /**
    * True if a client, a data file or the replication stream may refer to a database other than 0. Set it

@@ -62,6 +62,7 @@ export interface SlotMigrations {
    * Starts an import of slots that all belong to one other node. The client waits, and receives the job ID.
    */
   import(client: Client, ranges: readonly SlotRange[]): void;
+  isExporting(slot: number): boolean;
   /** Cancels all active exports and returns their number. */
   cancelExports(): number;
   /**

@@ -171,6 +171,8 @@ export interface Command {
   readonly usesConnectionState?: true;
   /** In a cluster, any node runs the command for all shards, so a replica accepts it even if it is a write. */
   readonly coversCluster?: true;
+  /** The command names no key, but uses the keys of the selected database. */
+  readonly usesDatabase?: true;
   /** The command changes the client's database. */
   readonly selectsDatabase?: true;
   /** How `compat-version 8` changes the command: scripts may call it, or it fails when memory is full. */

@@ -29,6 +29,7 @@ import type { Memory } from "./memory.ts";
 import { MovingKeys } from "./moving-keys.ts";
 import { orThrow } from "./refused.ts";
 import { type Bytes, Scratch } from "./scratch.ts";
+import { PinnedDatabases } from "./keyspace/pinned-databases.ts";
 
 export { LOOKUP_PEEK, LOOKUP_COUNTED, LOOKUP_READ, LOOKUP_NO_TOUCH };
 
@@ -49,6 +50,7 @@ export class Keys {
   readonly clocks: AccessClocks;
   readonly slots: Slots;
   readonly databases: Databases;
+  readonly pinned: PinnedDatabases;
   readonly expiry: Expiry;
   readonly reclaim: Reclaim;
   readonly streamSteps: StreamSteps;
@@ -69,6 +71,7 @@ export class Keys {
     this.clocks = new AccessClocks(memory, this.#keys);
     this.slots = new Slots(memory);
     this.databases = new Databases(memory, randomNumber);
+    this.pinned = new PinnedDatabases(this.slots, this.databases);
     this.expiry = new Expiry(memory);
     this.reclaim = new Reclaim(memory);
     this.streamSteps = new StreamSteps(memory, this.#keys, this.#values);
@@ -213,5 +216,10 @@ export class Keys {
 
   slotOf(key: Bytes): number {
     return this.memory.slotOf(this.#keys.copyIn(key));
+  }
+
+  /** Returns the slot whose owner serves a key: that of its pinned database, or else its hash slot. */
+  clusterSlotOf(database: number, key: Bytes): number {
+    return this.pinned.slotOf(database) ?? this.slotOf(key);
   }
 }

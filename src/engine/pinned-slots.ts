@@ -8,6 +8,8 @@ export const PINNED_SLOTS: readonly number[] = [
   545, 8878, 12672, 4232, 14449, 6923, 10332, 2115, 15837, 5655, 11522, 3003, 7918, 13574, 4914,
 ];
 
+const DATABASE_BY_SLOT: ReadonlyMap<number, number> = new Map(PINNED_SLOTS.map((slot, i) => [slot, i + 1]));
+
 /** The field of INFO cluster with the highest pinned database. It is absent if the databases are not pinned. */
 export const PINNED_DATABASES_FIELD = "cluster_pinned_databases";
 
@@ -18,5 +20,5 @@ export function pinnedSlotOf(database: number): number | undefined {
 
 /** Returns the database that belongs to a slot, if there is one. */
 export function pinnedDatabaseOf(slot: number): number | undefined {
-  return PINNED_SLOTS.indexOf(slot) + 1 || undefined;
+  return DATABASE_BY_SLOT.get(slot);
 }

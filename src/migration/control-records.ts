@@ -2,8 +2,8 @@
 // record is the single argument of an ECHO in the replication stream, so it has no effect on a server that
 // does not understand it, such as redis-server:
 //
-//   slotmesh:arriving          follows SELECT 0; the keys up to the next SELECT belong to slots being imported
-//   slotmesh:departed          follows SELECT 0; the keys up to the next SELECT belong to exported slots
+//   slotmesh:arriving          follows a SELECT; the keys up to the next SELECT belong to slots being imported
+//   slotmesh:departed          follows a SELECT; the keys up to the next SELECT belong to exported slots
 //   slotmesh:arrived 0-99 205  this node now owns these slots and their keys
 //   slotmesh:leaving id 0-99   ownership of these slots is being transferred to node `id`
 //   slotmesh:staying 0-99 205  cancels `leaving` and `stale` for these slots

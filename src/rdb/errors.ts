@@ -47,4 +47,5 @@ export const TOO_MUCH_DATA =
   "raise it if it is lower, or spread the data over several masters)";
 
 /** Advice for a cluster member that finds a database other than 0 in a file or a stream. */
-export const OTHER_DATABASES_HINT = "other databases need a solo node or 'cluster-enabled no'";
+export const OTHER_DATABASES_HINT =
+  "other databases need a solo node or 'cluster-enabled no', or else 'cluster-pinned-databases yes'";

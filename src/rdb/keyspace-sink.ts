@@ -8,10 +8,10 @@ import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
 import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
-import { stagingName } from "./staging-databases.ts";
 import { OTHER_DATABASES_HINT, RdbError, refusedValue, UnsupportedDataError } from "./errors.ts";
 import { ParkedKeys } from "./parked-keys.ts";
 import type { StoredIndex } from "./indexes/stored-index.ts";
+import { inStage, liveDatabase, type Stage } from "../engine/keyspace/staging.ts";
 
 export interface KeyspaceParts {
   readonly memory: Memory;
@@ -69,8 +69,8 @@ export interface KeyspaceSinkOptions {
   readonly isInsideCommands?: boolean;
   /** True if nothing else uses the keyspace until the RDB has ended (see parked-keys.ts). Default: false. */
   readonly mayParkKeys?: boolean;
-  /** Destination database for all keys. Default: the databases that the file specifies. */
-  readonly database?: number;
+  /** The stage that receives all keys. Default: the stages that the file specifies. */
+  readonly stage?: Stage;
   /**
    * Enables the fast path even though `shouldKeep` is set. Normally `shouldKeep` disables the fast path,
    * because the engine stores keys without calling that function. By setting this time (Unix milliseconds),
@@ -126,8 +126,8 @@ export class KeyspaceSink implements RdbSink {
     const { ptr, length } = parts.rdb.copyIn(bytes);
     return {
       take: (fileDatabase, from, version) => {
-        const database = options.database ?? fileDatabase;
-        if (!admitDatabase(parts, database)) return from;
+        if (!admitDatabase(parts, liveDatabase(fileDatabase))) return from;
+        const database = this.#targetOf(fileDatabase);
         const rest = { ptr: ptr + from, length: length - from };
         const { taken, count } = parts.rdb.loadKeys(rest, database, liveFromMs, version);
         this.keys += count;
@@ -189,19 +189,25 @@ export class KeyspaceSink implements RdbSink {
   }
 
   #withTargetDatabase(keyInfo: RdbKey): RdbKey {
-    const { database } = this.options;
-    return database === undefined ? keyInfo : { ...keyInfo, database };
+    const database = this.#targetOf(keyInfo.database);
+    return database === keyInfo.database ? keyInfo : { ...keyInfo, database };
+  }
+
+  #targetOf(database: number): number {
+    const { stage } = this.options;
+    return stage === undefined ? database : inStage(stage, liveDatabase(database));
   }
 
   #shouldKeep(keyInfo: RdbKey): boolean {
-    if (!admitDatabase(this.parts, keyInfo.database)) throw databaseRangeError(this.parts, keyInfo.database);
+    const database = keyInfo.isStaged === true ? liveDatabase(keyInfo.database) : keyInfo.database;
+    if (!admitDatabase(this.parts, database)) throw databaseRangeError(this.parts, database);
     return this.options.shouldKeep?.(keyInfo) ?? true;
   }
 }
 
 /** Returns false if this server lacks the database. Otherwise reports the use of a database other than 0. */
 function admitDatabase(parts: KeyspaceParts, database: number): boolean {
-  if (database === 0 || stagingName(database) !== undefined) return true;
+  if (database === 0) return true;
   if (!isDatabase(parts, database)) return false;
   parts.onOtherDatabase?.();
   return true;

@@ -2,7 +2,7 @@
 // (`RdbSink`). A record is one opcode or key with its data. If a record is incomplete, the reader notes how
 // many bytes are missing, buffers input until they have arrived, and parses the record again from its start.
 // Collections and large strings are the exception: their bytes are streamed to the sink as they arrive.
-import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { SLOT_COUNT, DATABASE_COUNT, IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../assembly/abi.ts";
 import {
   RDB_AUX,
   RDB_ENCODED,
@@ -78,7 +78,7 @@ import {
   unknownTypeName,
   unsupportedName,
 } from "./unsupported.ts";
-import { stagingDatabase, stagingName } from "./staging-databases.ts";
+import { stagingDatabase } from "./staging-databases.ts";
 import { ValueParser } from "./value-parser.ts";
 import { STAGING_FIELD } from "./writer.ts";
 
@@ -134,6 +134,7 @@ export class RdbReader {
   #crc = 0n;
   #isNewer = false;
   #database = 0;
+  #isStaged: true | undefined;
   #expireAtMs: number | undefined;
   #idleSeconds: number | undefined;
   #frequency: number | undefined;
@@ -170,7 +171,7 @@ export class RdbReader {
     let recordAt = 0;
     try {
       while (!this.done && this.#at < this.#bytes.length) {
-        if (piece !== undefined && this.#isBetweenKeys)
+        if (piece !== undefined && this.#isBetweenKeys && (this.#isStaged || this.#database < DATABASE_COUNT))
           recordAt = this.#at = piece.take(this.#database, this.#at, this.version);
         if (this.#at === this.#bytes.length) break;
         this.#record();
@@ -274,9 +275,8 @@ export class RdbReader {
         return;
       case RDB_SELECTDB:
         this.#database = this.#length();
-        // The indexes of the staging databases (internal databases for slot migration) are reserved, so a
-        // file must not select them directly.
-        if (stagingName(this.#database) !== undefined)
+        this.#isStaged = undefined;
+        if (this.#database === IMPORTING_DATABASE || this.#database === EXPORTED_DATABASE)
           throw new RdbError(`database ${this.#database} is out of range for slotmesh`);
         return;
       case RDB_RESIZEDB: {
@@ -293,7 +293,7 @@ export class RdbReader {
         const name = decoder.decode(this.#string());
         const value = decoder.decode(this.#string());
         if (name === INDEX_FIELD) return this.sink.index?.(parseIndex(value));
-        if (name === STAGING_FIELD) this.#database = stagingDatabase(value) ?? this.#database;
+        if (name === STAGING_FIELD) this.#selectStaging(value);
         return this.sink.aux(name, value);
       }
       case RDB_FUNCTION2: {
@@ -424,9 +424,17 @@ export class RdbReader {
   }
 
   /** Combines a key with the records that precede it, and clears them. The key's record must be complete. */
+  #selectStaging(name: string): void {
+    const staging = stagingDatabase(name, this.#database);
+    if (staging === undefined) return;
+    this.#database = staging;
+    this.#isStaged = true;
+  }
+
   #takeKeyInfo(key: Uint8Array): RdbKey {
     const keyInfo: RdbKey = {
       database: this.#database,
+      isStaged: this.#isStaged,
       key,
       expireAtMs: this.#expireAtMs,
       idleSeconds: this.#idleSeconds,

@@ -4,6 +4,8 @@ import type { StoredIndex, UnsupportedSearchError } from "./indexes/stored-index
 
 export interface RdbKey {
   readonly database: number;
+  /** True if `database` is a staging database. Another server's file may use the same number for a regular one. */
+  readonly isStaged?: true | undefined;
   /**
    * The key name. Like a string value, it is a view into the reader's buffer and must be copied to be
    * retained.

@@ -12,7 +12,7 @@
 // Keys that expire or are evicted during the snapshot may be missing from the RDB. The mutation log contains
 // a DEL for each of these keys. A file has no such log, so it gives up its replication ID (`finalReplId`).
 //
-// Atomic slot migration (server/migration/) moves slots between database 0 and the staging databases, which
+// Atomic slot migration (server/migration/) moves slots between the live databases and the staging databases, which
 // are hidden from clients. The snapshot reads a moved slot from its new database, and writes the slot under
 // the database number that it had at the start.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
@@ -20,6 +20,8 @@ import type { Bytes } from "../engine/scratch.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 import type { RdbOrigin, RdbWriter } from "./writer.ts";
+import { inStage, liveDatabase, type Stage } from "../engine/keyspace/staging.ts";
+import { pinnedDatabaseOf } from "../engine/pinned-slots.ts";
 
 /**
  * Keys that are written early are buffered, and flushed to the file once the buffer reaches this many bytes.
@@ -172,8 +174,14 @@ export class Snapshot {
     }
   }
 
-  /** Called before the keys of a slot move to another database, which has no keys in that slot. */
-  onSlotMoving(slot: number, from: number, to: number): void {
+  /** Called before the keys of a slot move to another stage, which has no keys in that slot. */
+  onSlotMoving(slot: number, from: Stage, to: Stage): void {
+    const pinned = pinnedDatabaseOf(slot);
+    if (pinned !== undefined) {
+      for (const remaining of this.#remaining)
+        if (remaining.current === inStage(to, pinned)) this.#endAll(remaining);
+      this.onSwapped(inStage(from, pinned), inStage(to, pinned));
+    }
     for (const remaining of this.#remaining) {
       const { currentDatabases, open } = remaining;
       if (currentDatabases[slot] === from) {
@@ -184,12 +192,16 @@ export class Snapshot {
   }
 
   /**
-   * Called after a slot has been emptied in every database and the deletions are in the mutation log. Stops
+   * Called after a slot has been emptied in every stage and the deletions are in the mutation log. Stops
    * writing the slot. Otherwise the snapshot could include keys that a later slot migration imports into the
    * slot, because an import adds keys without calling `prepare`.
    */
   onSlotEmptied(slot: number): void {
-    for (const remaining of this.#remaining) this.#end(remaining, slot);
+    for (const remaining of this.#remaining) {
+      const database = liveDatabase(remaining.current);
+      if (database === 0) this.#end(remaining, slot);
+      else if (database === pinnedDatabaseOf(slot)) this.#endAll(remaining);
+    }
   }
 
   /** Returns true if the slot has been written completely in every database. */
@@ -302,6 +314,10 @@ export class Snapshot {
     const source = remaining.open.get(slot);
     source?.end();
     if (source?.isComplete === true) this.#completeSlot(remaining, slot, source);
+  }
+
+  #endAll(remaining: DatabaseProgress): void {
+    for (let slot = 0; slot < SLOT_COUNT; slot++) this.#end(remaining, slot);
   }
 
   #completeSlot(remaining: DatabaseProgress, slot: number, source: SlotSource): void {

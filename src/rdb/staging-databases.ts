@@ -1,20 +1,22 @@
-// Names of the staging databases: internal databases, inaccessible to clients, for the keys of slots that are
-// being imported or have been exported. In the replication stream and in files, a staging database appears as
-// database 0 plus its name. redis-server ignores the name and stores the keys in database 0.
-import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../assembly/abi.ts";
+// Names of the staging databases (engine/keyspace/staging.ts). In the replication stream and in files, a staging
+// database appears as its live database plus the name of its stage. redis-server ignores the name and stores the
+// keys in the live database.
+import { ALL_DATABASES, IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../assembly/abi.ts";
+import { inStage, liveDatabase, type Stage, stageOf } from "../engine/keyspace/staging.ts";
 
-const NAMES: ReadonlyMap<number, string> = new Map([
+const NAMES: ReadonlyMap<Stage, string> = new Map([
   [IMPORTING_DATABASE, "arriving"],
   [EXPORTED_DATABASE, "departed"],
 ]);
 
-/** Returns the name of a staging database, or undefined for a regular database. */
+/** Returns the name of a staging database's stage, or undefined for a regular database. */
 export function stagingName(database: number): string | undefined {
-  return NAMES.get(database);
+  return database < ALL_DATABASES ? NAMES.get(stageOf(database)) : undefined;
 }
 
-/** Returns the number of the staging database with this name, or undefined if there is none. */
-export function stagingDatabase(name: string | undefined): number | undefined {
-  for (const [database, each] of NAMES) if (each === name) return database;
+/** Returns the staging database with this name that belongs to `database`, or undefined if there is none. */
+export function stagingDatabase(name: string | undefined, database = 0): number | undefined {
+  if (!Number.isInteger(database) || database < 0 || database >= ALL_DATABASES) return undefined;
+  for (const [stage, each] of NAMES) if (each === name) return inStage(stage, liveDatabase(database));
   return undefined;
 }

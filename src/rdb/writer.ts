@@ -19,6 +19,7 @@ import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { encodeHeader } from "./header.ts";
 import { formatIndex, INDEX_FIELD, type StoredIndex } from "./indexes/stored-index.ts";
 import { stagingName } from "./staging-databases.ts";
+import { liveDatabase } from "../engine/keyspace/staging.ts";
 
 /**
  * Name of an AUX field that follows SELECTDB 0. The field means that the next entries belong to the staging
@@ -98,7 +99,7 @@ export class RdbWriter {
     this.#aux("used-mem", origin.usedMemory);
     if (origin.replication !== undefined) {
       const staging = stagingName(origin.replication.database);
-      this.#aux("repl-stream-db", staging === undefined ? origin.replication.database : 0);
+      this.#aux("repl-stream-db", liveDatabase(origin.replication.database));
       if (staging !== undefined) this.#aux(STAGING_STREAM_FIELD, staging);
       this.#aux("repl-id", origin.replication.replId);
       this.#aux("repl-offset", origin.replication.offset);
@@ -123,7 +124,9 @@ export class RdbWriter {
     if (database !== this.#database) {
       this.#database = database;
       const staging = stagingName(database);
-      this.#put(Uint8Array.of(RDB_SELECTDB, ...rdbLength(staging === undefined ? database : 0)));
+      this.#put(
+        Uint8Array.of(RDB_SELECTDB, ...rdbLength(staging === undefined ? database : liveDatabase(database))),
+      );
       this.#put(Uint8Array.of(RDB_RESIZEDB, ...rdbLength(sizes.keys), ...rdbLength(sizes.expires)));
       if (staging !== undefined) this.#aux(STAGING_FIELD, staging);
     }

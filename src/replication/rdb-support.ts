@@ -6,6 +6,9 @@ export const RDB_CAPABILITY = "slotmesh-rdb-14";
 /** Sent likewise by a slotmesh replica that stores JSON documents and Bloom filters. */
 export const MODULE_TYPES_CAPABILITY = "slotmesh-json-bloom";
 
+/** Sent likewise by a replica with `cluster-pinned-databases`, followed by its highest database. */
+export const PINNED_CAPABILITY = "slotmesh-pinned-";
+
 /** The arguments of REPLCONF that every replication client of this release sends. */
 export const CAPABILITY_ARGUMENTS: readonly string[] = [
   "eof",

@@ -26,6 +26,8 @@ export interface ReplicaContext {
    * address. Undefined outside cluster mode.
    */
   readonly masterId: string | undefined;
+  /** The highest pinned database, with `cluster-pinned-databases`. */
+  readonly pinnedDatabases?: number | undefined;
   /** Undefined outside cluster mode, and while this replica does not read from its link. */
   readonly masterHeartbeat?: PeerHeartbeat | undefined;
   /**

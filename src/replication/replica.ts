@@ -10,7 +10,7 @@ import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { LinkSilence } from "./link-silence.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
-import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE } from "./rdb-support.ts";
+import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE, PINNED_CAPABILITY } from "./rdb-support.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaContext } from "./replica-events.ts";
 
 type Phase =
@@ -314,7 +314,7 @@ export class ReplicaMachine {
   #onPingReply(line: string): void {
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
-    const { user, password, port, announceIp, member, masterId } = this.context;
+    const { user, password, port, announceIp, member, masterId, pinnedDatabases } = this.context;
     const pendingReplies: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
       pendingReplies.push(name);
@@ -326,6 +326,7 @@ export class ReplicaMachine {
     const own = [
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
+      ...(pinnedDatabases === undefined ? [] : ["capa", PINNED_CAPABILITY + pinnedDatabases]),
     ];
     ask("REPLCONF capa", "REPLCONF", ...CAPABILITY_ARGUMENTS, ...own);
     // Without this, Valkey refuses a full sync of data with expiring hash fields. Redis rejects the option.

@@ -52,6 +52,9 @@ export const SELECT_IN_CLUSTER = fixed("ERR SELECT is not allowed in cluster mod
 export const DATABASE_UNAVAILABLE = fixed(
   "ERR The selected database is no longer available: this node is now in cluster mode, which has only database 0. Send SELECT 0 to continue",
 );
+export const SELECT_IN_TRANSACTION = fixed(
+  "ERR A transaction cannot select another database in cluster mode. Send SELECT before MULTI",
+);
 export const COPY_IN_CLUSTER = fixed("ERR Copying to another database is not allowed in cluster mode");
 export const MOVE_IN_CLUSTER = fixed("ERR MOVE is not allowed in cluster mode");
 export const SWAPDB_IN_CLUSTER = fixed("ERR SWAPDB is not allowed in cluster mode");

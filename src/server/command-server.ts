@@ -27,7 +27,7 @@ interface LowerLayers {
 }
 
 export function createCommandServer(lower: LowerLayers, { admin }: IntrospectionLayer): Server {
-  const { config, databaseScope, memory, role, table } = lower.base;
+  const { config, databaseScope, keys, memory, role, table } = lower.base;
   const { acl } = lower.access;
   const { blocking, pubsub, tracking } = lower.pubsub;
   const { functions, hotKeys, restores, router, scripting, transactions } = lower.execution;
@@ -62,7 +62,7 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
       return config.compatVersion;
     },
     get requiresSameSlot() {
-      return router.bindsKeys;
+      return router.bindsKeys && keys.pinned.slotOf(memory.database) === undefined;
     },
     get keepsExpired() {
       return role.isReplica || memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;

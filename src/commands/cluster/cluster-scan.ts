@@ -39,6 +39,8 @@ interface Cursor {
 
 export function clusterScan(ctx: Context, args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
+  if (ctx.keys.pinned.slotOf(ctx.client.database) !== undefined)
+    throw new ReplyError("ERR A pinned database is on one node. Use SCAN");
   const options = readOptions(ctx.keys, args);
   const cursor = readCursor(ctx.keys, state, args);
   if (cursor !== undefined && (options.slot ?? cursor.slot) !== cursor.slot) throw SLOT_MISMATCH;

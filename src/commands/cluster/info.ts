@@ -81,14 +81,16 @@ export function countFailureReports(ctx: Context, args: Args, reply: Reply): voi
 
 export function keySlot(ctx: Context, args: Args, reply: Reply): void {
   clusterOf(ctx);
-  reply.integer(ctx.keys.slotOf(args.at(2)));
+  reply.integer(ctx.keys.clusterSlotOf(ctx.client.database, args.at(2)));
 }
 
 export function countKeysInSlot(ctx: Context, args: Args, reply: Reply): void {
   clusterOf(ctx);
   const slot = integerAt(args, 2);
   if (slot < 0n || slot >= SLOT_COUNT) throw BAD_SLOT;
-  reply.integer(ctx.keys.slots.countInSlot(Number(slot)));
+  const pinnedSlot = ctx.keys.pinned.slotOf(ctx.client.database);
+  if (pinnedSlot === undefined) reply.integer(ctx.keys.slots.countInSlot(Number(slot)));
+  else reply.integer(pinnedSlot === Number(slot) ? ctx.keys.databases.size() : 0);
 }
 
 export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
@@ -97,7 +99,12 @@ export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
   const count = integerAt(args, 3);
   if (slot < 0n || slot >= SLOT_COUNT || count < 0n) throw BAD_SLOT_OR_COUNT;
   const found: Slice[] = [];
-  ctx.keys.slots.keysInSlot(Number(slot), Number(count), (key) => found.push(key));
+  const add = (key: Slice): void => void found.push(key);
+  const pinnedSlot = ctx.keys.pinned.slotOf(ctx.client.database);
+  if (pinnedSlot === undefined) ctx.keys.slots.keysInSlot(Number(slot), Number(count), add);
+  else if (pinnedSlot === Number(slot))
+    for (let hashSlot = 0; hashSlot < SLOT_COUNT && found.length < count; hashSlot++)
+      ctx.keys.slots.keysInSlot(hashSlot, Number(count) - found.length, add);
   reply.array(found.length);
   for (const key of found) reply.bulk(key);
 }

@@ -130,7 +130,7 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
 export function select(ctx: Context, args: Args, reply: Reply): void {
   const index = intAt(args, 1);
   const scope = ctx.server.databaseScope;
-  if (!scope.hasAll && index !== 0) throw SELECT_IN_CLUSTER;
+  if (!scope.hasAll && !ctx.keys.pinned.isOn && index !== 0) throw SELECT_IN_CLUSTER;
   if (index < 0 || index >= scope.count) throw DATABASE_OUT_OF_RANGE;
   if (index !== 0) scope.hasUsedOthers = true;
   ctx.client.database = index;

@@ -24,6 +24,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import { intAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
+import { requireSameShard } from "./same-shard.ts";
 
 function isSame(args: Args, a: number, b: number): boolean {
   return args.latin1(a) === args.latin1(b);
@@ -56,9 +57,9 @@ export function renamenx(ctx: Context, args: Args, reply: Reply): void {
   reply.integer(1);
 }
 
-function isDatabase({ server }: Context, index: number): boolean {
+function isDatabase({ keys, server }: Context, index: number): boolean {
   const { count, hasAll } = server.databaseScope;
-  return index >= 0 && index < (!hasAll && server.compatVersion === "8" ? 1 : count);
+  return index >= 0 && index < (!hasAll && server.compatVersion === "8" ? keys.pinned.highest + 1 : count);
 }
 
 function databaseAt(ctx: Context, args: Args, index: number): number {
@@ -67,9 +68,9 @@ function databaseAt(ctx: Context, args: Args, index: number): number {
   return database;
 }
 
-/** Throws `refusal` on a cluster member. */
-function useOtherDatabases({ server: { databaseScope } }: Context, refusal: ReplyError): void {
-  if (!databaseScope.hasAll) throw refusal;
+/** Throws `refusal` on a cluster member without pinned databases. */
+function useOtherDatabases({ keys, server: { databaseScope } }: Context, refusal: ReplyError): void {
+  if (!databaseScope.hasAll && !keys.pinned.isOn) throw refusal;
   databaseScope.hasUsedOthers = true;
 }
 
@@ -89,6 +90,7 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
   if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
   const from = args.at(1);
   const to = args.at(2);
+  if (target !== here) requireSameShard(ctx, [here, from], [target, to]);
   if (!ctx.keys.has(from, LOOKUP_READ)) return reply.integer(0);
   if (!replace && ctx.keys.hasIn(target, to)) return reply.integer(0);
   ctx.keys.copy(from, target, to);
@@ -102,6 +104,7 @@ export function move(ctx: Context, args: Args, reply: Reply): void {
   const target = databaseAt(ctx, args, 2);
   if (target === ctx.client.database) throw SAME_OBJECT;
   const key = args.at(1);
+  requireSameShard(ctx, [ctx.client.database, key], [target, key]);
   if (!ctx.keys.has(key) || ctx.keys.hasIn(target, key)) return reply.integer(0);
   ctx.keys.move(key, target);
   ctx.notify(EVENT_MOVE_FROM, key);
@@ -115,6 +118,7 @@ export function swapdb(ctx: Context, args: Args, reply: Reply): void {
   const a = intAt(args, 1, INVALID_FIRST_DATABASE);
   const b = intAt(args, 2, INVALID_SECOND_DATABASE);
   if (!isDatabase(ctx, a) || !isDatabase(ctx, b)) throw DATABASE_OUT_OF_RANGE;
+  if (a !== b) requireSameShard(ctx, [a], [b]);
   // Swapping a database with itself still counts as a change and is propagated.
   if (a !== b) ctx.server.databases.swap(a, b);
   ctx.changed();

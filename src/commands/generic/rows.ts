@@ -95,6 +95,7 @@ export const generic = family("generic", [
     syntax: "pattern",
     tips: ["request_policy:all_shards", "nondeterministic_output_order"],
     categories: ["dangerous"],
+    usesDatabase: true,
     run: keys,
   },
   {
@@ -247,6 +248,7 @@ export const generic = family("generic", [
     summary: "Returns the name of a random key.",
     tips: ["request_policy:all_shards", "nondeterministic_output"],
     deletesExpiredKeys: true,
+    usesDatabase: true,
     run: randomkey,
   },
   {
@@ -283,6 +285,7 @@ export const generic = family("generic", [
     tips: ["nondeterministic_output", "request_policy:special"],
     history: [["6.0.0", "`TYPE` filters the keys by data type."]],
     deletesExpiredKeys: true,
+    usesDatabase: true,
     run: scan,
   },
   {

@@ -103,6 +103,7 @@ export const serverFamily = family("server", [
     tips: ["request_policy:all_shards", "response_policy:agg_sum"],
     categories: ["keyspace"],
     summary: "Counts the keys in the selected database.",
+    usesDatabase: true,
     run: engine.dbsize,
   },
   {
@@ -145,6 +146,7 @@ export const serverFamily = family("server", [
     ],
     categories: ["keyspace", "dangerous"],
     summary: "Deletes all keys in the selected database.",
+    usesDatabase: true,
     run: flushdb,
   },
   {

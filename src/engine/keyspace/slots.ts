@@ -4,6 +4,7 @@ import type { Slice } from "../../resp/reply.ts";
 import type { Memory } from "../memory.ts";
 import { orThrow } from "../refused.ts";
 import { type KeyVisitor, visitKeyList } from "./key-list.ts";
+import { pinnedDatabaseOf } from "../pinned-slots.ts";
 
 export class Slots {
   constructor(private readonly memory: Memory) {}
@@ -32,7 +33,7 @@ export class Slots {
   /** Replaces the set of slots whose keys neither expire nor are evicted. See assembly/keyspace/transfers.ts. */
   setFrozen(slots: Iterable<number>): void {
     this.memory.wasm.unfreezeSlots();
-    for (const slot of slots) this.memory.wasm.freezeSlot(slot);
+    for (const slot of slots) this.memory.wasm.freezeSlot(slot, pinnedDatabaseOf(slot) ?? 0);
   }
 
   /** Visits up to `limit` keys of a slot. */

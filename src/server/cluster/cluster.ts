@@ -40,6 +40,7 @@ import type { SlotEffects } from "./slot-effects.ts";
 import type { SoloDatabases } from "./solo-databases.ts";
 import type { NodePubSub, SlotOwnership } from "../pubsub/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
+import { pinnedRequestObstacle } from "./pinned-requests.ts";
 
 interface ClusterParts extends SlotRoutingParts {
   readonly backlog: Backlog;
@@ -94,8 +95,8 @@ export class Cluster implements ClusterApi {
         `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`,
       );
     const keyspace: KeyspaceView = {
-      countKeysInSlot: (slot) => keys.slots.countInSlot(slot, 0),
-      isEmpty: () => keys.databases.size(0) === 0,
+      countKeysInSlot: (slot) => keys.pinned.countInSlot(slot),
+      isEmpty: () => (keys.pinned.isOn ? keys.pinned.countInStage(0) : keys.databases.size(0)) === 0,
       admitsPeer: (peer) => parts.soloDatabases.admitsPeer(peer),
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
@@ -230,7 +231,9 @@ export class Cluster implements ClusterApi {
   }
 
   ask(request: ClusterRequest): Answer {
-    const obstacle = this.parts.soloDatabases.prepareFor(request);
+    const obstacle =
+      this.parts.soloDatabases.prepareFor(request) ??
+      pinnedRequestObstacle(this.parts.keys, this.state, request);
     if (obstacle !== undefined) return refuse(obstacle);
     // The disk may have recovered, so do not make the client wait for the next retry.
     if (this.#saveError !== undefined && request.type !== "publish") this.#save();

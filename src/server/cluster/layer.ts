@@ -15,6 +15,7 @@ import { ClusterEffects } from "./effects.ts";
 import { SlotEffects } from "./slot-effects.ts";
 import { NodeSlotStats } from "./slot-stats.ts";
 import { SoloDatabases } from "./solo-databases.ts";
+import { ConfigError } from "../../config/kinds.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
@@ -110,6 +111,11 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     });
   const cluster = config.flag("cluster-enabled") ? domain.within(openCluster) : undefined;
 
+  config.watch("cluster-pinned-databases", (isOn) => {
+    const obstacle = soloDatabases.setPinning(isOn);
+    if (obstacle !== undefined) throw new ConfigError(obstacle);
+  });
+  soloDatabases.pinningChanged.on(() => replication.onPinningChanged());
   for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
     event.on(() => cluster?.reportReplication());
   cluster?.wasRecovered.on(() => master.acks.onRecovered());
@@ -119,7 +125,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     if (counters === undefined) return dispatcher.setTimer(new CallTimer(stats, observer, table));
     dispatcher.setTimer(
       new SlotTimer(
-        { backlog, blockedClients, changes, master, memory, observer, slotStats, stats, table },
+        { backlog, blockedClients, changes, master, memory, observer, router, slotStats, stats, table },
         counters,
       ),
     );

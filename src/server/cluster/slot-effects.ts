@@ -100,7 +100,7 @@ export class SlotEffects {
     if (!cluster.isMaster) return;
     const { cron, exportTracker, keys } = this.parts;
     const served = servedSlots(cluster.state);
-    const nonEmpty = slots.filter((slot) => !hasSlot(served, slot) && keys.slots.countInSlot(slot, 0) > 0);
+    const nonEmpty = slots.filter((slot) => !hasSlot(served, slot) && keys.pinned.countInSlot(slot) > 0);
     // The new owner must be on disk before the deletion is. Otherwise this node could restart without the
     // keys, find that the target has failed, and take the empty slots back.
     if (nonEmpty.length === 0 || cluster.syncToDisk()) exportTracker.onSlotsLost(nonEmpty);

@@ -32,7 +32,7 @@ export class SlotMemory {
   measure(...[client, slots, answer]: Parameters<SlotStats["measureMemory"]>): void {
     const { cron, keys, reply, blockedClients } = this.parts;
     const sum = new MemorySum(keys, slots);
-    const keyCount = slots.reduce((count, slot) => count + keys.slots.countInSlot(slot, 0), 0);
+    const keyCount = slots.reduce((count, slot) => count + keys.pinned.countInSlot(slot), 0);
     if (keyCount <= MAX_IMMEDIATE_KEYS || client.cannotBlock) {
       while (!sum.isDone) sum.step();
       return answer(reply, sum.bytes);

@@ -39,7 +39,7 @@ export class SlotRouting implements SlotAuthority {
     return this.state.solo;
   }
 
-  pinned(): SlotAuthority {
+  snapshot(): SlotAuthority {
     return new SlotRouting(this.parts, copyRoutingState(this.state), this.serveHere.slice());
   }
 
@@ -48,7 +48,7 @@ export class SlotRouting implements SlotAuthority {
   }
 
   refusal(
-    { slot, isCrossSlot, id, flags, eachKey }: SlotRequest,
+    { slot, isCrossSlot, isPinned, id, flags, eachKey }: SlotRequest,
     client: ClientConnection,
   ): RouteRejection | undefined {
     const { config, table, keys, memory } = this.parts;
@@ -57,11 +57,12 @@ export class SlotRouting implements SlotAuthority {
     // Redis 7.0 routes the shard channels of a transaction like keys.
     const isChannelOf = (command: number): boolean =>
       table.rows[isCompat8 ? command : id]!.group === "pubsub";
-    let hasOnlyChannels = true;
+    let hasOnlyChannels = !isPinned;
     eachKey((_, command) => (hasOnlyChannels &&= isChannelOf(command)));
     const verdict = route(this.state, {
       slot,
       client,
+      isPinned,
       crossSlot: isCrossSlot,
       multipleKeys: hasDifferentKeys(memory, eachKey),
       write: (flags & flagBit.write) !== 0,

@@ -6,6 +6,9 @@
 //    such a file after a crash, and its replicas could not apply such a stream.
 // 3. A client that has another database selected gets errors until it selects database 0. Closing the
 //    connection would be worse: some clients reconnect, ignore the failed SELECT and write to database 0.
+//
+// A member with `cluster-pinned-databases` keeps its other databases, so rule 3 does not apply to it. Turning that
+// directive off is a second transition to database 0 alone.
 import { type NodeAddress, addressKey } from "../../cluster/node.ts";
 import type { Answer, ClusterRequest } from "../../cluster/requests/request.ts";
 import { otherDatabasesText } from "../../cluster/solo.ts";
@@ -23,6 +26,7 @@ import type { NodePersistence } from "../persistence/persistence.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { ReplicationState } from "../replication/state.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
+import { Emitter } from "../base/emitter.ts";
 
 /** The requests that can end solo mode. All others either keep it or need a peer. */
 const JOINING_REQUESTS: ReadonlySet<ClusterRequest["type"]> = new Set([
@@ -36,6 +40,9 @@ const JOINING_REQUESTS: ReadonlySet<ClusterRequest["type"]> = new Set([
 /** The sender repeats a refused MEET. Such packets cause at most one warning or failed rewrite per interval. */
 const REPEAT_INTERVAL_MS = 10_000;
 const MAX_WAITING_PEERS = 128;
+
+const REWRITE_FAILED =
+  "its data files may refer to databases other than 0 and cannot be rewritten. See the server log";
 
 const isRecent = (atMs: number): boolean => monotonicMs() - atMs < REPEAT_INTERVAL_MS;
 
@@ -53,6 +60,10 @@ interface SoloDatabasesParts {
 }
 
 export class SoloDatabases {
+  /** Emitted when the databases become pinned, or stop being pinned. */
+  readonly pinningChanged = new Emitter();
+  /** The value of `cluster-pinned-databases`. */
+  #pinsDatabases = false;
   /** The senders of MEET packets that arrived before this node was ready to join, by address. */
   readonly #waitingPeers = new Map<string, NodeAddress>();
   #warnedAtMs = -Infinity;
@@ -76,7 +87,7 @@ export class SoloDatabases {
     state.renewHistory(); // first, because the RDB file records the history
     if (persistence.rewriteFiles()) return undefined;
     this.#rewriteFailedAtMs = monotonicMs();
-    return "its data files may refer to databases other than 0 and cannot be rewritten. See the server log";
+    return REWRITE_FAILED;
   }
 
   /**
@@ -106,11 +117,40 @@ export class SoloDatabases {
 
   /** Call after each change of the cluster state. */
   update({ options, solo }: Readonly<ClusterState>): void {
-    const { clients, databaseScope } = this.parts;
+    const { databaseScope } = this.parts;
     const hasAll = solo && options.solo; // CONFIG SET cluster-solo no leaves `solo` set
     if (hasAll === databaseScope.hasAll) return;
     databaseScope.hasAll = hasAll;
-    if (hasAll) return;
+    this.#applyScope();
+  }
+
+  /** Applies `cluster-pinned-databases`. Returns the obstacle, if there is one. */
+  setPinning(isOn: boolean): string | undefined {
+    if (isOn === this.#pinsDatabases) return undefined;
+    const obstacle = this.parts.databaseScope.hasAll ? undefined : this.#preparePinning(isOn);
+    if (obstacle !== undefined) return obstacle;
+    this.#pinsDatabases = isOn;
+    this.#applyScope();
+    return undefined;
+  }
+
+  #preparePinning(isOn: boolean): string | undefined {
+    const { databaseScope, keys, persistence } = this.parts;
+    if (isOn) return this.#requestObstacle();
+    const [used] = keys.pinned.inUse();
+    if (used !== undefined)
+      return `pinned database ${used} has keys on this node. Copy them elsewhere with slotmesh import, and empty the database first`;
+    const obstacle = this.#temporaryObstacle();
+    if (obstacle !== undefined || !databaseScope.hasUsedOthers) return obstacle;
+    return persistence.rewriteFiles() ? undefined : REWRITE_FAILED;
+  }
+
+  #applyScope(): void {
+    const { clients, databaseScope, keys } = this.parts;
+    const wasPinned = keys.pinned.isOn;
+    keys.pinned.highest = this.#pinsDatabases && !databaseScope.hasAll ? databaseScope.count - 1 : 0;
+    if (keys.pinned.isOn !== wasPinned) this.pinningChanged.emit();
+    if (databaseScope.hasAll) return;
     databaseScope.hasUsedOthers = false;
     for (const client of Array.from(clients.all())) if (!client.isMaster) this.#restrict(client);
   }
@@ -121,14 +161,19 @@ export class SoloDatabases {
     if (transaction !== undefined && (database !== 0 || transaction.selectsDatabase))
       transaction.isAborted = true;
     if (database === 0) return;
+    if (this.parts.keys.pinned.isOn) return void (this.parts.databaseScope.hasUsedOthers = true);
     client.setGate(NEEDS_DATABASE, true);
     if (client.state.kind === "blocked" && client.state.on === "keys")
       this.parts.blockedClients.unblockWithError(client, DATABASE_UNAVAILABLE);
   }
 
   #temporaryObstacle(): string | undefined {
-    const { clients, conditions, databaseScope, scripting } = this.parts;
-    if (conditions.isLoading) return "it is still loading its data. Try again afterwards";
+    if (this.parts.conditions.isLoading) return "it is still loading its data. Try again afterwards";
+    return this.#requestObstacle();
+  }
+
+  #requestObstacle(): string | undefined {
+    const { clients, databaseScope, scripting } = this.parts;
     const { hasUsedOthers } = databaseScope;
     const isInTheWay = ({ isInScript, transaction }: ClientConnection): boolean =>
       (hasUsedOthers && isInScript) ||
@@ -142,7 +187,9 @@ export class SoloDatabases {
     const { databaseScope, keys } = this.parts;
     const numbers = Array.from({ length: databaseScope.count - 1 }, (_, index) => index + 1);
     const used = numbers.filter((database) => keys.databases.size(database) > 0);
-    return used.length === 0 ? undefined : otherDatabasesText(used);
+    if (used.length === 0) return undefined;
+    if (!this.#pinsDatabases) return otherDatabasesText(used);
+    return `database ${used[0]} has keys, and another master may own its slot. Copy them into the cluster with slotmesh import`;
   }
 
   #warnIfRefused({ ip, port }: NodeAddress, answer: Answer): void {

@@ -63,6 +63,7 @@ interface AdmissionParts extends Parts<
   | "config"
   | "conditions"
   | "databaseScope"
+  | "keys"
   | "clients"
   | "eviction"
   | "memoryCeiling"
@@ -94,11 +95,11 @@ export class Admission {
     return (needs & NEEDS_DATABASE & client.closedGates) === 0 ? undefined : this.#checkDatabase(client);
   }
 
-  /** Opens the client's gate again after SELECT 0, or after the node has returned to solo mode. */
+  /** Opens the client's gate again after SELECT 0, or after the node offers the database again. */
   #checkDatabase(client: ClientConnection): ReplyError | undefined {
-    const { databaseScope } = this.parts;
+    const { databaseScope, keys } = this.parts;
     if (client.database !== 0) {
-      if (!databaseScope.hasAll) return errors.DATABASE_UNAVAILABLE;
+      if (!databaseScope.hasAll && !keys.pinned.isOn) return errors.DATABASE_UNAVAILABLE;
       databaseScope.hasUsedOthers = true;
     }
     client.setGate(NEEDS_DATABASE, false);

@@ -113,7 +113,8 @@ export class Exec {
     // The last reply must stay in the arena, because it completes EXEC's reply before the unit is logged.
     if (!client.isFinishing) this.parts.output.ensureCapacity(client);
     const id = runner.prepareRequest(client, decoder.argc);
-    if (router.hasKeys[id] === 1) router.locate(id, client.isMaster ? -1 : client.transaction!.commonSlot);
+    const knowsHashSlot = !client.isMaster && client.database === 0;
+    if (router.hasKeys[id] === 1) router.locate(id, knowsHashSlot ? client.transaction!.commonSlot : -1);
     const closedGates = gates.needs[id]! & gates.closed;
     if ((closedGates & PRE_RUN_GATES) !== 0) this.parts.admission.beforeRun(closedGates, id, client);
     const replyAt = replies.length;

@@ -201,6 +201,7 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       acl,
       admission,
       args,
+      keys: lower.base.keys,
       changes,
       conditions,
       config,
@@ -271,7 +272,7 @@ function createChecks(
   const { changes, eviction, memoryCeiling, feed, frame } = lower.writes;
   const { tracking } = lower.pubsub;
 
-  const router = new Router(table, requests, args, declared);
+  const router = new Router(table, requests, args, declared, keys.pinned);
   const transactions = new NodeTransactions({
     args,
     conditions,
@@ -302,6 +303,7 @@ function createChecks(
   const faults = new RequestFaults({ gates, memory, router, table });
   const admission = new Admission({
     args,
+    keys,
     clients,
     conditions,
     config,
@@ -342,7 +344,7 @@ function createObservers(lower: LowerLayers): Observers {
     pushes,
     table,
   });
-  const hotKeys = new NodeHotKeys({ args, memory, observer, table });
+  const hotKeys = new NodeHotKeys({ args, keys: lower.base.keys, memory, observer, table });
 
   links.declare(context, "server");
   return { context, commandLogs, observer, hotKeys };

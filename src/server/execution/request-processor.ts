@@ -2,7 +2,7 @@
 import { flagBit } from "../../commands/flags.ts";
 import { wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
-import { NOT_IN_TRANSACTION, OUT_OF_MEMORY } from "../../resp/errors.ts";
+import { NOT_IN_TRANSACTION, OUT_OF_MEMORY, SELECT_IN_TRANSACTION } from "../../resp/errors.ts";
 import {
   NEEDS_AUTH,
   NEEDS_DATABASE,
@@ -67,11 +67,12 @@ export class RequestProcessor {
       if (refusal !== undefined) return errors.reject(client, id, refusal);
     }
     if (transaction !== undefined) {
+      if (transactions.leavesDatabase(client, id)) return errors.reject(client, id, SELECT_IN_TRANSACTION);
       const refusal = transactions.route(client, id);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return errors.replyRejection(client, id, refusal);
     }
-    if (router.hasKeys[id] === 1) {
+    if (router.isRouted(id, client)) {
       const refusal = router.route(id, decoder.argc, client, knownSlot);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return errors.reject(client, id, refusal);

@@ -12,6 +12,7 @@ import type { ClientConnection } from "../connections/client.ts";
 import type { POSTPONE } from "../base/gates.ts";
 import type { Transaction } from "../connections/transaction.ts";
 import type { DeclaredFlags } from "./scripting/declared-flags.ts";
+import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
@@ -30,7 +31,7 @@ export interface SlotAuthority {
   /** Decides all other cases. */
   refusal(request: SlotRequest, client: ClientConnection): RouteRejection | undefined;
   /** Returns an authority that keeps deciding as this one does now. */
-  pinned(): SlotAuthority;
+  snapshot(): SlotAuthority;
 }
 
 /** Receives a key or a shard channel, and the id of the command that names it. */
@@ -40,6 +41,8 @@ type KeyVisitor = (key: Slice, id: number) => void;
 export interface SlotRequest {
   readonly slot: number;
   readonly isCrossSlot: boolean;
+  /** True if `slot` is that of the client's pinned database. */
+  readonly isPinned: boolean;
   /** The command id; that of EXEC for a transaction. */
   readonly id: number;
   /** The command's flag bits. For a transaction, those of all its commands. */
@@ -50,6 +53,8 @@ export interface SlotRequest {
 export class Router {
   readonly hasKeys: Uint8Array;
   readonly #onlyKey: Uint8Array;
+  /** By command id: 1 if the command uses the selected database. A shard channel is in no database. */
+  readonly #usesDatabase: Uint8Array;
   readonly #keyPositions = new KeyPositions();
 
   constructor(
@@ -57,16 +62,38 @@ export class Router {
     private readonly requests: RequestArena,
     private readonly args: Args,
     private readonly declared: DeclaredFlags,
+    private readonly pinned: PinnedDatabases,
     /** Upward link. Undefined outside cluster mode. */
     public authority?: SlotAuthority,
   ) {
     this.hasKeys = table.hasKeys;
     this.#onlyKey = table.onlyKey;
+    this.#usesDatabase = Uint8Array.from(table.rows, ({ id, group, command }) =>
+      command.usesDatabase === true || (table.hasKeys[id] === 1 && group !== "pubsub") ? 1 : 0,
+    );
+  }
+
+  /** True if the command needs `route`. */
+  isRouted(id: number, client: ClientConnection): boolean {
+    return this.hasKeys[id] === 1 || this.pinnedSlot(id, client) !== undefined;
+  }
+
+  /** Returns the slot of the client's pinned database if the command uses that database. */
+  pinnedSlot(id: number, client: ClientConnection): number | undefined {
+    if (client.database === 0 || this.#usesDatabase[id] === 0 || client.isMaster) return undefined;
+    return this.pinned.slotOf(client.database);
   }
 
   /** Returns a router that later changes of the cluster's state do not affect. */
-  pinned(): Router {
-    return new Router(this.table, this.requests, this.args, this.declared, this.authority?.pinned());
+  snapshot(): Router {
+    return new Router(
+      this.table,
+      this.requests,
+      this.args,
+      this.declared,
+      this.pinned,
+      this.authority?.snapshot(),
+    );
   }
 
   /**
@@ -74,6 +101,8 @@ export class Router {
    * @param knownSlot the slot of the command's `likelyKey`, or -1 to compute it
    */
   route(id: number, argc: number, client: ClientConnection, knownSlot = -1): RouteRejection | undefined {
+    const pinnedSlot = this.pinnedSlot(id, client);
+    if (pinnedSlot !== undefined) return this.#routePinned(id, client, pinnedSlot, knownSlot);
     const { memory } = this.requests;
     const only = this.table.soleKeyAt(id, argc);
     if (only === 0) return this.#routeMultiKey(id, client, knownSlot);
@@ -86,12 +115,29 @@ export class Router {
     return authority.refusal(this.#request(slot, false, id), client);
   }
 
-  /** True if this node serves the slot for every client. */
-  serves(slot: number): boolean {
-    return this.authority === undefined || this.authority.serveHere[slot] === 1;
+  #routePinned(
+    id: number,
+    client: ClientConnection,
+    slot: number,
+    hashSlot: number,
+  ): RouteRejection | undefined {
+    const authority = this.authority!;
+    if (this.hasKeys[id] === 1) this.locate(id, hashSlot);
+    if (authority.serveHere[slot] === 1) return this.pinned.obstacle;
+    return (
+      authority.refusal({ ...this.#request(slot, false, id), isPinned: true }, client) ?? this.pinned.obstacle
+    );
   }
 
-  /** True if all keys of a request must be in one slot. */
+  /** True if this node serves a database's keys in a hash slot for every client. */
+  serves(database: number, hashSlot: number): boolean {
+    const { authority, pinned } = this;
+    if (authority === undefined) return true;
+    if (database === 0) return authority.serveHere[hashSlot] === 1;
+    return authority.serveHere[pinned.slotOf(database) ?? hashSlot] === 1 && pinned.obstacle === undefined;
+  }
+
+  /** True if all keys of a request in database 0 must be in one slot. */
   get bindsKeys(): boolean {
     return this.authority?.isAlone === false;
   }
@@ -115,7 +161,9 @@ export class Router {
   }
 
   /** Adds the slots of the request that was just routed to its transaction. */
-  addSlotsTo(id: number, transaction: Transaction): void {
+  addSlotsTo(id: number, transaction: Transaction, client: ClientConnection): void {
+    const pinnedSlot = this.pinnedSlot(id, client);
+    if (pinnedSlot !== undefined) return transaction.addSlot(pinnedSlot);
     const only = this.#onlyKey[id]!;
     if (only > 0 && only < this.args.count) return transaction.addSlot(this.requests.memory.u32[SLOT]!);
     const positions = this.#keyPositions;
@@ -135,10 +183,11 @@ export class Router {
     const { authority } = this;
     const { slot, isCrossSlot } = transaction;
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
-    if (authority.serveHere[slot] === 1 && !isCrossSlot) return undefined;
+    const isPinned = slot === this.pinned.slotOf(client.database);
+    if (authority.serveHere[slot] === 1 && !isCrossSlot) return isPinned ? this.pinned.obstacle : undefined;
     const eachKey = (visit: KeyVisitor): void =>
       this.eachRequest(id, transaction, (queued) => void this.eachKey(queued, visit));
-    return authority.refusal({ slot, isCrossSlot, id, flags: transaction.flags, eachKey }, client);
+    return authority.refusal({ slot, isCrossSlot, isPinned, id, flags: transaction.flags, eachKey }, client);
   }
 
   /**
@@ -207,6 +256,7 @@ export class Router {
     return {
       slot,
       isCrossSlot,
+      isPinned: false,
       id,
       flags: this.declared.of(id),
       eachKey: (visit) => void this.eachKey(id, visit),

@@ -49,6 +49,7 @@ interface ScriptCallParts
       | "changes"
       | "config"
       | "gates"
+      | "keys"
       | "notifications"
       | "replies"
       | "reply"
@@ -86,8 +87,8 @@ export class ScriptCalls {
   #savedReplyMode: ClientConnection["replyMode"] = "on";
   /** Stays empty: the commands have no RESP form, so their records are encoded from the arguments. */
   readonly #source = new Decoder();
-  /** Routes by the cluster's state at an earlier time; see `pinRoutes`. */
-  #pinnedRouter: Router | undefined;
+  /** Routes by the cluster's state at an earlier time; see `keepRoutes`. */
+  #earlierRouter: Router | undefined;
 
   constructor(
     private readonly parts: ScriptCallParts,
@@ -112,9 +113,9 @@ export class ScriptCalls {
     this.#savedRequest.save();
     for (let i = 0; i < STATE.length; i++) this.#savedState[i] = u32[STATE[i]!]!;
     this.#lacksMemory = !client.isMaster && this.parts.admission.lacksMemory(client);
-    this.#slot = u32[SLOT]!;
+    this.#slot = this.parts.keys.pinned.slotOf(client.database) ?? u32[SLOT]!;
     this.hasWritten = false;
-    this.#pinnedRouter = undefined;
+    this.#earlierRouter = undefined;
     this.#wasAsking = client.asking;
     client.scriptTimeUs = undefined;
     this.#enter(client, client.database);
@@ -132,8 +133,8 @@ export class ScriptCalls {
    * Called when the script is suspended. If it has written, its remaining commands are routed by the current
    * cluster state. Otherwise a failure elsewhere in the cluster could abort it between two writes.
    */
-  pinRoutes(): void {
-    if (this.hasWritten) this.#pinnedRouter ??= this.parts.router.pinned();
+  keepRoutes(): void {
+    if (this.hasWritten) this.#earlierRouter ??= this.parts.router.snapshot();
   }
 
   /** Keeps the time spent in Lua out of the next command's duration. */
@@ -192,7 +193,7 @@ export class ScriptCalls {
       stats.recordRejection(id, refusal);
       return refusal;
     }
-    if (router.hasKeys[id] === 1) {
+    if (router.isRouted(id, client)) {
       const rejection = this.#routingError(client, id, argc);
       if (rejection !== undefined) {
         stats.recordRejection(id, rejection);
@@ -254,11 +255,11 @@ export class ScriptCalls {
 
   #routingError(client: ClientConnection, id: number, argc: number): string | undefined {
     const { requests } = this.parts;
-    const router = this.#pinnedRouter ?? this.parts.router;
+    const router = this.#earlierRouter ?? this.parts.router;
     const rejection = router.route(id, argc, client);
     if (rejection !== undefined)
       return routingErrorText(rejection, this.parts.table.rows[id]!.fullName, this.#isCompat8);
-    const slot = requests.memory.u32[SLOT]!;
+    const slot = router.pinnedSlot(id, client) ?? requests.memory.u32[SLOT]!;
     if (slot === NO_SLOT || slot === this.#slot || this.#permissions.allowsCrossSlot) return undefined;
     if (this.#slot !== NO_SLOT) return router.bindsKeys ? CROSS_SLOT : undefined;
     this.#slot = slot;

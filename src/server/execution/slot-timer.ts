@@ -15,6 +15,7 @@ import {
 import { CallTimer } from "./call-timer.ts";
 import type { CommandObserver } from "./observer.ts";
 import type { Parts } from "./parts.ts";
+import type { Router } from "./router.ts";
 
 const ARENA = STATE_REPLY >> 2;
 const ARENA_END = STATE_REPLY_END >> 2;
@@ -34,6 +35,7 @@ interface SlotTimerParts extends Parts<
   "backlog" | "changes" | "memory" | "stats" | "table" | "blockedClients"
 > {
   readonly observer: CommandObserver;
+  readonly router: Router;
   readonly master: { readonly replicas: readonly unknown[] };
   readonly slotStats: {
     postponed(client: ClientConnection, cost: { slot: number; us: number; bytesIn: number }): void;
@@ -74,7 +76,7 @@ export class SlotTimer extends CallTimer {
   override join(id: number, requestBytes: number): void {
     if (this.#count === MAX_SAMPLES) this.stop();
     super.join(id, requestBytes);
-    this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
+    this.#addSample(this.#slotOf(id), this.#requestBytes);
   }
 
   override leave(): void {
@@ -85,7 +87,7 @@ export class SlotTimer extends CallTimer {
   override start(id: number): void {
     if (this.#count === MAX_SAMPLES) this.stop();
     super.start(id);
-    this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
+    this.#addSample(this.#slotOf(id), this.#requestBytes);
   }
 
   override beginExec(transaction: Transaction): void {
@@ -103,6 +105,10 @@ export class SlotTimer extends CallTimer {
     super.stop(client);
     if (this.#count > this.#timedCount) this.#complete(this.sinceUs - sinceUs);
     if (this.#count === MAX_SAMPLES) this.#aggregate();
+  }
+
+  #slotOf(id: number): number {
+    return this.parts.router.pinnedSlot(id, this.#client) ?? this.parts.memory.u32[SLOT]!;
   }
 
   /** Zero inside a transaction, whose bytes EXEC counts. */

@@ -109,10 +109,22 @@ export class NodeTransactions implements Transactions {
     return isLong ? NEEDS_MEMORY : 0;
   }
 
+  /** True for a SELECT after which the transaction would run in a database that it was not routed for. */
+  leavesDatabase({ database, isMaster }: ClientConnection, id: number): boolean {
+    const { args, keys } = this.parts;
+    return (
+      this.#selectsDatabase[id] === 1 && keys.pinned.isOn && !isMaster && args.latin1(1) !== `${database}`
+    );
+  }
+
   /** Routes the transaction if the request is EXEC. */
   route(client: ClientConnection, id: number): RouteRejection | undefined {
     const { transaction } = client;
-    if (this.#roles[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
+    if (this.#roles[id] !== EXECUTES || transaction === undefined) return undefined;
+    // Only the owner of a pinned database knows whether a watched key has changed.
+    if (transaction.slot < 0 && client.watchedCount > 0)
+      transaction.slot = this.parts.keys.pinned.slotOf(client.database) ?? -1;
+    if (transaction.slot < 0) return undefined;
     const refusal = this.parts.router.routeTransaction(transaction, id, client);
     if (refusal !== undefined && refusal !== POSTPONE) this.discard(client);
     return refusal;
@@ -138,7 +150,7 @@ export class NodeTransactions implements Transactions {
     const flags = declared.of(id);
     transaction.addRequirements(gates.needsWith(id, flags) & ~(NEEDS_TRACKING | NEEDS_PREPARATION), flags);
     transaction.selectsDatabase ||= this.#selectsDatabase[id] === 1 && !args.is(1, "0");
-    router.addSlotsTo(id, transaction);
+    router.addSlotsTo(id, transaction, client);
     return true;
   }
 

@@ -33,7 +33,7 @@ export interface MigrationLayer {
 }
 
 export function createMigration(lower: LowerLayers): MigrationLayer {
-  const { config, gates, keys, links, log, memory, role, table } = lower.base;
+  const { config, databaseScope, gates, keys, links, log, memory, role, table } = lower.base;
   const { clients, tls } = lower.connections;
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
@@ -79,7 +79,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     table,
     tls,
     source: { changes, config, exportTracker, keys, pauses, scripting, snapshots, tls },
-    target: { clients, importStaging, pauses, waiters },
+    target: { clients, databaseScope, importStaging, pauses, pinned: keys.pinned, waiters },
   });
 
   for (const event of [controlRecord, state.controlRecordReceived])

@@ -1,6 +1,11 @@
 // Flushes, swaps and replaces whole databases, and notifies everything that depends on their keys: tracking,
 // watching and blocked clients, running snapshots and the AOF.
-import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
+import {
+  IMPORTING_DATABASE,
+  EXPORTED_DATABASE,
+  ALL_DATABASES,
+  DATABASE_COUNT,
+} from "../../../assembly/abi.ts";
 import type { Databases, ReloadRequest } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { NodeFunctions } from "../execution/scripting/functions.ts";
@@ -15,10 +20,14 @@ import type { NodeTransactions } from "../execution/transactions.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { KeyTracking } from "../pubsub/tracking.ts";
 import type { StoredCatalog } from "./stored-catalog.ts";
+import type { Memory } from "../../engine/memory.ts";
+import type { Changes } from "../writes/changes.ts";
 
 interface DatabasesParts {
   readonly aof: NodeAof;
   readonly blocking: BlockedKeys;
+  readonly changes: Changes;
+  readonly memory: Memory;
   readonly functions: NodeFunctions;
   readonly keys: Keys;
   readonly persistence: NodePersistence;
@@ -40,7 +49,7 @@ export class NodeDatabases implements Databases {
   constructor(private readonly parts: DatabasesParts) {}
 
   flush(database?: number): number {
-    const { blocking, keys, persistence, snapshots, tracking, transactions } = this.parts;
+    const { blocking, keys, memory, persistence, snapshots, tracking, transactions } = this.parts;
     const includesDatabaseZero = database === undefined || database === 0;
     if (includesDatabaseZero) this.flushingDatabaseZero.emit();
     if (database === undefined) persistence.abandonSave();
@@ -51,16 +60,28 @@ export class NodeDatabases implements Databases {
       1,
       database === undefined ? keys.databases.flushAll() : keys.databases.flush(database),
     );
-    if (includesDatabaseZero)
+    if (database === undefined) this.#flushStaging();
+    else if (database === 0)
       for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.databases.flush(staging);
+    else memory.slot = keys.pinned.slotOf(database) ?? memory.slot; // a record without a slot aborts every export
     tracking.onFlushed();
     blocking.onFlushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
     return changes;
   }
 
+  #flushStaging(): void {
+    for (let staging = DATABASE_COUNT; staging < ALL_DATABASES; staging++)
+      this.parts.keys.databases.flush(staging);
+  }
+
   flushSlot(slot: number): void {
-    this.parts.slotFlushes.flush(slot);
+    const { changes, keys, slotFlushes } = this.parts;
+    slotFlushes.flush(slot);
+    const [pinned] = keys.pinned.in([slot]);
+    if (pinned === undefined || keys.databases.size(pinned) === 0) return;
+    changes.changed(this.flush(pinned) - 1);
+    changes.propagate(pinned, ["FLUSHDB"]);
   }
 
   swap(a: number, b: number): void {
@@ -86,8 +107,7 @@ export class NodeDatabases implements Databases {
     if (isReplaced) transactions.beforeReplace();
     else transactions.beforeFlush();
     keys.databases.flushAll();
-    keys.databases.flush(IMPORTING_DATABASE);
-    keys.databases.flush(EXPORTED_DATABASE);
+    this.#flushStaging();
     functions.clear();
     this.parts.storedCatalog.clear();
     tracking.onFlushed();

@@ -139,7 +139,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
     if (replId === this.#reportedReplId || replId === undefined || !isReplId(replId)) return;
     if (!isOffset(offset) || !isDatabase(this.keyspace, database)) return;
     this.#reportedReplId = replId;
-    const staging = stagingDatabase(this.#auxFields.get(STAGING_STREAM_FIELD));
+    const staging = stagingDatabase(this.#auxFields.get(STAGING_STREAM_FIELD), database);
     this.options.onHistory({ replId, offset, database: staging ?? database });
   }
 

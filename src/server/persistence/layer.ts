@@ -54,7 +54,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     memory,
     rdb,
     get loadedDatabases() {
-      return databaseScope.hasAll ? databaseScope.count : 1;
+      return databaseScope.hasAll ? databaseScope.count : keys.pinned.highest + 1;
     },
     onOtherDatabase: () => void (databaseScope.hasUsedOthers = true),
   };
@@ -122,6 +122,8 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     transactions,
   });
   const databases = new NodeDatabases({
+    changes,
+    memory,
     aof,
     blocking,
     frame,

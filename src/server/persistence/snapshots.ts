@@ -20,6 +20,7 @@ import { PostponedClients } from "../connections/postponed-clients.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { BlockedKeys } from "../pubsub/blocked-keys.ts";
 import type { Router } from "../execution/router.ts";
+import type { Stage } from "../../engine/keyspace/staging.ts";
 
 const FLUSH_BUDGET_US = 10_000;
 
@@ -155,15 +156,16 @@ export class Snapshots {
     for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.onSlotEmptied(slot);
   }
 
-  /** Call before slots move to a database that has none of their keys. */
-  moving(slots: readonly number[], from: number, to: number): void {
+  /** Call before slots move to a stage that has none of their keys. */
+  moving(slots: readonly number[], from: Stage, to: Stage): void {
     for (const snapshot of this.#active.keys())
       for (const slot of slots) snapshot.onSlotMoving(slot, from, to);
   }
 
-  /** Returns true if the keys of an exported slot need `prepare` before they are deleted. */
-  isNeededByCut(slot: number): boolean {
-    for (const [snapshot, { isCut }] of this.#active) if (isCut && !snapshot.isComplete(slot)) return true;
+  /** Returns true if exported keys of a hash slot, or else of any, need `prepare` before they are deleted. */
+  isNeededByCut(slot: number | undefined): boolean {
+    for (const [snapshot, { isCut }] of this.#active)
+      if (isCut && (slot === undefined || !snapshot.isComplete(slot))) return true;
     return false;
   }
 

@@ -174,7 +174,7 @@ export class BlockedKeys implements Blocking {
   /** On a replica, clients may block on imported keys early, because gossip can precede the data. */
   onSlotsImported(slots: SlotBitmap): void {
     for (const blockingKey of this.#blockingKeys.values())
-      if (blockingKey.database === 0 && hasSlot(slots, this.parts.keys.slotOf(blockingKey.key)))
+      if (hasSlot(slots, this.parts.keys.clusterSlotOf(blockingKey.database, blockingKey.key)))
         this.#markReady(blockingKey);
   }
 
@@ -198,17 +198,18 @@ export class BlockedKeys implements Blocking {
   /** Redirects the clients that are blocked on keys of slots that this node no longer serves. */
   redirectMovedKeys(): void {
     const { keys, table, blockedClients } = this.parts;
-    for (const { key, clients } of Array.from(this.#blockingKeys.values())) {
-      const slot = keys.slotOf(key);
+    for (const { database, key, clients } of Array.from(this.#blockingKeys.values())) {
+      const slot = keys.clusterSlotOf(database, key);
       for (const { client, keys: all, want } of Array.from(clients)) {
         const isWrite = (table.flags[client.lastCommand]! & flagBit.write) !== 0;
         const mayRead = client.readsReplica && !isWrite;
         const allKeys = want.target === undefined ? all : [...all, want.target];
-        const crossSlot = allKeys.some((other) => keys.slotOf(other) !== slot);
+        const crossSlot = allKeys.some((other) => keys.clusterSlotOf(database, other) !== slot);
         const error = this.cluster?.errorForBlockedClient({
           slot,
           crossSlot,
           mayRead,
+          isPinned: database !== 0,
           client,
         });
         if (error !== undefined) blockedClients.unblockWithError(client, error);
@@ -220,7 +221,8 @@ export class BlockedKeys implements Blocking {
     for (const { database, keys, want } of this.#polled) {
       // Under Redis 8's rules, checking one key checks the whole request.
       for (const key of this.parts.config.compatVersion === "8" ? keys.slice(0, 1) : keys)
-        if (this.#admitsWrite(key)) this.signalReady({ kind: EVENT_READY + want.type, database, key });
+        if (this.#admitsWrite(database, key))
+          this.signalReady({ kind: EVENT_READY + want.type, database, key });
     }
   }
 
@@ -256,7 +258,7 @@ export class BlockedKeys implements Blocking {
     const { database, key, clients } = blockingKey;
     for (const blocked of Array.from(clients)) {
       const { target, dependsOnTime } = blocked.want;
-      if (dependsOnTime === true && !this.#admitsWrite(key)) continue;
+      if (dependsOnTime === true && !this.#admitsWrite(database, key)) continue;
       // Redis 8 runs the request again, so any of its keys may serve the client.
       const sources = config.compatVersion === "8" ? blocked.keys : [key];
       // Check the key too: MIGRATE may have started on it while a client waited for its target.
@@ -292,9 +294,12 @@ export class BlockedKeys implements Blocking {
   }
 
   /** A polled client is served without a preceding write that has passed the gates and the router. */
-  #admitsWrite(key: Uint8Array): boolean {
+  #admitsWrite(database: number, key: Uint8Array): boolean {
     const { gates, keys } = this.parts;
-    return (gates.closed & WRITE_GATES) === 0 && this.cluster?.acceptsWrites(keys.slotOf(key)) !== false;
+    return (
+      (gates.closed & WRITE_GATES) === 0 &&
+      this.cluster?.acceptsWrites(keys.clusterSlotOf(database, key)) !== false
+    );
   }
 
   /** False while MIGRATE or a snapshot is transferring the key. They call `retryPostponed` afterwards. */

@@ -1,17 +1,19 @@
 // Routes the engine's key events to blocked clients, the key feed and keyspace notifications.
-import { CLASS_NEW, EXPORTED_DATABASE, IMPORTING_DATABASE } from "../../../assembly/abi.ts";
+import { CLASS_NEW } from "../../../assembly/abi.ts";
 import { isChange } from "../../engine/events.ts";
 import type { EngineEvent } from "../../engine/memory.ts";
 import type { KeyFeed } from "../writes/key-feed.ts";
 import type { BlockedKeys } from "./blocked-keys.ts";
 import type { Notifications } from "./notifications.ts";
+import { isImporting, liveDatabase } from "../../engine/keyspace/staging.ts";
 
 export const keyEventRouter =
   (blocking: BlockedKeys, feed: KeyFeed, notifications: Notifications) =>
   (change: EngineEvent): void => {
-    if (change.database === IMPORTING_DATABASE) return;
-    // The master deletes a key of an exported slot. Clients know that key in database 0.
-    const event = change.database === EXPORTED_DATABASE ? { ...change, database: 0 } : change;
+    if (isImporting(change.database)) return;
+    // The master deletes a key of an exported slot. Clients know that key in its live database.
+    const database = liveDatabase(change.database);
+    const event = database === change.database ? change : { ...change, database };
     if (event.kind < CLASS_NEW) return blocking.signalReady(event);
     if (feed.isActive && isChange(event.kind)) feed.onEngineEvent(event);
     notifications.notify(event);

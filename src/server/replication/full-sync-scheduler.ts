@@ -18,6 +18,7 @@ import type { Config } from "../../config/config.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
+import type { Keys } from "../../engine/keys.ts";
 
 /** Time that all snapshots together may take per event-loop iteration. */
 const BUDGET_US = 1000;
@@ -34,6 +35,7 @@ interface Waiter {
 interface SchedulerParts extends FullSyncParts {
   readonly backlog: Backlog;
   readonly config: Config;
+  readonly keys: Keys;
   readonly log: Log;
   readonly role: NodeRole;
   readonly scripting: { readonly hasPartialWrites: boolean };

@@ -33,7 +33,8 @@ export interface ReplicationLayer {
 }
 
 export function createReplication(lower: LowerLayers): ReplicationLayer {
-  const { backlog, conditions, config, gates, links, log, memory, rdb, role, stats } = lower.base;
+  const { backlog, conditions, config, databaseScope, gates, keys, links, log, memory, rdb, role, stats } =
+    lower.base;
   const { clients, replyBarrier, tls } = lower.connections;
   const { changes, cron, frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
@@ -47,6 +48,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     config,
     dataDirectory,
     functions,
+    keys,
     log,
     memory,
     rdb,
@@ -63,7 +65,9 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     clients,
     conditions,
     config,
+    databaseScope,
     fullSyncs,
+    keys,
     log,
     pauses,
     replyBarrier,

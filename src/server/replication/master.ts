@@ -10,7 +10,7 @@ import {
   parseReplicaIdentity,
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
-import { MODULE_TYPES_CAPABILITY, RDB_CAPABILITY } from "../../replication/rdb-support.ts";
+import { MODULE_TYPES_CAPABILITY, RDB_CAPABILITY, PINNED_CAPABILITY } from "../../replication/rdb-support.ts";
 import type { Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -25,6 +25,9 @@ import { ACK_EVERY_MS, WriteAcks, type WriteAcksParts } from "./write-acks.ts";
 import type { WriteHold } from "./write-hold.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Stats } from "../base/stats.ts";
+import { lacksDatabases, updatePinnedObstacle } from "./pinned-replicas.ts";
+import type { Keys } from "../../engine/keys.ts";
+import type { DatabaseScope } from "../../commands/databases.ts";
 
 /** Bytes sent to all replicas together per event-loop iteration. */
 export const BYTES_PER_ITERATION = 1 << 20;
@@ -33,6 +36,8 @@ const encoder = new TextEncoder();
 
 interface MasterParts extends WriteAcksParts {
   readonly fullSyncs: FullSyncScheduler;
+  readonly databaseScope: DatabaseScope;
+  readonly keys: Keys;
   readonly log: Log;
   readonly stats: Stats;
   readonly writeHold: WriteHold;
@@ -127,6 +132,8 @@ export class ReplicationMaster {
         if (fact.name === "rdb-channel-repl") link.isRedis8 = true;
         if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
         if (fact.name === MODULE_TYPES_CAPABILITY) link.hasModuleTypes = true;
+        if (fact.name.startsWith(PINNED_CAPABILITY))
+          link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
@@ -147,12 +154,24 @@ export class ReplicationMaster {
   }
 
   attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {
-    const { backlog, log, stats } = this.parts;
+    this.#attach(caller, request, reply);
+    this.checkPinnedDatabases();
+  }
+
+  checkPinnedDatabases(): void {
+    updatePinnedObstacle(this.parts.keys.pinned, this.replicas);
+  }
+
+  #attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {
+    const { backlog, databaseScope, keys, log, stats } = this.parts;
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
     const cut = this.parts.writeHold.takeCut(caller);
-    const backlogRange = backlog.window > 0 && !cut ? { start: backlog.start, end: backlog.end } : undefined;
+    const hasUsedOthers = databaseScope.hasUsedOthers || keys.pinned.inUse().length > 0;
+    const canReadBacklog = !cut && !(hasUsedOthers && lacksDatabases(keys.pinned, link));
+    const backlogRange =
+      backlog.window > 0 && canReadBacklog ? { start: backlog.start, end: backlog.end } : undefined;
     const answer = request && answerPsync(request, history, backlogRange);
     const refusal = answer?.type === "partial" ? undefined : this.parts.fullSyncs.formats.refuse(link);
     if (refusal !== undefined) throw new ReplyError(refusal);
@@ -307,6 +326,7 @@ export class ReplicationMaster {
     this.parts.fullSyncs.leave(link);
     this.parts.fullSyncs.formats.onClosed(link);
     link.onClosed(this.parts.backlog);
+    this.checkPinnedDatabases();
     this.acks.refresh();
     this.parts.conditions.replicaLagChanged.emit();
   }

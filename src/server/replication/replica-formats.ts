@@ -11,6 +11,8 @@ import { VALKEY_FORMAT_RELEASE } from "../../replication/rdb-support.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import { addressOf, MAX_ADDRESSES, type ReplicaLink } from "./replica-link.ts";
 import { ReplicaTypes, type ReplicaTypesParts } from "./replica-types.ts";
+import { pinnedSyncObstacle } from "./pinned-replicas.ts";
+import type { Keys } from "../../engine/keys.ts";
 
 const FIRST_DELAY_MS = 2000;
 const MAX_DELAY_MS = 60_000;
@@ -22,6 +24,7 @@ const LACKS_NACK =
 
 interface ReplicaFormatsParts extends ReplicaTypesParts {
   readonly config: Config;
+  readonly keys: Keys;
   readonly log: Log;
   readonly rdb: Pick<Rdb, "nackCount" | "kindCounts">;
   readonly snapshots: Pick<Snapshots, "oldestVersion" | "requiredVersion">;
@@ -67,7 +70,9 @@ export class ReplicaFormats {
 
   /** Returns the error reply if the replica must not get a full sync now, and logs the reason. */
   refuse(link: ReplicaLink): string | undefined {
-    const reason = this.#isTooOld(link) ? TOO_OLD : this.#recentFailure(link);
+    const reason = this.#isTooOld(link)
+      ? TOO_OLD
+      : (pinnedSyncObstacle(this.parts.keys.pinned, link) ?? this.#recentFailure(link));
     if (reason === undefined) return undefined;
     this.#warn(link, `Refusing a full sync with replica ${addressOf(link)}: ${reason}`);
     // After any other error code, a replica falls back to SYNC.

@@ -35,6 +35,8 @@ export class ReplicaLink implements ConnectedReplica {
   readsEveryVersion = false;
   /** True for a slotmesh replica that stores JSON documents and Bloom filters. */
   hasModuleTypes = false;
+  /** The highest pinned database that the replica can store. */
+  pinnedDatabases = 0;
   /** By module type: the engine's count of created values at the last check of `ReplicaTypes`. */
   createdValues: readonly number[] | undefined;
   /** True if the replica has announced a capability that only Redis 8 and later have. */

@@ -165,7 +165,8 @@ export class ReplicaLoader {
   }
 
   #onAuxField(name: string, value: string): void {
-    if (name === STAGING_STREAM_FIELD) this.#streamDatabase = stagingDatabase(value) ?? 0;
+    if (name === STAGING_STREAM_FIELD)
+      this.#streamDatabase = stagingDatabase(value, this.#streamDatabase) ?? 0;
     if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);

@@ -114,6 +114,9 @@ export class ReplicationReplica {
       get member() {
         return state.cluster && formatReplicaIdentity(state.cluster.id, state.session);
       },
+      get pinnedDatabases() {
+        return config.flag("cluster-pinned-databases") ? config.number("databases") - 1 : undefined;
+      },
       get masterId() {
         return state.masterId;
       },

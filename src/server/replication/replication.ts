@@ -103,6 +103,13 @@ export class NodeReplication implements Replication {
     this.master.dropReplicas("this node's data was flushed");
   }
 
+  /** A replica reconnects, because its handshake announces whether it stores pinned databases. */
+  onPinningChanged(): void {
+    this.master.checkPinnedDatabases();
+    if (this.parts.role.isReplica)
+      this.replica.feed({ type: "closed", reason: "cluster-pinned-databases has changed" });
+  }
+
   refusal(client: Client): string | undefined {
     if (this.master.isReplicaOfOtherNode(client))
       return "NOMASTERLINK Can't SYNC with the replica of another node";

@@ -19,6 +19,8 @@ import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { FullSyncScheduler } from "./full-sync-scheduler.ts";
 import type { ReplicationState } from "./state.ts";
+import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
+import { liveDatabase } from "../../engine/keyspace/staging.ts";
 
 /** After a hold, writes run this many times as long before the next one. Holds take at most a fifth of the time. */
 const REST_FACTOR = 4;
@@ -112,7 +114,9 @@ export class WriteHold {
       databases: () => source.databases().filter((database) => stagingName(database) === undefined),
       sizes: (database) => source.sizes(database),
       begin: (database, slot, rdbVersion) =>
-        hasSlot(served, slot) ? source.begin(database, slot, rdbVersion) : undefined,
+        hasSlot(served, pinnedSlotOf(liveDatabase(database)) ?? slot)
+          ? source.begin(database, slot, rdbVersion)
+          : undefined,
     };
   }
 

@@ -20,6 +20,8 @@ export class SlotKeyInvalidator {
   readonly #slots = new SlotSet();
   /** The scan cursor in the first pending slot. */
   #cursor = 0n;
+  /** The scan cursor of each pending pinned database. */
+  readonly #pinned = new Map<number, bigint>();
 
   constructor(
     private readonly parts: SlotKeyInvalidatorParts,
@@ -30,29 +32,46 @@ export class SlotKeyInvalidator {
     if (!this.audience.hasWatchedKeys) return;
     for (const slot of slots) this.#slots.add(slot);
     this.#cursor = 0n; // the current slot may have been added again
+    this.addPinned(slots);
+  }
+
+  /** Like `add`, but only for the databases that are pinned to the slots. */
+  addPinned(slots: readonly number[]): void {
+    if (!this.audience.hasWatchedKeys) return;
+    for (const database of this.parts.keys.pinned.in(slots)) this.#pinned.set(database, 0n);
   }
 
   /** Invalidates one batch of keys. Returns true if work remains. */
   step(): boolean {
+    if (this.#pinned.size > 0) return this.#stepPinned();
     if (this.#slots.size === 0) return false;
     if (!this.audience.hasWatchedKeys) this.#slots.clear();
     const { first } = this.#slots;
     if (first === undefined) return false;
     const cursor = slotAt(this.#cursor) === first ? this.#cursor : BigInt(first);
-    this.#cursor = this.#invalidateBatch(cursor);
+    this.#cursor = this.#invalidateBatch(0, cursor);
     const next = this.#cursor === 0n ? SLOT_COUNT : slotAt(this.#cursor);
     for (let slot = first; slot < next; slot++) this.#slots.delete(slot);
     return this.#slots.size > 0;
   }
 
+  #stepPinned(): true {
+    const [database, cursor] = this.#pinned.entries().next().value!;
+    const next = this.#invalidateBatch(database, cursor);
+    if (next === 0n) this.#pinned.delete(database);
+    else this.#pinned.set(database, next);
+    return true;
+  }
+
   /** Returns the next cursor, or 0n at the end of the keyspace. */
-  #invalidateBatch(cursor: bigint): bigint {
+  #invalidateBatch(database: number, cursor: bigint): bigint {
     const { memory, keys } = this.parts;
     const found: Uint8Array[] = [];
-    memory.database = 0;
+    memory.database = database;
     const next = keys.databases.scan(cursor, STEP_KEYS, (key) => found.push(memory.copy(key)));
     for (const key of found)
-      if (this.#slots.has(keys.slotOf(key))) this.audience.changed(0, byteText(key), 0);
+      if (database !== 0 || this.#slots.has(keys.slotOf(key)))
+        this.audience.changed(database, byteText(key), 0);
     return next;
   }
 }

@@ -7,7 +7,7 @@ import type { ClientConnection } from "../../connections/client.ts";
 import type { Parts } from "../parts.ts";
 import { KeyRankings } from "./key-rankings.ts";
 
-export type RecorderParts = Parts<"args" | "memory" | "table">;
+export type RecorderParts = Parts<"args" | "keys" | "memory" | "table">;
 
 interface RunningTimer {
   elapsedUsPerCall(): number;
@@ -80,13 +80,13 @@ export class HotKeyRecorder {
 
   /** Adds a call to the totals. Returns true if the call is in a selected slot and is sampled. */
   #countCall(firstKey: number, bytes: number): boolean {
-    const { args, memory } = this.parts;
+    const { args, keys, memory } = this.parts;
     const { slots, sampleRatio } = this.options;
     const { all, selected, sampled } = this.totals;
     const isSampled = sampleRatio === 1 || randomFraction() * sampleRatio < 1;
     all.add(bytes);
     if (slots === undefined) return isSampled; // the other totals are reported only with SLOTS
-    if (!hasSlot(slots, memory.wasm.slotOf(args.ptr(firstKey), args.length(firstKey)))) return false;
+    if (!hasSlot(slots, keys.clusterSlotOf(memory.database, args.at(firstKey)))) return false;
     selected.add(bytes);
     if (isSampled) sampled.add(bytes);
     return isSampled;

@@ -171,7 +171,7 @@ export class FastPath {
   /** Admits the requests in [from, end), up to the first one that needs the request processor. Returns its index. */
   admit(client: ClientConnection, runner: CommandRunner, from: number, end: number): number {
     const { acl, gates, lookahead, memory, router } = this.parts;
-    const { isMaster, user } = client;
+    const { database, isMaster, user } = client;
     const { bytes, u32 } = memory;
     const { ids } = lookahead;
     const closed = this.#closedGatesOf(client);
@@ -182,7 +182,7 @@ export class FastPath {
       const refused = gates.needs[id]! & closed;
       if (refused !== 0 && (refused !== NEEDS_PREPARATION || id !== this.#addAndTrimId || this.#mayTrim(i)))
         return i;
-      if (!isMaster && !router.serves(u32[wordOf(i, AHEAD_SLOT)]!)) return i;
+      if (!isMaster && !router.serves(database, u32[wordOf(i, AHEAD_SLOT)]!)) return i;
       const key = u32[wordOf(i, AHEAD_KEY)]! >> 2;
       if (user.isRestricted && !acl.permissions.allowsSoleKey(user, id, bytes, u32[key]!, u32[key + 1]!))
         return i;

@@ -93,7 +93,7 @@ export class ShortTransactions implements UnqueuedRequests {
       return false;
     if (!fastPath.admitsKeyless(client, this.multiId) || !fastPath.admitsKeyless(client, this.#execId))
       return false;
-    if (router.bindsKeys && !client.isMaster)
+    if (router.bindsKeys && !client.isMaster && client.database === 0)
       for (let i = multiAt + 2; i < execAt; i++)
         if (lookahead.slotOf(i) !== lookahead.slotOf(i - 1)) return false;
     return fastPath.admit(client, runner, multiAt + 1, execAt) === execAt;

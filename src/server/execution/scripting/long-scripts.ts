@@ -3,7 +3,7 @@
 // - Its records enter the mutation log as one unit when it ends.
 // - Clients, expiry, eviction, the master's stream and the deletion of lost slots all wait.
 // - No snapshot starts after its first write (`hasPartialWrites`).
-// - After its first write, cluster state changes do not affect its commands (`ScriptCalls.pinRoutes`).
+// - After its first write, cluster state changes do not affect its commands (`ScriptCalls.keepRoutes`).
 //
 // A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
 // unless it has written.

@@ -46,7 +46,7 @@ export function permissionsOf(
     return isReadOnly ? READ_ONLY : UNRESTRICTED;
   }
   const writes = !flags.has("no-writes");
-  if (flags.has("no-cluster") && router.bindsKeys) throw NOT_IN_CLUSTER;
+  if (flags.has("no-cluster") && router.bindsKeys && client.database === 0) throw NOT_IN_CLUSTER;
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
   if (writes) checkCanWrite(conditions, client, isReadOnly);
   const allowsOom = flags.has("allow-oom");

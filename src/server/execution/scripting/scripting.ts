@@ -235,7 +235,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.#isOverWriteLimit = false;
     if (stop === SUSPENDED) {
       changes.suspendUnit();
-      calls.pinRoutes();
+      calls.keepRoutes();
     } else if (this.#excludedReaders.length > 0) this.#excludedReaders = [];
   }
 

@@ -4,13 +4,14 @@ import type { Field } from "../../../resp/info-fields.ts";
 import { sentinelFields } from "../../../sentinel/commands/fields.ts";
 import type { Sections } from "../info.ts";
 import type { Parts } from "../parts.ts";
+import { PINNED_DATABASES_FIELD } from "../../../engine/pinned-slots.ts";
 
 type PeerParts = Parts<
   "config" | "clients" | "blockedClients" | "tracking" | "replication" | "cluster" | "sentinel"
 > & { readonly hold: { readonly isOutdated: boolean } | undefined };
 
 export function peerSections(parts: PeerParts): Sections<"Clients" | "Replication" | "Cluster" | "Sentinel"> {
-  const { cluster, replication, sentinel } = parts;
+  const { cluster, config, replication, sentinel } = parts;
   return {
     Clients: () => clientFields(parts),
     Replication: () => replication.fields(),
@@ -20,6 +21,9 @@ export function peerSections(parts: PeerParts): Sections<"Clients" | "Replicatio
         : [
             ["cluster_enabled", 1],
             ["cluster_config_last_write_status", cluster.isSaved ? "ok" : "err"],
+            ...(config.flag("cluster-pinned-databases")
+              ? [[PINNED_DATABASES_FIELD, config.number("databases") - 1] as const]
+              : []),
             ...(parts.hold?.isOutdated === true ? [["cluster_settings_outdated", 1] as const] : []),
           ],
     Sentinel: () => (sentinel === undefined ? [] : sentinelFields(sentinel.state, steadyMs())),

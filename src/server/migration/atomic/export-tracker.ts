@@ -59,7 +59,7 @@ export class ExportTracker {
     for (const slot of kept) this.#stale.delete(slot);
     if (kept.length > 0) this.#propagate(formatControlRecord({ type: "staying", slots: kept }), kept);
     const slots = pending.filter(
-      (slot) => !this.#stale.has(slot) && !isKept(slot) && keys.slots.countInSlot(slot, 0) > 0,
+      (slot) => !this.#stale.has(slot) && !isKept(slot) && keys.pinned.countMigrating(slot, 0) > 0,
     );
     this.onStaleRecord(slots);
     if (slots.length > 0) this.#propagate(formatControlRecord({ type: "stale", slots }), slots);
@@ -117,10 +117,10 @@ export class ExportTracker {
   /** Returns the slots that still have keys to delete. */
   #moveToStaging(slots: readonly number[]): readonly number[] {
     const { keys } = this.parts.keyspace;
-    const nonEmpty = slots.filter((slot) => keys.slots.countInSlot(slot, 0) > 0);
+    const nonEmpty = slots.filter((slot) => keys.pinned.countMigrating(slot, 0) > 0);
     this.parts.snapshots.moving(nonEmpty, 0, EXPORTED_DATABASE);
     try {
-      for (const slot of nonEmpty) keys.slots.moveSlot(slot, 0, EXPORTED_DATABASE);
+      for (const slot of nonEmpty) keys.pinned.moveSlot(slot, 0, EXPORTED_DATABASE);
       return nonEmpty;
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;

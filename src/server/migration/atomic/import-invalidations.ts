@@ -27,6 +27,7 @@ export class ImportInvalidations {
   add(slots: readonly number[]): void {
     const { tracking } = this.parts;
     if (tracking.prefixCount > 0) return this.#allKeys.add(slots);
+    this.#allKeys.addPinned(slots);
     if (this.#cached === undefined) this.#slots.clear();
     for (const slot of slots) this.#slots.add(slot);
     this.#cached = tracking.cachedKeys();

@@ -1,5 +1,5 @@
 // Stages the keys of an atomic slot import. Clients, expiry and eviction do not touch the staging database.
-// The keys move to database 0 once this node owns the slots.
+// The keys become live once this node owns the slots.
 //
 //   empty -> open (the snapshot) -> apply (later changes) -> commit or discard
 //
@@ -18,7 +18,7 @@ import type { Client } from "../../../commands/context.ts";
 import { monotonicUs } from "../../../io/clock.ts";
 import { formatControlRecord, parseControlRecord } from "../../../migration/control-records.ts";
 import { RequestSink } from "../../../rdb/as-requests.ts";
-import { codecOf, KeyspaceSink } from "../../../rdb/keyspace-sink.ts";
+import { codecOf, KeyspaceSink, databaseRangeError, isDatabase } from "../../../rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../rdb/reader.ts";
 import type { RdbKey, RdbSink } from "../../../rdb/sink.ts";
 import type { LongRequest } from "../../../resp/encode.ts";
@@ -36,6 +36,7 @@ import type { ExportTracker } from "./export-tracker.ts";
 import type { Config } from "../../../config/config.ts";
 import { ImportMemory, type ImportSize } from "./import-memory.ts";
 import type { Eviction } from "../../writes/eviction.ts";
+import { importingDatabase, inStage, liveDatabase } from "../../../engine/keyspace/staging.ts";
 
 /** Time limit of one `clearStep`. */
 const CLEAR_BUDGET_US = 2000;
@@ -71,7 +72,7 @@ export class ImportStaging {
     exportTracker.onSlotsLost(slots);
     const nonEmpty = slots.filter((slot) =>
       [IMPORTING_DATABASE, EXPORTED_DATABASE].some(
-        (database) => keyspace.keys.slots.countInSlot(slot, database) > 0,
+        (stage) => keyspace.keys.pinned.countMigrating(slot, stage) > 0,
       ),
     );
     if (nonEmpty.length === 0) return true;
@@ -105,8 +106,10 @@ export class ImportStaging {
    * @param onRest receives the bytes after the RDB, in a reused buffer. Without it, such bytes are an error.
    */
   open(stream: ClientConnection, onRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
-    const run = (request: Uint8Array): void => {
+    const run = (database: number, request: Uint8Array): void => {
+      stream.database = database;
       this.apply(stream, request);
+      stream.database = IMPORTING_DATABASE;
       if (stream.isFinishing) throw OUT_OF_MEMORY;
     };
     return new ImportSnapshotLoader(this.parts, this.#memory, run, onRest);
@@ -127,7 +130,7 @@ export class ImportStaging {
     const { importInvalidations, blocking, changes, cron, frame, keyspace, snapshots } = this.parts;
     frame.run(() => {
       snapshots.moving(slots, IMPORTING_DATABASE, 0);
-      for (const slot of slots) keyspace.keys.slots.moveSlot(slot, IMPORTING_DATABASE, 0);
+      for (const slot of slots) keyspace.keys.pinned.moveSlot(slot, IMPORTING_DATABASE, 0);
       importInvalidations.add(slots);
       blocking.onSlotsImported(bitmapOf(slots));
       cron.wake();
@@ -142,7 +145,7 @@ export class ImportStaging {
       case undefined:
         return;
       case "database":
-        client.database = record.database;
+        client.database = inStage(record.database, liveDatabase(client.database));
         return;
       case "arrived":
         for (const slot of record.slots) this.cluster?.noteImport(slot);
@@ -181,11 +184,11 @@ export class ImportStaging {
   recover(): void {
     const { keys } = this.parts.keyspace;
     this.parts.exportTracker.deletions.resume();
-    if (keys.databases.size(IMPORTING_DATABASE) === 0) return;
+    if (keys.pinned.countInStage(IMPORTING_DATABASE) === 0) return;
     const owned: number[] = [];
     const unowned: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      if (keys.slots.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
+      if (keys.pinned.countMigrating(slot, IMPORTING_DATABASE) === 0) continue;
       (this.cluster?.ownershipOf(slot) === "self" ? owned : unowned).push(slot);
     }
     this.commit(owned);
@@ -213,25 +216,29 @@ export class ImportSnapshotLoader {
   constructor(
     private readonly parts: ImportStagingParts,
     private readonly importMemory: ImportMemory,
-    run: (request: Uint8Array) => void,
+    run: (database: number, request: Uint8Array) => void,
     private readonly onRest: ((bytes: Uint8Array) => void) | undefined,
   ) {
     const { changes, master } = parts;
     const { keys, rdb } = parts.keyspace;
-    this.#keyspace = new KeyspaceSink(parts.keyspace, { aux: () => {}, database: IMPORTING_DATABASE });
-    const propagate = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
-      if (changes.isLogged) changes.log.append(IMPORTING_DATABASE, keys.slotOf(key), request);
+    this.#keyspace = new KeyspaceSink(parts.keyspace, { aux: () => {}, stage: IMPORTING_DATABASE });
+    const stagingOf = ({ database }: RdbKey): number => {
+      if (!isDatabase(parts.keyspace, database)) throw databaseRangeError(parts.keyspace, database);
+      return importingDatabase(database);
+    };
+    const propagate = (keyInfo: RdbKey, request: Uint8Array | LongRequest): void => {
+      if (changes.isLogged) changes.log.append(stagingOf(keyInfo), keys.slotOf(keyInfo.key), request);
     };
     const add = (keyInfo: RdbKey, request: Uint8Array): void => {
       this.#lastAddedKey = keyInfo.key;
       const clock = keys.clocks.clockFor(keyInfo);
-      if (clock === undefined) run(request);
-      else keys.clocks.withAccessClock(clock, () => run(request));
+      if (clock === undefined) run(stagingOf(keyInfo), request);
+      else keys.clocks.withAccessClock(clock, () => run(stagingOf(keyInfo), request));
     };
     // Of the values that become a RESTORE, only streams can have a version that some replica cannot read.
-    const convert = ({ key }: RdbKey, version: number): Uint8Array | undefined =>
+    const convert = (keyInfo: RdbKey, version: number): Uint8Array | undefined =>
       version > RDB_VERSION && version > master.streamRdbVersion
-        ? rdb.dumpFor(master.streamRdbVersion, IMPORTING_DATABASE, key)
+        ? rdb.dumpFor(master.streamRdbVersion, stagingOf(keyInfo), keyInfo.key)
         : undefined;
     const requests = new RequestSink(this.#keyspace, rdb, propagate, add, () => changes.isLogged, convert);
     const saveRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
@@ -282,7 +289,7 @@ export class ImportSnapshotLoader {
     this.#reader.feed(bytes);
     this.#size.stagedBytes += Math.max(0, keyspace.memory.usedBytes - usedBytes);
     // A full node accepts empty slots.
-    const hasData = this.#reader.isInsideValue || keyspace.keys.databases.size(IMPORTING_DATABASE) > 0;
+    const hasData = this.#reader.isInsideValue || keyspace.keys.pinned.countInStage(IMPORTING_DATABASE) > 0;
     if (hasData) this.importMemory.makeRoom(this.#size, this.done);
     if (this.done) this.importMemory.loading.delete(this.#size);
   }

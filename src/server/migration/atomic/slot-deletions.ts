@@ -11,6 +11,9 @@ import type { KeyFeed } from "../../writes/key-feed.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
+import { inStage, liveDatabase, type Stage } from "../../../engine/keyspace/staging.ts";
+import { pinnedDatabaseOf } from "../../../engine/pinned-slots.ts";
+import type { KeyVisitor } from "../../../engine/keyspace/key-list.ts";
 
 /** Keys deleted per step: a few hundred microseconds. */
 const STEP_KEYS = 128;
@@ -26,11 +29,13 @@ export interface SlotDeletionsParts {
 export class SlotDeletions {
   readonly #slots = new SlotSet();
   #unpropagated: readonly number[] = [];
+  /** The SCAN cursor in a pinned database. The scan wraps around until the database is empty. */
+  #cursor = 0n;
 
   /** @param propagate announces slots to replicas and the AOF before their first key is deleted */
   constructor(
     private readonly parts: SlotDeletionsParts,
-    private readonly database: number,
+    private readonly stage: Stage,
     private readonly propagate: (slots: readonly number[]) => void = () => {},
   ) {}
 
@@ -43,9 +48,9 @@ export class SlotDeletions {
   /** After startup or promotion, continues the deletions of the last run or the former master. */
   resume(): void {
     const { keys } = this.parts.keyspace;
-    if (keys.databases.size(this.database) === 0) return;
+    if (keys.pinned.countInStage(this.stage) === 0) return;
     for (let slot = 0; slot < SLOT_COUNT; slot++)
-      if (keys.slots.countInSlot(slot, this.database) > 0) this.#slots.add(slot);
+      if (keys.pinned.countMigrating(slot, this.stage) > 0) this.#slots.add(slot);
   }
 
   /** Deletes a few keys. Returns true if more remain. */
@@ -88,20 +93,33 @@ export class SlotDeletions {
 
   #deleteFrom(slot: number): void {
     this.#propagatePending();
-    const { database } = this;
+    const { stage } = this;
+    const { keys } = this.parts.keyspace;
+    const pinned = inStage(stage, pinnedDatabaseOf(slot) ?? 0);
+    const database = keys.databases.size(pinned) > 0 ? pinned : stage;
+    this.#deleteBatch(database, slot);
+    if (keys.pinned.countMigrating(slot, stage) === 0) this.#slots.delete(slot);
+    if (keys.databases.size(database) === 0) keys.databases.flush(database); // frees the empty hashtables
+  }
+
+  #deleteBatch(database: number, slot: number): void {
     const { changes, feed, snapshots } = this.parts;
     const { memory, keys } = this.parts.keyspace;
-    const hasListeners = feed.hasWatchedKeys && database !== IMPORTING_DATABASE;
-    const isInBackup = database !== IMPORTING_DATABASE && snapshots.isNeededByCut(slot);
+    const isPinned = database !== this.stage;
+    const wasLive = this.stage !== IMPORTING_DATABASE;
+    const hasListeners = wasLive && feed.hasWatchedKeys;
+    const isInBackup = wasLive && snapshots.isNeededByCut(isPinned ? undefined : slot);
     memory.database = database;
     memory.slot = slot;
     // No export's log, no client and no backup needs the key names, so drop the whole slot.
     if (!changes.log.wantsSlot(slot) && !hasListeners && !isInBackup) {
-      changes.sinceSave += keys.slots.flushSlot(slot);
-      return this.#onSlotEmptied(slot);
+      changes.sinceSave += isPinned ? keys.databases.flush(database) : keys.slots.flushSlot(slot);
+      return;
     }
     const deleted: Uint8Array[] = [];
-    keys.slots.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
+    const collect: KeyVisitor = (key) => deleted.push(memory.copy(key));
+    if (isPinned) this.#cursor = keys.databases.scan(this.#cursor, STEP_KEYS, collect, true);
+    else keys.slots.keysInSlot(slot, STEP_KEYS, collect);
     if (isInBackup) {
       for (const key of deleted) snapshots.prepare(key, true);
       memory.database = database;
@@ -111,15 +129,8 @@ export class SlotDeletions {
     memory.withExpired(EXPIRED_ALIVE, () => {
       for (const key of deleted) keys.delete(key);
     });
-    if (hasListeners) for (const key of deleted) feed.changed(0, byteText(key), 0);
+    if (hasListeners) for (const key of deleted) feed.changed(liveDatabase(database), byteText(key), 0);
     if (deleted.length > 0) changes.propagate(database, ["DEL", ...deleted]);
     changes.sinceSave += deleted.length;
-    if (deleted.length < STEP_KEYS) this.#onSlotEmptied(slot);
-  }
-
-  #onSlotEmptied(slot: number): void {
-    const { keys } = this.parts.keyspace;
-    this.#slots.delete(slot);
-    if (keys.databases.size(this.database) === 0) keys.databases.flush(this.database); // frees the empty hashtables
   }
 }

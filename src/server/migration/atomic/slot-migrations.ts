@@ -1,8 +1,9 @@
 // Manages this node's atomic slot migrations, as source and as target. One connection from the source to the
 // target carries a migration:
 //
-//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK or an error; empty lines until then
+//   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK [highest pinned database] or an error; empty lines until then
 //   the keys as an RDB, then their changes as commands, and among these:
+//     ECHO slotmesh:select n                            the following commands belong to database n
 //     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up
 //     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch, -EPOCH (needs another one) or an error
 //
@@ -47,6 +48,7 @@ import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
 import { parsePeerRecord } from "../../../migration/peer-records.ts";
 import type { ClusterNode } from "../../../cluster/node.ts";
+import { pinnedTargetObstacle } from "./pinned-target.ts";
 
 const TICK_MS = 100;
 /** Timeout for the reply to EXPORT. The source itself waits half as long for the target. */
@@ -83,9 +85,12 @@ const FOREIGN_PROTOCOL = new ReplyError(
   "ERR slotmesh migrates slots atomically only to and from slotmesh nodes; migrate them key by key with --cluster reshard",
 );
 
+const hasOwnProtocol = (node: ClusterNode | undefined): boolean =>
+  node?.dialect === "redis" || node?.dialect === "valkey";
+
 /** Throws a ReplyError if the node is known to have its own protocol for atomic migration. */
 function requireSameProtocol(node: ClusterNode | undefined): void {
-  if (node?.dialect === "redis" || node?.dialect === "valkey") throw FOREIGN_PROTOCOL;
+  if (hasOwnProtocol(node)) throw FOREIGN_PROTOCOL;
 }
 
 interface SlotMigrationsParts {
@@ -141,7 +146,12 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   migrate(client: Client, requests: readonly SlotMove[]): void {
-    for (const { node } of requests) requireSameProtocol(this.#cluster.state.nodes.get(node));
+    for (const { node, ranges } of requests) {
+      const target = this.#cluster.state.nodes.get(node);
+      if (!hasOwnProtocol(target)) continue;
+      const obstacle = pinnedTargetObstacle(this.parts.source.keys, slotsIn(ranges), 0);
+      throw obstacle === undefined ? FOREIGN_PROTOCOL : new ReplyError(`ERR ${obstacle}`);
+    }
     const sources = requests.map(({ ranges, node }) =>
       this.#createExport(client, randomHex(20), ranges, node),
     );
@@ -211,6 +221,10 @@ export class NodeSlotMigrations implements SlotMigrations {
       table.isCallable(row) &&
       rules.selectors.some(({ commands }) => commands.allowed[row.id] === 1)
     );
+  }
+
+  isExporting(slot: number): boolean {
+    return [...this.#sources].some((source) => source.includes(slot));
   }
 
   cancelExports(): number {
@@ -488,8 +502,8 @@ export class NodeSlotMigrations implements SlotMigrations {
     const isServed = (slot: number): boolean =>
       state.slots.owner(slot) === state.myself || state.slots.importing.has(slot);
     const hasKeys = (slot: number): boolean =>
-      keys.slots.countInSlot(slot, EXPORTED_DATABASE) > 0 ||
-      (!isServed(slot) && keys.slots.countInSlot(slot, 0) > 0);
+      keys.pinned.countMigrating(slot, EXPORTED_DATABASE) > 0 ||
+      (!isServed(slot) && keys.pinned.countInSlot(slot) > 0);
     if ((isMaster && slots.some(hasKeys)) || this.#firstExporting(slots) !== undefined) return;
     this.#pendingCleanup.delete(slots);
     exportTracker.clearLeaving(slots);

@@ -14,6 +14,7 @@ import {
   type ExportEffect,
   type ExportEvent,
   type ExportPhase,
+  unsupportedPeerMessage,
 } from "../../../migration/slot-export.ts";
 import { Snapshot, type SnapshotSource } from "../../../rdb/snapshot.ts";
 import { RdbWriter } from "../../../rdb/writer.ts";
@@ -30,6 +31,7 @@ import type { PeerLink } from "../peer-link.ts";
 import { MemorySum } from "../../base/memory-sum.ts";
 import { openMigrationLink } from "./migration-link.ts";
 import { SlotLog } from "./slot-log.ts";
+import { cannotStoreText, pinnedTargetObstacle } from "./pinned-target.ts";
 
 /** Time limit of one snapshot step. */
 const BUDGET_US = 1000;
@@ -78,8 +80,10 @@ export class SlotSource {
   /** The end of the log at the last MARK. */
   #markOffset = 0;
   #isSnapshotSent = false;
-  /** The target has keys that a flush deleted here. */
-  #wasFlushed = false;
+  /** Set once a change could not be sent to the target. */
+  #divergence: string | undefined;
+  /** The highest pinned database that the target can store. */
+  #highestOnTarget = 0;
   /** The slots were propagated as leaving. */
   #isAnnounced: boolean;
   #isScheduled = false;
@@ -106,11 +110,21 @@ export class SlotSource {
     this.machine = new SlotExport(id, cluster.state.myself.id, rangeWords(ranges), monotonicMs(), phase);
     this.#log = new SlotLog(this.#isMigrating, {
       onWritten: () => this.#schedule(),
-      onFlushed: () => {
-        this.#wasFlushed = true;
-        soon(() => this.stop("failed", FLUSHED)); // after the flush command has finished
+      onFlushed: () => this.#onDiverged(FLUSHED),
+      admitsDatabase: (database) => {
+        if (database > this.#highestOnTarget) this.#onDiverged(cannotStoreText(database));
+        return database <= this.#highestOnTarget;
       },
     });
+  }
+
+  #onDiverged(reason: string): void {
+    this.#divergence = reason;
+    soon(() => this.stop("failed", reason)); // after the command has finished
+  }
+
+  includes(slot: number): boolean {
+    return this.#isMigrating[slot] === 1;
   }
 
   /** Bytes of changes that were not sent yet. */
@@ -119,7 +133,7 @@ export class SlotSource {
   }
 
   begin(): void {
-    const slots = this.spec.slots.filter((slot) => this.parts.keys.slots.countInSlot(slot, 0) > 0);
+    const slots = this.spec.slots.filter((slot) => this.parts.keys.pinned.countInSlot(slot) > 0);
     const sum = new MemorySum(this.parts.keys, this.machine.canStop ? slots : []);
     const endAtMs = monotonicMs() + MAX_MEASUREMENT_MS;
     const measure = (): void => {
@@ -228,6 +242,7 @@ export class SlotSource {
       connected: () => this.#feed({ type: "connected" }),
       onLine: (line) => {
         this.times.ackedAtMs = nowMs();
+        if (this.machine.phase === "starting") this.#checkTarget(line);
         this.#feed({ type: "answered", line, lagBytes: this.#log.end - this.#markOffset });
       },
       drained: () => this.#pump(),
@@ -237,6 +252,14 @@ export class SlotSource {
       },
     });
     this.#link = link;
+  }
+
+  /** Reads the reply to BEGIN, and stops if the target cannot store a pinned database that has keys. */
+  #checkTarget(line: string): void {
+    if (!line.startsWith("+OK") && unsupportedPeerMessage(line.slice(1), "Target") === undefined) return;
+    this.#highestOnTarget = Number(line.slice("+OK".length)) || 0;
+    const obstacle = pinnedTargetObstacle(this.parts.keys, this.spec.slots, this.#highestOnTarget);
+    if (obstacle !== undefined) this.stop("failed", obstacle);
   }
 
   /** Sends the request after all buffered changes. */
@@ -257,10 +280,15 @@ export class SlotSource {
     changes.log.add(this.#log);
     this.#logReader = this.#log.open("target");
     const slotSource: SnapshotSource = {
-      databases: () => [0],
-      sizes: () => ({ keys: keyCount, expires: 0 }),
+      databases: () => [
+        0,
+        ...keys.pinned.in(this.spec.slots).filter((each) => keys.databases.size(each) > 0),
+      ],
+      sizes: (database) => (database === 0 ? { keys: keyCount, expires: 0 } : source.sizes(database)),
       begin: (database, slot, rdbVersion) =>
-        this.#isMigrating[slot] === 1 ? source.begin(database, slot, rdbVersion) : undefined,
+        this.includes(keys.pinned.slotOf(database) ?? slot)
+          ? source.begin(database, slot, rdbVersion)
+          : undefined,
     };
     const writer = new RdbWriter(
       undefined,
@@ -278,7 +306,7 @@ export class SlotSource {
   }
 
   #pauseSlots(epoch: number): void {
-    if (this.#wasFlushed) return this.stop("failed", FLUSHED);
+    if (this.#divergence !== undefined) return this.stop("failed", this.#divergence);
     const { slots, target: node } = this.spec;
     if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
     const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });

@@ -16,13 +16,19 @@ import type { AckWaiters } from "../../replication/ack-waiters.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
 import { JobTimes } from "./job-times.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
+import { importingDatabase, isImporting } from "../../../engine/keyspace/staging.ts";
+import { SELECT_RECORD } from "./slot-log.ts";
+import type { PinnedDatabases } from "../../../engine/keyspace/pinned-databases.ts";
+import type { DatabaseScope } from "../../../commands/databases.ts";
 
 const encoder = new TextEncoder();
 
 export interface SlotTargetParts {
   readonly importStaging: ImportStaging;
   readonly clients: Clients;
+  readonly databaseScope: DatabaseScope;
   readonly pauses: Pauses;
+  readonly pinned: PinnedDatabases;
   readonly waiters: AckWaiters;
 }
 
@@ -38,6 +44,8 @@ export class SlotTarget {
   /** Runs the commands after the RDB, and those that build large collections. */
   readonly client: ClientConnection;
   readonly #loader: ImportSnapshotLoader;
+  /** The pinned databases that this import accepts. */
+  readonly #databases: readonly number[];
   readonly times = new JobTimes();
   /** True during the ownership transfer. */
   #isTaking = false;
@@ -52,13 +60,17 @@ export class SlotTarget {
     private readonly connection: Connection,
     private readonly onPhaseChanged: () => void,
   ) {
-    const { importStaging, clients } = parts;
+    const { importStaging, clients, pinned } = parts;
+    this.#databases = this.#canStorePinned
+      ? pinned.in(spec.slots).filter((each) => each <= pinned.highest)
+      : [];
     // A source can be declared failed and replaced after half the node timeout at the earliest.
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
     importStaging.clearNow(spec.slots);
     this.client = createStreamClient(clients, connection, {
       failed: () => {}, // the command failed on the source too
       stopped: (cause) => this.handleEvent({ type: "failed", reason: `the source sent ${cause}` }),
+      controlRecord: (text) => this.#select(text),
     });
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
@@ -66,7 +78,21 @@ export class SlotTarget {
       received: (bytes) => this.#received(bytes),
       closed: () => this.handleEvent({ type: "closed", reason: "the source closed the connection" }),
     };
-    this.#send("+OK");
+    this.#send(this.#databases.length === 0 ? "+OK" : `+OK ${pinned.highest}`);
+  }
+
+  get #canStorePinned(): boolean {
+    return this.parts.pinned.isOn && this.parts.pinned.obstacle === undefined;
+  }
+
+  /** Throws RdbError. Ignores the control records that the source has logged for its replicas. */
+  #select(text: string): void {
+    if (!text.startsWith(SELECT_RECORD)) return;
+    const database = Number(text.slice(SELECT_RECORD.length));
+    if (database !== 0 && !this.#databases.includes(database))
+      throw new RdbError("the database is not part of this migration");
+    if (database !== 0) this.parts.databaseScope.hasUsedOthers = true;
+    this.client.database = importingDatabase(database);
   }
 
   tick(): void {
@@ -91,6 +117,8 @@ export class SlotTarget {
     // The log must not grow during a pause: a failover candidate needs all of it.
     if (this.parts.pauses.areWritesPaused)
       return this.handleEvent({ type: "failed", reason: "writes are paused on the target" });
+    if (this.#databases.length > 0 && !this.#canStorePinned)
+      return this.handleEvent({ type: "failed", reason: "the target can no longer store pinned databases" });
     if (this.#loader.done) return this.#run(bytes);
     if (this.#loader.mustWait) return this.#retryLater(bytes);
     try {
@@ -118,7 +146,7 @@ export class SlotTarget {
     }
     this.parts.importStaging.apply(this.client, bytes);
     // A real source never sends SELECT.
-    if (this.client.database !== IMPORTING_DATABASE)
+    if (!isImporting(this.client.database))
       this.handleEvent({ type: "failed", reason: "the source selected another database" });
   }
 

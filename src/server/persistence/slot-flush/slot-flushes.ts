@@ -56,17 +56,22 @@ export class SlotFlushes implements Preparer {
     this.parts.keys.slots.collectNewKeys(0, NO_SLOT);
   }
 
-  /** Only a solo node has several databases. The others are not prepared. */
+  /** The number of databases in which a key's name decides its slot. */
+  get #databaseCount(): number {
+    return this.parts.keys.pinned.isOn ? 1 : DATABASE_COUNT;
+  }
+
+  /** Only a solo node has several such databases. The others are not prepared. */
   #fullestDatabase(slot: number): number {
-    const counts = Array.from({ length: DATABASE_COUNT }, (_, i) =>
+    const counts = Array.from({ length: this.#databaseCount }, (_, i) =>
       this.parts.keys.slots.countInSlot(slot, i),
     );
     return counts.indexOf(Math.max(...counts));
   }
 
-  /** Deletes the keys of a slot in every database. Throws OUT_OF_MEMORY. */
+  /** Deletes the keys of a slot in every database that is not pinned. Throws OUT_OF_MEMORY. */
   flush(slot: number): void {
-    for (let database = 0; database < DATABASE_COUNT; database++) this.#flushIn(database, slot);
+    for (let database = 0; database < this.#databaseCount; database++) this.#flushIn(database, slot);
   }
 
   #flushIn(database: number, slot: number): void {

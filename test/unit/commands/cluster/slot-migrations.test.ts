@@ -53,6 +53,8 @@ class MockMigrations implements SlotMigrations {
     this.calls.push(ranges);
   }
 
+  isExporting = () => false;
+
   cancelExports(): number {
     return this.#active.filter(({ operation }) => operation === "export").length;
   }

@@ -67,6 +67,7 @@ test("a slot migration neither carries a definition nor fails for it", () => {
   const { node, must } = searchNode(scope);
   const events: string[] = [];
   const listener = {
+    admitsDatabase: () => true,
     onWritten: () => void events.push("written"),
     onFlushed: () => void events.push("flushed"),
   };

@@ -25,7 +25,11 @@ function sourceAndTarget(): { readonly source: Node; readonly target: Node; read
   const directives = { "cluster-enabled": "yes", databases: "1" };
   const [source, target] = [bareNode(scope, directives), bareNode(scope, directives)];
   const stream = streamTo(target);
-  const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), { onWritten: () => {}, onFlushed: () => {} });
+  const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1), {
+    admitsDatabase: () => true,
+    onWritten: () => {},
+    onFlushed: () => {},
+  });
   const reader = log.open("target")!;
   source.layers.base.mutations.add(log);
   const follow = (): void => {

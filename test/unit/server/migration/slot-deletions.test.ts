@@ -83,6 +83,7 @@ test("an export of other slots does not make the deletion incremental, but a rep
   ] as const) {
     const { node, slot } = filled();
     const log = new SlotLog(new Uint8Array(SLOT_COUNT).fill(1, slot + 1, slot + 2), {
+      admitsDatabase: () => true,
       onWritten: () => {},
       onFlushed: () => {},
     });

@@ -1,0 +1,73 @@
+// Maps the slots of the cluster to the engine's storage. The engine stores a pinned database like any other, in
+// the tables of its keys' hash slots. For ownership, routing and migration, all of it belongs to its pinned slot.
+import { ALL_DATABASES, DATABASE_COUNT } from "../../../assembly/abi.ts";
+import type { ReplyError } from "../../resp/errors.ts";
+import { pinnedDatabaseOf, pinnedSlotOf } from "../pinned-slots.ts";
+import type { Databases } from "./databases.ts";
+import type { Slots } from "./slots.ts";
+import { inStage, liveDatabase, type Stage } from "./staging.ts";
+
+export class PinnedDatabases {
+  /** The highest pinned database. 0 without `cluster-pinned-databases`, and on a solo node. */
+  highest = 0;
+  /** Set while the pinned databases must stay empty, because a replica could not store their keys. */
+  obstacle: ReplyError | undefined;
+
+  constructor(
+    private readonly slots: Slots,
+    private readonly databases: Databases,
+  ) {}
+
+  get isOn(): boolean {
+    return this.highest > 0;
+  }
+
+  /** Returns the slot of a pinned database or of its staging databases; otherwise undefined. */
+  slotOf(database: number): number | undefined {
+    return database === 0 || !this.isOn ? undefined : pinnedSlotOf(liveDatabase(database));
+  }
+
+  /** Returns the databases that are pinned to any of these slots. */
+  in(slots: readonly number[]): number[] {
+    return this.isOn ? slots.map(pinnedDatabaseOf).filter((database) => database !== undefined) : [];
+  }
+
+  /** Returns the pinned databases that have keys on this node, in any stage. */
+  inUse(): number[] {
+    const used = new Set<number>();
+    for (let database = 0; database < ALL_DATABASES; database++)
+      if (this.slotOf(database) !== undefined && this.databases.size(database) > 0)
+        used.add(liveDatabase(database));
+    return [...used];
+  }
+
+  /** Counts the keys of all databases in a stage. */
+  countInStage(stage: Stage): number {
+    let count = 0;
+    for (let database = 0; database < DATABASE_COUNT; database++)
+      count += this.databases.size(inStage(stage, database));
+    return count;
+  }
+
+  /** Counts the live keys that belong to a slot. */
+  countInSlot(slot: number): number {
+    return this.isOn ? this.countMigrating(slot, 0) : this.slots.countInSlot(slot, 0);
+  }
+
+  /** Counts the keys that migrate with a slot. It ignores `isOn`, because any server may replay a cluster's log. */
+  countMigrating(slot: number, stage: Stage): number {
+    const pinned = pinnedDatabaseOf(slot);
+    const count = this.slots.countInSlot(slot, stage);
+    return pinned === undefined ? count : count + this.databases.size(inStage(stage, pinned));
+  }
+
+  /** Like `Slots.moveSlot`, but also moves the slot's pinned database. */
+  moveSlot(slot: number, from: Stage, to: Stage): void {
+    this.slots.moveSlot(slot, from, to);
+    const pinned = pinnedDatabaseOf(slot);
+    if (pinned === undefined) return;
+    this.databases.flush(inStage(to, pinned));
+    if (this.databases.size(inStage(from, pinned)) > 0)
+      this.databases.swap(inStage(from, pinned), inStage(to, pinned));
+  }
+}

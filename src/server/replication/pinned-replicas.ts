@@ -1,0 +1,27 @@
+// Keeps pinned databases away from replicas that cannot store them. A Redis replica in cluster mode would ignore the
+// failed SELECT and write the keys to database 0, and its promotion would drop the database. Whichever comes second is
+// refused: the replica, or the use of a pinned database.
+import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { addressOf, type ReplicaLink } from "./replica-link.ts";
+
+const REMEDY = "Run a current slotmesh there, with 'cluster-pinned-databases yes' and the same 'databases'";
+
+/** A client without a listening port, such as an import, is not a node. */
+export const lacksDatabases = (pinned: PinnedDatabases, link: ReplicaLink): boolean =>
+  link.pinnedDatabases < pinned.highest && link.port !== 0 && !link.rdbOnly;
+
+/** Returns the reason to refuse a replica's sync, if there is one. */
+export function pinnedSyncObstacle(pinned: PinnedDatabases, link: ReplicaLink): string | undefined {
+  const database = lacksDatabases(pinned, link) ? pinned.inUse()[0] : undefined;
+  return database === undefined
+    ? undefined
+    : `the replica cannot store pinned database ${database}. ${REMEDY}`;
+}
+
+/** Call when the replicas or the directive have changed. */
+export function updatePinnedObstacle(pinned: PinnedDatabases, replicas: readonly ReplicaLink[]): void {
+  const link = replicas.find((each) => lacksDatabases(pinned, each));
+  pinned.obstacle =
+    link && new ReplyError(`NOREPLICAS Replica ${addressOf(link)} cannot store pinned databases. ${REMEDY}`);
+}
