@@ -220,11 +220,13 @@ function chooseSeed({ peers }: HostSurvey, own: readonly NodeReport[]): NodeRepo
 
 /** The cluster may have a value that is neither in this host's file nor cluster state. */
 async function findWeakerSetting(ask: Ask, node: NodeReport, seed: NodeReport): Promise<string | undefined> {
-  const names = ["cluster-write-acks", PINNED_DIRECTIVE];
+  const names = ["cluster-write-acks", PINNED_DIRECTIVE, "databases"];
   const read = async ({ address }: NodeReport): Promise<ReadonlyMap<string, unknown>> =>
     fieldsOf(await ask(address, "CONFIG", "GET", ...names));
   const [own, wanted] = await Promise.all([read(node), read(seed)]);
-  const name = names.find((each) => strengthOf(own.get(each)) < strengthOf(wanted.get(each)));
+  const name = names
+    .filter((each) => each !== "databases" || wanted.get(PINNED_DIRECTIVE) === "yes")
+    .find((each) => strengthOf(own.get(each)) < strengthOf(wanted.get(each)));
   return (
     name &&
     `the cluster has ${name} ${wanted.get(name)}, but this host has ${own.get(name)}: set it in the file`

@@ -8,12 +8,18 @@ import type { DatabaseLocation } from "./location.ts";
 
 export const PINNED_DIRECTIVE = "cluster-pinned-databases";
 export const ENABLE_PINNING = `slotmesh config set ${PINNED_DIRECTIVE} yes`;
-export const PINNING_REMEDY = `Upgrade or replace any node that runs Redis, Valkey or an earlier release, then run: ${ENABLE_PINNING}`;
+export const PINNING_REMEDY = `All nodes must run a current slotmesh, with the same 'databases'. Then run: ${ENABLE_PINNING}`;
 
 /** Returns 0 unless the directive is on. */
 export const highestPinnedIn = (info: Info | undefined): number => numberIn(info, PINNED_DATABASES_FIELD);
 
 export const isPinning = (info: Info | undefined): boolean => highestPinnedIn(info) > 0;
+
+/** Returns the setting that a node lacks to store the pinned databases up to `highest`. */
+export function missingSetting(info: Info | undefined, highest: number): string | undefined {
+  if (info === undefined || highestPinnedIn(info) >= highest) return undefined;
+  return isPinning(info) ? `databases ${highest + 1}` : `${PINNED_DIRECTIVE} yes`;
+}
 
 /** Reads the sections of INFO that this file uses. Returns undefined if the node denies INFO. */
 export const readPinnedInfo = (node: Requester): Promise<Info | undefined> =>

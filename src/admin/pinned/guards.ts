@@ -3,29 +3,17 @@
 import { ignoreLoading, OperatorError } from "../../client/errors.ts";
 import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { isAlive, type LiveCluster, type LiveNode } from "../live-cluster.ts";
-import type { NodeLine } from "../node-view.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import type { SlotSurvey } from "../reshard/survey.ts";
 import {
   databasesIn,
-  isPinning,
-  PINNED_DIRECTIVE,
+  highestPinnedIn,
+  missingSetting,
   pinnedKeysIn,
   PINNING_REMEDY,
   readPinnedInfo,
 } from "./databases.ts";
 import { databaseText } from "./location.ts";
-
-async function lacksPinning(node: LiveNode | undefined): Promise<boolean> {
-  const info = node && (await readPinnedInfo(node));
-  return info !== undefined && !isPinning(info);
-}
-
-async function findLacking(cluster: LiveCluster, lines: readonly NodeLine[]): Promise<NodeLine | undefined> {
-  for (const line of lines)
-    if (await lacksPinning(await cluster.connectTo(line).catch(ignoreLoading))) return line;
-  return undefined;
-}
 
 /**
  * Rejects with an OperatorError if a database with keys could not follow its slot. Returns lines for the plan.
@@ -38,16 +26,21 @@ export async function checkPinnedMove(
   { source, target, slots }: SlotMove,
   joiningId?: string,
 ): Promise<string[]> {
-  const databases = databasesIn(rangesOf(slots));
-  const info = databases.length === 0 ? undefined : await readPinnedInfo(cluster.node(source));
-  if (!isPinning(info)) return [];
-  const shard = nodes.filter((line) => (line.masterId ?? line.id) === target && isAlive(line));
-  const lacking = await findLacking(
-    cluster,
-    shard.filter(({ id }) => id !== joiningId),
-  );
-  const cause = lacking && `${nameOf(lacking.id)} lacks ${PINNED_DIRECTIVE} yes`;
-  return databases.flatMap((database) => {
+  const ranges = rangesOf(slots);
+  const info = databasesIn(ranges).length === 0 ? undefined : await readPinnedInfo(cluster.node(source));
+  const highest = highestPinnedIn(info);
+  if (highest === 0) return [];
+  const causes = nodes
+    .filter((line) => (line.masterId ?? line.id) === target && isAlive(line) && line.id !== joiningId)
+    .map(async (line) => {
+      const missing = missingSetting(
+        await cluster.connectTo(line).then(readPinnedInfo, ignoreLoading),
+        highest,
+      );
+      return missing && `${nameOf(line.id)} lacks ${missing}`;
+    });
+  const cause = (await Promise.all(causes)).find(Boolean);
+  return databasesIn(ranges, highest).flatMap((database) => {
     const keys = pinnedKeysIn(info).get(database);
     if (keys === undefined)
       return cause === undefined
@@ -62,11 +55,13 @@ export async function checkPinnedMove(
   });
 }
 
-/** Rejects with an OperatorError if the master has pinned databases, and its present or future replica has none. */
+/** Rejects with an OperatorError if the master has pinned databases, and its present or future replica lacks one. */
 export async function requirePinningOf(master: LiveNode, replica: LiveNode): Promise<void> {
-  if (isPinning(await readPinnedInfo(master)) && (await lacksPinning(replica)))
+  const highest = highestPinnedIn(await readPinnedInfo(master));
+  const missing = highest === 0 ? undefined : missingSetting(await readPinnedInfo(replica), highest);
+  if (missing !== undefined)
     throw new OperatorError(
-      `${replica.address} cannot store the pinned databases of ${master.address}, because it lacks ${PINNED_DIRECTIVE} yes.\n${PINNING_REMEDY}`,
+      `${replica.address} cannot store the pinned databases of ${master.address}, because it lacks ${missing}.\n${PINNING_REMEDY}`,
     );
 }
 

@@ -3,16 +3,22 @@ import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/er
 import { decodeEntry } from "../../config/shared/entries.ts";
 import type { LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import { rewriteConfiguration, validateSettings, writeSettings } from "../settings/node-settings.ts";
+import {
+  readSettings,
+  rewriteConfiguration,
+  validateSettings,
+  writeSettings,
+} from "../settings/node-settings.ts";
 import { readEntries } from "../settings/shared.ts";
-import { ENABLE_PINNING, isPinning, PINNED_DIRECTIVE, readPinnedInfo } from "./databases.ts";
+import { ENABLE_PINNING, highestPinnedIn, PINNED_DIRECTIVE, readPinnedInfo } from "./databases.ts";
 
 const PINNING = new Map([[PINNED_DIRECTIVE, "yes"]]);
 
 /** Returns true if the node must get the directive. Rejects with an OperatorError if the node would reject it. */
 export async function needsPinning(node: LiveNode, masters: readonly LiveNode[]): Promise<boolean> {
   const [own, ...others] = await Promise.all([node, ...masters].map(readPinnedInfo));
-  if (isPinning(own) || !others.some(isPinning)) return false;
+  const highest = Math.max(...others.map(highestPinnedIn));
+  if (highest === 0 || highestPinnedIn(own) >= highest) return false;
   await validateSettings(node, PINNING).catch((error: unknown) => {
     if (!(error instanceof NodeReplyError)) throw error;
     throw new OperatorError(
@@ -20,6 +26,11 @@ export async function needsPinning(node: LiveNode, masters: readonly LiveNode[])
         `Start a current slotmesh node with that directive. If no application uses these databases, you can instead run: slotmesh config set ${PINNED_DIRECTIVE} no`,
     );
   });
+  const settings = await readSettings(node, "databases").catch(ignoreErrorReply);
+  if (Number(settings?.get("databases")) <= highest)
+    throw new OperatorError(
+      `${node.address} cannot store all pinned databases of the cluster: start it with databases ${highest + 1}`,
+    );
   return true;
 }
 

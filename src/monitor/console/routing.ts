@@ -32,9 +32,9 @@ export function route(
 
 /** True if the command reads or writes the selected database. An unknown command usually does. */
 export const usesDatabase = ({ row, keys }: CommandLine): boolean =>
-  row === undefined || keys.some(({ flags }) => !flags.includes("not_key")) || isKeylessData(row);
-const isKeylessData = (row: { fullName: string }): boolean =>
-  /^(scan|keys|dbsize|randomkey|flushdb|eval.*|fcall.*)$/.test(row.fullName);
+  row === undefined ||
+  keys.some(({ flags }) => !flags.includes("not_key")) ||
+  row.command.usesDatabase === true;
 
 function defaultNodes(line: CommandLine, kind: Snapshot["kind"], nodes: Nodes): Nodes {
   if (kind === "cluster") return clusterNodes(line, nodes);

@@ -81,8 +81,8 @@ async function start(replicas = 0, isPinnedAtStart = true) {
   return { cluster, owner, other, idOf, replicaOf, kill };
 }
 
-async function startNode(): Promise<number> {
-  const server = await startServer({ config: CONFIG });
+async function startNode(databases = 16): Promise<number> {
+  const server = await startServer({ config: { ...CONFIG, databases } });
   scope.defer(() => server.stop());
   return server.port;
 }
@@ -144,6 +144,7 @@ test("config set turns the directive on, and off only if no node can have such k
 test("add-node gives the directive to a new master and a new replica", async () => {
   const { owner: first } = await start();
   const [master, replica] = [await startNode(), await startNode()];
+  expect(await run(first, "add-node", await startNode(4))).toEndWith("start it with databases 16");
   const output = await run(first, "add-node", `${master} --weight ${master}=100`);
   expect(output).toContain(`${master} gets ${DIRECTIVE} yes`);
   expect(output).toMatch(/Moved [\d,]+ slots with 2 keys/);

@@ -1,8 +1,8 @@
 // Checks whether every node has pinned databases, and whether their keys are where clients look for them.
 import {
   databasesIn,
-  isPinning,
-  PINNED_DIRECTIVE,
+  highestPinnedIn,
+  missingSetting,
   pinnedKeysIn,
   PINNING_REMEDY,
 } from "../../pinned/databases.ts";
@@ -16,12 +16,16 @@ function strandedOn({ info, slots, view }: NodeFacts): number[] {
 }
 
 export function* checkDatabases({ isCluster, nodes }: DoctorSurvey): Iterable<Draft> {
-  if (!isCluster || !nodes.some(({ info }) => isPinning(info))) return;
-  const lacking = nodes.filter(({ info }) => info !== undefined && !isPinning(info));
+  if (!isCluster) return;
+  const highest = Math.max(0, ...nodes.map(({ info }) => highestPinnedIn(info)));
+  const lacking = nodes.filter(({ info }) => missingSetting(info, highest) !== undefined);
   yield {
     id: "databases-not-pinned",
     severity: nodes.some(({ info }) => pinnedKeysIn(info).size > 0) ? "serious" : "warning",
-    message: `${subject(lacking, "node", "lacks", "lack")} ${PINNED_DIRECTIVE} yes, which other nodes have. Such a node cannot serve or replicate a pinned database.`,
+    message: `${subject(lacking, "node", "lacks", "lack")} ${listOf(
+      lacking.map(({ info }) => missingSetting(info, highest)!),
+      " or ",
+    )}, which other nodes have. Such a node cannot serve or replicate every pinned database.`,
     remedy: PINNING_REMEDY,
     nodes: lacking,
   };

@@ -241,6 +241,12 @@ const CASES: Record<FindingId, readonly Case[]> = {
   "databases-not-pinned": [
     ["all nodes have the directive", pinned({})],
     ["the databases are empty", pinned({ "b:1": UNPINNED }), "warning", "b:1"],
+    [
+      "a node has fewer databases",
+      pinned({ "b:1": { info: { cluster_pinned_databases: 3 } } }),
+      "warning",
+      "b:1",
+    ],
     ["a database has keys", pinned({ "a:1": WITH_DATABASE, "b:1": UNPINNED }), "serious", "b:1"],
   ],
   "database-stranded": [
