@@ -18,6 +18,7 @@ import type { ClientSocket } from "./client-socket.ts";
 import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 import { sendIfAllowed, sendToAnyNode, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
+import { PinnedSession } from "./pinned/session.ts";
 import type { Pool } from "./pool.ts";
 import { commonPartition } from "./routing/common-partition.ts";
 import { Fifo } from "./shards/fifo.ts";
@@ -79,6 +80,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   links: Links;
   /** Shard connections of this client alone, for blocking commands, WATCH and searches in a cluster. */
   readonly #dedicatedLinks = new Map<ProxyShard, ShardLink>();
+  /** Defined while the selected database is pinned. */
+  pinned: PinnedSession | undefined;
+  /** Outlives a visit to database 0, because WAIT needs to know of the earlier writes. */
+  #session: PinnedSession | undefined;
 
   constructor(
     readonly id: number,
@@ -131,6 +136,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     this.pool.onClientClosed(this, (this.#hasInputEnded || this.#isEnding) && !this.#hasProtocolError);
     this.#pendingReplies = new Fifo(); // frees the replies that are buffered behind a slow one
     unsubscribeAll(this);
+    this.pinned?.release();
     this.#closeDedicatedLinks();
   }
 
@@ -228,14 +234,20 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (this.isInSubscribedMode && table.rows[id]!.command.whileSubscribed !== true)
       return this.replyError(subscribedModeError(table.rows[id]!.fullName));
     const isBlocking = (flags & flagBit.blocking) !== 0;
+    const { pinned } = this;
+    const pinnedRoute = pinned && pool.commands.pinnedRoutes[id]!;
     if (
       this.#pendingReplies.count > 0 &&
-      (isBlocking || pool.commands.isBarrier[id] === 1) &&
+      (pinnedRoute?.isBarrier ?? (isBlocking || pool.commands.isBarrier[id] === 1)) &&
       !this.transaction.usesSharedLink
     )
       return this.#postpone();
     const localHandler = pool.commands.localHandlers[id];
     try {
+      if (pinnedRoute !== undefined) {
+        if (!pinnedRoute.keepsCaching && !this.transaction.isOpen) pinned!.tracking.consumeCaching();
+        if (pinnedRoute.handle !== undefined) return pinnedRoute.handle(pinned!, args, table.rows[id]!);
+      }
       if (localHandler !== undefined) return localHandler(this, args);
       if (this.transaction.isOpen) return this.transaction.add(id);
       const only = routes.onlyKey[id]!;
@@ -313,6 +325,11 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     return this.#set;
   }
 
+  /** True if the decoder's range of the input is the whole current request, in multibulk format. */
+  get isRequestInInput(): boolean {
+    return this.decoder.multibulk;
+  }
+
   /** Returns a copy of the current request in multibulk format. */
   request(): Uint8Array {
     const { args, requests } = this.pool;
@@ -373,6 +390,11 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
       const retryContext = { redirects, linkTo, claimRetry: this.createRetryGuard(), master };
       new RedirectingRequest(bytes.slice(from, to), receiver, retryContext, link).send();
     }
+    this.checkBacklog(link);
+  }
+
+  /** Call after sending a request. Applies backpressure if the shard does not keep up. */
+  checkBacklog(link: ShardLink): void {
     if (link.queuedBytes > BACKPRESSURE_BYTES) this.#backpressure.slowLink = link;
   }
 
@@ -384,7 +406,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const count = this.#backpressure.requestCount;
     return () => {
       if (this.#backpressure.requestCount !== count) return false;
-      if (this.#latest !== undefined) this.waitForReply(this.#latest);
+      this.waitForLatestReply();
       return true;
     };
   }
@@ -445,6 +467,12 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     this.links = this.#set.linksOf(this.profile, this.id);
     this.#revision = this.#set.revision;
     this.#closeDedicatedLinks();
+    const { database } = this.profile;
+    const isPinned = database > 0 && database <= (this.#set.redirects?.pinning.highest ?? 0);
+    if (!isPinned && this.pinned?.tracking.isOn === true)
+      this.pinned.disconnect("it is not pinned, so tracking has ended");
+    if (!isPinned) this.pinned?.release();
+    this.pinned = isPinned ? (this.#session ??= new PinnedSession(this)) : undefined;
   }
 
   #closeDedicatedLinks(): void {
@@ -455,6 +483,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** Suspends input until the reply is complete. */
   waitForReply(pendingReply: PendingReply): void {
     if (!pendingReply.isComplete) this.#awaited = pendingReply;
+  }
+
+  waitForLatestReply(): void {
+    if (this.#latest !== undefined) this.waitForReply(this.#latest);
   }
 
   /** Reserves the next position in the reply order. */
@@ -493,8 +525,12 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (this.#pendingReplies.count === 0 && !this.#isRunning) this.#end();
   }
 
-  #end(): void {
+  flush(): void {
     this.#outbox.flush();
+  }
+
+  #end(): void {
+    this.flush();
     this.connection.finish();
   }
 

@@ -10,6 +10,7 @@ import { learnedRows } from "./routing/learned-rows.ts";
 import { type Route, routeOf } from "./routing/route.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./local-commands.ts";
+import { type PinnedRoute, pinnedRouteOf } from "./pinned/commands.ts";
 
 interface Routes {
   readonly of: readonly Route[];
@@ -20,6 +21,7 @@ interface Routes {
 export interface ProxyCommands {
   readonly table: CommandTable;
   readonly routes: Routes;
+  readonly pinnedRoutes: readonly PinnedRoute[];
   /** The ID in the built-in table, which ACL rules refer to. UNKNOWN for a command learned from a shard. */
   readonly builtInId: Int16Array;
   /** 1 for the commands in `BARRIER_COMMANDS`, and for those that must see the earlier writes to every shard. */
@@ -43,6 +45,7 @@ function commandsOf(table: CommandTable, modules: readonly BuiltInModule[]): Pro
     builtInId: Int16Array.from(table.rows, ({ fullName }) => commandTable.named(fullName)?.id ?? UNKNOWN),
     isBarrier,
     routes: { of, onlyKey },
+    pinnedRoutes: table.rows.map((row) => pinnedRouteOf(row, of[row.id]!)),
     localHandlers: table.rows.map(({ fullName }) => localHandler(fullName)),
     modules,
   };

@@ -26,6 +26,7 @@ import { sendToAllShards } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
 import { info } from "./info.ts";
 import { MERGED_COMMANDS } from "./merged-commands.ts";
+import { forwardPinned } from "./pinned/commands.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
@@ -112,7 +113,8 @@ const loadScript: LocalHandler = (client, args) => {
 };
 
 export const forwardToFirstShard: LocalHandler = (client) => {
-  if (client.transaction.isOpen) client.transaction.add(undefined);
+  if (client.pinned !== undefined) forwardPinned(client.pinned, "keyless");
+  else if (client.transaction.isOpen) client.transaction.add(undefined);
   else client.forward(0, client.reserveReply());
 };
 
@@ -124,6 +126,7 @@ function quit(client: ProxyClient): void {
 function reset(client: ProxyClient): void {
   const { settings } = client.pool;
   client.transaction.reset();
+  client.pinned?.tracking.stop();
   unsubscribeAll(client);
   client.name = "";
   resetUser(client);

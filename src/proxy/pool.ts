@@ -149,6 +149,9 @@ export class Pool {
     this.set = next;
     this.databases.clear();
     this.hub.reroute(next);
+    for (const { pinned } of this.clients)
+      if (pinned?.tracking.isOn === true)
+        pinned.disconnect("a reload has changed the shards, so tracking has ended");
     before.retire();
     this.#retired.add(before);
     after(RETIRED_MS, () => this.#retired.delete(before), false);
@@ -162,6 +165,7 @@ export class Pool {
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
     await waitUntilLocated(next);
+    if ((before.redirects?.pinning.highest ?? 0) > 0) await next.redirects?.pinning.check();
     return next;
   }
 

@@ -2,7 +2,7 @@
 // count its recipients. A topic is a channel, pattern or shard channel; a feed is the subscriber connection to one
 // shard.
 import { withoutSecret } from "../client/redirect.ts";
-import { after, pause, type Timer } from "../io/clock.ts";
+import { after, monotonicMs, pause, type Timer } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { Glob } from "../resp/glob.ts";
@@ -15,6 +15,7 @@ import type { ProxyShard } from "./shards/shard.ts";
 
 export interface Subscriber {
   readonly profile: ConnectionProfile;
+  readonly pinned?: { disconnect(reason: string): void } | undefined;
   push(message: Uint8Array): void;
 }
 
@@ -45,6 +46,8 @@ const RESUBSCRIBE_DELAY_MS = 200;
 const MAX_REDIRECTIONS = 25;
 /** How long a client waits for a feed that is not required. The feed still subscribes when its shard recovers. */
 const OPTIONAL_FEED_WAIT_MS = 2000;
+/** A node that was unreachable supplies no broadcasts for this long, if another node can. */
+const AVOID_SOURCE_MS = 5000;
 const WAIT_STEP_MS = 200;
 const POLL_INTERVAL_MS = 5;
 /** The errors that concern one request. Any other error concerns the whole connection. */
@@ -78,6 +81,7 @@ export class PubSubHub implements MasterWatcher {
   readonly #topics = new Map<string, Topic>();
   readonly #patterns = new Map<Topic, Glob>();
   readonly #timeouts = new Set<Timer>();
+  readonly #avoidedUntilMs = new WeakMap<ProxyShard, number>();
 
   constructor(
     private set: ShardSet,
@@ -223,8 +227,26 @@ export class PubSubHub implements MasterWatcher {
       (reason) => this.#onFeedFailed(feed, new ReplyError(reason)),
       this.owner?.login,
     );
+    feed.onLost = () => this.#onFeedLost(feed);
     this.#feeds.set(shard, feed);
     return feed;
+  }
+
+  /** A single server's subscriber misses messages only if it is disconnected, and libraries rely on that. */
+  #onFeedLost(feed: SubscriberLink): void {
+    for (const { required, clients } of this.#topics.values())
+      if (required[0] === feed)
+        for (const { pinned } of clients)
+          pinned?.disconnect(`its subscription on ${feed.shard.name} was lost`);
+  }
+
+  /** Takes the broadcasts from another master, so that the subscribers of pinned databases can return at once. */
+  #avoidSource(feed: SubscriberLink): void {
+    const { shard } = feed;
+    if ((this.set.redirects?.pinning.highest ?? 0) === 0 || !this.#feeds.delete(shard)) return;
+    this.#feeds.set(shard, feed);
+    this.#avoidedUntilMs.set(shard, monotonicMs() + AVOID_SOURCE_MS);
+    if ([...this.#topics.values()].some(({ required }) => required[0] === feed)) this.reroute(this.set);
   }
 
   #shardsOf(topic: Topic): readonly [required: readonly ProxyShard[], optional: readonly ProxyShard[]] {
@@ -237,7 +259,9 @@ export class PubSubHub implements MasterWatcher {
     if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
     if (topic.kind === "shard") return [[owner], []];
     // Any node supplies a cluster's broadcasts. With the oldest feed, resharding neither loses nor repeats one.
-    const source = [...this.#feeds.keys()].find((shard) => shards.includes(shard)) ?? shards[0]!;
+    const isUsable = (shard: ProxyShard): boolean =>
+      shards.includes(shard) && (this.#avoidedUntilMs.get(shard) ?? 0) <= monotonicMs();
+    const source = [...this.#feeds.keys(), ...shards].find(isUsable) ?? shards[0]!;
     if (mayReceiveNotifications(topic)) return [[source], [...shards, ...redirects.newMasters]];
     // A hub with its own login serves one client, which the nodes' PUBSUB NUMSUB must count once.
     return [[source], this.owner === undefined ? [owner] : []];
@@ -317,6 +341,7 @@ export class PubSubHub implements MasterWatcher {
   }
 
   #onFeedFailed(feed: SubscriberLink, error: ReplyError): void {
+    if (!DENIED.test(error.message)) this.#avoidSource(feed);
     for (const topic of this.#topics.values())
       if (topic.unconfirmed.has(feed) && isFatal(topic, feed, error)) resolveWaiting(topic, error);
     this.#stopWaitingFor(feed);

@@ -48,3 +48,7 @@ export function decodeRequest(request: Uint8Array): Args {
   table.count = decoder.argc;
   return new Args(table);
 }
+
+/** Returns copies of a request's arguments. */
+export const wordsOf = (args: Args): Uint8Array[] =>
+  Array.from({ length: args.count }, (_, i) => args.bytes(i));

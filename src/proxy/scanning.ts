@@ -22,10 +22,18 @@ import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
+import { wordsOf } from "./request-table.ts";
 import { deliverReply, DEFAULT_PROFILE, type ShardLink } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { ProxyShard } from "./shards/shard.ts";
-import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
+import {
+  bulksOf,
+  errorBytes,
+  errorText,
+  isError,
+  sendRequest,
+  ReplyCollector,
+} from "./shards/reply-collector.ts";
 import { addressText } from "../client/address.ts";
 
 const CURSOR_LIMIT = 2n ** 64n;
@@ -74,23 +82,22 @@ function step(
   local: bigint,
   after: (local: bigint) => bigint,
 ): void {
-  const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
+  const words = wordsOf(args);
   words[1] = bytesOf(String(local));
   const pendingReply = client.reserveReply();
-  const receiver = new ReplyCollector((reply) => {
-    // The reply is an array of the cursor and the keys. Only the cursor is rewritten.
-    const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
-    if (head === null) return deliverReply(pendingReply, reply);
-    const cursor = after(BigInt(head[1]!));
-    if (cursor >= CURSOR_LIMIT)
-      return pendingReply.fail(
-        new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"),
-      );
-    const text = String(cursor);
-    const cursorBytes = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
-    deliverReply(pendingReply, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
-  });
+  const receiver = new ReplyCollector((reply) => deliverReply(pendingReply, withCursor(reply, after)));
   link.send(receiver, encodeRequest(words));
+}
+
+/** Replaces the cursor in a reply to SCAN. */
+export function withCursor(reply: Uint8Array, convert: (local: bigint) => bigint): Uint8Array {
+  const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
+  if (head === null) return reply;
+  const cursor = convert(BigInt(head[1]!));
+  if (cursor >= CURSOR_LIMIT)
+    return errorBytes(new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"));
+  const text = String(cursor);
+  return joinBytes([bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`), reply.subarray(head[0].length)]);
 }
 
 function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void {

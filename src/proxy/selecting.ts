@@ -1,4 +1,4 @@
-// Implements SELECT. Before the first use of a database, checks that every reachable shard has it.
+// Implements SELECT. Before the first use of a database, checks that it is pinned or that every reachable shard has it.
 import { intAt } from "../commands/arguments.ts";
 import type { Args } from "../engine/args.ts";
 import { bytesOf } from "../resp/byte-text.ts";
@@ -15,16 +15,37 @@ const OK = bytesOf("+OK\r\n");
 /** The probe result for a shard that fails or does not reply within `PROBE_TIMEOUT_MS`. */
 const UNREACHABLE = "unreached";
 const PROBE_TIMEOUT_MS = 500;
+const TRACKING_IS_ON = new ReplyError(
+  "ERR the proxy tracks keys only in pinned databases: send CLIENT TRACKING OFF before SELECT 0",
+);
 
 export function select(client: ProxyClient, args: Args): void {
   const database = intAt(args, 1);
   if (database < 0) throw DATABASE_OUT_OF_RANGE;
-  // The only node of a cluster may be a solo node, which has other databases. The probe below finds out.
+  if (database === 0 && client.pinned?.tracking.isOn === true) throw TRACKING_IS_ON;
   const { redirects, shards } = client.shardSet;
-  if (redirects !== undefined && shards.length > 1 && database !== 0) throw SELECT_IN_CLUSTER;
-  const { databases, set } = client.pool;
   const pendingReply = client.reserveReply();
-  if (database === 0 || databases.has(database)) return switchDatabase(client, database, pendingReply);
+  const isKnown = database === 0 || (shards.length === 1 && client.pool.databases.has(database));
+  if (redirects === undefined || redirects.pinning.highest > 0 || isKnown)
+    return selectIfPresent(client, database, pendingReply);
+  client.waitForReply(pendingReply);
+  void redirects.pinning.check().then((hasReplied) => {
+    // After an error reply, some libraries would continue on database 0.
+    if (!hasReplied)
+      client.pool.closeClient(client, `cannot select database ${database}: no master is reachable`);
+    else if (!client.isDisconnected) selectIfPresent(client, database, pendingReply);
+  });
+}
+
+function selectIfPresent(client: ProxyClient, database: number, pendingReply: PendingReply): void {
+  const { redirects, shards } = client.shardSet;
+  const highestPinned = redirects?.pinning.highest ?? 0;
+  if (database <= highestPinned) return switchDatabase(client, database, pendingReply);
+  // The only node of a cluster may be a solo node, which has other databases. The probe below finds out.
+  if (redirects !== undefined && shards.length > 1)
+    return pendingReply.fail(highestPinned > 0 ? DATABASE_OUT_OF_RANGE : SELECT_IN_CLUSTER);
+  const { databases, set } = client.pool;
+  if (databases.has(database)) return switchDatabase(client, database, pendingReply);
   client.waitForReply(pendingReply);
   void Promise.all(set.shards.map((shard) => probeDatabase(shard, database))).then((results) => {
     const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHABLE);

@@ -4,7 +4,6 @@
 import type { UserRules } from "../acl/user-rules.ts";
 import { flagBit } from "../commands/flags.ts";
 import { after } from "../io/clock.ts";
-import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest } from "../resp/encode.ts";
 import {
   abortedBy,
@@ -16,10 +15,13 @@ import {
   TRANSACTION_ABORTED,
   WATCH_INSIDE_MULTI,
 } from "../resp/errors.ts";
-import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
+import { type DataAccess, type OwnerAdapter, OwnLinkRequest, rewriting } from "./pinned/request.ts";
+import type { LinkStamp, PinnedSession } from "./pinned/session.ts";
+import { executePinned, type PinnedCommand } from "./pinned/transaction.ts";
 import type { PublishRequest } from "./pubsub-hub.ts";
+import { withRewrittenElements } from "./routing/exec-reply.ts";
 import { type ReplyReceiver, type ShardLink, deliverReply } from "./shards/link.ts";
 import {
   ASKING,
@@ -30,18 +32,15 @@ import {
 } from "./shards/redirecting-request.ts";
 import type { Redirects } from "./shards/shard-set.ts";
 import { errorBytes, errorText, ignoreReply, isError, ReplyCollector } from "./shards/reply-collector.ts";
-import { type Recount, recountOf } from "./subscribing.ts";
+import { recountOf } from "./subscribing.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
 const UNWATCH = encodeRequest(["UNWATCH"]);
-const LF = 10;
 
-interface Watch {
+/** The connection that ran WATCH. A reconnect loses the watch. */
+interface Watch extends LinkStamp {
   readonly partition: number;
-  readonly link: ShardLink;
-  /** The number of the link's connection that ran WATCH. A reconnect loses the watch. */
-  readonly connection: number;
 }
 
 export class Transaction {
@@ -51,6 +50,8 @@ export class Transaction {
   #requests: Uint8Array[] = [];
   /** The queued PUBLISH and SPUBLISH requests, by position. */
   readonly #publishes = new Map<number, PublishRequest>();
+  /** On a pinned database: what `addPinned` has recorded, by position. */
+  #pinnedCommands: Omit<PinnedCommand, "request">[] = [];
   /** True if a command was rejected, so EXEC must fail. */
   #isAborted = false;
   /** Undefined until a command has determined the partition. */
@@ -113,6 +114,11 @@ export class Transaction {
     this.client.reply((reply) => reply.simple("QUEUED"));
   }
 
+  addPinned(access: DataAccess, adapt: OwnerAdapter | undefined): void {
+    this.#pinnedCommands[this.#requests.length] = { access, adapt };
+    this.add(undefined);
+  }
+
   /** Queues PUBLISH or SPUBLISH. Only a cluster's shard channel determines the partition. */
   addPublish(request: PublishRequest): void {
     const { shardSet, pool } = this.client;
@@ -141,6 +147,7 @@ export class Transaction {
   execute(): void {
     if (!this.isOpen) throw EXEC_WITHOUT_MULTI;
     const requests = this.#requests;
+    const pinnedCommands = this.#pinnedCommands;
     const publishes = [...this.#publishes];
     const partition = this.#partition ?? this.#watch?.partition ?? publishes[0]?.[1].partition ?? 0;
     const watch = this.#watch;
@@ -152,10 +159,18 @@ export class Transaction {
     }
     const { client } = this;
     this.#watch = undefined;
+    if (client.pinned !== undefined) {
+      const commands = requests.map((request, i): PinnedCommand => ({
+        request,
+        access: "keyless",
+        ...pinnedCommands[i],
+      }));
+      return executePinned(client.pinned, commands, watch);
+    }
     const recounting = (receiver: ReplyReceiver): ReplyReceiver => {
       const recounts = new Map(publishes.map(([i, each]) => [i, recountOf(client, each, partition)]));
       if (![...recounts.values()].some(Boolean)) return receiver;
-      return new ReplyCollector((reply) => deliverReply(receiver, withRecounts(reply, recounts)));
+      return new ReplyCollector((reply) => deliverReply(receiver, withRewrittenElements(reply, recounts)));
     };
     if (watch === undefined) {
       const receiver = recounting(client.reserveReply());
@@ -208,6 +223,20 @@ export class Transaction {
     this.#watch ??= { partition, link, connection };
   }
 
+  watchPinned(session: PinnedSession): void {
+    if (this.isOpen) throw WATCH_INSIDE_MULTI;
+    const { client } = this;
+    // EXEC will fail anyway, and UNWATCH would not reach a new connection.
+    if (this.#watch !== undefined && !session.isCurrent(this.#watch))
+      return client.reply((reply) => reply.ok());
+    session.checkSocketLimit();
+    const receiver = rewriting(client.reserveDedicatedReply(), (reply) => {
+      if (!isError(reply)) this.#watch ??= { ...session.stamp(), partition: session.slot };
+      return reply;
+    });
+    session.submit(new OwnLinkRequest(session, receiver, "read", client.request()));
+  }
+
   unwatch(): void {
     if (this.#watch !== undefined) this.#watch.link.send(ignoreReply, UNWATCH);
     this.#watch = undefined;
@@ -221,22 +250,12 @@ export class Transaction {
   #close(): void {
     this.isOpen = false;
     this.#requests = [];
+    this.#pinnedCommands = [];
     this.#publishes.clear();
     this.queuedBytes = 0;
     this.#isAborted = false;
     this.#partition = undefined;
   }
-}
-
-/** Corrects the elements of the reply to EXEC, by position. An error or a null reply has no elements. */
-function withRecounts(reply: Uint8Array, recounts: ReadonlyMap<number, Recount | undefined>): Uint8Array {
-  const scanner = new ReplyScanner();
-  const parts = [reply.subarray(0, reply.indexOf(LF) + 1)];
-  for (let at = parts[0]!.length, i = 0; at < reply.length; i++) {
-    const element = reply.subarray(at, (at = scanner.next(reply, at)));
-    parts.push(recounts.get(i)?.(element) ?? element);
-  }
-  return joinBytes(parts);
 }
 
 /** Sends a transaction. After a cluster redirect none of its commands has run, so it is sent again. */

@@ -30,16 +30,33 @@ interface Options {
   prefixes: string[];
 }
 
-export function tracking(ctx: Context, args: Args, reply: Reply): void {
-  const options = readOptions(ctx, args);
-  const { client, server } = ctx;
-  if (args.is(2, "ON")) server.tracking.start(client, validateOptions(options, client.tracking));
-  else if (args.is(2, "OFF")) server.tracking.stop(client);
-  else throw SYNTAX;
+/** The part of a command's context that the proxy also has. */
+interface TrackingContext {
+  readonly client: { readonly tracking: TrackingState | undefined };
+}
+
+type ClientLookup = (id: number) => boolean;
+
+export function tracking({ client, server }: Context, args: Args, reply: Reply): void {
+  const request = readTracking(args, client.tracking, (id) => server.admin.clients.get(id) !== undefined);
+  if (request === undefined) server.tracking.stop(client);
+  else server.tracking.start(client, request);
   reply.ok();
 }
 
-function readOptions(ctx: Context, args: Args): Options {
+/** Parses and validates CLIENT TRACKING. Returns undefined for OFF. */
+export function readTracking(
+  args: Args,
+  before: TrackingState | undefined,
+  hasClient: ClientLookup,
+): TrackingRequest | undefined {
+  const options = readOptions(hasClient, args);
+  if (args.is(2, "ON")) return validateOptions(options, before);
+  if (args.is(2, "OFF")) return undefined;
+  throw SYNTAX;
+}
+
+function readOptions(hasClient: ClientLookup, args: Args): Options {
   const options: Options = {
     redirect: 0,
     bcast: false,
@@ -50,7 +67,8 @@ function readOptions(ctx: Context, args: Args): Options {
   };
   for (let i = 3; i < args.count; i++) {
     const hasMore = i + 1 < args.count;
-    if (hasMore && args.is(i, "REDIRECT")) options.redirect = readTarget(ctx, args, ++i, options.redirect);
+    if (hasMore && args.is(i, "REDIRECT"))
+      options.redirect = readTarget(hasClient, args, ++i, options.redirect);
     else if (hasMore && args.is(i, "PREFIX")) options.prefixes.push(args.latin1(++i));
     else if (args.is(i, "BCAST")) options.bcast = true;
     else if (args.is(i, "OPTIN")) options.optin = true;
@@ -62,10 +80,10 @@ function readOptions(ctx: Context, args: Args): Options {
 }
 
 /** Parses the REDIRECT client ID. The target client must exist now, although it may disconnect later. */
-function readTarget(ctx: Context, args: Args, index: number, before: number): number {
+function readTarget(hasClient: ClientLookup, args: Args, index: number, before: number): number {
   if (before !== 0) throw ONE_REDIRECTION;
   const id = Number(integerAt(args, index));
-  if (ctx.server.admin.clients.get(id) === undefined) throw NO_REDIRECTION_TARGET;
+  if (!hasClient(id)) throw NO_REDIRECTION_TARGET;
   return id;
 }
 
@@ -104,7 +122,11 @@ function overlapping(prefix: string, what: string, other: string): ReplyError {
   );
 }
 
-export function trackingInfo({ client: { tracking: tracked } }: Context, _args: Args, reply: Reply): void {
+export function trackingInfo(
+  { client: { tracking: tracked } }: TrackingContext,
+  _args: Args,
+  reply: Reply,
+): void {
   const flags = flagsOf(tracked);
   reply.map(3);
   reply.bulk("flags");
@@ -131,7 +153,7 @@ function flagsOf(tracked: TrackingState | undefined): readonly string[] {
   return flags;
 }
 
-export function caching({ client: { tracking: tracked } }: Context, args: Args, reply: Reply): void {
+export function caching({ client: { tracking: tracked } }: TrackingContext, args: Args, reply: Reply): void {
   if (tracked === undefined) throw NOT_TRACKING;
   if (args.is(2, "YES")) {
     if (tracked.scope !== "optin") throw YES_NEEDS_OPTIN;
@@ -144,6 +166,6 @@ export function caching({ client: { tracking: tracked } }: Context, args: Args, 
   reply.ok();
 }
 
-export function getRedirection({ client }: Context, _args: Args, reply: Reply): void {
+export function getRedirection({ client }: TrackingContext, _args: Args, reply: Reply): void {
   reply.integer(client.tracking?.redirect ?? -1);
 }

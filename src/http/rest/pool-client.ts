@@ -105,6 +105,10 @@ export class PoolClient extends ProxyClient {
     return this.run(byteText(request), 1).finally(() => (this.#streamed = undefined));
   }
 
+  override get isRequestInInput(): boolean {
+    return this.#streamed === undefined && super.isRequestInInput;
+  }
+
   override request(): Uint8Array {
     return this.#streamed ?? super.request();
   }

@@ -11,6 +11,7 @@ import { parseRedirect } from "../../client/redirect.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "./link.ts";
+import { Pinning } from "./pinning.ts";
 import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
 import type { Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
@@ -44,6 +45,10 @@ export class ClusterShards implements ShardSet, Redirects {
     },
     movedAtMs: new Float64Array(SLOT_COUNT),
   };
+  readonly pinning = new Pinning(
+    () => this.shards,
+    () => void (this.isLocated && this.revision++),
+  );
   readonly watchers = new Set<MasterWatcher>();
   readonly #newMasters = new Map<ProxyShard, NewMaster>();
   /** By slot: the master before the last move. */
@@ -280,6 +285,7 @@ export class ClusterShards implements ShardSet, Redirects {
           this.refreshTopology();
         }
       });
+      if (this.settings.database !== 0) this.pinning.learnFrom(node);
       node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
     });
   }

@@ -21,8 +21,11 @@ import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
 export interface ReplyReceiver {
   /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void;
-  /** Called instead of the reply, or of its remaining parts. */
-  fail(error: ReplyError): void;
+  /**
+   * Called instead of the reply, or of its remaining parts.
+   * @param isUnsent true if the request has certainly not reached the shard
+   */
+  fail(error: ReplyError, isUnsent?: boolean): void;
 }
 
 export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
@@ -99,6 +102,7 @@ export class ShardLink {
   connectionCount = 0;
   /** True while a blocking command runs, which disables the timeout. */
   isBlocking = false;
+  onDisconnected: (() => void) | undefined;
   #connection: Connection | undefined;
   /** Undefined until the handshake has succeeded. */
   #outbox: Outbox | undefined;
@@ -155,7 +159,7 @@ export class ShardLink {
     const failure = this.#queued === undefined ? this.#connect() : undefined;
     if (failure !== undefined) {
       this.#counts.refused++;
-      return receiver.fail(failure);
+      return receiver.fail(failure, true);
     }
     this.#queued?.push({ bytes: bytes instanceof StreamedRequest ? bytes : bytes.slice(from, to), receiver });
     this.#unsentBytes += to - from;
@@ -215,6 +219,7 @@ export class ShardLink {
     if (connection === undefined) return;
     this.#counts.connections--;
     connection.close();
+    this.onDisconnected?.();
   }
 
   /** Starts connecting, or returns the reason why no attempt is possible now. */
@@ -368,7 +373,7 @@ export class ShardLink {
     for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
       inFlight.push(receiver);
     for (const receiver of inFlight) receiver.fail(error);
-    for (const { receiver } of queued) receiver.fail(error);
+    for (const { receiver } of queued) receiver.fail(error, true);
   }
 
   #error(reason: string): ReplyError {

@@ -3,6 +3,7 @@
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import type { ConnectionProfile, ShardLink } from "./link.ts";
+import type { Pinning } from "./pinning.ts";
 import type { RedirectOrigin } from "./script-redirects.ts";
 import type { ProxyShard } from "./shard.ts";
 
@@ -25,7 +26,7 @@ export interface ShardSet {
   readonly refusedCount: number;
   /** True once the shards' addresses are known. Sentinel and cluster discovery take some time. */
   readonly isLocated: boolean;
-  /** Incremented when the shards or their partitions change. */
+  /** Incremented when the shards, their partitions or the pinned databases change. */
   readonly revision: number;
   partitionOf(bytes: Uint8Array, from: number, to: number): number;
   shardAt(partition: number): ProxyShard;
@@ -56,6 +57,7 @@ export interface MasterWatcher {
 }
 
 export interface Redirects {
+  readonly pinning: Pinning;
   readonly watchers: Set<MasterWatcher>;
   /** The targets of redirects that the slot map does not list as masters yet. Empty without watchers. */
   readonly newMasters: readonly ProxyShard[];

@@ -33,6 +33,8 @@ const RETRY_MS = 100;
 export class SubscriberLink {
   /** True from a failure or a timeout until the shard replies again. */
   isUnresponsive = false;
+  /** Called when an established connection fails. */
+  onLost: (() => void) | undefined;
   readonly #subscriptions = noSubscriptions();
   /** The requests that have no reply yet. */
   #requests = new Fifo<readonly [verb: string, name: string]>();
@@ -136,9 +138,11 @@ export class SubscriberLink {
   }
 
   #onClosed({ kind, reason, cause }: Failure): void {
+    const wasReady = this.#isReady;
     this.#disconnect();
     if (this.#isClosed) return;
     this.#retry = after(RETRY_MS, this.#reconnect);
+    if (wasReady) this.onLost?.();
     const isTlsFailure = cause instanceof TlsError || (kind === "closed" && cause !== undefined);
     if (isTlsFailure || kind === "auth") this.shard.logHandshakeFailure(withoutArguments(reason));
     if (kind === "auth") this.onFailure(withoutArguments(reason));

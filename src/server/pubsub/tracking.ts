@@ -8,7 +8,12 @@ import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import type { TrackingState, Tracking, TrackingRequest } from "../../commands/tracking.ts";
+import {
+  stateAfter,
+  type TrackingState,
+  type Tracking,
+  type TrackingRequest,
+} from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { Broadcasts } from "./broadcasts.ts";
@@ -98,10 +103,8 @@ export class KeyTracking implements Tracking, KeyListener {
   start(client: Client, request: TrackingRequest): void {
     const before = client.tracking;
     if (before === undefined) this.clientCount++;
-    const added = request.scope === "broadcast" && request.prefixes.length === 0 ? [""] : request.prefixes;
-    for (const prefix of added) this.#broadcasts.add(prefix, client.id);
-    const prefixes = [...new Set([...(before?.prefixes ?? []), ...added])].toSorted();
-    client.tracking = { ...request, prefixes, hasCaching: before?.hasCaching ?? false, isBroken: false };
+    client.tracking = stateAfter(request, before);
+    for (const prefix of client.tracking.prefixes) this.#broadcasts.add(prefix, client.id);
     this.#members.add(client.id);
     this.#updateActive();
   }

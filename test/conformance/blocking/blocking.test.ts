@@ -2,11 +2,13 @@
 // slotmesh, and each connection must receive the same bytes from both.
 import { describe, test } from "bun:test";
 import { variants } from "../../support/repetitions.ts";
-import { type ServerPair, useServerPair } from "../harness/conformance.ts";
-import { expectSameInBothProtocols } from "../harness/dialogue.ts";
+import { useServerPair } from "../harness/conformance.ts";
+import { usePinnedSubject } from "../harness/pinned.ts";
+import { type DialogueServers, expectSameInBothProtocols } from "../harness/dialogue.ts";
 import { ClientGroup, type Words } from "../harness/client-group.ts";
 
 const pair = useServerPair("alone");
+const pinned = usePinnedSubject();
 const clustered = useServerPair("cluster");
 
 const words = (line: string): Words => line.split(" ");
@@ -14,7 +16,7 @@ const all = (lines: string): Words[] => lines.split("; ").map(words);
 
 const same = (
   dialogue: (group: ClientGroup) => Promise<void>,
-  servers: ServerPair = pair.servers,
+  servers: DialogueServers = { ...pair.servers, pinned },
 ): Promise<void> =>
   expectSameInBothProtocols(
     servers,

@@ -10,6 +10,7 @@ import { repetitions } from "../../support/repetitions.ts";
 import type { Server } from "../../support/servers.ts";
 import { useServerPair } from "./conformance.ts";
 import type { Words } from "./client-group.ts";
+import { areServedByProxy, type PinnedSubject } from "./pinned.ts";
 
 const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(300, 1000));
 const CLIENTS = 6;
@@ -102,7 +103,7 @@ class Side {
     private readonly writer: Client,
   ) {}
 
-  static async of(server: Server, protocol: 2 | 3): Promise<Side> {
+  static async of(server: Pick<Server, "connect">, protocol: 2 | 3): Promise<Side> {
     const clients = await Promise.all(Array.from({ length: CLIENTS }, () => server.connect({ protocol })));
     const ids = await Promise.all(clients.map(async (client) => Number(await client.ask("CLIENT", "ID"))));
     const writer = await server.connect({ protocol });
@@ -174,20 +175,24 @@ function stepOf(random: Random): Step {
 }
 
 /** Declares the test against redis-server 7.0, or against a peer under `compat-version 8`. */
-export function randomBlocking(peer?: PeerName): void {
-  describe.skipIf(peer !== undefined && !hasPeer(peer))("blocking", () => {
-    const pair = useServerPair("alone", peer);
-    for (const protocol of [2, 3] as const)
-      test(`random blocking commands and writes behave as in Redis, RESP${protocol}`, async () => {
-        await seeded(async (random) => {
-          using theirs = await Side.of(pair.servers.theirs, protocol);
-          using ours = await Side.of(pair.servers.ours, protocol);
-          for (let i = 0; i < STEPS; i++) {
-            const step = stepOf(random);
-            const [expected, found] = await Promise.all([theirs.runStep(step), ours.runStep(step)]);
-            expect({ i, step, ...(found as object) }).toEqual({ i, step, ...(expected as object) });
-          }
-        });
-      }, 60_000);
-  });
+export function randomBlocking(peer?: PeerName, pinned?: PinnedSubject): void {
+  describe.skipIf(peer !== undefined && !hasPeer(peer))(
+    pinned === undefined ? "blocking" : "blocking through the proxy",
+    () => {
+      const pair = useServerPair("alone", peer);
+      for (const protocol of [2, 3] as const)
+        test(`random blocking commands and writes behave as in Redis, RESP${protocol}`, async () => {
+          await seeded(async (random) => {
+            using theirs = await Side.of(pair.servers.theirs, protocol);
+            using ours = await Side.of(pinned ?? pair.servers.ours, protocol);
+            for (let i = 0; i < STEPS; i++) {
+              const step = stepOf(random);
+              if (pinned !== undefined && !areServedByProxy(step.changes)) continue;
+              const [expected, found] = await Promise.all([theirs.runStep(step), ours.runStep(step)]);
+              expect({ i, step, ...(found as object) }).toEqual({ i, step, ...(expected as object) });
+            }
+          });
+        }, 60_000);
+    },
+  );
 }

@@ -11,6 +11,8 @@ export type Words = readonly string[];
 
 /** Named connections to one server. In a request, `$name` is replaced by the client ID of that connection. */
 export class ClientGroup {
+  /** The requests of all connections. */
+  readonly requests: Words[] = [];
   readonly #ids = new Map<string, string>();
   readonly #transcriptStarts = new Map<string, number>();
   readonly #recorded: string[] = [];
@@ -18,7 +20,7 @@ export class ClientGroup {
   #markerCount = 0;
 
   private constructor(
-    private readonly server: Server,
+    private readonly server: Pick<Server, "connect">,
     private readonly clients: Map<string, Client>,
   ) {}
 
@@ -26,11 +28,19 @@ export class ClientGroup {
    * Opens the connections and runs FLUSHALL.
    * @param protocols the RESP version of each connection, by connection name
    */
-  static async of(server: Server, protocols: Readonly<Record<string, 2 | 3>>): Promise<ClientGroup> {
+  static async of(
+    server: Pick<Server, "connect">,
+    protocols: Readonly<Record<string, 2 | 3>>,
+  ): Promise<ClientGroup> {
     const group = new ClientGroup(server, new Map());
     for (const [name, protocol] of Object.entries(protocols)) await group.connect(name, protocol);
     await group.send(Object.keys(protocols)[0]!, ["FLUSHALL"]);
     return group;
+  }
+
+  /** True if the transcript includes statistics of the server. */
+  get hasStatistics(): boolean {
+    return this.#recorded.length > 0;
   }
 
   async connect(name: string, protocol: 2 | 3): Promise<void> {
@@ -214,6 +224,7 @@ export class ClientGroup {
 
   /** Returns the requests with each `$name` replaced by that connection's client ID. */
   #withClientIds(requests: readonly Words[]): Words[] {
+    this.requests.push(...requests);
     return requests.map((request) =>
       request.map((word) => (word.startsWith("$") ? (this.#ids.get(word.slice(1)) ?? word) : word)),
     );

@@ -6,26 +6,32 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import type { Argument } from "../../support/resp.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
+import { areServedByProxy, usePinnedSubject } from "../harness/pinned.ts";
 
+const pinned = usePinnedSubject();
 const scope = fileScope();
-const clients: { redis: Client; subject: Client }[] = [];
+const clients: { redis: Client; subject: Client; proxy: Client }[] = [];
 
 beforeAll(async () => {
   const redis = await startRedis(scope);
   const subject = await startSubject(scope, { "cluster-enabled": "no" });
-  for (const protocol of [2, 3]) {
+  for (const protocol of [2, 3] as const) {
     const pair = { redis: await redis.connect(), subject: await subject.connect() };
     await pair.redis.must("HELLO", protocol);
     await pair.subject.must("HELLO", protocol);
-    clients.push(pair);
+    clients.push({ ...pair, proxy: await pinned.connect({ protocol }) });
   }
 }, 60_000);
 
 /** Asserts that both servers reply with the same bytes, in RESP2 and in RESP3. */
 async function same(...request: Argument[]): Promise<void> {
-  for (const { redis, subject } of clients) {
+  for (const { redis, subject, proxy } of clients) {
     const [expected, found] = await Promise.all([redis.reply(...request), subject.reply(...request)]);
     expect(found.raw.toString("latin1")).toBe(expected.raw.toString("latin1"));
+    if (!areServedByProxy([request])) continue;
+    expect((await proxy.reply(...request)).raw.toString("latin1"), "through the proxy").toBe(
+      expected.raw.toString("latin1"),
+    );
   }
 }
 

@@ -1,0 +1,228 @@
+// Implements CLIENT TRACKING on a pinned database. All requests of the client use its dedicated connection, and the
+// owner redirects the invalidations to a second connection, the feed. If either is lost or the owner changes, the
+// proxy invalidates the client's whole cache and enables tracking again.
+import { RespClient } from "../../client/resp-client.ts";
+import { readTracking } from "../../commands/connection/tracking.ts";
+import { stateAfter, type TrackingState } from "../../commands/tracking.ts";
+import type { Args } from "../../engine/args.ts";
+import { after, every, type Timer } from "../../io/clock.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { ProxyClient } from "../client.ts";
+import { deliverReply, type ReplyReceiver, type ShardLink } from "../shards/link.ts";
+import { errorText, ignoreReply, isError, ReplyCollector } from "../shards/reply-collector.ts";
+import type { MasterWatcher } from "../shards/shard-set.ts";
+import { clientWithId } from "./blocking.ts";
+import { OwnLinkRequest, type PinnedRequest } from "./request.ts";
+import type { PinnedSession } from "./session.ts";
+
+/** How often the owner is compared with the slot map, for a client that sends no requests. */
+const POLL_INTERVAL_MS = 100;
+const PUSH_HEAD = ">2\r\n$10\r\ninvalidate\r\n";
+const MESSAGE_HEAD = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n";
+const ALL_KEYS = "_\r\n";
+const TRACKING_OFF = encodeRequest(["CLIENT", "TRACKING", "OFF"]);
+const SCOPE_OPTIONS = { read: [], optin: ["OPTIN"], optout: ["OPTOUT"], broadcast: ["BCAST"] } as const;
+
+class SetupRequest extends OwnLinkRequest {
+  override transmit(link: ShardLink): void {
+    this.session.tracking.enableOn(link, this);
+  }
+}
+
+export class ClientTracking implements MasterWatcher {
+  state: TrackingState | undefined;
+  /** True while the owner does not track as `state` requires. The client's requests then wait. */
+  needsSetup = false;
+  /** The CLIENT CACHING request that applies to the current command. */
+  caching: Uint8Array | undefined;
+  #target: ProxyClient | undefined;
+  #feed: RespClient<Uint8Array> | undefined;
+  #feedId = "";
+  /** The connection that tracks, and the prefixes that it has. */
+  #enabled: { readonly link: ShardLink; readonly prefixes: readonly string[] } | undefined;
+  /** The pending reply to CLIENT TRACKING ON. */
+  #caller: ReplyReceiver | undefined;
+  #hasMissedChanges = false;
+  #poll: Timer | undefined;
+  /** Invalidations that wait for a reply which may have the old value, oldest first. */
+  readonly #delayed: { readonly behind: PinnedRequest; readonly keys: string }[] = [];
+
+  constructor(private readonly session: PinnedSession) {}
+
+  get isOn(): boolean {
+    return this.state !== undefined;
+  }
+
+  /** Handles CLIENT TRACKING. No reply may be pending. */
+  configure(args: Args): void {
+    const { session } = this;
+    const { client } = session;
+    const request = readTracking(args, this.state, (id) => clientWithId(client, id) !== undefined);
+    if (request === undefined) {
+      this.stop();
+      return client.reply((reply) => reply.ok());
+    }
+    session.checkSocketLimit();
+    this.#target = request.redirect === 0 ? client : clientWithId(client, request.redirect);
+    this.state = stateAfter(request, this.state);
+    this.needsSetup = true;
+    this.#caller = client.reserveDedicatedReply();
+    client.shardSet.redirects!.watchers.add(this);
+    this.#poll ??= every(POLL_INTERVAL_MS, () => session.advance());
+    session.advance();
+  }
+
+  /** Being a watcher only makes the proxy refresh its slot map more often. */
+  untilSubscribed(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  /** Call before each command that CLIENT CACHING applies to. A transaction counts as one command. */
+  consumeCaching(): void {
+    const { state } = this;
+    if (state === undefined) return;
+    this.caching = state.hasCaching
+      ? encodeRequest(["CLIENT", "CACHING", state.scope === "optin" ? "YES" : "NO"])
+      : undefined;
+    state.hasCaching = false;
+  }
+
+  /** Returns a request for one attempt to enable tracking, if that is needed. */
+  takeSetup(): PinnedRequest | undefined {
+    if (!this.needsSetup) return undefined;
+    const receiver = new ReplyCollector((reply) => this.#onSetupReply(reply));
+    return new SetupRequest(this.session, receiver, "keyless", TRACKING_OFF);
+  }
+
+  isSetup(request: PinnedRequest | undefined): boolean {
+    return request instanceof SetupRequest;
+  }
+
+  enableOn(link: ShardLink, request: PinnedRequest): void {
+    const enable = (): void => {
+      const { scope, noLoop, prefixes } = this.state!;
+      const added = prefixes.filter((prefix) => this.#enabled?.prefixes.includes(prefix) !== true);
+      if (this.#enabled === undefined) link.send(ignoreReply, TRACKING_OFF);
+      const options = [...SCOPE_OPTIONS[scope], ...(noLoop ? ["NOLOOP"] : [])];
+      const words = ["CLIENT", "TRACKING", "ON", "REDIRECT", this.#feedId, ...options];
+      link.send(
+        request,
+        encodeRequest([...words, ...added.flatMap((prefix) => ["PREFIX", bytesOf(prefix)])]),
+      );
+    };
+    if (this.#enabled === undefined) this.#openFeed(enable, request);
+    else enable();
+  }
+
+  #openFeed(onReady: () => void, request: PinnedRequest): void {
+    const { address, connectOptions, connectTimeoutMs } = this.session.owner;
+    this.#feed?.close();
+    const fail = (reason: string): void => {
+      this.#feed?.close();
+      request.fail(new ReplyError(reason), true);
+    };
+    if (address === undefined) return fail("the owner is unknown");
+    let isReady = false;
+    const timeout = after(
+      connectTimeoutMs,
+      () => this.#feed === feed && fail("the owner does not reply"),
+      false,
+    );
+    const feed: RespClient<Uint8Array> = new RespClient(
+      { ...address, ...connectOptions },
+      {
+        read: (reader) => reader.nextEncoded(),
+        connectTimeoutMs,
+        isAuthOptional: true,
+        connected: () => feed.request("HELLO", 3),
+        onReply: (reply) => {
+          const text = byteText(reply);
+          if (isReady) return this.#invalidate(text.slice(PUSH_HEAD.length));
+          timeout.stop();
+          if (isError(reply)) return deliverReply(request, reply);
+          isReady = true;
+          this.#feedId = /\r\nid\r\n:(\d+)/.exec(text)?.[1] ?? "";
+          onReady();
+        },
+        closed: ({ reason }) => {
+          timeout.stop();
+          if (!isReady) fail(reason);
+          else if (this.session.lastSent === undefined) this.onLost();
+          else this.session.disconnect(`the connection for its invalidations was lost: ${reason}`);
+        },
+      },
+    );
+    this.#feed = feed;
+  }
+
+  #onSetupReply(reply: Uint8Array): void {
+    const caller = this.#caller;
+    this.#caller = undefined;
+    if (this.state === undefined) return;
+    if (!isError(reply)) {
+      this.needsSetup = false;
+      this.#enabled = { link: this.session.stamp().link, prefixes: this.state.prefixes };
+      // In broadcast mode, other connections may have filled the cache since the loss.
+      if (this.#hasMissedChanges && this.state.scope === "broadcast") this.#invalidate(ALL_KEYS);
+      this.#hasMissedChanges = false;
+    } else if (this.#enabled === undefined && !this.#hasMissedChanges) this.stop();
+    else return this.session.disconnect(`the owner refuses CLIENT TRACKING: ${errorText(reply)}`);
+    if (caller !== undefined) deliverReply(caller, reply);
+  }
+
+  /** Called when the dedicated connection or the feed closes. */
+  onLost(): void {
+    if (this.#enabled === undefined) return;
+    this.#enabled = undefined;
+    this.#feed?.close();
+    this.needsSetup = this.#hasMissedChanges = true;
+    this.#push(ALL_KEYS);
+  }
+
+  /** @param keys a RESP3 array, or `ALL_KEYS` */
+  #invalidate(keys: string): void {
+    const { lastSent, client } = this.session;
+    if (lastSent === undefined || client.blockedRequest !== undefined || this.isSetup(lastSent))
+      this.#push(keys);
+    else this.#delayed.push({ behind: lastSent, keys });
+  }
+
+  onDelivered(request: PinnedRequest): void {
+    while (
+      this.#delayed.length > 0 &&
+      (this.#delayed[0]!.behind === request || this.session.lastSent === undefined)
+    )
+      this.#push(this.#delayed.shift()!.keys);
+  }
+
+  #push(keys: string): void {
+    const { state, session } = this;
+    const target = this.#target!;
+    if (state === undefined) return;
+    if (target.isDisconnected) {
+      state.isBroken = true;
+      if (session.client.profile.protocol === 3)
+        session.client.push(bytesOf(`>2\r\n$21\r\ntracking-redir-broken\r\n:${state.redirect}\r\n`));
+    } else if (target.profile.protocol === 3) target.push(bytesOf(PUSH_HEAD + keys));
+    else if (state.redirect !== 0 && target.subscriptionCount > 0)
+      target.push(bytesOf(MESSAGE_HEAD + (keys === ALL_KEYS ? "$-1\r\n" : keys)));
+  }
+
+  stop(): void {
+    if (this.state === undefined) return;
+    const { session } = this;
+    // The proxy may have closed the client, while the target of REDIRECT keeps its cache.
+    if (session.client.isDisconnected && this.#target !== session.client) this.#push(ALL_KEYS);
+    this.#enabled?.link.send(ignoreReply, TRACKING_OFF);
+    this.#feed?.close();
+    this.#poll?.stop();
+    session.client.shardSet.redirects?.watchers.delete(this);
+    this.state = this.caching = this.#enabled = this.#feed = this.#poll = this.#target = undefined;
+    this.needsSetup = this.#hasMissedChanges = false;
+    this.#delayed.length = 0;
+    if (this.isSetup(session.lastSent))
+      session.disconnect("tracking has ended while the proxy was restoring it");
+  }
+}

@@ -1,0 +1,61 @@
+// Finds out whether a cluster has pinned databases. A successful SELECT does not show that: a solo node and Valkey
+// also have several databases.
+import { PINNED_DATABASES_FIELD, PINNED_SLOTS } from "../../engine/pinned-slots.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { DEFAULT_PROFILE } from "./link.ts";
+import { ReplyCollector, replyWithin } from "./reply-collector.ts";
+import type { ProxyShard } from "./shard.ts";
+
+const INFO_CLUSTER = encodeRequest(["INFO", "cluster"]);
+const FIELD = new RegExp(`^${PINNED_DATABASES_FIELD}:(\\d+)`, "m");
+const TIMEOUT_MS = 2000;
+/** The failures that say nothing about a node's configuration. */
+const UNAVAILABLE = /^-(ERR shard|BUSY|LOADING|CLUSTERDOWN) /;
+
+const highestIn = (reply: Uint8Array): number =>
+  Math.min(Number(FIELD.exec(byteText(reply))?.[1] ?? 0), PINNED_SLOTS.length);
+
+export class Pinning {
+  /** The highest pinned database, or 0 if none is known. */
+  highest = 0;
+  #check: Promise<boolean> | undefined;
+
+  constructor(
+    private readonly masters: () => readonly ProxyShard[],
+    private readonly changed: () => void,
+  ) {}
+
+  /** Asks one node. Its reply precedes the replies to later requests on the default link. */
+  learnFrom(node: ProxyShard): void {
+    const receiver = new ReplyCollector((reply) => this.#update(this.highest || highestIn(reply)));
+    if (this.highest === 0) node.link(DEFAULT_PROFILE, 0).send(receiver, INFO_CLUSTER);
+  }
+
+  /** Asks the masters until one has pinned databases. Resolves to false if none has replied. */
+  check(): Promise<boolean> {
+    return (this.#check ??= this.#ask().then((highest) => {
+      this.#check = undefined;
+      if (highest !== undefined) this.#update(highest);
+      return highest !== undefined;
+    }));
+  }
+
+  #ask(): Promise<number | undefined> {
+    return new Promise((resolve) => {
+      const haveReplied = this.masters().map(async (node) => {
+        const reply = await replyWithin(TIMEOUT_MS, node.link(DEFAULT_PROFILE, 0), INFO_CLUSTER);
+        if (reply === undefined || UNAVAILABLE.test(byteText(reply))) return false;
+        if (highestIn(reply) > 0) resolve(highestIn(reply));
+        return true;
+      });
+      void Promise.all(haveReplied).then((all) => resolve(all.includes(true) ? 0 : undefined));
+    });
+  }
+
+  #update(highest: number): void {
+    if (highest === this.highest) return;
+    this.highest = highest;
+    this.changed();
+  }
+}

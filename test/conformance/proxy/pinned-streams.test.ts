@@ -1,0 +1,74 @@
+// Runs the conformance streams through the proxy on a pinned database. The tests of transactions, blocking commands
+// and scripts include that subject themselves.
+import { beforeAll, expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
+import { type Server, startRedis } from "../../support/servers.ts";
+import { usePinnedSubject, usesOtherDatabase } from "../harness/pinned.ts";
+import { compareState } from "../harness/state.ts";
+import { isProbe, type Step } from "../harness/step.ts";
+import { compareStream, report } from "../harness/stream.ts";
+import { genericStep } from "../keyspace/generic.stream.ts";
+import { mixedStep } from "../keyspace/mixed.stream.ts";
+import { sortingStep } from "../keyspace/sort.stream.ts";
+import { programStep } from "../scripting/programs.stream.ts";
+import { bitmapStep } from "../types/bitmaps.stream.ts";
+import { geoStep } from "../types/geo.stream.ts";
+import { hashStep } from "../types/hashes.stream.ts";
+import { hyperLogLogStep } from "../types/hyperloglogs.stream.ts";
+import { mixedScoresStep } from "../types/lexranges.stream.ts";
+import { listStep } from "../types/lists.stream.ts";
+import { setStep } from "../types/sets.stream.ts";
+import { sortedSetStep } from "../types/sortedsets.stream.ts";
+import { streamStep } from "../types/streams.stream.ts";
+import { stringStep } from "../types/strings.stream.ts";
+
+const STEPS = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(600, 5000));
+const STREAMS = {
+  stringStep, bitmapStep, hashStep, listStep, setStep, sortedSetStep, mixedScoresStep, geoStep, hyperLogLogStep,
+  streamStep, genericStep, sortingStep, mixedStep, programStep,
+}; // prettier-ignore
+
+const scope = fileScope();
+const subject = usePinnedSubject();
+let redis: Server;
+beforeAll(async () => {
+  redis = await startRedis(scope);
+}, 60_000);
+
+const staysInDatabase = (step: Step): boolean =>
+  isProbe(step) ? !/\bMOVE /.test(step.name) : !usesOtherDatabase(step.args);
+
+for (const [name, generate] of Object.entries(STREAMS))
+  test.each([2, 3] as const)(
+    `${name}, RESP%d`,
+    (protocol) =>
+      seeded(async (random) => {
+        const pair = { theirs: await redis.connect({ protocol }), ours: await subject.connect({ protocol }) };
+        const master = await subject.connectDirectly({ protocol });
+        /** The streams change encoding limits, which an operator does on the node. */
+        const withDirectConfig = (step: Step): Step => {
+          const title = isProbe(step) ? step.name : step.args.join(" ");
+          if (!/^(CONFIG|PFSELFTEST)/.test(title)) return step;
+          return {
+            name: title,
+            find: async (client) => {
+              const node = client === pair.ours ? master : client;
+              return isProbe(step) ? step.find(node) : String((await node.reply(...step.args)).raw);
+            },
+          };
+        };
+        await Promise.all([pair.theirs.ok("FLUSHDB"), pair.ours.ok("FLUSHDB")]);
+        const steps = Array.from({ length: STEPS }, () => generate(random, "alone"));
+        const differences = await compareStream(
+          pair,
+          steps.filter(staysInDatabase).map(withDirectConfig),
+          "alone",
+        );
+        // As in the geo test itself, stored distances are not compared.
+        if (differences.length === 0 && generate !== geoStep) differences.push(...(await compareState(pair)));
+        expect(differences.length === 0 ? undefined : report(differences)).toBeUndefined();
+      }),
+    120_000,
+  );
