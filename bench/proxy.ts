@@ -5,10 +5,10 @@ import type { Client } from "../test/support/client.ts";
 import { startNutcracker } from "../test/support/proxy/nutcracker.ts";
 import { serverLines, startProxy } from "../test/support/proxy/proxy.ts";
 import { MASTER, startReplicated, watch } from "../test/support/replication/sentinels.ts";
-import { type Server, startRedis } from "../test/support/servers.ts";
+import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 import { type Measured, measure, type Target, VALUE_BYTES } from "./load.ts";
-import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "./report.ts";
+import { compact, type Findings, median, type Options, pairedRatio, selectRows, type Table, times } from "./report.ts";
 
 const KEYS = 100_000;
 const MANY = 100;
@@ -18,6 +18,8 @@ interface Load {
   readonly test: string;
   readonly requests: number;
   readonly args: readonly string[];
+  /** The slotmesh proxy uses a pinned database, and Twemproxy database 0 of the same node. */
+  readonly isPinned?: true;
 }
 
 const standardLoad = (command: "set" | "get", pipeline: number, requests: number): Load => ({
@@ -27,17 +29,22 @@ const standardLoad = (command: "set" | "get", pipeline: number, requests: number
   args: ["-t", command, "-P", String(pipeline), "-r", String(KEYS), "-c", "50", "-d", String(VALUE_BYTES)],
 });
 
-const LOADS: readonly Load[] = [
+const SINGLE_KEY_LOADS: readonly Load[] = [
   standardLoad("set", 1, 200_000),
   standardLoad("get", 1, 200_000),
   standardLoad("set", 16, 1_000_000),
   standardLoad("get", 16, 1_000_000),
+];
+
+const LOADS: readonly Load[] = [
+  ...SINGLE_KEY_LOADS,
   {
     name: `MGET of ${MANY} keys`,
     test: "mget",
     requests: 60_000,
     args: ["-r", String(KEYS), "-c", "50", "mget", ...Array<string>(MANY).fill("key:__rand_int__")],
   },
+  ...SINGLE_KEY_LOADS.map((load): Load => ({ ...load, name: `${load.name}, pinned`, isPinned: true })),
 ];
 
 function runLoad(target: Target, { args, requests, test }: Load, isQuick: boolean): Promise<Measured> {
@@ -48,37 +55,52 @@ function runLoad(target: Target, { args, requests, test }: Load, isQuick: boolea
   return measure(target, ["redis-benchmark", "--csv", "-n", count, ...flags, ...words], test);
 }
 
-export async function run({ isQuick, rounds }: Options): Promise<Findings> {
+function* keyRequests(): Generator<string[]> {
+  for (let i = 0; i < KEYS; i++) yield ["SET", `key:${String(i).padStart(12, "0")}`, "v".repeat(VALUE_BYTES)];
+}
+
+async function startShards(scope: Scope, isPinned: boolean): Promise<readonly Server[]> {
+  if (!isPinned) return Promise.all([0, 1, 2].map(() => startRedis(scope)));
+  const node = await startSlotmesh(scope, { "cluster-enabled": "yes", "cluster-pinned-databases": "yes" });
+  await ownAllSlots(node);
+  return [node];
+}
+
+async function startTargets(scope: Scope, isPinned: boolean): Promise<readonly Target[]> {
+  const shards = await startShards(scope, isPinned);
+  const first = shards[0]!;
+  const settings = { hash: "fnv1a_64", distribution: "ketama", preconnect: true, servers: serverLines(shards) };
+  const theirs = await startNutcracker(scope, [settings]);
+  const ours = await startProxy(scope, isPinned ? { cluster: [first.address], redis_db: 1 } : settings);
+  await feed(ours.port, keyRequests());
+  if (isPinned) await feed(first.port, keyRequests());
+  return [
+    { name: "nutcracker", port: theirs.ports[0]!, pid: theirs.child.pid },
+    { name: "slotmesh", port: ours.port, pid: ours.child.pid },
+    { name: "direct", port: first.port, pid: first.child.pid },
+  ];
+}
+
+export async function run(options: Options): Promise<Findings> {
+  const { isQuick, rounds, only } = options;
+  const loads = selectRows(LOADS, options);
+  if (loads.length === 0) return { tables: [], figures: {} };
   const scope = new Scope();
   try {
-    const shards: readonly Server[] = await Promise.all([0, 1, 2].map(() => startRedis(scope)));
-    const settings = {
-      hash: "fnv1a_64",
-      distribution: "ketama",
-      preconnect: true,
-      servers: serverLines(shards),
-    };
-    const theirs = await startNutcracker(scope, [settings]);
-    const ours = await startProxy(scope, settings);
-    const [first] = shards;
-    const targets: readonly Target[] = [
-      { name: "nutcracker", port: theirs.ports[0]!, pid: theirs.child.pid },
-      { name: "slotmesh", port: ours.port, pid: ours.child.pid },
-      { name: "direct", port: first!.port, pid: first!.child.pid },
-    ];
-    const keys = function* (): Generator<string[]> {
-      for (let i = 0; i < KEYS; i++)
-        yield ["SET", `key:${String(i).padStart(12, "0")}`, "v".repeat(VALUE_BYTES)];
-    };
-    await feed(ours.port, keys());
-    const cells = LOADS.map(() => targets.map((): Measured[] => []));
-    for (const load of LOADS) await runLoad(targets[1]!, load, isQuick); // JIT warm-up
+    const targets = new Map<Load["isPinned"], readonly Target[]>();
+    for (const load of loads) {
+      const { isPinned } = load;
+      if (!targets.has(isPinned)) targets.set(isPinned, await startTargets(scope, isPinned === true));
+      await runLoad(targets.get(isPinned)![1]!, load, isQuick); // JIT warm-up
+    }
+    const cells = loads.map((): Measured[][] => [[], [], []]);
     for (let round = 0; round < rounds; round++) {
-      for (const [i, load] of LOADS.entries()) {
-        for (const [j, target] of targets.entries()) cells[i]![j]!.push(await runLoad(target, load, isQuick));
+      for (const [i, load] of loads.entries()) {
+        for (const [j, target] of targets.get(load.isPinned)!.entries()) cells[i]![j]!.push(await runLoad(target, load, isQuick));
       }
     }
-    const { tables, figures } = present(cells, rounds);
+    const { tables, figures } = present(loads, cells, rounds);
+    if (only !== "") return { tables, figures };
     const failovers = await measureFailovers(isQuick ? 1 : rounds * 3);
     return { tables: [...tables, failovers.table], figures: { ...figures, ...failovers.figures } };
   } finally {
@@ -197,9 +219,9 @@ async function measureFailovers(count: number): Promise<{ table: Table; figures:
   return { table, figures: { "ms from +switch-master to the next write": median(recoveryMs) } };
 }
 
-function present(cells: readonly (readonly (readonly Measured[])[])[], rounds: number): Findings {
+function present(loads: readonly Load[], cells: readonly (readonly (readonly Measured[])[])[], rounds: number): Findings {
   const figures: Record<string, number> = {};
-  const rows = LOADS.map(({ name }, i) => {
+  const rows = loads.map(({ name }, i) => {
     const [theirs = [], ours = [], direct = []] = cells[i]!;
     const of = (runs: readonly Measured[], field: keyof Measured): number[] =>
       runs.map((each) => each[field]);
@@ -231,6 +253,6 @@ function present(cells: readonly (readonly (readonly Measured[])[])[], rounds: n
     "p50 ms nutcracker",
     "p50 ms slotmesh",
   ];
-  const note = `medians of ${rounds} interleaved runs; cpu = proxy CPU time per request; both proxies use the same three redis-servers`;
+  const note = `medians of ${rounds} interleaved runs; cpu = proxy CPU time per request; both proxies use the same three redis-servers, or in the pinned rows one slotmesh node`;
   return { tables: [{ title: "proxies", note, columns, rows }], figures };
 }

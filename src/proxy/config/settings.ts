@@ -96,7 +96,6 @@ const NON_CLUSTER_SETTINGS = [
   "hash",
   "distribution",
   "auto_eject_hosts",
-  "redis_db",
 ] as const;
 
 /** Also loads the ACL files and certificates. Throws a StartError that names `file` and the line. */

@@ -105,6 +105,7 @@ export function block(
   const receiver =
     verify &&
     new ReplyCollector((reply) => void verify(reply).then((bytes) => deliverReply(pendingReply, bytes)));
+  if (access === "keyless") session.confirmOwner();
   session.submit(new BlockingRequest(session, receiver ?? pendingReply, access, row));
 }
 

@@ -17,11 +17,11 @@ import {
 import { openSockets } from "../../io/sockets.ts";
 import type { ProxyClient } from "../client.ts";
 import { type ConnectionProfile, deliverReply, type ShardLink } from "../shards/link.ts";
-import { errorBytes } from "../shards/reply-collector.ts";
+import { errorBytes, ignoreReply } from "../shards/reply-collector.ts";
 import type { ProxyShard } from "../shards/shard.ts";
-import type { PinnedRequest } from "./request.ts";
+import { PinnedRequest } from "./request.ts";
 import { ClientTracking } from "./tracking.ts";
-import { WriteOrigins } from "./wait.ts";
+import { DBSIZE, WriteOrigins } from "./wait.ts";
 
 /** How long requests wait for an owner if the pool has no `timeout`: twice the default `cluster-node-timeout`. */
 const OWNER_WAIT_MS = 30_000;
@@ -79,6 +79,11 @@ export class PinnedSession {
     this.#waiting.unshift(request);
     this.client.waitForLatestReply();
     this.advance();
+  }
+
+  /** Makes the next keyless request run on the real owner, even if the slot map is outdated. */
+  confirmOwner(): void {
+    this.submit(new PinnedRequest(this, ignoreReply, "read", DBSIZE));
   }
 
   /** Sends the waiting requests as far as their order permits, and first restores tracking if it was lost. */

@@ -96,6 +96,7 @@ export function executePinned(
   const { client } = session;
   const pendingReply = client.reserveReply();
   const request = new TransactionRequest(session, pendingReply, commands, watch);
+  if (request.access === "keyless") session.confirmOwner();
   if (client.refusalOfTransactions === undefined) return session.submit(request);
   client.waitForReply(pendingReply);
   session.locate();

@@ -7,7 +7,7 @@ import { isError, sendRequest } from "../shards/reply-collector.ts";
 import type { LinkStamp, PinnedSession } from "./session.ts";
 
 /** Only the owner replies without an error. */
-const DBSIZE = encodeRequest(["DBSIZE"]);
+export const DBSIZE = encodeRequest(["DBSIZE"]);
 const COLON = ":".charCodeAt(0);
 
 const unconfirmed = (reply: Uint8Array): Uint8Array =>
@@ -43,6 +43,7 @@ export class WriteOrigins {
   async verify(reply: Uint8Array): Promise<Uint8Array> {
     if (isError(reply) || !this.areCurrent) return this.report(reply);
     const probes = await Promise.all(this.#stamps.map(({ link }) => sendRequest(link, DBSIZE)));
-    return this.report(probes.some(isError) ? unconfirmed(reply) : reply);
+    if (probes.some(isError)) this.#stamps = [{ ...this.#stamps[0]!, connection: -1 }];
+    return this.report(reply);
   }
 }

@@ -31,6 +31,11 @@ async function connectToProxyWith(settings: ProxySettings): Promise<Client> {
   ).connect();
 }
 
+async function expectClosedWithoutReply(closed: Client): Promise<void> {
+  await closed.untilClosed();
+  expect(await closed.read().catch(() => undefined)).toBeUndefined();
+}
+
 async function failOver(): Promise<void> {
   await db.cluster.until("ok");
   await db.cluster.failover(db.replica);
@@ -94,7 +99,7 @@ describe("with running masters", () => {
     expect(await run(client, "SET k 1; GET k")).toBe("1");
     db.owner.failOn({ command: "set", times: 1, error });
     send(client, "SET k 5; INCR k");
-    expect(String(await client.untilClosed())).toBe("");
+    await expectClosedWithoutReply(client);
     expect(await run(await db.connect(), "GET k")).toBe("2");
   });
 
@@ -303,6 +308,8 @@ describe("with running masters", () => {
       expect(await next(subscriber)).toEqual(["message", "__redis__:invalidate", ["b"]]);
       expect(await errorOf(cache, "SELECT 0")).toContain("CLIENT TRACKING OFF");
       expect(await run(cache, "CLIENT TRACKING OFF; SELECT 0")).toBe("OK");
+      await client.must("DEL", "b");
+      expect(await next(subscriber)).toEqual(["message", "__redis__:invalidate", ["b"]]);
       await db.move();
       // The second invalidation of all keys follows the start of tracking on the new owner.
       for (let i = 0; i < 2; i++)
@@ -349,14 +356,14 @@ test(
     await untilBlocked(1);
     const { owner, replica } = db;
     await owner.kill();
-    for (const each of [blocked, subscriber]) expect(String(await each.untilClosed())).toBe("");
+    for (const each of [blocked, subscriber]) await expectClosedWithoutReply(each);
     const resubscribed = await db.connect();
     await resubscribed.must("SUBSCRIBE", "c");
     send(gone, "LPOP jobs");
     send(idle, "RPUSH jobs b; PUBLISH c m");
     send(impatient, "LPOP jobs");
     gone.finish();
-    for (const each of [impatient, gone]) expect(String(await each.untilClosed())).toBe("");
+    for (const each of [impatient, gone]) await expectClosedWithoutReply(each);
     await replica.command("CLUSTER", "FAILOVER", "TAKEOVER");
     expect([await next(idle), await next(idle)]).toEqual([2, 1]);
     expect(await next(resubscribed)).toEqual(["message", "c", "m"]);
