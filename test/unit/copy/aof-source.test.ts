@@ -358,3 +358,36 @@ test("the flags of a stop point are validated", () => {
   for (const args of ["--flushes 2", "--before-flush --flushes 0", "--before-flush --until 200"])
     expect(() => parse(args)).toThrow("see slotmesh restore --help");
 });
+
+const [FIRST, SECOND] = [confOf("a", TWO_SHARDS), confOf("b", TWO_SHARDS)];
+/** Imports pinned database 1. */
+const ARRIVING = "SELECT 1; ECHO slotmesh:arriving; SET a new";
+const ARRIVED = `${ARRIVING}; SELECT 0; ECHO slotmesh:arrived_545`;
+const leaving = (slot: number): string => `ECHO slotmesh:leaving_${"a".repeat(40)}_${slot}`;
+
+test.each([
+  ["is arriving", ARRIVING, leaving(545), { "db1 a": "old", "db1 b": "old" }],
+  ["has arrived, and is leaving", ARRIVED, leaving(545), { "db1 a": "new" }],
+  ["has arrived, and has left", ARRIVED, "ECHO slotmesh:left_545", { "db1 a": "new" }],
+  ["has arrived, and is in an older AOF", ARRIVED, "", { "db1 a": "new", "db1 b": "old" }],
+  [
+    "stays while a key's hash slot leaves",
+    "SET a 0",
+    leaving(slotOf("a")),
+    { a: "0", "db1 a": "old", "db1 b": "old" },
+  ],
+])("a pinned database that %s", async (_, target, source, expected) => {
+  const nodes = [nodeWith(target, FIRST), nodeWith(`SELECT 1; MSET a old b old; ${source}`, SECOND)];
+  expect(await keysOf(nodes)).toEqual(expected);
+});
+
+test("without nodes.conf, only keys of the same database overlap", async () => {
+  const pinned = nodeWith("SELECT 1; SET a 1");
+  expect(await keysOf([pinned, nodeWith("SET a 0")])).toEqual({ a: "0", "db1 a": "1" });
+  expect(await failureOf(read([pinned, nodeWith("SELECT 1; SET a 2")]))).toContain("keys in the same slots");
+});
+
+test("--before-flush ignores the flush of a staging database", async () => {
+  const dir = nodeWith(`SELECT 4; SET a 1; FLUSHDB; ${ARRIVING}; FLUSHDB`);
+  expect(await keysOf(dir, LAST_FLUSH)).toEqual({ "db4 a": "1" });
+});

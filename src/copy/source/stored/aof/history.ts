@@ -1,6 +1,7 @@
 // Scans an AOF for the places at which a replay can stop. Each place lies between two transactions or scripts.
 import { OperatorError } from "../../../../client/errors.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
+import { parseControlRecord } from "../../../../migration/control-records.ts";
 import { hasRdbSignature } from "../../../../rdb/header.ts";
 import { nameSink } from "../../../sinks.ts";
 import { RdbKeys } from "../../rdb-keys.ts";
@@ -34,6 +35,8 @@ export class AofHistory {
   afterUntil: AofPosition | undefined;
   /** The number of writes before the last import of a slot or of a migrating key. */
   lastImportWrites = 0;
+  /** True if the AOF has a control record of a slot migration. */
+  hasMigration = false;
   /** When the base file's snapshot was taken. */
   baseSecond: number | undefined;
   isBaseEmpty = true;
@@ -41,7 +44,8 @@ export class AofHistory {
   firstSecond: number | undefined;
   lastSecond: number | undefined;
   #writes = 0;
-  #database = "0";
+  /** Undefined for a staging database, whose flush removes no key that a client sees. */
+  #database: string | undefined = "0";
   /** What the previous write has flushed: a database's number, or `all`. */
   #flushed: string | undefined;
   /** The flush in the current transaction. */
@@ -127,6 +131,9 @@ export class AofHistory {
 
   #onCommand(name: string, argument: string): void {
     if (name === "SELECT") this.#database = argument;
+    const record = name === "ECHO" ? parseControlRecord(argument) : undefined;
+    if (record?.type === "database") this.#database = undefined;
+    this.hasMigration ||= record !== undefined;
     if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived ")))
       this.lastImportWrites = this.#writes;
     // ECHO carries the control records, such as the tombstones of the indexes that a flush drops.

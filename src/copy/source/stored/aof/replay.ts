@@ -20,8 +20,8 @@ import type { AofFile } from "./open-aof.ts";
 export interface ReplayedShard {
   readonly cut: Cut;
   readonly rdbPath: string;
-  /** The slots that have keys. */
-  readonly slots: SlotBitmap;
+  /** The hash slots of the key names in each database that has keys, whether or not it is pinned. */
+  readonly hashSlots: ReadonlyMap<number, SlotBitmap>;
   /** The slots that another shard had taken, or was about to take, while their keys were still here. */
   readonly leavingSlots: SlotBitmap;
   readonly indexes: readonly StoredIndex[];
@@ -59,7 +59,7 @@ export async function replay(
     return {
       cut,
       rdbPath: node.persistence.path,
-      slots: usedSlots(node),
+      hashSlots: usedSlots(node),
       leavingSlots: bitmapOf(records.flatMap((record) => (record && "slots" in record ? record.slots : []))),
       indexes: persistence.storedCatalog.indexes,
       failedCommands: base.stats.totals.replayErrors,
@@ -92,10 +92,14 @@ async function replayFile(
   }
 }
 
-function usedSlots({ keys }: Node): SlotBitmap {
-  const slots = emptyBitmap();
-  for (let database = 0; database < DATABASE_COUNT; database++)
+function usedSlots({ keys }: Node): Map<number, SlotBitmap> {
+  const used = new Map<number, SlotBitmap>();
+  for (let database = 0; database < DATABASE_COUNT; database++) {
+    if (keys.databases.size(database) === 0) continue;
+    const slots = emptyBitmap();
     for (let slot = 0; slot < SLOT_COUNT; slot++)
       if (keys.slots.countInSlot(slot, database) > 0) addSlot(slots, slot);
-  return slots;
+    used.set(database, slots);
+  }
+  return used;
 }

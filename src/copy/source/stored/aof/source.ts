@@ -3,8 +3,7 @@
 import type { OperatorUi } from "../../../../admin/operator-ui.ts";
 import { count, sizeText, sum } from "../../../../admin/text/numbers.ts";
 import { OperatorError } from "../../../../client/errors.ts";
-import { slotOf } from "../../../../client/slots.ts";
-import { hasSlot, intersectionOf, isEmptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
+import { intersectionOf, isEmptyBitmap, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
 import { makeTemporaryDirectory, realPath, sizeOf } from "../../../../io/disk.ts";
 import { Sha256 } from "../../../../io/hash.ts";
 import type { StoredIndex } from "../../../../rdb/indexes/stored-index.ts";
@@ -18,6 +17,7 @@ import { AofHistory } from "./history.ts";
 import { OpenAof } from "./open-aof.ts";
 import { replay, type ReplayedShard } from "./replay.ts";
 import { type AofCluster, groupByShard } from "./shards.ts";
+import { Suppliers } from "./suppliers.ts";
 
 /** Rejects with an OperatorError or a DiskError. `paths` are from `findAofs`. */
 export async function openAofs(
@@ -71,13 +71,18 @@ export async function openAofs(
 /** Shards of one cluster share a slot only while it migrates. Any other overlap may be a master and its replica. */
 function refuseUnknownOverlaps(shards: readonly ReplayedShard[]): void {
   for (const a of shards.filter(({ cut }) => cut.shard.masterId === undefined)) {
-    const b = shards.find((other) => other !== a && !isEmptyBitmap(intersectionOf(a.slots, other.slots)));
+    const b = shards.find((other) => other !== a && hasOverlap(a, other));
     if (b !== undefined)
       throw new OperatorError(
         `${a.cut.history.aof.path} and ${b.cut.history.aof.path} have keys in the same slots, and no nodes.conf shows how their nodes are related. Name only one AOF of each shard, or copy each node's nodes.conf beside its appendonlydir.`,
       );
   }
 }
+
+const hasOverlap = (a: ReplayedShard, b: ReplayedShard): boolean =>
+  [...a.hashSlots].some(
+    ([database, slots]) => !isEmptyBitmap(intersectionOf(slots, b.hashSlots.get(database) ?? emptyBitmap())),
+  );
 
 function gapsOf(shards: readonly ReplayedShard[], { owners }: AofCluster): string[] {
   const masterIds = new Set(shards.map(({ cut }) => cut.shard.masterId));
@@ -106,11 +111,10 @@ class StoredAofs implements StoredSource {
    * AOFs have their tombstones, at any distance from their own flush.
    */
   readonly #flushedIndexes: ReadonlySet<string>;
-  /** The shards that supply the keys of each slot. If several have the same key, the first wins. */
-  readonly #suppliers: readonly (readonly ReplayedShard[])[];
+  readonly #suppliers: Suppliers;
 
   constructor(
-    private readonly shards: readonly ReplayedShard[],
+    shards: readonly ReplayedShard[],
     owners: AofCluster["owners"],
     private readonly decoder: ValueDecoder,
     readonly fingerprint: string,
@@ -121,12 +125,7 @@ class StoredAofs implements StoredSource {
     this.sizeBytes = sum(shards.map(({ rdbPath }) => sizeOf(rdbPath)));
     const beforeFlush = shards.flatMap(({ cut, indexes }) => (cut.flush === undefined ? [] : indexes));
     this.#flushedIndexes = new Set(beforeFlush.filter(({ options }) => options.length > 0).map(versionText));
-    this.#suppliers = owners.map((owner, slot) => {
-      const all = shards.filter(({ slots }) => hasSlot(slots, slot));
-      const staying = all.filter(({ leavingSlots }) => !hasSlot(leavingSlots, slot));
-      const rank = ({ cut }: ReplayedShard): number => (cut.shard.masterId === owner ? 0 : 1);
-      return (staying.length > 0 ? staying : all).toSorted((a, b) => rank(a) - rank(b));
-    });
+    this.#suppliers = new Suppliers(shards, owners);
   }
 
   get fraction(): number {
@@ -142,11 +141,10 @@ class StoredAofs implements StoredSource {
       if (entry.options.length > 0 || !this.#flushedIndexes.has(versionText(entry))) sink.index?.(entry);
     };
     // Pass N reads the keys of each slot's Nth supplier. Without a slot in migration, there is only one pass.
-    for (let pass = 0; pass === 0 || this.#suppliers.some((list) => list.length > pass); pass++)
-      for (const shard of this.shards) {
-        if (pass > 0 && !this.#suppliers.some((list) => list[pass] === shard)) continue;
+    for (const [pass, shards] of this.#suppliers.passes.entries())
+      for (const shard of shards) {
         const wants = (key: SourceKey): boolean => {
-          const list = this.#suppliers[slotOf(key.key, 0, key.key.length)]!;
+          const list = this.#suppliers.of(key);
           if (Math.max(0, list.indexOf(shard)) !== pass) return false;
           const isHidden =
             list[pass] !== shard || (list.length > 1 && names.size === names.add(qualifiedName(key)).size);

@@ -1,0 +1,43 @@
+// Decides which shard supplies a key. The AOFs end at different moments, so a migrated slot can be in several of them.
+import { hasSlot, isEmptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
+import { databaseSlot, keySlot, type SlotLayout } from "../../../key-slots.ts";
+import type { SourceKey } from "../../../model.ts";
+import type { ReplayedShard } from "./replay.ts";
+import type { AofCluster } from "./shards.ts";
+
+export class Suppliers {
+  /** Element N has the shards that are the Nth supplier of some slot. The first element has all shards. */
+  readonly passes: Set<ReplayedShard>[];
+  readonly #layout: SlotLayout;
+  /** By database and slot. */
+  readonly #lists = new Map<number, (readonly ReplayedShard[])[]>();
+
+  constructor(shards: readonly ReplayedShard[], owners: AofCluster["owners"]) {
+    // An AOF does not name its server. The layout matters only after a migration, whose records identify slotmesh.
+    const pinsDatabases = shards.some(
+      ({ cut, leavingSlots }) => cut.history.hasMigration || !isEmptyBitmap(leavingSlots),
+    );
+    this.#layout = { pinsDatabases };
+    this.passes = [new Set(shards)];
+    for (const database of new Set(shards.flatMap(({ hashSlots }) => [...hashSlots.keys()]))) {
+      const pinnedSlot = databaseSlot(this.#layout, database);
+      const users = shards.filter(({ hashSlots }) => hashSlots.has(database));
+      const lists = owners.map((owner, slot) => {
+        const all = users.filter(({ hashSlots }) =>
+          pinnedSlot === undefined ? hasSlot(hashSlots.get(database)!, slot) : slot === pinnedSlot,
+        );
+        const staying = all.filter(({ leavingSlots }) => !hasSlot(leavingSlots, slot));
+        const rank = ({ cut }: ReplayedShard): number => (cut.shard.masterId === owner ? 0 : 1);
+        return (staying.length > 0 ? staying : all).toSorted((a, b) => rank(a) - rank(b));
+      });
+      this.#lists.set(database, lists);
+      for (const list of lists)
+        for (const [pass, shard] of list.entries()) (this.passes[pass] ??= new Set()).add(shard);
+    }
+  }
+
+  /** Returns the shards that supply the key's slot in its database. If several have the key, the first wins. */
+  of({ database, key }: SourceKey): readonly ReplayedShard[] {
+    return this.#lists.get(database)![keySlot(this.#layout, database, key)]!;
+  }
+}
