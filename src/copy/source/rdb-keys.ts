@@ -7,7 +7,6 @@ import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-forma
 import { RdbReader } from "../../rdb/reader.ts";
 import type { RdbKey, RdbSink, RdbValue } from "../../rdb/sink.ts";
 import { skipModuleFields } from "../../rdb/skipped-values.ts";
-import { stagingName } from "../../rdb/staging-databases.ts";
 import { type Parse, type TextHead, ValueParser } from "../../rdb/value-parser.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { plainBytes } from "../../resp/copies.ts";
@@ -102,7 +101,7 @@ export class RdbKeys {
       packedText: (rdbKey, packedLength, length) => this.#largeString(rdbKey, { length, packedLength }),
       collection: (rdbKey, type) => {
         const key = ownedKey(rdbKey);
-        return this.#isWanted(key) ? decoder.collection(key, type, sink) : decoder.skip(key.key, type);
+        return this.#isWanted(rdbKey) ? decoder.collection(key, type, sink) : decoder.skip(key.key, type);
       },
       unsupported: (key, type, description) => {
         if (this.#isWanted(key)) sink.unsupported(key, description);
@@ -131,9 +130,8 @@ export class RdbKeys {
   }
 
   /** Skips the keys of an atomic slot migration, which clients of the server could not see, without asking the sink. */
-  #isWanted(key: SourceKey): boolean {
-    const isStaged = stagingName(key.database) !== undefined;
-    if (!isStaged && this.#importedSlots?.[slotOf(key.key, 0, key.key.length)] !== 1)
+  #isWanted(key: RdbKey): boolean {
+    if (!key.isStaged && this.#importedSlots?.[slotOf(key.key, 0, key.key.length)] !== 1)
       return this.sink.wants(key);
     this.sink.skipped?.("hiddenKeys");
     return false;
@@ -141,7 +139,7 @@ export class RdbKeys {
 
   #largeString(rdbKey: RdbKey, head: TextHead): RdbValue {
     const key = ownedKey(rdbKey);
-    const isWanted = this.#isWanted(key);
+    const isWanted = this.#isWanted(rdbKey);
     return new ValueParser((input) =>
       isWanted ? stringPieces(input, key, head, this.sink) : input.stream(head.packedLength ?? head.length),
     );

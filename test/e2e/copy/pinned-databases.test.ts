@@ -135,7 +135,7 @@ test("a backup by release 0.2.0, which counts the keys by their hash slots, is r
 
 test("users who may not run INFO copy every key", async () => {
   await fill(cluster);
-  await runImport(cluster, single, await asUser(cluster, `${READ_ONLY_RULES} +cluster|nodes`));
+  await runImport(cluster, single, await asUser(cluster, `${READ_ONLY_RULES} +cluster|nodes +function|list`));
   expect(await differences(cluster, single)).toEqual([]);
   const path = await backUp(cluster, (await asUser(cluster, "+psync +replconf +cluster|nodes")).source);
   await cluster.empty();
@@ -268,10 +268,10 @@ test("the AOFs restore a database that has moved, also before a flush", async ()
   await cluster.clientOf(1).must("MSET", "a", "old", "b", "old");
   await whileMoved(async () => {
     await cluster.clientOf(1).must("RENAME", "a", "renamed");
-    await mustRunCli(scope, ["restore", ...directories, single.address, "--yes"]);
+    await mustRunCli(["restore", ...directories, single.address, "--yes"]);
     expect(await differences(cluster, single, options)).toEqual([]);
     await cluster.onMasters("FLUSHALL");
-    await mustRunCli(scope, ["restore", ...directories, cluster.address, "--before-flush", "--yes"]);
+    await mustRunCli(["restore", ...directories, cluster.address, "--before-flush", "--yes"]);
     expect(await differences(single, cluster, options)).toEqual([]);
   });
 });

@@ -205,6 +205,14 @@ test("skips the keys of atomic slot migrations", () => {
   for (const file of files) expect(read(file, 1).asked).toEqual(["0:k"]);
 });
 
+test("skips the staged keys of a pinned database, but not another server's database of the same number", () => {
+  const arriving = [254, 2, 250, ...text("slotmesh-database"), ...text("arriving")];
+  const large = entry("large", [0, ...text("x".repeat(300_000))]);
+  const staged = [stringEntry("in"), entry("set", [2, 1, ...text("m")]), large];
+  const file = rdbOf("REDIS0010", arriving, ...staged, [254, 20], stringEntry("k"));
+  expect(read(file, 1000).asked).toEqual(["20:k"]);
+});
+
 test("a node loads the block of an unused module, and names restore for what only restore reads", () => {
   const block = (...fields: number[][]): number[] => [
     247,

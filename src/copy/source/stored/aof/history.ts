@@ -131,9 +131,8 @@ export class AofHistory {
 
   #onCommand(name: string, argument: string): void {
     if (name === "SELECT") this.#database = argument;
-    const record = name === "ECHO" ? parseControlRecord(argument) : undefined;
-    if (record?.type === "database") this.#database = undefined;
-    this.hasMigration ||= record !== undefined;
+    if (name === "ECHO" && parseControlRecord(argument)?.type === "database") this.#database = undefined;
+    this.hasMigration ||= name === "ECHO" && /^slotmesh:(arrived|leaving|left|stale) /.test(argument);
     if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived ")))
       this.lastImportWrites = this.#writes;
     // ECHO carries the control records, such as the tombstones of the indexes that a flush drops.
