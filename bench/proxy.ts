@@ -8,7 +8,16 @@ import { MASTER, startReplicated, watch } from "../test/support/replication/sent
 import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 import { type Measured, measure, type Target, VALUE_BYTES } from "./load.ts";
-import { compact, type Findings, median, type Options, pairedRatio, selectRows, type Table, times } from "./report.ts";
+import {
+  compact,
+  type Findings,
+  median,
+  type Options,
+  pairedRatio,
+  selectRows,
+  type Table,
+  times,
+} from "./report.ts";
 
 const KEYS = 100_000;
 const MANY = 100;
@@ -69,7 +78,12 @@ async function startShards(scope: Scope, isPinned: boolean): Promise<readonly Se
 async function startTargets(scope: Scope, isPinned: boolean): Promise<readonly Target[]> {
   const shards = await startShards(scope, isPinned);
   const first = shards[0]!;
-  const settings = { hash: "fnv1a_64", distribution: "ketama", preconnect: true, servers: serverLines(shards) };
+  const settings = {
+    hash: "fnv1a_64",
+    distribution: "ketama",
+    preconnect: true,
+    servers: serverLines(shards),
+  };
   const theirs = await startNutcracker(scope, [settings]);
   const ours = await startProxy(scope, isPinned ? { cluster: [first.address], redis_db: 1 } : settings);
   await feed(ours.port, keyRequests());
@@ -96,7 +110,8 @@ export async function run(options: Options): Promise<Findings> {
     const cells = loads.map((): Measured[][] => [[], [], []]);
     for (let round = 0; round < rounds; round++) {
       for (const [i, load] of loads.entries()) {
-        for (const [j, target] of targets.get(load.isPinned)!.entries()) cells[i]![j]!.push(await runLoad(target, load, isQuick));
+        for (const [j, target] of targets.get(load.isPinned)!.entries())
+          cells[i]![j]!.push(await runLoad(target, load, isQuick));
       }
     }
     const { tables, figures } = present(loads, cells, rounds);
@@ -219,7 +234,11 @@ async function measureFailovers(count: number): Promise<{ table: Table; figures:
   return { table, figures: { "ms from +switch-master to the next write": median(recoveryMs) } };
 }
 
-function present(loads: readonly Load[], cells: readonly (readonly (readonly Measured[])[])[], rounds: number): Findings {
+function present(
+  loads: readonly Load[],
+  cells: readonly (readonly (readonly Measured[])[])[],
+  rounds: number,
+): Findings {
   const figures: Record<string, number> = {};
   const rows = loads.map(({ name }, i) => {
     const [theirs = [], ours = [], direct = []] = cells[i]!;

@@ -300,6 +300,12 @@ export interface RestEndpoint {
   readonly token: string;
 }
 
+/** Stands for the slot of a pinned database, in `ownerOf`, `replicaOf` and `reshard`. */
+export interface PinnedDatabase {
+  /** From 1 to 15. */
+  readonly database: number;
+}
+
 /** The address at which a cluster looks like a single server. */
 export interface ProxyEndpoint {
   /** `redis://host:port`, or `rediss://` with the `tls` option. It has no credentials and no database number. */
@@ -545,7 +551,7 @@ export interface AddedNode {
 /** The slot migration that `reshard` performs. */
 export interface SlotMove {
   /** Slots to migrate. They must all belong to the same master. */
-  readonly slots: readonly SlotRange[];
+  readonly slots: readonly (SlotRange | PinnedDatabase)[];
   /** The master that receives the slots. */
   readonly to: ClusterMember;
   /** Migrate the slots even if the master must evict keys to make room for them. Default: false. */
@@ -601,9 +607,9 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
    * Returns the master that currently owns the key's slot. During a failover, that is the master with the
    * highest configEpoch. Throws an Error if the slot has no owner or its owner is not running.
    */
-  ownerOf(key: string | Uint8Array): ClusterMember;
+  ownerOf(key: string | Uint8Array | PinnedDatabase): ClusterMember;
   /** Returns a running replica of the master that owns the key's slot, or undefined if there is none. */
-  replicaOf(key: string | Uint8Array): ClusterMember | undefined;
+  replicaOf(key: string | Uint8Array | PinnedDatabase): ClusterMember | undefined;
   /**
    * Waits until the condition is met, for at most `timeoutMs` milliseconds (default: 30 000). On timeout,
    * rejects with an Error that describes what was still unmet. Also rejects if the cluster is stopped.

@@ -1,10 +1,12 @@
 // Creates the handle of an embedded cluster, and validates the arguments of its methods. A
 // handle is the public object that the library returns to its caller.
+import { PINNED_SLOTS, pinnedSlotOf } from "../engine/pinned-slots.ts";
 import type { ClusterCondition, ClusterPredicate, EmbeddedCluster, SlotRange, TlsAccess } from "./api.ts";
 import { findMember } from "./member.ts";
 import {
   ArgumentError,
   invalid,
+  isObject,
   readInteger,
   readNumber,
   readObject,
@@ -18,6 +20,7 @@ import type { Cluster } from "./cluster.ts";
 import { createRootHandle, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
+import { slotOfKey } from "./placement.ts";
 import { sharedMethods } from "./shared-methods.ts";
 
 const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
@@ -45,8 +48,8 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
     EmbeddedCluster,
     keyof typeof state | ClientOptionName | "clock" | typeof Symbol.asyncDispose
   > = {
-    ownerOf: (key) => cluster.ownerOf(readKey(key)).handle,
-    replicaOf: (key) => cluster.replicaOf(readKey(key))?.handle,
+    ownerOf: (key) => cluster.ownerOf(readSlot(key)).handle,
+    replicaOf: (key) => cluster.replicaOf(readSlot(key))?.handle,
     until: async (what, timeoutMs) =>
       cluster.until(readCondition(what), handle, readTimeout(timeoutMs) ?? READY_TIMEOUT_MS),
     failover: async (replica) => cluster.failover(nodeOf("replica", replica)),
@@ -86,10 +89,18 @@ export function createClusterHandle(cluster: Cluster, access: TlsAccess | undefi
   return handle;
 }
 
-function readKey(key: unknown): string | Uint8Array {
+/** Returns undefined unless the value has the form `{ database }`. */
+function readPinnedSlot(value: unknown): number | undefined {
+  if (!isObject(value) || !("database" in value) || "start" in value) return undefined;
+  return pinnedSlotOf(readInteger("database", value["database"], 1, PINNED_SLOTS.length));
+}
+
+function readSlot(key: unknown): number {
+  const pinned = readPinnedSlot(key);
+  if (pinned !== undefined) return pinned;
   if (typeof key !== "string" && typeOf(key) !== "Uint8Array")
     throw invalid("key", "a string or a Uint8Array", key);
-  return key as string | Uint8Array;
+  return slotOfKey(key as string | Uint8Array);
 }
 
 function readCondition(value: unknown): ClusterCondition | ClusterPredicate {
@@ -107,6 +118,8 @@ function readSlotRanges(value: unknown): readonly SlotRange[] {
   if (!Array.isArray(value)) throw invalid("slots", "an array such as [{ start: 0, end: 99 }]", value);
   if (value.length === 0) throw new ArgumentError("slots is empty: there is nothing to move");
   return value.map((each: unknown, i) => {
+    const pinned = readPinnedSlot(each);
+    if (pinned !== undefined) return { start: pinned, end: pinned };
     const range = readObject(`slots[${i}]`, each);
     const start = readInteger(`slots[${i}].start`, range["start"], 0, LAST_SLOT);
     return { start, end: readInteger(`slots[${i}].end`, range["end"], start, LAST_SLOT) };

@@ -3,6 +3,7 @@ import { CommandLink, withLinks } from "../client/command-link.ts";
 import { absolute } from "../io/disk.ts";
 import { join, type JoinOptions } from "../launch/join.ts";
 import { makeNodeDirectories, nodeDirectory } from "../launch/node-directories.ts";
+import { PINNED_DIRECTIVE, recordPinned, wasPinned } from "../launch/pinned-marker.ts";
 import type { ClusterOptions, EmbeddedCluster } from "./api.ts";
 import { createClusterHandle } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
@@ -34,10 +35,18 @@ export async function launchCluster(
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas));
     for (const each of dirs) resumeClock(each);
     const port = interception?.first.port ?? options.port;
-    const shared = { ...options, port, interception, certificates: await certificatesFor(options, dir) };
+    const config = { ...(wasPinned(dir) && { [PINNED_DIRECTIVE]: true }), ...options.config };
+    const shared = {
+      ...options,
+      config,
+      port,
+      interception,
+      certificates: await certificatesFor(options, dir),
+    };
     const started = await startMembers(dirs, masters, shared);
     nodes.push(...started.nodes);
     await untilJoined(started, { masters, timeoutMs });
+    if (!isTemporary) recordPinned(dir, nodes[0]!.running.config.flag(PINNED_DIRECTIVE));
     const found = nodes.filter(({ cluster }) => cluster.isMaster).length;
     if (found !== masters && !started.areNew && isShapeGiven)
       warn(

@@ -7,6 +7,7 @@ import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
 import { copyFunctions } from "../admin/functions.ts";
+import { PINNED_DIRECTIVE } from "../launch/pinned-marker.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type {
@@ -23,6 +24,7 @@ import { Conditions } from "./conditions.ts";
 import { fill } from "./fill.ts";
 import type { Member } from "./member.ts";
 import { ClusterNetwork } from "./network.ts";
+import { inDomain } from "./nodes/node-reset.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import type { EmbeddedProxy } from "./proxy.ts";
@@ -65,8 +67,7 @@ export class Cluster {
     this.handles = members.map(({ handle }) => handle);
   }
 
-  ownerOf(key: string | Uint8Array): Member {
-    const slot = slotOfKey(key);
+  ownerOf(slot: number): Member {
     const master = masterOfSlot(slot, this.#nodes);
     const owner = this.members.find(({ handle }) => handle.id === master?.id);
     if (owner?.node.isRunning === true) return owner;
@@ -74,8 +75,8 @@ export class Cluster {
     throw new Error(`${reason} serves slot ${slot}`);
   }
 
-  replicaOf(key: string | Uint8Array): Member | undefined {
-    const master = masterOfSlot(slotOfKey(key), this.#nodes);
+  replicaOf(slot: number): Member | undefined {
+    const master = masterOfSlot(slot, this.#nodes);
     return this.members.find(
       ({ node }) =>
         node.isRunning && master !== undefined && node.cluster.state.myself.masterId === master.id,
@@ -115,7 +116,9 @@ export class Cluster {
   }
 
   fill(count: number): Promise<readonly string[]> {
-    return trackCall(this.members[0]!.node, (call) => fill(count, (key) => this.ownerOf(key), call));
+    return trackCall(this.members[0]!.node, (call) =>
+      fill(count, (key) => this.ownerOf(slotOfKey(key)), call),
+    );
   }
 
   async proxy(): Promise<ProxyEndpoint> {
@@ -148,6 +151,10 @@ export class Cluster {
     // Register the node before CLUSTER MEET, so that a later `reset` removes the node even if joining fails.
     this.members.push(member);
     this.#updateHandles();
+    // CONFIG SET may have enabled the directive, without which the node could not take a pinned database.
+    const { running } = member.node;
+    if (this.#nodes.some((node) => node.isRunning && node.running.keys.pinned.isOn))
+      inDomain(running, () => running.config.set([[PINNED_DIRECTIVE, "yes"]], true));
     await this.#join(member.node);
     await this.#untilCondition("ok");
     if (master === undefined) await this.#copyFunctionsTo(member);

@@ -74,7 +74,8 @@ export class EmbeddedProxy {
   /** A reset of the nodes cannot reach the state that the proxy keeps for its clients. */
   disconnectStatefulClients(): void {
     for (const client of this.#pool.clients)
-      if (client.subscriptionCount > 0 || client.transaction.isActive) client.close();
+      if (client.subscriptionCount > 0 || client.transaction.isActive || client.pinned?.tracking.isOn)
+        client.close();
   }
 
   async stop(): Promise<void> {

@@ -41,6 +41,9 @@ export function tableOf(announcement: Announcement): string {
   const [head = "", ...lines] = columns([["port ", "process", "role", "serves"], ...cells]);
   const retention = plan.dir === undefined ? "removed on exit" : "kept for the next start";
   const where = host === "127.0.0.1" ? "" : `-h ${host} `;
+  const databases = plan.isPinned
+    ? "append /1 for a pinned database"
+    : "other databases than 0 need --cluster-pinned-databases yes";
   const auth = login.password === "" ? "" : " --askpass";
   const redisCli = redisCliWith({
     tls,
@@ -53,7 +56,7 @@ export function tableOf(announcement: Announcement): string {
       lines[i]!.replace(role, inColour(role, role === "-" ? "red" : ROLE_COLOURS[role])),
     ),
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
-    ...(proxy === undefined ? [] : [`proxy: ${inColour(proxy.url, "bold")}`]),
+    ...(proxy === undefined ? [] : [`proxy: ${inColour(proxy.url, "bold")}   (${databases})`]),
     ...(dashboard === undefined ? [] : [`dashboard: ${inColour(dashboard, "bold")}`]),
     ...(rest === undefined ? [] : environmentLines(rest)),
     `next: ${inColour(`${redisCli} ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,

@@ -1,6 +1,7 @@
 // Parses and validates the command line of `slotmesh cluster`: the command's own flags, and the directives
 // that every node is started with.
 import { reachableHost } from "../../launch/node-address.ts";
+import { PINNED_DIRECTIVE, wasPinned } from "../../launch/pinned-marker.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute } from "../../io/disk.ts";
@@ -37,6 +38,8 @@ export interface ClusterPlan {
   /** True if `--json` was given. */
   readonly isJson: boolean;
   readonly hasDashboard: boolean;
+  /** True if the nodes have pinned databases. */
+  readonly isPinned: boolean;
   readonly proxyPort: number | undefined;
   /** Undefined without `--rest`. Port 0 stands for a free port. */
   readonly rest: { readonly port: number; readonly tokens: readonly TokenEntry[] } | undefined;
@@ -72,7 +75,7 @@ export function planCluster(args: readonly string[]): ClusterPlan {
       `${nodes} nodes starting at port ${firstPort} need bus ports up to ${lastPort + BUS_OFFSET}; the highest is 65535`,
     );
   }
-  const { config, directives, engine, tls } = readDirectives("cluster", own.rest, firstPort, {
+  const { config, directives, engine, tls, given } = readDirectives("cluster", own.rest, firstPort, {
     isCluster,
     hasTlsFlag: own.has("tls"),
   });
@@ -84,6 +87,9 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   if (!own.has("dir") && config.isDefault("save")) directives.push('--save ""');
   const ports = Array.from({ length: nodes }, (_, i) => firstPort + i);
   const dir = own.text("dir");
+  const staysPinned =
+    isCluster && dir !== undefined && !given.has(PINNED_DIRECTIVE) && wasPinned(absolute(dir));
+  if (staysPinned) directives.push(`--${PINNED_DIRECTIVE} yes`);
   return {
     sentinelPorts,
     masters,
@@ -96,6 +102,7 @@ export function planCluster(args: readonly string[]): ClusterPlan {
     engine,
     isJson: own.has("json"),
     hasDashboard: own.has("dashboard"),
+    isPinned: staysPinned || config.flag(PINNED_DIRECTIVE),
     proxyPort: own.count("proxy-port", undefined, 1),
     rest: planRest(own),
     host: reachableHost(config),

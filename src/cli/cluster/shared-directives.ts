@@ -48,19 +48,26 @@ const SENTINEL_COMMANDS = ["client", "config", "exec", "multi", "publish", "slav
 /**
  * Parses the nodes' directives the way each node will, so that an error is reported once, before any node
  * starts.
- * @returns the resulting configuration, and the directives that were given on the command line
+ * @returns the resulting configuration, the directives of the command line, and the names of all given directives
  */
 export function readDirectives(
   command: "cluster" | "host" | "run",
   args: readonly string[],
   port: number,
   { isCluster = true, hasTlsFlag = false } = {},
-): { config: Config; directives: string[]; engine: EngineBuild; tls: TlsPlan | undefined } {
+): {
+  config: Config;
+  directives: string[];
+  engine: EngineBuild;
+  tls: TlsPlan | undefined;
+  given: ReadonlySet<string | undefined>;
+} {
   try {
     const { stdin, lines, engine = "release" } = readArguments(args);
     if (stdin)
       throw new StartError(`slotmesh ${command} cannot read directives from standard input: use a file`);
-    const tls = planTls(args, hasTlsFlag);
+    const given = new Set<string | undefined>();
+    const tls = planTls(args, hasTlsFlag, given);
     const config = configure([...args, ...flagsOf(listenerDirectives(port, tls !== undefined))]);
     if (isCluster && !config.flag("cluster-enabled"))
       throw new StartError("the nodes of a cluster need cluster-enabled yes");
@@ -80,7 +87,7 @@ export function readDirectives(
     refuseRenamed(config, isCluster ? REQUIRED_COMMANDS : [...REQUIRED_COMMANDS, ...SENTINEL_COMMANDS]);
     const directives = [...lines.map(argumentOf), ...sharedPathFlags(config), ...(tls?.directives ?? [])];
     if (engine !== "release") directives.push(`--engine ${engine}`);
-    return { config, directives, engine, tls };
+    return { config, directives, engine, tls, given };
   } catch (error) {
     if (error instanceof FatalConfigError || error instanceof DiskError) throw new StartError(error.message);
     throw error;
@@ -101,9 +108,12 @@ export function checkSharing(config: Config, nodes: number, isCluster = true): s
   );
 }
 
-/** A configuration that enables TLS for any kind of connection implies `--tls`. */
-function planTls(args: readonly string[], hasTlsFlag: boolean): TlsPlan | undefined {
-  const given = new Set<string | undefined>();
+/** A configuration that enables TLS for any kind of connection implies `--tls`. Adds the directives' names to `given`. */
+function planTls(
+  args: readonly string[],
+  hasTlsFlag: boolean,
+  given: Set<string | undefined>,
+): TlsPlan | undefined {
   // Errors are reported when the configuration is read again with the final ports.
   const config = configure(args, undefined, "server", {
     refuse: () => {},

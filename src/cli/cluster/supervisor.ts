@@ -50,6 +50,7 @@ import type { RunningNode } from "../running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { provideCertificates } from "../../launch/local-tls.ts";
+import { recordPinned } from "../../launch/pinned-marker.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { Launcher } from "./launcher.ts";
 import { isSecretFlag } from "./node-flags.ts";
@@ -303,6 +304,7 @@ class Supervisor implements Supervised {
       const first = await Promise.race([ready, failure]);
       if (this.#isStopping) return undefined;
       if ("node" in first) throw new StartError(describeFailure(first.node, first.ending));
+      recordPinned(this.#dir, this.plan.isPinned);
       this.#isReady = true;
       return first;
     } catch (error) {

@@ -71,7 +71,9 @@ function withHint(error: unknown, { addresses, ...access }: RestBackend): unknow
   if (!(error instanceof StartError) || /, line \d+: /.test(error.message)) return error;
   const { message } = error;
   if (message.includes("SELECT is not allowed"))
-    return new StartError("a cluster has only database 0: remove --db, or the database in the URL");
+    return new StartError(
+      "a cluster has only database 0: remove --db, or the database in the URL, or set cluster-pinned-databases yes",
+    );
   const hint = message.includes("it is a sentinel")
     ? " (pass it with --master)"
     : connectionHint(message, { ...access, ...addresses[0]! });

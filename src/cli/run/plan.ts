@@ -5,6 +5,7 @@ import { argumentOf, readArguments } from "../../config/arguments.ts";
 import type { Config } from "../../config/config.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
+import { PINNED_DIRECTIVE } from "../../launch/pinned-marker.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { quote } from "../../resp/words.ts";
 import { sharedPathFlags } from "../cluster/node-flags.ts";
@@ -49,6 +50,7 @@ export function planRun(args: readonly string[]): RunPlan {
   if (isCluster && readDirectives("run", own.rest, config.number("port")).tls !== undefined)
     throw own.error("--cluster does not support TLS: use slotmesh cluster --tls");
   const flags = [
+    ...(isCluster ? [`--${PINNED_DIRECTIVE} yes`] : []), // first, so that the user can override it
     ...(file === undefined ? [] : [`--include ${quote(file)}`]),
     ...lines.map(argumentOf),
     ...sharedPathFlags(config),

@@ -25,11 +25,14 @@ export async function runWithServer(args: readonly string[]): Promise<void> {
   const handle = await start(plan).catch(throwStartError);
   let code = 0;
   try {
-    const address = formatAddress(handle.host, handle.ports[0]!);
+    const nodes = handle.ports.map((port) => formatAddress(handle.host, port));
+    const proxy = "proxy" in handle ? await handle.proxy().catch(throwStartError) : undefined;
+    const address = proxy === undefined ? nodes[0]! : new URL(proxy.url).host;
     const rest = await handle.rest().catch(throwStartError);
     if (!plan.isQuiet) report(`${plan.cluster ? "cluster" : "server"} ready at ${address}`);
     const status = await command.run(plan.command, {
       REDIS_URL: urlOf(address, plan.password),
+      ...(proxy && { REDIS_CLUSTER_URLS: nodes.map((node) => urlOf(node, plan.password)).join() }),
       UPSTASH_REDIS_REST_URL: rest.url,
       UPSTASH_REDIS_REST_TOKEN: rest.token,
     });

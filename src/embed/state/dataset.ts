@@ -1,5 +1,6 @@
 // The keys of a snapshot, as RDB entries in memory. The entries are in slot order, so the keys of any slot range are
-// contiguous, and a restore can divide them among other masters without parsing them.
+// contiguous, and a restore can divide them among other masters without parsing them. A pinned database
+// counts as the contents of its slot.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { RDB_VERSION } from "../../../assembly/rdb/format.ts";
 import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
@@ -31,17 +32,23 @@ export class Dataset {
   /** Copies the keys of the shards' slots, in one step. */
   constructor(shards: readonly EmbeddedShard[]) {
     const owners = Array.from<SnapshotSource | undefined>({ length: SLOT_COUNT });
-    const databases = new Set<number>();
+    const pinnedSlots = new Map<number, number | undefined>();
     let version: number = RDB_VERSION;
     for (const { master, slots } of shards) {
       const { snapshots } = master.running.layers.persistence;
       for (const slot of slotsIn(slots)) owners[slot] = snapshots.source;
-      for (const database of snapshots.source.databases()) databases.add(database);
+      for (const database of snapshots.source.databases())
+        pinnedSlots.set(database, master.running.keys.pinned.slotOf(database));
       version = Math.max(version, snapshots.oldestVersion("redis"));
     }
     this.#version = version;
-    for (const database of databases)
-      if (stagingName(database) === undefined) this.#databases.set(database, this.#copy(owners, database));
+    for (const [database, slot] of pinnedSlots) {
+      if (stagingName(database) !== undefined) continue;
+      // The engine stores a pinned database in the hash slots of its keys.
+      const entries = this.#copy(slot === undefined ? owners : owners.map(() => owners[slot]), database);
+      if (slot !== undefined) entries.offsets.fill(0).fill(entries.bytes.length, slot + 1);
+      this.#databases.set(database, entries);
+    }
   }
 
   get highestDatabase(): number {

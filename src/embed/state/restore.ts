@@ -6,6 +6,7 @@ import { bitmapOf, hasSlot, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { pollUntil } from "../../io/time/polling.ts";
+import { PINNED_DIRECTIVE } from "../../launch/pinned-marker.ts";
 import { inDomain, restoreUsers } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { createCatchUpCheck, untilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
@@ -36,7 +37,7 @@ export class Restore {
     const obstacle =
       this.#findMismatch() ?? this.shards.map((shard) => this.#findObstacle(shard)).find(Boolean);
     if (obstacle !== undefined) throw new Error(`cannot restore the snapshot: ${obstacle}`);
-    this.#restoreSetup();
+    const finishSetup = this.#restoreSetup();
     const replacement = new IndexReplacement(this.topology.nodes);
     // A failure of one master does not stop the others, so that no node or file keeps the keys from before.
     const failures = this.shards.flatMap((shard) => {
@@ -47,6 +48,7 @@ export class Restore {
     });
     await this.#untilReplicated();
     this.requireStarted();
+    finishSetup();
     for (const node of this.shards.flatMap(nodesOf)) if (node.isRunning) persistData(node);
     if (failures.length > 0) throw new Error(failures.join("; "));
   }
@@ -72,7 +74,7 @@ export class Restore {
   /** Returns the reason why the shard cannot take its part of the snapshot, if any. */
   #findObstacle(shard: EmbeddedShard): string | undefined {
     const { master, replicas } = shard;
-    const { base, execution, persistence } = master.running.layers;
+    const { base, execution } = master.running.layers;
     const paused = nodesOf(shard).find(({ domain }) => domain.isPaused);
     if (paused !== undefined) return `the node on port ${paused.port} is paused: resume it first`;
     if (base.role.isReplica)
@@ -80,8 +82,9 @@ export class Restore {
     const cutOff = replicas.find((replica) => this.topology.isPartitioned?.(master, replica));
     if (cutOff !== undefined) return `port ${cutOff.port} cannot reach its master: heal the partition first`;
     const { highestDatabase } = this.#keyspaceOf(shard).dataset;
-    if (highestDatabase >= persistence.keyspace.loadedDatabases)
-      return `it has keys in database ${highestDatabase}, which the node on port ${master.port} does not have`;
+    const hasAll = base.databaseScope.hasAll || isPinning(this.#setupOf(master, shard));
+    if (highestDatabase >= (hasAll ? base.databaseScope.count : 1))
+      return `it has keys in database ${highestDatabase}, which the node on port ${master.port} does not have${hasAll ? "" : ` without ${PINNED_DIRECTIVE}`}`;
     try {
       for (const code of this.#librariesOf(shard)) execution.functions.check(code);
     } catch (error) {
@@ -90,17 +93,24 @@ export class Restore {
     return undefined;
   }
 
-  /** Precedes the keys, because settings decide their encodings. Users follow settings, because of `requirepass`. */
-  #restoreSetup(): void {
+  /**
+   * Precedes the keys, because settings decide their encodings. Users follow settings, because of `requirepass`.
+   * @returns the step that follows the keys: a node turns its pinned databases off only once they are empty
+   */
+  #restoreSetup(): () => void {
     const targets = this.shards.flatMap((shard) =>
       nodesOf(shard).map((node) => ({ node: node.running, setup: this.#setupOf(node, shard) })),
     );
-    applySettings(targets);
+    const unpinning = targets.filter(({ node, setup }) => node.keys.pinned.isOn && !isPinning(setup));
+    applySettings(
+      targets.map((each) => (unpinning.includes(each) ? { ...each, setup: withPinning(each.setup) } : each)),
+    );
     for (const { node, setup } of targets) {
       restoreUsers(node, setup.users);
       // A paused master must not log writes, and a paused replica does not apply them.
       inDomain(node, () => node.layers.writes.pauses.end("operator"));
     }
+    return () => applySettings(unpinning);
   }
 
   async #untilReplicated(): Promise<void> {
@@ -129,6 +139,13 @@ export class Restore {
     );
   }
 }
+
+const isPinning = ({ settings }: Setup): boolean => settings.get(PINNED_DIRECTIVE) === "yes";
+
+const withPinning = (setup: Setup): Setup => ({
+  ...setup,
+  settings: new Map(setup.settings).set(PINNED_DIRECTIVE, "yes"),
+});
 
 const nodesOf = ({ master, replicas }: EmbeddedShard): readonly EmbeddedNode[] => [master, ...replicas];
 

@@ -43,7 +43,8 @@ export function runStreamed(client: PoolClient, { words, text }: RequestStep): P
 /** Like `runStreamed`, but a command such as MGET is split if its keys are in several slots. */
 export async function runLong(client: PoolClient, step: RequestStep): Promise<string> {
   const { words, splitStep } = step;
-  if (splitStep === 0 || hasOneSlot(client, step)) return await runStreamed(client, step);
+  if (splitStep === 0 || client.pinned !== undefined || hasOneSlot(client, step))
+    return await runStreamed(client, step);
   // If a key has no value, no part may run.
   if ((words.length + words.tail!.count - 1) % splitStep !== 0)
     return errorLine(wrongArgumentCount(lowerAscii(words[0]!)).message);

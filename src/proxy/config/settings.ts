@@ -90,13 +90,7 @@ const READERS = ["master", "replica", "any"] as const;
 
 /** A pool rejects the settings that have no effect in its mode. */
 const CLUSTER_ONLY_SETTINGS = ["read_from"] as const;
-const NON_CLUSTER_SETTINGS = [
-  "servers",
-  "sentinels",
-  "hash",
-  "distribution",
-  "auto_eject_hosts",
-] as const;
+const NON_CLUSTER_SETTINGS = ["servers", "sentinels", "hash", "distribution", "auto_eject_hosts"] as const;
 
 /** Also loads the ACL files and certificates. Throws a StartError that names `file` and the line. */
 export function readSettings(

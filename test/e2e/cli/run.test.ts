@@ -95,6 +95,12 @@ test.each([
   expect(await slotmeshRun(args)).toMatchObject({ code: 0, stdout: "2\n" });
 });
 
+test("--cluster gives the command a proxy with pinned databases, and the URLs of the nodes", async () => {
+  const script = `redis-cli -u "$REDIS_URL/1" msetnx a 1 b 2; redis-cli -c -u "\${REDIS_CLUSTER_URLS##*,}/1" get b`;
+  const result = await slotmeshRun(["--cluster", "--replicas", "0", "--", "sh", "-c", script]);
+  expect(result).toMatchObject({ code: 0, stdout: "1\n2\n" });
+});
+
 test("a file and repeated directives apply, and the log stays off standard output", async () => {
   const dir = tempDir(scope);
   writeFileSync(join(dir, "redis.conf"), 'logfile ""\nuser a on\n');

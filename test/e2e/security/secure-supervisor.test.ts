@@ -103,16 +103,29 @@ test("sentinels fail over with the certificates and the aclfile of a configurati
   );
 });
 
-test("--proxy-port serves the nodes' users with their certificate, and stops with them", async () => {
+test("--proxy-port serves the nodes' users with their certificate, and --dir keeps pinned databases", async () => {
   const port = await freePortRun(3);
   const flags = ["--masters", 2, "--replicas", 0, "--port", port, "--dir", "proxied", "--tls"];
   expect(await cli("cluster", ...flags, "--proxy-port", port + 1)).toContain("is also needed as");
   const directives = [...USERS, ...PEER_LOGIN].map((line) => `--${line}`);
-  const cluster = await startCluster(...flags, "--proxy-port", port + 2, ...directives);
+  const cluster = await startCluster(
+    ...flags,
+    "--proxy-port",
+    port + 2,
+    "--cluster-pinned-databases yes",
+    ...directives,
+  );
   expect(cluster.output).toStartWith("created a new cluster");
-  expect(cluster.output).toContain(`\nproxy: rediss://127.0.0.1:${port + 2}\n`);
-  await eventually(async () => (await runSuggested(cluster, `-p ${port + 2} mset a 1 b 2`)) === "OK\n");
+  expect(cluster.output).toContain(`\nproxy: rediss://127.0.0.1:${port + 2} `);
+  await eventually(async () => (await runSuggested(cluster, `-p ${port + 2} -n 1 mset a 1 b 2`)) === "OK\n");
   expect(await runSuggested(cluster, `-p ${port + 2} --user other get a`)).toContain("NOAUTH");
   await cluster.stop();
   expect(await runSuggested(cluster, `-p ${port + 2} ping 2>&1`)).toContain("refused");
+
+  expect(await cli("cluster", ...flags, "--cluster-pinned-databases no")).toContain(
+    "'cluster-pinned-databases yes'",
+  );
+  const again = await startCluster(...flags, ...directives);
+  expect(await runSuggested(again, "-n 1 mget a b")).toBe("1\n2\n");
+  await again.stop();
 });

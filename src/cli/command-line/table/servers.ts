@@ -53,7 +53,7 @@ export const SERVER_COMMANDS = {
     summary: "run a command with its own server or cluster, and set REDIS_URL and Upstash's variables",
     synopsis: "[redis.conf] [--cluster] [--dir path] [--directive value ...] -- command [argument ...]",
     flags: {
-      cluster: { about: "start a cluster instead of a single server" },
+      cluster: { about: "start a cluster with pinned databases; REDIS_URL is its proxy" },
       masters: { value: "count", about: "with --cluster: number of masters (default: 3)" },
       replicas: { value: "count", about: "with --cluster: number of replicas per master (default: 1)" },
       port: {
@@ -118,7 +118,7 @@ export const SERVER_COMMANDS = {
     synopsis: "[host:port...] [--http-port port] [--token-file file]",
     flags: {
       ...CONNECTION_FLAGS,
-      db: { value: "number", about: "database of a single server or a Sentinel set (default: 0)" },
+      db: { value: "number", about: "database; in a cluster, 0 or a pinned database (default: 0)" },
       master: { value: "name", about: "the addresses are sentinels: serve the master with this name" },
       "sentinel-user": {
         value: "name",
