@@ -76,13 +76,13 @@ export class BulkClient {
       ["XACK", key, "g", "0-1", ...ids.filter(() => random.chance(0.6))],
       ["EXEC"],
     ];
-    void (await router.send(history.slot, batch));
+    void (await router.send(history.slot, batch, history.database));
     const request = random.pick<Argument[]>([
       ["XREADGROUP", "GROUP", "g", "second", "COUNT", 3, "CLAIM", 0, "STREAMS", key, ">"],
       ["XTRIM", key, ...options],
       ["XADD", key, ...options, `${this.#batches++}-1`, "f", "v"],
     ]);
-    void (await router.call(history.slot, ...request));
+    void (await router.send(history.slot, [request], history.database));
   }
 
   /** Call when the cluster is healthy. */

@@ -8,8 +8,8 @@ const write = (id: number, outcome: Outcome): Write => ({ id, sentAtMs: id, outc
 const acknowledged = (id: number, result = 0): Write => ({ ...write(id, "acknowledged"), result });
 const keys = (...ids: number[]) => new Map(ids.map((id) => [id, { value: valueOf(id), ttlMs: -1 }]));
 
-function sampleHistory(): TagHistory {
-  const history = new TagHistory("t", 1);
+function sampleHistory(database = 0): TagHistory {
+  const history = new TagHistory("t", 1, database);
   history.appends.push(acknowledged(1, 1), write(2, "unknown"), write(3, "rejected"));
   history.reads.push({ ids: [1, 2], acknowledgedLength: 1, isFromReplacedMaster: false });
   history.increments.push(acknowledged(4, 1), write(5, "unknown"));
@@ -140,6 +140,19 @@ test("an interrupted migration excuses losses and partial transfers, but no inve
   for (const [change] of LOSSES)
     expect(check(history, { ...CORRECT, ...change, from: -5 }, true)).toEqual([]);
   expect(check(history, { ...CORRECT, list: [1, 2, 2] }, true).join()).toContain("is duplicated");
+});
+
+test("an interrupted migration excuses no partial transfer in a pinned database", () => {
+  const history = Object.assign(sampleHistory(3), { wasInterrupted: true });
+  expect(check(history, { ...CORRECT, from: -5 }, false).join()).toContain("a transfer is partial");
+});
+
+test("a transfer under WATCH must directly follow the entries that its client read", () => {
+  const history = sampleHistory(3);
+  history.watchedLengths.set(acknowledged(10, 1), 0).set(write(50, "rejected"), 0);
+  expect(check(history, CORRECT, false)).toEqual([]);
+  history.watchedLengths.set(acknowledged(51, 2), 0);
+  expect(check(history, CORRECT, false).join()).toContain("transfer 51 watched a ledger of 0 entries");
 });
 
 test("a restart after a key-by-key migration excuses no partial transfer that was read before it", () => {

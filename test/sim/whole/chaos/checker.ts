@@ -18,18 +18,19 @@ import {
 export function check(history: TagHistory, final: FinalState, isDurable: boolean): string[] {
   const problems = [...inventedData(history, final)];
   // An interrupted key-by-key migration can leave each key of the slot at a different point in its history.
-  if (!history.wasInterrupted) {
-    problems.push(...partialTransfers(history, final));
-    if (isDurable)
-      problems.push(
-        ...lostWrites(history, final),
-        ...lostElements(history, final),
-        ...lostItems(history, final),
-        ...staleReads("list", history.reads),
-        ...staleReads("JSON array", history.entryReads),
-      );
-  }
-  return problems.map((problem) => `{${history.tag}} in slot ${history.slot}: ${problem}`);
+  // The keys of a pinned database never move one by one.
+  if (!history.wasInterrupted || history.isPinned)
+    problems.push(...partialTransfers(history, final), ...missedConflicts(history));
+  if (!history.wasInterrupted && isDurable)
+    problems.push(
+      ...lostWrites(history, final),
+      ...lostElements(history, final),
+      ...lostItems(history, final),
+      ...staleReads("list", history.reads),
+      ...staleReads("JSON array", history.entryReads),
+    );
+  const name = history.isPinned ? `database ${history.database}` : `{${history.tag}}`;
+  return problems.map((problem) => `${name} in slot ${history.slot}: ${problem}`);
 }
 
 const mayHaveRun = (writes: readonly Write[]): Write[] =>
@@ -95,6 +96,13 @@ function* partialTransfers(history: TagHistory, final: FinalState): Generator<st
     : [...history.balances, last])
     if (from + to !== 0 || to !== ledgerLength)
       yield `a transfer is partial: the accounts are ${from} and ${to}, and the ledger has ${ledgerLength} entries`;
+}
+
+/** EXEC fails if a watched key has changed, also on another node. */
+function* missedConflicts(history: TagHistory): Generator<string> {
+  for (const [{ id, result }, length] of history.watchedLengths)
+    if (result !== undefined && result !== length + 1)
+      yield `transfer ${id} watched a ledger of ${length} entries, but became entry ${result}`;
 }
 
 /** No acknowledged write is lost, no value that was read disappears, and no deleted key comes back. */

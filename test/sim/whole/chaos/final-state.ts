@@ -1,6 +1,7 @@
 // Reads the clients' data after a run.
 import type { Argument, Plain } from "../../../support/resp.ts";
 import type { Cluster } from "../cluster.ts";
+import type { Connection } from "../connection.ts";
 import {
   type Document,
   EMPTY_DOCUMENT,
@@ -14,7 +15,12 @@ export const documentOf = (reply: Plain): Document => JSON.parse(String(reply)) 
 
 /** Reads all data of a hash tag from the owner of its slot. The cluster must be healthy. */
 export async function readFinalState(cluster: Cluster, history: TagHistory): Promise<FinalState> {
-  const owner = (await cluster.ownerOf(history.slot))!;
+  const owner = (await cluster.ownerOf(history.slot))!.connect();
+  await owner.must("SELECT", history.database);
+  return readFrom(owner, history).finally(() => owner.close());
+}
+
+async function readFrom(owner: Connection, history: TagHistory): Promise<FinalState> {
   const number = async (name: string): Promise<number> => Number(await owner.must("GET", history.key(name)));
   const list = async (name: string): Promise<number[]> =>
     numbersOf(await owner.must("LRANGE", history.key(name), 0, -1));
@@ -29,6 +35,8 @@ export async function readFinalState(cluster: Cluster, history: TagHistory): Pro
     await Promise.all((names as string[]).map(read));
     return stored;
   };
+  const names = (await owner.must("KEYS", `*${history.tag}*:[0-9]*`)) as string[];
+  const numbered = names.filter((name) => name === history.key(name.split(":").at(-1)!));
   const hash = history.key("hash");
   const members: Record<string, string> =
     JSON.parse(String(await owner.must("JSON.GET", history.key("members")))) ?? {};
@@ -38,7 +46,7 @@ export async function readFinalState(cluster: Cluster, history: TagHistory): Pro
   return {
     list: await list("list"),
     counter: await number("counter"),
-    keys: await values(await owner.must("KEYS", history.key("[0-9]*")), (key) => [
+    keys: await values(numbered, (key) => [
       ["GET", key],
       ["PTTL", key],
     ]),

@@ -1,9 +1,9 @@
-// What the clients did and saw. Each hash tag is in its own slot and has its own history.
+// What the clients did and saw. Each hash tag of database 0, and each pinned database, has its own history.
 
 /** `rejected` means that the server replied with an error, and `unknown` that no reply arrived. */
 export type Outcome = "acknowledged" | "rejected" | "unknown";
 
-/** One write. Its ID is unique, and is part of the data that it writes. */
+/** One write. Its ID is unique in its database, and is part of the data that it writes. */
 export interface Write {
   readonly id: number;
   readonly sentAtMs: number;
@@ -47,6 +47,9 @@ export interface Balances {
   readonly ledgerLength: number;
 }
 
+/** In a pinned database, these keys and those that end in an odd ID have no hash tag. */
+const UNTAGGED = /^(from|to|ledger|queue|members)$|[13579]$/;
+
 export class TagHistory {
   readonly appends: Write[] = [];
   readonly reads: ListRead[] = [];
@@ -57,6 +60,8 @@ export class TagHistory {
   readonly fields = new Map<number, KeyHistory>();
   /** Each transfer moves 1 between the accounts and appends its ID to the ledger. */
   readonly transfers: Write[] = [];
+  /** The transfers under WATCH, each with the length of the ledger that the client read after WATCH. */
+  readonly watchedLengths = new Map<Write, number>();
   /** Balances read from masters and from replicas. */
   readonly balances: Balances[] = [];
   readonly pushes: Write[] = [];
@@ -82,14 +87,21 @@ export class TagHistory {
   readonly nodesLackingMovedKeys = new Set<string>();
   /** True once such a node has been the only master of its shard. */
   mayLackMovedKeys = false;
+  /** The clients leave the keys alone until this time. */
+  usedFromMs = 0;
 
   constructor(
     readonly tag: string,
     readonly slot: number,
+    readonly database = 0,
   ) {}
 
+  get isPinned(): boolean {
+    return this.database !== 0;
+  }
+
   key(name: string | number): string {
-    return `{${this.tag}}:${name}`;
+    return this.isPinned && UNTAGGED.test(String(name)) ? `${this.tag}:${name}` : `{${this.tag}}:${name}`;
   }
 
   get writes(): Write[] {

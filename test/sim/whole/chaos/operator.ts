@@ -3,11 +3,12 @@ import type { Random } from "../../../support/random.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { type Cluster, ownsSlot, viewOf } from "../cluster.ts";
 import { isError, PORT } from "../connection.ts";
-import { beginAtomicMigration, isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
+import { isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
 import type { Faults } from "./faults.ts";
 import type { TagHistory } from "./history.ts";
 import { MovedKeys } from "./moved-keys.ts";
+import { keyCountOf } from "./placement.ts";
 import type { Profile } from "./profiles.ts";
 import { stateOf } from "./sync-monitor.ts";
 
@@ -24,6 +25,9 @@ export class Operator {
     failovers: 0,
     atomicMigrations: 0,
     keyMigrations: 0,
+    /** Atomic migrations after which the target served a pinned database with keys. */
+    pinnedMoves: 0,
+    refusedKeyMigrations: 0,
     rewrites: 0,
     joins: 0,
     removals: 0,
@@ -114,27 +118,72 @@ export class Operator {
     // A master that gives away its last slot becomes a replica, which would merge two shards.
     if (targets.length === 0 || !ranges.some(([from, to]) => to - from > 100)) return;
     const target = this.#random.pick(targets);
-    if (this.#random.chance(0.65)) await this.#migrateAtomically(source, target, history.slot);
-    else await this.#migrateKeyByKey(source, target, history);
+    // Pinned databases refuse about half of the attempts.
+    const triesKeyByKey = this.#random.chance(this.profile.pinsDatabases ? 0.65 : 0.35);
+    if (triesKeyByKey && (await this.#allowsKeyMigration(source, target, history.slot)))
+      return this.#migrateKeyByKey(source, target, history.slot);
+    // One migration can carry several pinned databases.
+    const others = this.histories.filter(
+      ({ slot, isPinned, wasInterrupted }) =>
+        isPinned &&
+        !wasInterrupted &&
+        ranges.some(([from, to]) => from <= slot && slot <= to) &&
+        this.#random.chance(0.4),
+    );
+    await this.#migrateAtomically(source, target, [...new Set([history, ...others].map(({ slot }) => slot))]);
   }
 
-  async #migrateAtomically(source: Server, target: Server, slot: number): Promise<void> {
-    const reply = await beginAtomicMigration(source, target, slot);
-    this.#sim.note(`* atomic migration of slot ${slot} from ${source.name} to ${target.name}: ${reply}`);
+  /** Returns true if the slot has no pinned database with keys. Otherwise verifies that the source refuses to open it. */
+  async #allowsKeyMigration(source: Server, target: Server, slot: number): Promise<boolean> {
+    const pinned = this.histories.find((history) => history.isPinned && history.slot === slot);
+    if (pinned === undefined || keyCountOf(source, pinned.database) === 0) return true;
+    // No client deletes these keys, and a restart that loses them closes the connection.
+    const keys = ["list", "counter", "ledger"].map((name) => pinned.key(name));
+    const connection = source.connect();
+    const [selected, count] = await connection.pipeline(
+      [
+        ["SELECT", pinned.database],
+        ["EXISTS", ...keys],
+      ],
+      1000,
+    );
+    if (selected === "OK" && Number(count) > 0) {
+      const [, reply] = await connection.pipeline(
+        [
+          ["SELECT", 0],
+          ["CLUSTER", "SETSLOT", slot, "MIGRATING", target.id],
+        ],
+        1000,
+      );
+      if (!isError(reply))
+        throw new Error(`${source.name} opened slot ${slot}, although database ${pinned.database} has keys`);
+      if (/pinned/i.test(reply)) this.counts.refusedKeyMigrations++;
+    }
+    connection.close();
+    return false;
+  }
+
+  async #migrateAtomically(source: Server, target: Server, slots: readonly number[]): Promise<void> {
+    const ranges = slots.flatMap((slot) => [slot, slot]);
+    const reply = await source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...ranges, "NODE", target.id);
+    this.#sim.note(`* atomic migration of slot ${slots} from ${source.name} to ${target.name}: ${reply}`);
     if (reply === "OK") this.counts.atomicMigrations++;
     this.faults.strikeSoon(this.#random.pick([source, target]));
     if (this.#random.chance(0.1)) void (await source.call("CLUSTER", "CANCELSLOTMIGRATIONS"));
     const hasEnded = async (): Promise<boolean> => (await migrationStates(source))?.every(isFinished) ?? true;
     await this.#during("AtomicMigration", this.#sim.poll(hasEnded, 1500));
+    for (const { isPinned, slot, database } of this.histories)
+      if (isPinned && slots.includes(slot) && keyCountOf(target, database) > 0) this.counts.pinnedMoves++;
   }
 
   /**
    * The migration counts as interrupted if a command fails, or if a node of either shard stops or changes its
    * role before all of them have the result.
    */
-  async #migrateKeyByKey(source: Server, target: Server, history: TagHistory): Promise<void> {
+  async #migrateKeyByKey(source: Server, target: Server, slot: number): Promise<void> {
     const { cluster } = this;
-    const { slot } = history;
+    const histories = this.histories.filter((history) => history.slot === slot);
+    const moved = histories.filter(({ isPinned }) => !isPinned);
     const shards = [cluster.shardOf(source), cluster.shardOf(target)];
     const state = shards.map(stateOf).join();
     const isSettledOn = async (owner: Server): Promise<boolean> => {
@@ -145,24 +194,25 @@ export class Operator {
     // Like redis-cli, start only if the nodes agree.
     if (!(await isSettledOn(source))) return;
     this.#sim.note(`* key-by-key migration of slot ${slot} from ${source.name} to ${target.name}`);
-    history.wasInterrupted = true;
-    history.keyMigrationEndedAtMs = Infinity;
+    for (const history of histories) history.wasInterrupted = true;
+    for (const history of moved) history.keyMigrationEndedAtMs = Infinity;
     // Without `appendfsync always`, a power failure can undo SETSLOT NODE and leave the slot without an owner.
     const mayForget = this.profile.losesPower && this.profile.directives["appendfsync"] !== "always";
     const migration = migrateKeyByKey(cluster, source, target, slot, mayForget);
     const error = await this.#during("KeyMigration", migration).catch((cause: Error) => cause.message);
     const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;
     const hasEnded = async (): Promise<boolean> => !isUndisturbed() || (await isSettledOn(target));
-    history.wasInterrupted =
+    const wasInterrupted =
       error !== undefined || !(await this.#sim.poll(hasEnded, 10_000, 50)) || !isUndisturbed();
     this.#sim.note(
-      `* the migration of slot ${slot} ${history.wasInterrupted ? `was interrupted: ${error}` : "is complete"}`,
+      `* the migration of slot ${slot} ${wasInterrupted ? `was interrupted: ${error}` : "is complete"}`,
     );
-    history.keyMigrationEndedAtMs = this.#sim.nowMs;
-    if (history.wasInterrupted) this.#interruptedTargets.set(slot, target);
+    for (const history of histories) history.wasInterrupted = wasInterrupted;
+    for (const history of moved) history.keyMigrationEndedAtMs = this.#sim.nowMs;
+    if (wasInterrupted) this.#interruptedTargets.set(slot, target);
     else this.counts.keyMigrations++;
-    if (mayForget && !this.profile.isDurable && !history.wasInterrupted)
-      this.#movedKeys.onMigrated(history, cluster.shardOf(target));
+    if (mayForget && !this.profile.isDurable && !wasInterrupted)
+      for (const history of moved) this.#movedKeys.onMigrated(history, cluster.shardOf(target));
   }
 
   /**

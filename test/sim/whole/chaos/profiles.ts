@@ -24,6 +24,8 @@ export interface Profile {
   readonly migrationShare: number;
   /** True if the nodes have a small `memory-ceiling`, which one shard reaches. */
   readonly fillsMemory: boolean;
+  /** True if the nodes have `cluster-pinned-databases yes`, and the clients use such databases. */
+  readonly pinsDatabases: boolean;
   /** The type of the documents in the search indexes. */
   readonly keyType: KeyType;
 }
@@ -35,7 +37,7 @@ function anyPersistence(random: Random): Directives {
   return random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }, ALWAYS]);
 }
 
-type Variant = Omit<Profile, "name" | "migrationShare" | "fillsMemory" | "keyType">;
+type Variant = Omit<Profile, "name" | "migrationShare" | "fillsMemory" | "pinsDatabases" | "keyType">;
 
 const asynchronous = (random: Random): Variant => ({
   replicas: random.between(1, 2),
@@ -112,7 +114,9 @@ export function profileOf(seed: number, random: Random): Profile {
   const [name, create] = Object.entries(VARIANTS)[index >> 1]!;
   const variant = create(random);
   const fillsMemory = seed % SEEDS_PER_FILL === 0;
+  const pinsDatabases = random.chance(0.8);
   const tuning: Directives = {
+    ...(pinsDatabases && { "cluster-pinned-databases": "yes" }),
     ...(fillsMemory && { "memory-ceiling": "16mb" }),
     "busy-reply-threshold": 50,
     "cluster-fast-fail": variant.crashes !== "none" && random.chance(0.3) ? "yes" : "no",
@@ -132,6 +136,7 @@ export function profileOf(seed: number, random: Random): Profile {
     directives: { ...tuning, ...variant.directives },
     migrationShare: index % 2 === 0 ? 0.15 : 0.8,
     fillsMemory,
+    pinsDatabases,
     keyType: random.pick(["HASH", "JSON"] as const),
   };
 }

@@ -12,8 +12,9 @@ import { check } from "./checker.ts";
 import { Faults, MAX_CLOCK_OFFSET_MS } from "./faults.ts";
 import { readFinalState } from "./final-state.ts";
 import { Ballast, exerciseFullNode } from "./full-memory.ts";
-import { SHORT_TTL_MS, type TagHistory } from "./history.ts";
+import { acknowledged, SHORT_TTL_MS, TagHistory } from "./history.ts";
 import { Operator } from "./operator.ts";
+import { chooseHistories, placementProblem } from "./placement.ts";
 import { isRollingRestart, profileOf } from "./profiles.ts";
 import { checkSearches } from "./search/checker.ts";
 import { Indexes } from "./search/indexes.ts";
@@ -38,9 +39,10 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const profile = profileOf(sim.seed, sim.random);
   sim.note(`* profile ${JSON.stringify(profile)}`);
   const cluster = await Cluster.start(sim, profile);
-  const workload = new Workload(cluster, profile.fillsMemory, profile.keyType);
-  const { histories } = workload;
-  await workload.chooseTags();
+  const histories = chooseHistories(sim, profile.pinsDatabases);
+  // An index covers only database 0, so no search may show a document of a pinned database.
+  const searched = histories.filter(({ isPinned }) => !isPinned);
+  const workload = new Workload(cluster, histories, profile.fillsMemory, profile.keyType);
   const indexes = new Indexes(cluster, profile);
   await indexes.createPermanent();
   await workload.addInitialDocuments();
@@ -55,7 +57,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const monitor = new SyncMonitor(cluster);
   const faults = new Faults(cluster, profile, monitor);
   const operator = new Operator(cluster, profile, faults, histories);
-  const searchers = new Searchers(cluster, profile, histories, operator.periods);
+  const searchers = new Searchers(cluster, profile, searched, operator.periods);
   void sim.spawn(monitor.run());
   searchers.start();
   const changingIndexes = sim.spawn(indexes.changeTransient(CHAOS_MS));
@@ -70,7 +72,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
 
   // Until it is repaired, an open slot may redirect in a circle.
   const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
-  const probed = [...intact.map(({ tag }) => tag), ...unusedTags];
+  const probed = [...intact, ...unusedTags.map((tag) => new TagHistory(tag, slotOf(tag)))];
   await untilSolved(sim, RECOVERY_MS, async () => {
     await operator.forgetRemovedNodes();
     const memoryProblem = await ballast?.remove();
@@ -78,22 +80,20 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
     return memoryProblem ?? (await cluster.healthProblem()) ?? (await writeProblem(cluster, probed));
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
-  await untilSolved(sim, RECOVERY_MS, () =>
-    writeProblem(
-      cluster,
-      histories.map(({ tag }) => tag),
-    ),
-  );
+  await untilSolved(sim, RECOVERY_MS, () => writeProblem(cluster, histories));
   await sim.sleep(Math.max(0, allExpiredAtMs - sim.nowMs));
   await untilSolved(
     sim,
     RECOVERY_MS,
-    async () => (await cluster.healthProblem()) ?? copyProblem(cluster, histories),
+    async () =>
+      (await cluster.healthProblem()) ??
+      (await copyProblem(cluster, histories)) ??
+      placementProblem(cluster, histories),
   );
   await untilSolved(sim, RECOVERY_MS, () => indexes.agreementProblem());
   await untilSolved(sim, RECOVERY_MS, () => searchers.finalProblem(indexes.names));
 
-  const problems = checkSearches(searchers.searches, histories, profile.isDurable);
+  const problems = checkSearches(searchers.searches, searched, profile.isDurable);
   problems.push(...(await bulk.problems()));
   for (const history of histories)
     problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
@@ -103,7 +103,8 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
   for (const part of [operator.counts, indexes.counts, searchers.counts()])
     for (const [name, count] of Object.entries(part)) add(name, count);
-  for (const { writes, wasInterrupted } of histories) {
+  for (const { writes, wasInterrupted, isPinned } of histories) {
+    if (isPinned) add("pinnedWrites", acknowledged(writes).length);
     for (const { outcome } of writes) add(outcome, 1);
     add(wasInterrupted ? "interruptedSlots" : "checkedSlots", 1);
   }
@@ -125,13 +126,16 @@ function unusedTagPerShard(histories: readonly TagHistory[]): string[] {
   return [...tags.values()];
 }
 
-/** The slot of each hash tag must accept writes again. */
-async function writeProblem(cluster: Cluster, tags: readonly string[]): Promise<string | undefined> {
-  const router = new Router(cluster);
-  const replies = await Promise.all(tags.map((tag) => router.call(slotOf(tag), "SET", `{${tag}}:probe`, 1)));
-  router.close();
-  const at = replies.findIndex((reply) => reply !== "OK");
-  return at < 0 ? undefined : `a write to slot ${slotOf(tags[at]!)} gets ${replies[at]}`;
+/** Each hash tag and pinned database must accept writes again. */
+async function writeProblem(cluster: Cluster, histories: readonly TagHistory[]): Promise<string | undefined> {
+  const probe = async (history: TagHistory): Promise<string | undefined> => {
+    const { slot, database } = history;
+    const router = new Router(cluster);
+    const reply = await router.send(slot, [["SET", history.key("probe"), 1]], database);
+    router.close();
+    return reply === "OK" ? undefined : `a write to slot ${slot} in database ${database} gets ${reply}`;
+  };
+  return (await Promise.all(histories.map(probe))).find((problem) => problem !== undefined);
 }
 
 /** Replicas must equal their masters, and a master must have neither open slots nor keys of other slots. */

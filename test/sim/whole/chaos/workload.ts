@@ -3,13 +3,19 @@ import type { Argument, Plain } from "../../../support/resp.ts";
 import { luaComputingFor } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { Connection, isError, NO_REPLY } from "../connection.ts";
-import { Router } from "../router.ts";
+import { resultOf, Router } from "../router.ts";
 import { documentOf, numbersOf } from "./final-state.ts";
-import { acknowledged, EMPTY_DOCUMENT, SHORT_TTL_MS, TagHistory, valueOf, type Write } from "./history.ts";
+import {
+  acknowledged,
+  EMPTY_DOCUMENT,
+  SHORT_TTL_MS,
+  type TagHistory,
+  valueOf,
+  type Write,
+} from "./history.ts";
 import { documentKey, documentWrite, type KeyType } from "./search/indexes.ts";
 import { replacedMasters } from "./sync-monitor.ts";
 
-const TAG_COUNT = 9;
 const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
 const LONG_TTL_MS = 3_600_000;
@@ -33,6 +39,19 @@ for _ = 1, tonumber(ARGV[2]) do ${luaComputingFor(80)} end
 redis.call('INCR', KEYS[2])
 return redis.call('RPUSH', KEYS[3], ARGV[1])`;
 
+/** The same for a pinned database, where a script need not declare its keys. They follow the other arguments. */
+const UNDECLARED_TRANSFER = `local KEYS = { unpack(ARGV, 3) }${TRANSFER}`;
+
+function transferOf(history: TagHistory, id: number): Argument[][] {
+  return [
+    ["MULTI"],
+    ["DECR", history.key("from")],
+    ["INCR", history.key("to")],
+    ["RPUSH", history.key("ledger"), id],
+    ["EXEC"],
+  ];
+}
+
 /** BF.ADD would create a filter with the default capacity, so BF.INSERT adds the first items. */
 function additionOf(history: TagHistory, id: number): Argument[] {
   return acknowledged(history.additions).length === 0
@@ -41,30 +60,24 @@ function additionOf(history: TagHistory, id: number): Argument[] {
 }
 
 export class Workload {
-  readonly histories: TagHistory[] = [];
   #lastId = 0;
   #isStopped = false;
   #clients: Promise<void>[] = [];
 
   constructor(
     private readonly cluster: Cluster,
+    private readonly histories: readonly TagHistory[],
     private readonly mayLackMemory: boolean,
     private readonly keyType: KeyType,
   ) {}
 
-  async chooseTags(): Promise<void> {
-    const { sim, servers } = this.cluster;
-    while (this.histories.length < TAG_COUNT) {
-      const tag = `t${sim.random.below(100_000)}`;
-      const slot = Number(await servers[0]!.must("CLUSTER", "KEYSLOT", tag));
-      if (this.histories.every((other) => other.slot !== slot))
-        this.histories.push(new TagHistory(tag, slot));
-    }
+  #historiesInUse(): TagHistory[] {
+    return this.histories.filter(({ usedFromMs }) => usedFromMs <= this.cluster.sim.nowMs);
   }
 
   async addInitialDocuments(): Promise<void> {
     const router = new Router(this.cluster);
-    for (const history of this.histories)
+    for (const history of this.#historiesInUse())
       for (let i = 0; i < INITIAL_DOCUMENTS; i++) await this.#addDocument(router, history);
     router.close();
   }
@@ -86,7 +99,7 @@ export class Workload {
     const router = new Router(this.cluster, CLIENT_TIMEOUT_MS);
     while (!this.#isStopped) {
       // Requests come in bursts, so that some are in flight whenever a fault strikes.
-      const history = random.pick(this.histories);
+      const history = random.pick(this.#historiesInUse());
       for (let left = random.between(1, 4); left > 0; left--) await this.#sendOne(router, history);
       await sim.sleep(random.below(150));
     }
@@ -100,7 +113,9 @@ export class Workload {
       writes.push(entry);
       return this.#run(router, history, entry, requestsOf(entry.id));
     };
-    const [from, to, ledger] = [history.key("from"), history.key("to"), history.key("ledger")];
+    const accounts = ["from", "to", "ledger"].map((name) => history.key(name));
+    const queues = (history.isPinned ? ["empty", "queue"] : ["queue"]).map((name) => history.key(name));
+    const pinnedOnly = history.isPinned ? 1 : 0;
     const document = history.key("document");
     const spin = random.chance(0.04) ? random.between(1, 4) : 0;
     return random.weighted<Promise<unknown>>([
@@ -112,21 +127,19 @@ export class Workload {
       [1.5, () => this.#delete(router, history, "keys")],
       [0.7, () => this.#delete(router, history, "fields")],
       [0.7, () => this.#closeWhileBlocked(router, history)],
+      [2, () => write(history.transfers, (id) => transferOf(history, id))],
       [
-        2,
-        () =>
-          write(history.transfers, (id) => [
-            ["MULTI"],
-            ["DECR", from],
-            ["INCR", to],
-            ["RPUSH", ledger, id],
-            ["EXEC"],
-          ]),
+        2 - pinnedOnly,
+        () => write(history.transfers, (id) => [["EVAL", TRANSFER, 3, ...accounts, id, spin]]),
       ],
-      [2, () => write(history.transfers, (id) => [["EVAL", TRANSFER, 3, from, to, ledger, id, spin]])],
+      [
+        pinnedOnly,
+        () => write(history.transfers, (id) => [["EVAL", UNDECLARED_TRANSFER, 0, id, spin, ...accounts]]),
+      ],
+      [pinnedOnly, () => this.#transferUnderWatch(router, history)],
       [1, () => this.#readBalances(history)],
       [1.5, () => write(history.pushes, (id) => [["RPUSH", history.key("queue"), id]])],
-      [1.5, () => write(history.pops, () => [["BLPOP", history.key("queue"), 0.15]])],
+      [1.5, () => write(history.pops, () => [["BLPOP", ...queues, 0.15]])],
       [
         1.5,
         () =>
@@ -152,9 +165,26 @@ export class Workload {
     return { id: ++this.#lastId, sentAtMs: this.cluster.sim.nowMs, outcome: "unknown" };
   }
 
-  async #run(router: Router, { slot }: TagHistory, write: Write, requests: Argument[][]): Promise<void> {
-    const reply = await router.send(slot, requests);
-    if (reply === NO_REPLY) return void (write.connection = router.lastConnection!);
+  /** The write often takes the ID, and so the name, of the newest key in the other database of the slot. */
+  #newKeyWrite(history: TagHistory, kind: "keys" | "fields" | "indexed"): Write {
+    const twin = this.histories.find((other) => other !== history && other.slot === history.slot);
+    const id = [...(twin?.[kind].keys() ?? [])].at(-1);
+    const write = this.#newWrite();
+    return id === undefined || history[kind].has(id) ? write : { ...write, id };
+  }
+
+  async #run(
+    router: Router,
+    { slot, database }: TagHistory,
+    write: Write,
+    requests: Argument[][],
+  ): Promise<void> {
+    const reply = await router.send(slot, requests, database);
+    this.#record(write, requests, reply, router.lastConnection!);
+  }
+
+  #record(write: Write, requests: Argument[][], reply: Plain, connection: Connection): void {
+    if (reply === NO_REPLY) return void (write.connection = connection);
     const last: Plain = Array.isArray(reply) ? reply.at(-1) : reply;
     const isRejection = (error: string): boolean =>
       REJECTIONS.test(error) || (this.mayLackMemory && OUT_OF_MEMORY.test(error));
@@ -162,13 +192,13 @@ export class Workload {
       throw new Error(`unexpected reply to ${requests.join(" ").slice(0, 200)}: ${reply}`);
     write.outcome = isError(reply) ? "rejected" : "acknowledged";
     if (isError(reply)) return;
-    write.acknowledgement = { host: router.lastConnection!.host, atMs: this.cluster.sim.nowMs };
+    write.acknowledgement = { host: connection.host, atMs: this.cluster.sim.nowMs };
     if (last !== null) write.result = Number(last);
   }
 
   #set(router: Router, history: TagHistory, kind: "keys" | "fields"): Promise<void> {
     const { random } = this.cluster.sim;
-    const set = this.#newWrite();
+    const set = this.#newKeyWrite(history, kind);
     const ttlMs = random.chance(0.5)
       ? undefined
       : random.pick([LONG_TTL_MS, random.between(1, SHORT_TTL_MS)]);
@@ -189,7 +219,7 @@ export class Workload {
   }
 
   #addDocument(router: Router, history: TagHistory): Promise<void> {
-    const set = this.#newWrite();
+    const set = this.#newKeyWrite(history, "indexed");
     history.indexed.set(set.id, { set, ttlMs: undefined });
     return this.#run(router, history, set, [documentWrite(this.keyType, history, set.id)]);
   }
@@ -215,14 +245,50 @@ export class Workload {
     await this.#run(router, history, key.deletion, [requests[kind]]);
   }
 
+  /** Returns a new connection to the node that serves the keys, unless a fault prevents it. */
+  async #connectToOwner(
+    router: Router,
+    { slot, database }: TagHistory,
+    list: string,
+  ): Promise<Connection | undefined> {
+    if (isError(await router.send(slot, [["LLEN", list]], database))) return undefined;
+    const connection = new Connection(this.cluster.sim, router.lastConnection!.host);
+    const [reply] = await connection.pipeline([["SELECT", database]], CLIENT_TIMEOUT_MS);
+    return reply === "OK" ? connection : void connection.close();
+  }
+
+  /** Other transfers, a failover or a migration can happen between WATCH and EXEC. */
+  async #transferUnderWatch(router: Router, history: TagHistory): Promise<void> {
+    const { sim } = this.cluster;
+    const ledger = history.key("ledger");
+    const connection = await this.#connectToOwner(router, history, ledger);
+    if (connection === undefined) return;
+    const reads = await connection.pipeline(
+      [
+        ["WATCH", history.key("empty"), ledger],
+        ["LLEN", ledger],
+      ],
+      CLIENT_TIMEOUT_MS,
+    );
+    if (reads.some(isError)) return connection.close();
+    await sim.sleep(sim.random.pick([0, 50, 400]));
+    const transfer = this.#newWrite();
+    history.transfers.push(transfer);
+    history.watchedLengths.set(transfer, Number(reads[1]));
+    const requests = transferOf(history, transfer.id);
+    const reply = resultOf(await connection.pipeline(requests, CLIENT_TIMEOUT_MS));
+    connection.close();
+    if (reply === null) transfer.outcome = "rejected";
+    else this.#record(transfer, requests, reply, connection);
+  }
+
   /** A consumer blocks on a new list and closes. A job is pushed as soon as the server has seen the close. */
   async #closeWhileBlocked(router: Router, history: TagHistory): Promise<void> {
     const { sim } = this.cluster;
     const job = this.#newWrite();
     const key = history.key(`job${job.id}`);
-    if (isError(await router.call(history.slot, "LLEN", key))) return;
-    const consumer = new Connection(sim, router.lastConnection!.host);
-    void (await consumer.pipeline([["PING"]], CLIENT_TIMEOUT_MS));
+    const consumer = await this.#connectToOwner(router, history, key);
+    if (consumer === undefined) return;
     // The reply to the write can wait at the reply barrier, which keeps the server's socket open.
     void consumer.pipeline([
       ["SET", history.key("probe"), 1],
@@ -261,11 +327,11 @@ export class Workload {
 
   async #read(
     router: Router,
-    { slot }: TagHistory,
+    { slot, database }: TagHistory,
     request: readonly Argument[],
   ): Promise<{ reply: Plain; isFromReplacedMaster: boolean }> {
     const replaced = replacedMasters(this.cluster);
-    const reply = await router.call(slot, ...request);
+    const reply = await router.send(slot, [request], database);
     return { reply, isFromReplacedMaster: replaced.some(({ host }) => host === router.lastConnection!.host) };
   }
 
@@ -279,9 +345,12 @@ export class Workload {
       ["GET", history.key("to")],
       ["LLEN", history.key("ledger")],
     ];
-    const replies = await connection.pipeline([["READONLY"], ["MULTI"], ...reads, ["EXEC"]], 100);
+    const replies = await connection.pipeline(
+      [["SELECT", history.database], ["READONLY"], ["MULTI"], ...reads, ["EXEC"]],
+      100,
+    );
     connection.close();
-    if (!Array.isArray(replies.at(-1))) return;
+    if (isError(replies[0]) || !Array.isArray(replies.at(-1))) return;
     // A replica does not know that the slot is open, so it reports the keys on the other shard as missing.
     if (!server.isMaster && sentAtMs < history.keyMigrationEndedAtMs) return;
     if (history.mayLackMovedKeys || history.nodesLackingMovedKeys.has(server.name)) return;
