@@ -13,9 +13,12 @@ const CALLS: Readonly<Record<string, Readonly<Record<"get" | "set", number>>>> =
 const calls =
   canUseTrick("jitThreadPriority") && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
+/** The simulator turns the hints off: its clients need no core, and a busy machine would starve it. */
+export const schedulingHints = { areOn: true };
+
 /** Yields the CPU to other runnable threads. */
 export function yieldCpu(): void {
-  libc?.sched_yield();
+  if (schedulingHints.areOn) libc?.sched_yield();
 }
 
 const THREADS = "/proc/self/task";
@@ -42,6 +45,7 @@ let known: readonly string[] = [];
  * node.
  */
 export function deprioritizeJitThreads(): void {
+  if (!schedulingHints.areOn) return;
   const nowMs = monotonicMs();
   if (libc === undefined || calls === undefined || nowMs - scannedAtMs < SCAN_INTERVAL_MS) return;
   scannedAtMs = nowMs;

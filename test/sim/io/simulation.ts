@@ -4,6 +4,7 @@ import { monotonicMs, nowMs, restoreSteadyClock } from "../../../src/io/clock.ts
 import { replaceResolver } from "../../../src/io/dns.ts";
 import { usageSources } from "../../../src/io/process.ts";
 import { replaceRandomSource } from "../../../src/io/random.ts";
+import { schedulingHints } from "../../../src/io/scheduling.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
 import { replaceTime } from "../../../src/io/time/real-time.ts";
@@ -196,6 +197,7 @@ export class Simulation {
     const restoreDisk = this.disk.install();
     const realUsage = { ...usageSources };
     Object.assign(usageSources, FIXED_USAGE);
+    schedulingHints.areOn = false;
     const realBatch = writeBatch;
     const realWrite = Log.prototype.write;
     Log.prototype.write = (level, text) => {
@@ -209,6 +211,7 @@ export class Simulation {
       Log.prototype.write = realWrite;
       replaceWriteBatch(realBatch);
       Object.assign(usageSources, realUsage);
+      schedulingHints.areOn = true;
       restoreDisk();
       replaceTransport(realTransport);
       replaceResolver(realResolver);
