@@ -64,6 +64,14 @@ function ping(client: ProxyClient, args: Args, reply: Reply): void {
   else reply.simple("PONG");
 }
 
+const pingLocally = queued(ping);
+
+/** The owner's reply follows the invalidations that the owner has sent so far. */
+const pingOwnerIfTracking: LocalHandler = (client, args) =>
+  client.pinned?.tracking.isOn === true && !client.isInSubscribedMode
+    ? forwardPinned(client.pinned, "keyless")
+    : pingLocally(client, args);
+
 function hello(client: ProxyClient, args: Args, reply: Reply): void {
   const version = args.count > 1 ? args.integer(1) : BigInt(client.profile.protocol);
   if (version === undefined) throw PROTOCOL_NOT_INTEGER;
@@ -148,7 +156,7 @@ export const BARRIER_COMMANDS: ReadonlySet<string> = new Set([
 ]);
 
 const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
-  ["ping", queued(ping)],
+  ["ping", pingOwnerIfTracking],
   ["echo", queued((_client, args, reply) => reply.bulk(args.bytes(1)))],
   ["auth", replying(auth)],
   ["hello", replying(hello)],

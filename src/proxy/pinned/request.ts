@@ -75,7 +75,7 @@ export class PinnedRequest implements ReplyReceiver {
   #complete(bytes: Uint8Array, from: number, to: number): void {
     this.session.onReplied(this);
     this.receiver.take(bytes, from, to, true);
-    this.session.onDelivered(this);
+    this.session.onDelivered();
   }
 
   fail(error: ReplyError, isUnsent = false): void {

@@ -138,6 +138,7 @@ export class PinnedSession {
     if (this.#ownLink === undefined) {
       this.#ownLink = this.owner.openDedicatedLink(this.client.profile);
       this.#ownLink.onDisconnected = () => this.tracking.onLost();
+      this.#ownLink.onPush = (message) => this.tracking.onPush(message);
     }
     return this.#ownLink;
   }
@@ -179,8 +180,7 @@ export class PinnedSession {
     this.#outage = undefined;
   }
 
-  onDelivered(request: PinnedRequest): void {
-    this.tracking.onDelivered(request);
+  onDelivered(): void {
     if (this.#waiting.length > 0) this.advance();
   }
 

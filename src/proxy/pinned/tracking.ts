@@ -1,6 +1,6 @@
-// Implements CLIENT TRACKING on a pinned database. All requests of the client use its dedicated connection, and the
-// owner redirects the invalidations to a second connection, the feed. If either is lost or the owner changes, the
-// proxy invalidates the client's whole cache and enables tracking again.
+// Implements CLIENT TRACKING on a pinned database. All requests of the client use its dedicated connection. With
+// RESP3, that connection also carries the invalidations. With RESP2, the owner redirects them to a second one, the
+// feed. If a connection is lost or the owner changes, the proxy invalidates the whole cache and enables tracking again.
 import { RespClient } from "../../client/resp-client.ts";
 import { readTracking } from "../../commands/connection/tracking.ts";
 import { stateAfter, type TrackingState } from "../../commands/tracking.ts";
@@ -46,8 +46,6 @@ export class ClientTracking implements MasterWatcher {
   #caller: ReplyReceiver | undefined;
   #hasMissedChanges = false;
   #poll: Timer | undefined;
-  /** Invalidations that wait for a reply which may have the old value, oldest first. */
-  readonly #delayed: { readonly behind: PinnedRequest; readonly keys: string }[] = [];
 
   constructor(private readonly session: PinnedSession) {}
 
@@ -101,18 +99,25 @@ export class ClientTracking implements MasterWatcher {
   }
 
   enableOn(link: ShardLink, request: PinnedRequest): void {
+    const needsFeed = this.session.client.profile.protocol === 2;
     const enable = (): void => {
       const { scope, noLoop, prefixes } = this.state!;
       const added = prefixes.filter((prefix) => this.#enabled?.prefixes.includes(prefix) !== true);
       if (this.#enabled === undefined) link.send(ignoreReply, TRACKING_OFF);
       const options = [...SCOPE_OPTIONS[scope], ...(noLoop ? ["NOLOOP"] : [])];
-      const words = ["CLIENT", "TRACKING", "ON", "REDIRECT", this.#feedId, ...options];
+      const words = [
+        "CLIENT",
+        "TRACKING",
+        "ON",
+        ...(needsFeed ? ["REDIRECT", this.#feedId] : []),
+        ...options,
+      ];
       link.send(
         request,
         encodeRequest([...words, ...added.flatMap((prefix) => ["PREFIX", bytesOf(prefix)])]),
       );
     };
-    if (this.#enabled === undefined) this.#openFeed(enable, request);
+    if (needsFeed && this.#enabled === undefined) this.#openFeed(enable, request);
     else enable();
   }
 
@@ -138,12 +143,11 @@ export class ClientTracking implements MasterWatcher {
         isAuthOptional: true,
         connected: () => feed.request("HELLO", 3),
         onReply: (reply) => {
-          const text = byteText(reply);
-          if (isReady) return this.#invalidate(text.slice(PUSH_HEAD.length));
+          if (isReady) return this.onPush(reply);
           timeout.stop();
           if (isError(reply)) return deliverReply(request, reply);
           isReady = true;
-          this.#feedId = /\r\nid\r\n:(\d+)/.exec(text)?.[1] ?? "";
+          this.#feedId = /\r\nid\r\n:(\d+)/.exec(byteText(reply))?.[1] ?? "";
           onReady();
         },
         closed: ({ reason }) => {
@@ -165,7 +169,7 @@ export class ClientTracking implements MasterWatcher {
       this.needsSetup = false;
       this.#enabled = { link: this.session.stamp().link, prefixes: this.state.prefixes };
       // In broadcast mode, other connections may have filled the cache since the loss.
-      if (this.#hasMissedChanges && this.state.scope === "broadcast") this.#invalidate(ALL_KEYS);
+      if (this.#hasMissedChanges && this.state.scope === "broadcast") this.#push(ALL_KEYS);
       this.#hasMissedChanges = false;
     } else if (this.#enabled === undefined && !this.#hasMissedChanges) this.stop();
     else return this.session.disconnect(`the owner refuses CLIENT TRACKING: ${errorText(reply)}`);
@@ -181,22 +185,11 @@ export class ClientTracking implements MasterWatcher {
     this.#push(ALL_KEYS);
   }
 
+  onPush(message: Uint8Array): void {
+    this.#push(byteText(message).slice(PUSH_HEAD.length));
+  }
+
   /** @param keys a RESP3 array, or `ALL_KEYS` */
-  #invalidate(keys: string): void {
-    const { lastSent, client } = this.session;
-    if (lastSent === undefined || client.blockedRequest !== undefined || this.isSetup(lastSent))
-      this.#push(keys);
-    else this.#delayed.push({ behind: lastSent, keys });
-  }
-
-  onDelivered(request: PinnedRequest): void {
-    while (
-      this.#delayed.length > 0 &&
-      (this.#delayed[0]!.behind === request || this.session.lastSent === undefined)
-    )
-      this.#push(this.#delayed.shift()!.keys);
-  }
-
   #push(keys: string): void {
     const { state, session } = this;
     const target = this.#target!;
@@ -221,7 +214,6 @@ export class ClientTracking implements MasterWatcher {
     session.client.shardSet.redirects?.watchers.delete(this);
     this.state = this.caching = this.#enabled = this.#feed = this.#poll = this.#target = undefined;
     this.needsSetup = this.#hasMissedChanges = false;
-    this.#delayed.length = 0;
     if (this.isSetup(session.lastSent))
       session.disconnect("tracking has ended while the proxy was restoring it");
   }

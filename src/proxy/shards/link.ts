@@ -91,6 +91,7 @@ export interface Destination {
 
 /** Minimum delay between a failed connection attempt and the next attempt. */
 const RETRY_MS = 20;
+const PUSH = ">".charCodeAt(0);
 
 interface QueuedRequest {
   readonly bytes: Uint8Array;
@@ -103,6 +104,10 @@ export class ShardLink {
   /** True while a blocking command runs, which disables the timeout. */
   isBlocking = false;
   onDisconnected: (() => void) | undefined;
+  /** Receives the RESP3 push messages between the replies. */
+  onPush: ((message: Uint8Array) => void) | undefined;
+  /** The receiver of the reply or push message that has arrived in part. */
+  #partial: ReplyReceiver | undefined;
   #connection: Connection | undefined;
   /** Undefined until the handshake has succeeded. */
   #outbox: Outbox | undefined;
@@ -262,6 +267,7 @@ export class ShardLink {
     this.#connection = connection;
     this.#counts.connections++;
     this.#scanner = new ReplyScanner();
+    this.#partial = undefined;
     const outbox = new StreamingOutbox(connection);
     let hasEnded = false;
     connection.handler = {
@@ -342,13 +348,17 @@ export class ShardLink {
     const connection = this.#connection;
     for (let at = 0; at < chunk.length && this.#connection === connection;) {
       const end = this.#endOfReply(chunk, at);
-      const receiver = this.#inFlight.first;
+      const { first } = this.#inFlight;
+      const receiver =
+        this.#partial ??
+        (this.onPush !== undefined && chunk[at] === PUSH ? new ReplyCollector(this.onPush) : first);
       if (end === undefined || receiver === undefined) {
         this.#counts.failed++;
         return this.close("protocol error: invalid or unexpected reply");
       }
+      this.#partial = end < 0 ? receiver : undefined;
       if (end < 0) return receiver.take(chunk, at, chunk.length, false);
-      this.#inFlight.shift();
+      if (receiver === first) this.#inFlight.shift();
       this.#counts.responses++;
       receiver.take(chunk, at, end, true);
       at = end;

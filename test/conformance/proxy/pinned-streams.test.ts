@@ -33,8 +33,12 @@ const STREAMS = {
 const scope = fileScope();
 const subject = usePinnedSubject();
 let redis: Server;
+/** The names and default values of the directives that the streams change. */
+let limits: string[];
 beforeAll(async () => {
   redis = await startRedis(scope);
+  const patterns = ["*-max-listpack-*", "set-max-*", "hll-*", "stream-node-*", "list-compress-depth"];
+  limits = (await (await redis.connect()).must("CONFIG", "GET", ...patterns)) as string[];
 }, 60_000);
 
 const staysInDatabase = (step: Step): boolean =>
@@ -60,6 +64,7 @@ for (const [name, generate] of Object.entries(STREAMS))
           };
         };
         await Promise.all([pair.theirs.ok("FLUSHDB"), pair.ours.ok("FLUSHDB")]);
+        for (const node of [pair.theirs, master]) await node.ok("CONFIG", "SET", ...limits);
         const steps = Array.from({ length: STEPS }, () => generate(random, "alone"));
         const differences = await compareStream(
           pair,
