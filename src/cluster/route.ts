@@ -111,6 +111,7 @@ function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undef
  * 3. The target serves the request only after ASKING, and a multi-key request only if all its keys have
  *    arrived.
  * 4. The source does not serve the slot's pinned database, which was empty at the start and must stay so.
+ *    The target refuses writes to it.
  * @returns undefined to route the request as for a stable slot
  */
 function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict | undefined {
@@ -129,7 +130,7 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
     const node = state.nodes.get(target);
     return node === undefined ? undefined : redirect(state, "ask", request, node);
   }
-  if (!request.asking) return undefined;
+  if (!request.asking || (request.isPinned === true && request.write)) return undefined;
   if (request.multipleKeys && request.countKeys().missing > 0) return { type: "tryAgain" };
   return HERE;
 }

@@ -51,7 +51,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "syslog-enabled": NO_SYSLOG,
   "syslog-ident": NO_SYSLOG,
   "syslog-facility": NO_SYSLOG,
-  databases: "number of databases for SELECT, at most 16; a cluster member has only database 0",
+  databases:
+    "number of databases for SELECT, at most 16; a cluster member also needs cluster-pinned-databases",
   dir: "working directory for data files and other relative paths",
   "always-show-logo": "slotmesh prints no logo",
   "set-proc-title": "set the process title that ps shows",
@@ -234,7 +235,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "cluster-link-sendbuf-limit":
     "maximum send buffer size of a cluster bus link before the link is closed; 0 = no limit",
   "cluster-blacklist-ttl": "CLUSTER FORGET always bans a node for 60 seconds",
-  "cluster-databases": "a cluster member has only database 0",
+  "cluster-databases": "only database 0 is sharded; see cluster-pinned-databases",
   "cluster-slot-migration-log-max-len":
     "maximum number of finished slot migration jobs to keep in the history",
 

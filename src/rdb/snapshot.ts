@@ -174,9 +174,8 @@ export class Snapshot {
     }
   }
 
-  /** Called before the keys of a slot move to another stage, which has no keys in that slot. */
-  onSlotMoving(slot: number, from: Stage, to: Stage): void {
-    const pinned = pinnedDatabaseOf(slot);
+  /** Called before a slot, and its database `pinned`, move to a stage that has none of their keys. */
+  onSlotMoving(slot: number, from: Stage, to: Stage, pinned?: number): void {
     if (pinned !== undefined) {
       for (const remaining of this.#remaining)
         if (remaining.current === inStage(to, pinned)) this.#endAll(remaining);

@@ -12,6 +12,8 @@ export class PinnedDatabases {
   highest = 0;
   /** Set while the pinned databases must stay empty, because a replica could not store their keys. */
   obstacle: ReplyError | undefined;
+  /** Returns true on a replica that receives no pinned databases, so that any keys outside database 0 are its own. */
+  areLocal = (): boolean => false;
 
   constructor(
     private readonly slots: Slots,
@@ -54,9 +56,15 @@ export class PinnedDatabases {
     return this.isOn ? this.countMigrating(slot, 0) : this.slots.countInSlot(slot, 0);
   }
 
-  /** Counts the keys that migrate with a slot. It ignores `isOn`, because any server may replay a cluster's log. */
+  /** Returns the database that migrates with a slot. It ignores `isOn`, because any server may replay a cluster's log. */
+  migratingWith(slot: number): number | undefined {
+    const database = pinnedDatabaseOf(slot);
+    return database === undefined || this.areLocal() ? undefined : database;
+  }
+
+  /** Counts the keys that migrate with a slot. */
   countMigrating(slot: number, stage: Stage): number {
-    const pinned = pinnedDatabaseOf(slot);
+    const pinned = this.migratingWith(slot);
     const count = this.slots.countInSlot(slot, stage);
     return pinned === undefined ? count : count + this.databases.size(inStage(stage, pinned));
   }
@@ -64,7 +72,7 @@ export class PinnedDatabases {
   /** Like `Slots.moveSlot`, but also moves the slot's pinned database. */
   moveSlot(slot: number, from: Stage, to: Stage): void {
     this.slots.moveSlot(slot, from, to);
-    const pinned = pinnedDatabaseOf(slot);
+    const pinned = this.migratingWith(slot);
     if (pinned === undefined) return;
     this.databases.flush(inStage(to, pinned));
     if (this.databases.size(inStage(from, pinned)) > 0)

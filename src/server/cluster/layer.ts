@@ -43,7 +43,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   const { clients, tls } = lower.connections;
   const { changes, cron, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, pubsub } = lower.pubsub;
-  const { dispatcher, observer, router, scripting } = lower.execution;
+  const { dispatcher, observer, router, scripting, transactions } = lower.execution;
   const { aof, databases, persistence } = lower.persistence;
   const { replication } = lower.replication;
   const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
@@ -64,6 +64,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     slotDeletions,
     slotMigrations,
     slotStats,
+    transactions,
   });
   const soloDatabases = new SoloDatabases({
     blockedClients,
@@ -115,6 +116,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     const obstacle = soloDatabases.setPinning(isOn);
     if (obstacle !== undefined) throw new ConfigError(obstacle);
   });
+  keys.pinned.areLocal = () => role.isReplica && !config.flag("cluster-pinned-databases");
   soloDatabases.pinningChanged.on(() => replication.onPinningChanged());
   for (const event of [frame.stalled, state.changed, migration.settledWhilePaused])
     event.on(() => cluster?.reportReplication());

@@ -16,6 +16,7 @@ import type { NodePubSub } from "../pubsub/pubsub.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { SlotKeyInvalidator } from "../writes/slot-key-invalidator.ts";
 import type { NodeSlotStats } from "./slot-stats.ts";
+import type { NodeTransactions } from "../execution/transactions.ts";
 
 /** The part of the cluster that the effects of its state machine use. */
 export interface ClusterView {
@@ -39,6 +40,7 @@ interface SlotEffectsParts {
   readonly slotDeletions: SlotDeletions;
   readonly slotMigrations: NodeSlotMigrations;
   readonly slotStats: NodeSlotStats;
+  readonly transactions: NodeTransactions;
 }
 
 export class SlotEffects {
@@ -71,6 +73,10 @@ export class SlotEffects {
       slotDeletions.finish(served);
       importStaging.finishDeletions(served);
     });
+    this.parts.transactions.routesChanged(
+      (slot) =>
+        state.slots.leaving.has(slot) || state.slots.owner(slot) !== state.shardMasterOf(state.myself),
+    );
     routing.routesChanged();
     this.parts.slotStats.routesChanged(state);
     blocking.redirectMovedKeys();

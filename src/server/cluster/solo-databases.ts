@@ -135,14 +135,13 @@ export class SoloDatabases {
   }
 
   #preparePinning(isOn: boolean): string | undefined {
-    const { databaseScope, keys, persistence } = this.parts;
+    const { keys, persistence } = this.parts;
     if (isOn) return this.#requestObstacle();
     const [used] = keys.pinned.inUse();
     if (used !== undefined)
       return `pinned database ${used} has keys on this node. Copy them elsewhere with slotmesh import, and empty the database first`;
-    const obstacle = this.#temporaryObstacle();
-    if (obstacle !== undefined || !databaseScope.hasUsedOthers) return obstacle;
-    return persistence.rewriteFiles() ? undefined : REWRITE_FAILED;
+    // `hasUsedOthers` is not enough here: a master's stream can continue in a database without a new SELECT.
+    return this.#temporaryObstacle() ?? (persistence.rewriteFiles() ? undefined : REWRITE_FAILED);
   }
 
   #applyScope(): void {

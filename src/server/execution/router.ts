@@ -75,7 +75,7 @@ export class Router {
 
   /** True if the command needs `route`. */
   isRouted(id: number, client: ClientConnection): boolean {
-    return this.hasKeys[id] === 1 || this.pinnedSlot(id, client) !== undefined;
+    return this.hasKeys[id] === 1 || this.pinned.slotOf(client.database) !== undefined;
   }
 
   /** Returns the slot of the client's pinned database if the command uses that database. */
@@ -103,6 +103,11 @@ export class Router {
   route(id: number, argc: number, client: ClientConnection, knownSlot = -1): RouteRejection | undefined {
     const pinnedSlot = this.pinnedSlot(id, client);
     if (pinnedSlot !== undefined) return this.#routePinned(id, client, pinnedSlot, knownSlot);
+    // Even a write such as FUNCTION LOAD would send the replicas a SELECT.
+    if (this.hasKeys[id] === 0)
+      return (this.table.flags[id]! & flagBit.write) === 0 || client.isMaster
+        ? undefined
+        : this.pinned.obstacle;
     const { memory } = this.requests;
     const only = this.table.soleKeyAt(id, argc);
     if (only === 0) return this.#routeMultiKey(id, client, knownSlot);

@@ -82,6 +82,13 @@ export class NodeTransactions implements Transactions {
     this.#watches.beforeReplace();
   }
 
+  /** Fails the watches in the pinned databases whose changes this node may no longer see. */
+  routesChanged(isElsewhere: (slot: number) => boolean): void {
+    const { pinned } = this.parts.keys;
+    if (pinned.isOn)
+      this.#watches.beforeReplace((database) => database !== 0 && isElsewhere(pinned.slotOf(database)!));
+  }
+
   /** If the client's batch is still running, the dispatcher calls this again after the batch. */
   onClientClosed(client: ClientConnection): void {
     if (!client.isRunning) this.discard(client);

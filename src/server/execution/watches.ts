@@ -116,8 +116,10 @@ export class Watches implements KeyListener {
     }
   }
 
-  beforeReplace(): void {
-    for (const watches of Array.from(this.#byKey.values())) this.#markDirtyIf(watches, () => true);
+  /** @param isAffected Default: all databases. */
+  beforeReplace(isAffected?: (database: number) => boolean): void {
+    for (const watches of Array.from(this.#byKey.values()))
+      if (isAffected?.(watches[0]!.database) !== false) this.#markDirtyIf(watches, () => true);
   }
 
   #exists({ database, key }: Watch): boolean {

@@ -22,6 +22,7 @@ import type { KeyTracking } from "../pubsub/tracking.ts";
 import type { StoredCatalog } from "./stored-catalog.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Changes } from "../writes/changes.ts";
+import { UNRELATED_SLOT } from "../../log/mutation-log.ts";
 
 interface DatabasesParts {
   readonly aof: NodeAof;
@@ -91,6 +92,7 @@ export class NodeDatabases implements Databases {
     keys.databases.swap(a, b);
     snapshots.swapped(a, b);
     blocking.onSwapped(a, b);
+    if (keys.pinned.isOn) this.parts.memory.slot = UNRELATED_SLOT; // neither database is being exported
   }
 
   /**

@@ -159,7 +159,8 @@ export class Snapshots {
   /** Call before slots move to a stage that has none of their keys. */
   moving(slots: readonly number[], from: Stage, to: Stage): void {
     for (const snapshot of this.#active.keys())
-      for (const slot of slots) snapshot.onSlotMoving(slot, from, to);
+      for (const slot of slots)
+        snapshot.onSlotMoving(slot, from, to, this.parts.keys.pinned.migratingWith(slot));
   }
 
   /** Returns true if exported keys of a hash slot, or else of any, need `prepare` before they are deleted. */

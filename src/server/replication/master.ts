@@ -159,7 +159,7 @@ export class ReplicationMaster {
   }
 
   checkPinnedDatabases(): void {
-    updatePinnedObstacle(this.parts.keys.pinned, this.replicas);
+    updatePinnedObstacle(this.parts.keys.pinned, this.replicas, this.parts.state.cluster?.state);
   }
 
   #attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {
@@ -345,6 +345,7 @@ export class ReplicationMaster {
     const now = steadyMs();
     for (const link of this.#links.values()) if (link.phase !== "handshake") this.#check(link, now);
     this.parts.fullSyncs.wake();
+    if (this.parts.keys.pinned.obstacle !== undefined) this.checkPinnedDatabases();
     this.progressed.emit(); // the AOF may have been turned off
     if (role.isReplica) return;
     this.acks.refresh();

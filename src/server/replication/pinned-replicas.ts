@@ -4,6 +4,8 @@
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { addressOf, type ReplicaLink } from "./replica-link.ts";
+import type { ClusterState } from "../../cluster/state.ts";
+import { hasFailed } from "../../cluster/node.ts";
 
 const REMEDY = "Run a current slotmesh there, with 'cluster-pinned-databases yes' and the same 'databases'";
 
@@ -19,9 +21,18 @@ export function pinnedSyncObstacle(pinned: PinnedDatabases, link: ReplicaLink): 
     : `the replica cannot store pinned database ${database}. ${REMEDY}`;
 }
 
-/** Call when the replicas or the directive have changed. */
-export function updatePinnedObstacle(pinned: PinnedDatabases, replicas: readonly ReplicaLink[]): void {
+/** Call periodically, and when the replicas or the directive have changed. */
+export function updatePinnedObstacle(
+  pinned: PinnedDatabases,
+  replicas: readonly ReplicaLink[],
+  state: Readonly<ClusterState> | undefined,
+): void {
   const link = replicas.find((each) => lacksDatabases(pinned, each));
+  if (link === undefined && pinned.obstacle !== undefined && pinned.isOn && state !== undefined) {
+    // A write during a short disconnection would lock the replica out, and leave the shard without it.
+    const expected = state.replicasOf(state.myself).filter((node) => !hasFailed(node));
+    if (expected.some(({ id }) => !replicas.some(({ member }) => member?.id === id))) return;
+  }
   pinned.obstacle =
     link && new ReplyError(`NOREPLICAS Replica ${addressOf(link)} cannot store pinned databases. ${REMEDY}`);
 }

@@ -57,7 +57,8 @@ export class ImportMemory {
 
   #canEvict(size: ImportSize): boolean {
     const { keys } = this.parts.keyspace;
-    if (size.announcedBytes === 0) return keys.databases.size(IMPORTING_DATABASE) <= keys.databases.size(0);
+    if (size.announcedBytes === 0)
+      return keys.pinned.countInStage(IMPORTING_DATABASE) <= keys.pinned.countInStage(0);
     return (size.canEvict ??= this.#wouldFit());
   }
 
@@ -73,15 +74,18 @@ export class ImportMemory {
         0,
       );
     if (missing > usedBytes - this.#emptyBytes - staged) return false;
-    return !config.text("maxmemory-policy").startsWith("volatile") || missing <= this.#expiringBytes();
+    if (!config.text("maxmemory-policy").startsWith("volatile")) return true;
+    let evictable = 0;
+    for (let each = 0; each <= keyspace.keys.pinned.highest; each++) evictable += this.#expiringBytes(each);
+    return missing <= evictable;
   }
 
   /** Estimates the memory of the keys that a volatile policy can evict. */
-  #expiringBytes(): number {
+  #expiringBytes(sampled: number): number {
     const { keys, memory } = this.parts.keyspace;
     const { database, slot } = memory;
     let [bytes, count] = [0, 0];
-    memory.database = 0;
+    memory.database = sampled;
     keys.asStored(() => {
       for (let i = 0; i < SAMPLED_KEYS; i++) {
         const found = keys.databases.random();
@@ -95,7 +99,7 @@ export class ImportMemory {
     });
     memory.database = database;
     memory.slot = slot;
-    return (bytes / Math.max(1, count)) * keys.expiry.expiring(0);
+    return (bytes / Math.max(1, count)) * keys.expiry.expiring(sampled);
   }
 
   /** Frees only keys that are no longer served. Returns true if that was enough. */

@@ -12,7 +12,6 @@ import type { Changes } from "../../writes/changes.ts";
 import type { Snapshots } from "../../persistence/snapshots.ts";
 import type { KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
 import { inStage, liveDatabase, type Stage } from "../../../engine/keyspace/staging.ts";
-import { pinnedDatabaseOf } from "../../../engine/pinned-slots.ts";
 import type { KeyVisitor } from "../../../engine/keyspace/key-list.ts";
 
 /** Keys deleted per step: a few hundred microseconds. */
@@ -95,7 +94,7 @@ export class SlotDeletions {
     this.#propagatePending();
     const { stage } = this;
     const { keys } = this.parts.keyspace;
-    const pinned = inStage(stage, pinnedDatabaseOf(slot) ?? 0);
+    const pinned = inStage(stage, keys.pinned.migratingWith(slot) ?? 0);
     const database = keys.databases.size(pinned) > 0 ? pinned : stage;
     this.#deleteBatch(database, slot);
     if (keys.pinned.countMigrating(slot, stage) === 0) this.#slots.delete(slot);

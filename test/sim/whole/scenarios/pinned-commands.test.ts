@@ -71,6 +71,8 @@ bedScenario("only an empty database lets its slot migrate key by key", pinned([0
     expect(await bed.call("m0", `CLUSTER ${line}`)).toEqual(error(/pinned database 1.*MIGRATESLOTS/));
   for (const line of ["RESET", "FLUSHSLOTS"])
     expect(await bed.call("m0", `CLUSTER ${line}`)).toEqual(error(/^-ERR/));
+  await bed.must("m1", `CLUSTER SETSLOT ${SLOT} IMPORTING $m0`);
+  expect(await run(await select(bed, "m1"), "ASKING, SET a 1")).toEqual(["OK", MOVED]);
   await owner.must("FLUSHDB");
   await bed.must("m0", `CLUSTER SETSLOT ${SLOT} MIGRATING $m1`);
   expect(await owner.call("SET", "a", 1)).toEqual(error(/^-TRYAGAIN/));
@@ -95,7 +97,8 @@ bedScenario(
     await bed.must("m0", `${SET_DIRECTIVE} yes`);
     const owner = await select(bed, "m0");
     const refusal = error(/^-NOREPLICAS .* cannot store pinned/);
-    expect(await run(owner, "SET a 1, MSET a 1 b 2")).toEqual([refusal, refusal]);
+    expect(await run(owner, "SET a 1, MSET a 1 b 2, FUNCTION FLUSH")).toEqual(Array(3).fill(refusal));
+    expect(await run(owner, "CLIENT KILL TYPE replica, SET a 1")).toEqual([1, refusal]);
     await bed.must("r0a", `${SET_DIRECTIVE} yes`);
     await bed.sim.sleep(2000);
     expect(await run(owner, "SET a 1, WAIT 1 0")).toEqual(["OK", 1]);
@@ -104,5 +107,19 @@ bedScenario(
     await owner.must("SET", "b", 1);
     await bed.must("s0", `${SET_DIRECTIVE} yes`);
     await bed.until(() => totalKeys(bed, "s0") === 2, 20_000);
+  },
+);
+
+bedScenario(
+  "a replica's AOF loads after each time that the directive is turned off",
+  pinned([1, 0, 0], DURABLE),
+  async (bed) => {
+    for (let round = 0; round < 2; round++) {
+      for (const name of ["r0a", "m0"]) await bed.must(name, `${SET_DIRECTIVE} yes`);
+      await bed.sim.sleep(2000);
+      expect(await run(await select(bed, "m0"), "SET a 1, DEL a, WAIT 1 0")).toEqual(["OK", 1, 1]);
+      for (const name of ["m0", "r0a"]) await bed.must(name, `${SET_DIRECTIVE} no`);
+    }
+    expect(await bed.call("r0a", "DEBUG LOADAOF")).toBe("OK");
   },
 );

@@ -44,29 +44,29 @@ bedScenario(
   },
 );
 
-bedScenario("FLUSHDB during a move affects only its database", pinned([0, 1, 0]), async (bed) => {
-  const source = await select(bed, "m0");
-  await fill(source, 10);
-  await bed.fill("m0", SLOT, 3);
-  const migration = await Export.start(bed, "m0", "m1", [SLOT]);
-  await bed.until(() => migration.job.phase === "streaming", 1000);
-  expect(await run(source, "FLUSHDB, SET a 1, SELECT 4, FLUSHDB")).toEqual(Array(4).fill("OK"));
-  expect((await migration.result()).phase).toBe("done");
-  await bed.until(() => totalKeys(bed, "r1a") === 4, 1000);
-  expect(await run(await select(bed, "m1"), "KEYS *, SELECT 0, DBSIZE")).toEqual([["a"], "OK", 3]);
-});
+bedScenario(
+  "FLUSHDB and SWAPDB during a move affect only their databases",
+  pinned([0, 1, 0]),
+  async (bed) => {
+    const source = await select(bed, "m0");
+    await fill(source, 10);
+    await bed.fill("m0", SLOT, 3);
+    const migration = await Export.start(bed, "m0", "m1", [SLOT]);
+    await bed.until(() => migration.job.phase === "streaming", 1000);
+    expect(await run(source, "FLUSHDB, SET a 1, SWAPDB 4 8, SELECT 4, FLUSHDB")).toEqual(Array(5).fill("OK"));
+    expect((await migration.result()).phase).toBe("done");
+    await bed.until(() => totalKeys(bed, "r1a") === 4, 1000);
+    expect(await run(await select(bed, "m1"), "KEYS *, SELECT 0, DBSIZE")).toEqual([["a"], "OK", 3]);
+  },
+);
 
 bedScenario("a move fails WATCH and invalidates cached keys", pinned([0, 0, 0]), async (bed) => {
-  const [watcher, keyless, cache] = [
-    await select(bed, "m0"),
-    await select(bed, "m0"),
-    await select(bed, "m0"),
-  ];
+  const [watcher, other, cache] = [await select(bed, "m0"), await select(bed, "m0"), await select(bed, "m0")];
   await watcher.mustAll([
     ["SET", "a", 1],
     ["WATCH", "a"],
   ]);
-  await keyless.must("WATCH", "missing");
+  await other.must("WATCH", "missing");
   await cache.mustAll([
     ["HELLO", 3],
     ["CLIENT", "TRACKING", "ON"],
@@ -75,7 +75,7 @@ bedScenario("a move fails WATCH and invalidates cached keys", pinned([0, 0, 0]),
   await moveDatabase(bed, "m0", "m1");
   await bed.until(() => cache.pushes.length > 0, 1000);
   expect(cache.pushes).toEqual([["invalidate", ["a"]]]);
-  expect(await run(keyless, "MULTI, PING, EXEC")).toContainEqual(MOVED);
+  expect(await run(other, "SELECT 4, MULTI, SET x 1, EXEC")).toEqual(["OK", "OK", "QUEUED", null]);
   await moveDatabase(bed, "m1", "m0");
   expect(await run(watcher, "MULTI, INCR a, EXEC, GET a")).toEqual(["OK", "QUEUED", null, "1"]);
 });
@@ -92,3 +92,22 @@ bedScenario("a target without the directive gets only an empty database", pinned
   expect(await run(source, "DBSIZE, FLUSHDB")).toEqual([1, "OK"]);
   await moveDatabase(bed, "m0", "m1");
 });
+
+bedScenario(
+  "a full target evicts from its pinned database for an import",
+  pinned([0, 0, 0], { "maxmemory-policy": "volatile-lru" }),
+  async (bed) => {
+    const write = async (name: string, database: number, count: number) =>
+      (await select(bed, name, database)).mustAll(
+        Array.from({ length: count }, (_, n) => ["SET", n, "x".repeat(8000), "EX", 9999]),
+      );
+    await write("m0", 1, 200);
+    await write("m1", 2, 800);
+    await bed.must(
+      "m1",
+      `CONFIG SET maxmemory ${bed.server("m1").node!.layers.base.memory.usedBytes + 100_000}`,
+    );
+    await moveDatabase(bed, "m0", "m1");
+    expect(await (await select(bed, "m1", 2)).call("DBSIZE")).toBeLessThan(800);
+  },
+);
