@@ -33,7 +33,7 @@ import { NO_COPY, openNewNode, planUserCopy } from "../users/copy.ts";
 import { keyCountsIn, otherDatabasesIn } from "../../resp/info-fields.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { PINNED_DIRECTIVE } from "../pinned/databases.ts";
-import { enablePinning, needsPinning } from "../pinned/joining.ts";
+import { enablePinning, needsPinning } from "./pinning.ts";
 
 const POLL_INTERVAL_MS = 50;
 

@@ -14,7 +14,7 @@ import { readOptions } from "./options.ts";
 import { rebalance } from "../../admin/reshard/rebalance.ts";
 import { rebalancePlacement } from "../../admin/placement/repair.ts";
 import { watchLoad } from "../../admin/reshard/watch.ts";
-import { moveDatabases } from "../../admin/pinned/move.ts";
+import { moveDatabases } from "../../admin/reshard/database-moves.ts";
 
 const RUN = { rebalance, "add-node": addNode, drain, failover } as const satisfies Record<Operation, unknown>;
 

@@ -275,6 +275,15 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     expect(await page.getByText(/Partition|Operations/i).count()).toBe(0);
   });
 
+  test("the overview and the database menu show the master of a pinned database", async () => {
+    const cluster = await openCluster({ masters: 3, config: { "cluster-pinned-databases": true } });
+    await see("Databases: 1, 4, 8, 12, 15");
+    await openView("Keys");
+    await page.getByLabel("Database").selectOption(`1 on ${cluster.ownerOf("b").port}`);
+    await page.getByLabel("Key name").fill("a");
+    await see("545", region("Look up a key"));
+  });
+
   for (const peer of PEERS)
     test.skipIf(!hasPeer(peer))(`the overview of a ${peer} cluster`, async () => {
       const servers = await Promise.all(

@@ -6,7 +6,7 @@ import { failover } from "../../../src/admin/failover.ts";
 import { LiveCluster } from "../../../src/admin/live-cluster.ts";
 import { addNode } from "../../../src/admin/membership/add-node.ts";
 import { drain } from "../../../src/admin/membership/drain.ts";
-import { moveDatabases } from "../../../src/admin/pinned/move.ts";
+import { moveDatabases } from "../../../src/admin/reshard/database-moves.ts";
 import { recover } from "../../../src/admin/recovery/recover.ts";
 import { rebalance } from "../../../src/admin/reshard/rebalance.ts";
 import { setEverywhere } from "../../../src/admin/settings/set.ts";
@@ -39,7 +39,7 @@ const at = (port: number) => ({ host: "127.0.0.1", port });
 
 const inDatabase = (port: number, ...request: readonly string[]) =>
   withLink(CommandLink.open(at(port), 30_000, 30_000), async (link) => {
-    await link.ask("SELECT", 1);
+    expect(await link.ask("SELECT", 1)).toBe("OK");
     return await link.ask(...request);
   });
 

@@ -10,7 +10,7 @@ import {
   writeSettings,
 } from "../settings/node-settings.ts";
 import { readEntries } from "../settings/shared.ts";
-import { ENABLE_PINNING, highestPinnedIn, PINNED_DIRECTIVE, readPinnedInfo } from "./databases.ts";
+import { ENABLE_PINNING, highestPinnedIn, PINNED_DIRECTIVE, readPinnedInfo } from "../pinned/databases.ts";
 
 const PINNING = new Map([[PINNED_DIRECTIVE, "yes"]]);
 

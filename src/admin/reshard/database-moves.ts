@@ -3,19 +3,13 @@ import { OperatorError } from "../../client/errors.ts";
 import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { findNode, type LiveCluster } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
-import { Capacity } from "../reshard/memory/capacity.ts";
-import type { Options } from "../reshard/operation.ts";
-import { mastersOf } from "../reshard/rebalance.ts";
-import { SlotMoves } from "../reshard/slot-moves.ts";
-import { MoveList, type SlotMove } from "../reshard/slot-plan.ts";
-import {
-  measureBytes,
-  measureKeys,
-  requireNoOpenSlots,
-  type SlotSurvey,
-  surveyCluster,
-} from "../reshard/survey.ts";
-import { databasesIn, ENABLE_PINNING, highestPinnedIn, readPinnedInfo } from "./databases.ts";
+import { Capacity } from "./memory/capacity.ts";
+import type { Options } from "./operation.ts";
+import { mastersOf } from "./rebalance.ts";
+import { SlotMoves } from "./slot-moves.ts";
+import { MoveList, type SlotMove } from "./slot-plan.ts";
+import { measureBytes, measureKeys, requireNoOpenSlots, type SlotSurvey, surveyCluster } from "./survey.ts";
+import { databasesIn, ENABLE_PINNING, highestPinnedIn, readPinnedInfo } from "../pinned/databases.ts";
 
 export async function moveDatabases(cluster: LiveCluster, options: Options, ui: OperatorUi): Promise<void> {
   const survey = await surveyCluster(cluster, ui);
