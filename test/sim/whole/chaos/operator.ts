@@ -11,6 +11,7 @@ import { MovedKeys } from "./moved-keys.ts";
 import { keyCountOf } from "./placement.ts";
 import type { Profile } from "./profiles.ts";
 import { stateOf } from "./sync-monitor.ts";
+import type { Workload } from "./workload.ts";
 
 /** A time in which the cluster changes. `toMs` is Infinity until the change has ended. */
 export interface Period {
@@ -50,6 +51,7 @@ export class Operator {
     private readonly profile: Profile,
     private readonly faults: Faults,
     private readonly histories: readonly TagHistory[],
+    private readonly workload: Workload,
   ) {
     this.#sim = cluster.sim;
     this.#random = cluster.sim.random;
@@ -68,7 +70,7 @@ export class Operator {
     this.#endAtMs = sim.nowMs + durationMs;
     while (sim.nowMs < this.#endAtMs) {
       await sim.sleep(random.below(900));
-      if (random.chance(migrationShare)) await this.#migrate();
+      if (random.chance(migrationShare)) await this.#migrate(random.pick(this.histories));
       else
         await random.weighted<Promise<void> | void>([
           [replicas === 0 ? 0 : 4, () => this.#failOver(any(), 0)],
@@ -108,9 +110,8 @@ export class Operator {
     this.faults.strikeSoon(server);
   }
 
-  async #migrate(): Promise<void> {
+  async #migrate(history: TagHistory): Promise<void> {
     const { cluster } = this;
-    const history = this.#random.pick(this.histories);
     const source = await cluster.ownerOf(history.slot);
     if (source === undefined || history.wasInterrupted) return;
     const targets = cluster.servers.filter((one) => one.isMaster && !cluster.shardOf(source).includes(one));
@@ -131,6 +132,9 @@ export class Operator {
         this.#random.chance(0.4),
     );
     await this.#migrateAtomically(source, target, [...new Set([history, ...others].map(({ slot }) => slot))]);
+    // The database may return to a shard that is still deleting its old keys.
+    if (history.isPinned && this.#sim.nowMs < this.#endAtMs && this.#random.chance(0.5))
+      await this.#migrate(history);
   }
 
   /** Returns true if the slot has no pinned database with keys. Otherwise verifies that the source refuses to open it. */
@@ -165,7 +169,10 @@ export class Operator {
 
   async #migrateAtomically(source: Server, target: Server, slots: readonly number[]): Promise<void> {
     const ranges = slots.flatMap((slot) => [slot, slot]);
-    const reply = await source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...ranges, "NODE", target.id);
+    const request = source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...ranges, "NODE", target.id);
+    const hasStarted = request.then((reply) => reply === "OK");
+    this.#inBackground(this.workload.sendBurst(slots, hasStarted));
+    const reply = await request;
     this.#sim.note(`* atomic migration of slot ${slots} from ${source.name} to ${target.name}: ${reply}`);
     if (reply === "OK") this.counts.atomicMigrations++;
     this.faults.strikeSoon(this.#random.pick([source, target]));

@@ -56,7 +56,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
 
   const monitor = new SyncMonitor(cluster);
   const faults = new Faults(cluster, profile, monitor);
-  const operator = new Operator(cluster, profile, faults, histories);
+  const operator = new Operator(cluster, profile, faults, histories, workload);
   const searchers = new Searchers(cluster, profile, searched, operator.periods);
   void sim.spawn(monitor.run());
   searchers.start();

@@ -18,6 +18,7 @@ import { replacedMasters } from "./sync-monitor.ts";
 
 const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
+const BURST_REQUESTS = 10;
 const LONG_TTL_MS = 3_600_000;
 /** So small that a Bloom filter scales several times in a run. */
 const FILTER_CAPACITY = 1;
@@ -93,6 +94,22 @@ export class Workload {
     await Promise.all(this.#clients);
   }
 
+  /** Sends requests without a pause once `start` resolves. Other clients rarely hit the few milliseconds of a migration. */
+  async sendBurst(slots: readonly number[], start: Promise<boolean>): Promise<void> {
+    const send = async (history: TagHistory): Promise<void> => {
+      const router = new Router(this.cluster, CLIENT_TIMEOUT_MS);
+      await this.#readList(router, history, "list"); // finds the owner
+      if (await start)
+        for (let i = 0; i < BURST_REQUESTS && !this.#isStopped; i++) await this.#sendOne(router, history);
+      router.close();
+    };
+    await Promise.all(
+      this.#historiesInUse()
+        .filter(({ slot }) => slots.includes(slot))
+        .map(send),
+    );
+  }
+
   async #runClient(): Promise<void> {
     const { sim } = this.cluster;
     const { random } = sim;
@@ -101,7 +118,7 @@ export class Workload {
       // Requests come in bursts, so that some are in flight whenever a fault strikes.
       const history = random.pick(this.#historiesInUse());
       for (let left = random.between(1, 4); left > 0; left--) await this.#sendOne(router, history);
-      await sim.sleep(random.below(150));
+      await sim.sleep(random.below(170));
     }
     router.close();
   }
