@@ -12,7 +12,7 @@ export const usesOtherDatabase = (request: readonly Argument[]): boolean =>
   /^(SELECT|SWAPDB|MOVE)\b|^COPY .* DB /is.test(request.join(" "));
 
 const ADMINISTRATION =
-  /^(CONFIG|DEBUG|CLUSTER|MONITOR|P?SYNC|SAVE|SHUTDOWN|REPLICAOF|CLIENT (REPLY|PAUSE|NO-EVICT)|SCRIPT DEBUG|(SCRIPT|FUNCTION) KILL)\b/i;
+  /^(CONFIG|DEBUG|PFSELFTEST|CLUSTER|MONITOR|P?SYNC|SAVE|SHUTDOWN|REPLICAOF|CLIENT (REPLY|PAUSE|NO-EVICT)|SCRIPT DEBUG|(SCRIPT|FUNCTION) KILL)\b/i;
 const REFUSED_IN_MULTI = /^(HELLO|AUTH|FLUSHALL)\b/i;
 
 /** Returns false if the requests include one that the proxy's documentation lists as refused. */

@@ -5,7 +5,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
-import { usePinnedSubject, usesOtherDatabase } from "../harness/pinned.ts";
+import { areServedByProxy, usePinnedSubject, usesOtherDatabase } from "../harness/pinned.ts";
 import { compareState } from "../harness/state.ts";
 import { isProbe, type Step } from "../harness/step.ts";
 import { compareStream, report } from "../harness/stream.ts";
@@ -41,8 +41,12 @@ beforeAll(async () => {
   limits = (await (await redis.connect()).must("CONFIG", "GET", ...patterns)) as string[];
 }, 60_000);
 
-const staysInDatabase = (step: Step): boolean =>
-  isProbe(step) ? !/\bMOVE /.test(step.name) : !usesOtherDatabase(step.args);
+/** A probe's name lists its requests. */
+function isComparable(step: Step): boolean {
+  if (!isProbe(step)) return !usesOtherDatabase(step.args);
+  if (!step.name.startsWith("MULTI of ")) return !step.name.includes("then MOVE ");
+  return areServedByProxy(step.name.split(/ of |; /).map((line) => [line]));
+}
 
 for (const [name, generate] of Object.entries(STREAMS))
   test.each([2, 3] as const)(
@@ -54,7 +58,7 @@ for (const [name, generate] of Object.entries(STREAMS))
         /** The streams change encoding limits, which an operator does on the node. */
         const withDirectConfig = (step: Step): Step => {
           const title = isProbe(step) ? step.name : step.args.join(" ");
-          if (!/^(CONFIG|PFSELFTEST)/.test(title)) return step;
+          if (!/^(CONFIG|PFSELFTEST)/i.test(title)) return step;
           return {
             name: title,
             find: async (client) => {
@@ -68,7 +72,7 @@ for (const [name, generate] of Object.entries(STREAMS))
         const steps = Array.from({ length: STEPS }, () => generate(random, "alone"));
         const differences = await compareStream(
           pair,
-          steps.filter(staysInDatabase).map(withDirectConfig),
+          steps.filter(isComparable).map(withDirectConfig),
           "alone",
         );
         // As in the geo test itself, stored distances are not compared.
