@@ -62,9 +62,17 @@ test.each(products(0))(
 
 test.each(products(0))("follows the promoted replica after a failover of %s", async (product) => {
   // After a stalled failover, a PING or an expiry of the old master would put the replicator ahead of the new master.
-  const flags = { "repl-ping-replica-period": 3600, "repl-timeout": 7200 };
+  const isPinned = product === "slotmesh";
+  const flags = {
+    ...(isPinned && { "cluster-pinned-databases": "yes" }),
+    "repl-ping-replica-period": 3600,
+    "repl-timeout": 7200,
+  };
   const source = await startDeployment(scope, { product, masters: 1, replicas: 1, flags });
-  const writes = new RandomWrites(source, pickSeed(), { hasShortExpiries: false });
+  const writes = new RandomWrites(source, pickSeed(), {
+    hasShortExpiries: false,
+    databases: isPinned ? [0, 1] : [0],
+  });
   const replica = await source.replicas[0]!.connect();
   await withReplicator(source, target, {}, async (replicator) => {
     await replicator.copied;

@@ -12,6 +12,7 @@ import { append } from "../../../../src/io/disk.ts";
 import { failureOf, takeBackup } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
+import { Connection } from "../connection.ts";
 import { usersFile } from "../settings/bed.ts";
 import { cut, scenario } from "../steps.ts";
 import { HostsClient } from "./client.ts";
@@ -41,6 +42,31 @@ scenario(
     expect(await disaster.recover()).toStartWith(NOTHING);
   },
 );
+
+scenario("the backup fills a lost pinned database whole, and adds nothing to the others", async (sim) => {
+  const disaster = await Disaster.prepare(sim, { directives: { "cluster-pinned-databases": "yes" } });
+  const databases = [1, 2, 3];
+  const keys = disaster.lostKeys.concat("a", "b", "c");
+  /** Returns the replies of the masters that serve the databases. */
+  const inEach = async (...request: string[]): Promise<unknown[]> => {
+    const replies: unknown[] = [];
+    for (const { ip, port } of (await disaster.lines()).filter(({ slots }) => slots.length > 0)) {
+      const connection = new Connection(sim, ip, port);
+      for (const database of databases)
+        replies.push((await connection.pipeline([["SELECT", database], request]))[1]);
+      connection.close();
+    }
+    return replies.filter((reply) => !String(reply).startsWith("-MOVED"));
+  };
+  expect(await inEach("MSET", ...keys.flatMap((key) => [key, "old"]))).toEqual(["OK", "OK", "OK"]);
+  const path = `${BACKUP}-pinned`;
+  await takeBackup({ host: disaster.survivor.ip, port: FIRST_PORT }, path);
+  expect(await inEach("FLUSHDB")).toEqual(["OK", "OK", "OK"]);
+  await sim.sleep(100); // for the replicas
+  await disaster.strike();
+  expect(await disaster.recover({ path })).toContain(DONE);
+  expect((await inEach("DBSIZE")).toSorted()).toEqual([0, 0, keys.length]);
+});
 
 scenario("a run that only promotes replicas is finished too", async (sim) => {
   const disaster = await Disaster.prepare(sim, { nodes: 3, replicas: 2 });
