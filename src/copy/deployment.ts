@@ -175,9 +175,9 @@ async function readMasters(cluster: LiveCluster): Promise<readonly CopiedShard[]
  * shows the directive, which the user may be unable to read, and which may be turned on during a copy.
  */
 function withCommonLayout(shards: readonly CopiedShard[]): CopiedShard[] {
-  const stated = shards.map((shard) => shard.pinsDatabases);
+  const stated = new Set(shards.map((shard) => shard.pinsDatabases));
   const mayBeSlotmesh = shards.some(({ product = "slotmesh" }) => product === "slotmesh");
-  const pinsDatabases = stated.includes(true) || (mayBeSlotmesh && !stated.includes(false));
+  const pinsDatabases = stated.has(true) || (mayBeSlotmesh && !stated.has(false));
   return shards.map((shard) => ({ ...shard, pinsDatabases }));
 }
 
