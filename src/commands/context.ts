@@ -258,6 +258,8 @@ export interface AccessControl {
    * @param name undefined for `AUTH password`
    */
   authenticate(client: Client, name: string | undefined, password: Uint8Array): void;
+  /** Sets the user of the client's scripts (acl/script-user.ts). */
+  restrictScripts(client: Client, text: string): void;
   /** Returns secure random bytes as hexadecimal digits. */
   randomHex(byteCount: number): string;
 }

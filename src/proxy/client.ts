@@ -228,7 +228,7 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
     if (this.user.isRestricted) {
-      const refusal = refusalOf(this.user, pool.commands.builtInId[id]!, args);
+      const refusal = refusalOf(this.user, pool.commands.builtInId[id]!, args, this.pinned !== undefined);
       if (refusal !== undefined) return this.transaction.reject(refusal, id);
     }
     if (this.isInSubscribedMode && table.rows[id]!.command.whileSubscribed !== true)

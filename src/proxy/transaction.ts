@@ -195,10 +195,11 @@ export class Transaction {
 
   /** Returns the error for EXEC if a reload has revoked the permission for a queued command. */
   #recheckPermissions(): ReplyError | undefined {
-    const { user } = this.client;
-    if (user.rules === this.#rules) return undefined;
+    const { pinned, profile, user } = this.client;
+    // A database that is no longer pinned does not apply the rules inside scripts.
+    if (user.rules === this.#rules && (pinned !== undefined || profile.database === 0)) return undefined;
     for (const request of this.#requests) {
-      const refusal = refusalOfEncoded(user, request);
+      const refusal = refusalOfEncoded(user, request, pinned !== undefined);
       if (refusal !== undefined) return abortedBy(refusal);
     }
     return undefined;

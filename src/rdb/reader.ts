@@ -423,7 +423,6 @@ export class RdbReader {
     this.sink.string(this.#takeKeyInfo(key), value);
   }
 
-  /** Combines a key with the records that precede it, and clears them. The key's record must be complete. */
   #selectStaging(name: string): void {
     const staging = stagingDatabase(name, this.#database);
     if (staging === undefined) return;
@@ -431,6 +430,7 @@ export class RdbReader {
     this.#isStaged = true;
   }
 
+  /** Combines a key with the records that precede it, and clears them. The key's record must be complete. */
   #takeKeyInfo(key: Uint8Array): RdbKey {
     const keyInfo: RdbKey = {
       database: this.#database,

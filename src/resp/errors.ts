@@ -144,6 +144,9 @@ export const PAIR_COUNT_RANGE = fixed("ERR value is out of range");
 // Scripts.
 export const NO_SCRIPT = fixed("NOSCRIPT No matching script. Please use EVAL.");
 export const STALE_FOR_SCRIPT = fixed("ERR Can not execute the command on a stale replica");
+export const RESTRICTED_PROXY_USER = fixed(
+  "NOPERM the scripts of a restricted client need a proxy whose own user has '~* &* +@all'",
+);
 export const NOT_IN_CLUSTER = fixed("ERR Can not run script on cluster, 'no-cluster' flag is set.");
 export const MASTER_DOWN_FOR_SCRIPT = fixed(
   "MASTERDOWN Link with MASTER is down, replica-serve-stale-data is set to 'no' and 'allow-stale' flag is not set on " +

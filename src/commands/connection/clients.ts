@@ -15,6 +15,7 @@ import type { Client, Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 import { type FilterableClients, killClients, listedClients } from "./client-filters.ts";
 import { describeClient, flagsOf, type WithLibrary } from "./client-line.ts";
+import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 
 /**
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
@@ -44,7 +45,8 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
 }
 
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
-  setLibraryInfo(ctx.client, args);
+  if (args.equals(2, SCRIPT_USER_ATTRIBUTE)) ctx.server.acl.restrictScripts(ctx.client, args.latin1(3));
+  else setLibraryInfo(ctx.client, args);
   reply.ok();
 }
 

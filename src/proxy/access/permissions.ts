@@ -31,24 +31,25 @@ export const hasSortPatterns = ({ command }: Row): boolean =>
 /**
  * Returns the error for a restricted user's request, or undefined if the request is allowed.
  * @param id the ID in the built-in command table, or UNKNOWN
+ * @param isPinned true on a pinned database, whose owner applies the rules inside scripts
  */
-export function refusalOf(user: User, id: number, args: Args): ReplyError | undefined {
+export function refusalOf(user: User, id: number, args: Args, isPinned = false): ReplyError | undefined {
   if (id === UNKNOWN) return LEARNED_COMMAND_DENIED;
   const row = commandTable.rows[id]!;
   const denial = permissions.denial(user, id, args);
   if (denial !== undefined) return requestDenied(denial, row);
   const { runs, findKeys, equivalents } = row.command;
-  if (runs !== undefined) return SCRIPT_DENIED;
+  if (runs !== undefined && !isPinned) return SCRIPT_DENIED;
   if (equivalents !== undefined && !canUseAllKeys(user, row)) return UNNAMED_KEYS_DENIED;
   if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
   return hasSortPatterns(row) ? sortRefusalOf(user, row, args) : undefined;
 }
 
 /** Checks a queued or blocked request again, after the user's rules have changed. */
-export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | undefined {
+export function refusalOfEncoded(user: User, request: Uint8Array, isPinned = false): ReplyError | undefined {
   if (!user.isRestricted) return undefined;
   const args = decodeRequest(request);
-  return refusalOf(user, commandTable.resolveArgs(args), args);
+  return refusalOf(user, commandTable.resolveArgs(args), args, isPinned);
 }
 
 /** A shard would limit the command to the keys of its own user, which is the proxy's. */

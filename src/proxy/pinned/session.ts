@@ -22,6 +22,7 @@ import type { ProxyShard } from "../shards/shard.ts";
 import { PinnedRequest } from "./request.ts";
 import { ClientTracking } from "./tracking.ts";
 import { DBSIZE, WriteOrigins } from "./wait.ts";
+import { formatScriptUser } from "../../acl/script-user.ts";
 
 /** How long requests wait for an owner if the pool has no `timeout`: twice the default `cluster-node-timeout`. */
 const OWNER_WAIT_MS = 30_000;
@@ -50,10 +51,12 @@ export class PinnedSession {
   readonly writes = new WriteOrigins(this);
   /** The latest request, while any is in flight. */
   lastSent: PinnedRequest | undefined;
-  /** Incremented when the owner, the database or the protocol changes. */
+  /** Incremented when the owner, the database, the protocol or the user changes. */
   #term = 0;
   #movedAtMs = 0;
   #profile: ConnectionProfile | undefined;
+  /** The client's rules, as the links pass them to the owner. */
+  #scriptUser: string | undefined;
   #ownLink: ShardLink | undefined;
   /** The link of the latest request. */
   #link!: ShardLink;
@@ -102,6 +105,7 @@ export class PinnedSession {
     this.locate();
     if (this.tracking.needsSetup) return false;
     if (this.lastSent === undefined) return true;
+    if (formatScriptUser(this.client.user) !== this.#scriptUser) return false;
     // A former owner would run a keyless request although it redirects the requests before it.
     if (request.access === "keyless" && this.lastSent.access !== "keyless") return false;
     return this.#outage === undefined && this.#linkOf(request) === this.#link;
@@ -123,20 +127,23 @@ export class PinnedSession {
     const slot = pinnedSlotOf(profile.database)!;
     const owner = shardSet.shardAt(slot);
     const movedAtMs = shardSet.slots!.movedAtMs[slot]!;
-    if (owner === this.owner && movedAtMs === this.#movedAtMs && profile === this.#profile) return;
+    const scriptUser = formatScriptUser(this.client.user);
+    const isSameClient = profile === this.#profile && scriptUser === this.#scriptUser;
+    if (owner === this.owner && movedAtMs === this.#movedAtMs && isSameClient) return;
     this.#closeOwnLink();
     this.#term++;
     this.slot = slot;
     this.owner = owner;
     this.#movedAtMs = movedAtMs;
     this.#profile = profile;
-    this.sharedLink = owner.link(profile, id);
+    this.#scriptUser = scriptUser;
+    this.sharedLink = owner.link({ ...profile, scriptUser }, id);
   }
 
   #linkOf(request: PinnedRequest): ShardLink {
     if (!request.needsOwnLink && !this.tracking.isOn) return this.sharedLink;
     if (this.#ownLink === undefined) {
-      this.#ownLink = this.owner.openDedicatedLink(this.client.profile);
+      this.#ownLink = this.owner.openDedicatedLink({ ...this.client.profile, scriptUser: this.#scriptUser });
       this.#ownLink.onDisconnected = () => this.tracking.onLost();
       this.#ownLink.onPush = (message) => this.tracking.onPush(message);
     }

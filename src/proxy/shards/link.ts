@@ -5,7 +5,7 @@ import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode, bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
@@ -17,6 +17,7 @@ import { Fifo } from "./fifo.ts";
 import type { Outbox } from "./outbox.ts";
 import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
 import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
+import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 
 export interface ReplyReceiver {
   /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
@@ -54,6 +55,8 @@ export interface ConnectionProfile {
   readonly login?: ShardLogin;
   /** Send READ_ONLY_CLIENT_NAME, so that slotmesh restricts the scripts. */
   readonly isReadOnly?: boolean;
+  /** The rules that the node applies inside scripts (acl/script-user.ts). */
+  readonly scriptUser?: string | undefined;
 }
 
 export const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
@@ -304,13 +307,16 @@ export class ShardLink {
   }
 
   #handshakeRequests(): readonly (readonly Part[])[] {
-    const { protocol, database, readsReplicas, login, isReadOnly } = this.profile;
+    const { protocol, database, readsReplicas, login, isReadOnly, scriptUser } = this.profile;
     const { username, password } = login ?? this.destination.connectOptions;
     return [
       ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
       ...(protocol === 3 ? [["HELLO", 3]] : []),
       ...(isReadOnly === true ? [["HELLO", protocol, "SETNAME", READ_ONLY_CLIENT_NAME]] : []),
       ...(database === 0 ? [] : [["SELECT", database]]),
+      ...(scriptUser === undefined
+        ? []
+        : [["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser)]]),
       ...(readsReplicas === true ? [["READONLY"]] : []),
     ];
   }

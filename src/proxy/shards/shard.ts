@@ -17,8 +17,15 @@ const DEMOTION_GRACE_MS = 1000;
 /** Any request can cause a handshake, so failures are logged at a limited rate. */
 const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
 
-export const keyOf = ({ protocol, database, readsReplicas, login, isReadOnly }: ConnectionProfile): string =>
-  `${protocol} ${database} ${readsReplicas} ${login?.id} ${isReadOnly}`;
+export const keyOf = ({
+  protocol,
+  database,
+  readsReplicas,
+  login,
+  isReadOnly,
+  scriptUser,
+}: ConnectionProfile): string =>
+  `${protocol} ${database} ${readsReplicas} ${login?.id} ${isReadOnly} ${scriptUser}`;
 
 export class ProxyShard implements Destination {
   readonly name: string;

@@ -17,6 +17,8 @@ import { NO_PASSWORD, ReplyError, WRONG_PASSWORD } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf } from "../connections/client.ts";
 import type { Clients } from "../connections/clients.ts";
 import { NodeAclFile } from "./acl-file.ts";
+import { parseScriptUser } from "../../acl/script-user.ts";
+import { RuleError } from "../../acl/rule-error.ts";
 
 interface AccessParts {
   readonly users: Users;
@@ -85,6 +87,16 @@ export class NodeAccessControl implements AccessControl {
     const accepted = logins.map((each) => fromUnicode(each.password));
     if (isPasswordless && !accepted.includes(byteText(password))) return undefined;
     return users.authenticate(DEFAULT_USER, password);
+  }
+
+  restrictScripts(client: Client, text: string): void {
+    try {
+      // The rules could exceed those of a restricted user, so its scripts get no permission.
+      const rules = client.user.isRestricted ? client.user.name : text;
+      connectionOf(client).scriptUser = parseScriptUser(this.users.environment, rules);
+    } catch (error) {
+      throw error instanceof RuleError ? new ReplyError(`ERR ${error.safeMessage}`) : error;
+    }
   }
 
   /** Checks a request, by default the current one, and logs it if it is denied. */

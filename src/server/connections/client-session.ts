@@ -26,6 +26,8 @@ const ENTRY_BYTES = 512;
 export abstract class ClientSession {
   readonly decoder = new Decoder();
   user: User;
+  /** Replaces `user` inside scripts (acl/script-user.ts). */
+  scriptUser: User | undefined;
   /** False for a client that connected while a password was required, until it authenticates. */
   #hasLoggedIn = false;
   name = "";
@@ -126,6 +128,7 @@ export abstract class ClientSession {
     const { users } = this.accounts;
     const certified = this.accounts.certificateUser(this.connection);
     this.user = certified ?? users.default;
+    this.scriptUser = undefined;
     this.#hasLoggedIn = certified !== undefined || !users.requiresAuthentication;
     this.updateAuthGate();
   }

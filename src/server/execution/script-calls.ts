@@ -23,6 +23,7 @@ import type { CommandRunner } from "./command-runner.ts";
 import type { RouteRejection, Router } from "./router.ts";
 import { type PermissionParts, permissionsOf, type ScriptPermissions } from "./scripting/permissions.ts";
 import type { Parts } from "./parts.ts";
+import type { User } from "../../acl/users.ts";
 
 const STATE = [STATE_DB, STATE_NO_TOUCH, STATE_PROTOCOL].map((at) => at >> 2);
 const ARGC = STATE_ARGC >> 2;
@@ -79,6 +80,7 @@ export class ScriptCalls {
   readonly #savedRequest: SavedRequest;
   readonly #savedState = new Uint32Array(STATE.length);
   #savedDatabase = 0;
+  #savedUser!: User;
   /** The database that the script has selected. */
   #scriptDatabase = 0;
   /** ASKING before the script applies to all of its commands. */
@@ -145,6 +147,8 @@ export class ScriptCalls {
   #enter(client: ClientConnection, database: number): void {
     const { notifications } = this.parts;
     this.#client = client;
+    this.#savedUser = client.user;
+    client.user = client.scriptUser ?? client.user;
     this.#savedDatabase = client.database;
     client.database = database;
     this.#savedReplyMode = client.replyMode;
@@ -164,6 +168,7 @@ export class ScriptCalls {
     this.parts.dispatcher.timer.cachedNowUs = this.runner.timer.sinceUs;
     this.#client = undefined;
     client.asking = this.#savedAsking;
+    client.user = this.#savedUser;
     client.isInScript = false;
     client.replyProtocol = client.protocol;
     client.replyMode = this.#savedReplyMode;

@@ -82,9 +82,48 @@ describe("with running masters", () => {
       "FLUSHDB",
       "WAIT 0 0",
       "PUBLISH c m",
-      "EVAL return 0",
+      "EVAL return 1 b",
     ])
       expect(await errorOf(user, line)).toStartWith("-NOPERM");
+  });
+
+  test("a user's current rules apply inside scripts and functions", async () => {
+    const users = (keys: string) => ({
+      default: `on nopass ${keys} +@all -flushdb`,
+      root: "on >p ~* &* +@all",
+    });
+    const proxy = await startInProcessProxy(scope, {
+      cluster: [`127.0.0.1:${db.owner.port}`],
+      redis_db: 1,
+      users: users("~app:*"),
+    });
+    const user = await proxy.connect();
+    await client.ok("MSET", "app:a", 1, "secret", 2);
+    const call = "return(redis.call(unpack(ARGV)))";
+    const sha = await client.ask("SCRIPT", "LOAD", call);
+    await client.must(
+      "FUNCTION",
+      "LOAD",
+      `#!lua name=acl\nredis.register_function('call', function(_, ARGV) ${call} end)`,
+    );
+    for (const runner of [`EVAL ${call} 0`, `EVAL_RO ${call} 1 app:a`, `EVALSHA ${sha} 0`, "FCALL call 0"]) {
+      expect(await run(user, `${runner} GET app:a`)).toBe("1");
+      for (const line of ["GET secret", "FLUSHDB", "SORT_RO app:list GET *"])
+        expect(await errorOf(user, `${runner} ${line}`)).toMatch(
+          /^-ERR (The user executing|.* ACL permissions)/,
+        );
+    }
+    const readSecret = `EVAL ${call} 0 GET secret`;
+    await run(user, `WATCH app:a; MULTI; ${readSecret}`);
+    expect(await errorOf(user, "EXEC")).toContain("The user executing");
+    expect(await run(user, `AUTH root p; ${readSecret}`)).toBe("2");
+    await run(user, "AUTH default x");
+    expect(await errorOf(user, readSecret)).toContain("The user executing");
+    await proxy.reload({ users: users("~secret") });
+    expect(await run(user, readSecret)).toBe("2");
+    expect(await errorOf(user, `EVAL ${call} 0 GET app:a`)).toContain("The user executing");
+    await user.ok("SELECT", 0);
+    expect(await errorOf(user, readSecret)).toStartWith("-NOPERM");
   });
 
   test("a script's own error is not taken for a rejection", async () => {

@@ -10,6 +10,7 @@ import {
   NOT_IN_CLUSTER,
   READ_ONLY_FOR_SCRIPT,
   SCRIPT_WRITES,
+  RESTRICTED_PROXY_USER,
 } from "../../../resp/errors.ts";
 import type { ScriptFlag } from "../../../scripting/shebang.ts";
 import type { Conditions } from "../../base/conditions.ts";
@@ -40,6 +41,7 @@ export function permissionsOf(
   flags: ReadonlySet<ScriptFlag> | undefined,
   isReadOnly: boolean,
 ): ScriptPermissions {
+  if (client.scriptUser !== undefined && client.user.isRestricted) throw RESTRICTED_PROXY_USER;
   const { isStale } = conditions;
   if (flags === undefined) {
     if (isStale) throw MASTER_DOWN;

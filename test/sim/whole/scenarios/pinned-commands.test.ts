@@ -123,3 +123,13 @@ bedScenario(
     expect(await bed.call("r0a", "DEBUG LOADAOF")).toBe("OK");
   },
 );
+
+bedScenario("a restricted user cannot give its scripts wider rules", pinned([0, 0, 0]), async (bed) => {
+  await bed.must("m0", "ACL SETUSER app on nopass ~* &* +@all");
+  const user = await select(bed, "m0");
+  const widen = ["CLIENT", "SETINFO", "SLOTMESH-SCRIPT-USER", "root ~* +@all"];
+  const script = ["EVAL", "return redis.call('get', 'secret')", 0];
+  await user.mustAll([["AUTH", "app", "x"], widen, script]);
+  await bed.must("m0", "ACL SETUSER app resetkeys");
+  expect(await user.pipeline([script, widen, script])).toEqual([error(/^-NOPERM/), "OK", error(/^-NOPERM/)]);
+});
