@@ -53,7 +53,6 @@ configs:
       requirepass ${SLOTMESH_PASSWORD:?set it to the output of openssl rand -hex 32}
       masterauth ${SLOTMESH_PASSWORD}
       cluster-bus-secret ${SLOTMESH_BUS_SECRET:?set it to the output of openssl rand -hex 32}
-      cluster-pinned-databases yes
       metrics-port 9121
 
 volumes:
