@@ -67,7 +67,7 @@ test.each([
     await redis.mset("a", 1, "b", 2);
     await cluster.command("CONFIG", "SET", "requirepass", "new");
     await eventually(() => redis.auth("new"));
-    console.log(String(await redis.mget("a", "b")));
+    console.log(String(await eventually(() => redis.mget("a", "b"))));
     redis.disconnect();
     ${end}`;
   const result = await run([process.execPath, "-e", program], { cwd: ROOT });
