@@ -38,6 +38,8 @@ const standardLoad = (command: "set" | "get", pipeline: number, requests: number
   args: ["-t", command, "-P", String(pipeline), "-r", String(KEYS), "-c", "50", "-d", String(VALUE_BYTES)],
 });
 
+const onPinnedDatabase = (load: Load): Load => ({ ...load, name: `${load.name}, pinned`, isPinned: true });
+
 const SINGLE_KEY_LOADS: readonly Load[] = [
   standardLoad("set", 1, 200_000),
   standardLoad("get", 1, 200_000),
@@ -53,7 +55,7 @@ const LOADS: readonly Load[] = [
     requests: 60_000,
     args: ["-r", String(KEYS), "-c", "50", "mget", ...Array<string>(MANY).fill("key:__rand_int__")],
   },
-  ...SINGLE_KEY_LOADS.map((load): Load => ({ ...load, name: `${load.name}, pinned`, isPinned: true })),
+  ...SINGLE_KEY_LOADS.map(onPinnedDatabase),
 ];
 
 function runLoad(target: Target, { args, requests, test }: Load, isQuick: boolean): Promise<Measured> {

@@ -81,9 +81,9 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   /** Shard connections of this client alone, for blocking commands, WATCH and searches in a cluster. */
   readonly #dedicatedLinks = new Map<ProxyShard, ShardLink>();
   /** Defined while the selected database is pinned. */
-  pinned: PinnedSession | undefined;
+  pinned: PinnedSession<ProxyClient> | undefined;
   /** Outlives a visit to database 0, because WAIT needs to know of the earlier writes. */
-  #session: PinnedSession | undefined;
+  #session: PinnedSession<ProxyClient> | undefined;
 
   constructor(
     readonly id: number,

@@ -10,7 +10,7 @@ import { learnedRows } from "./routing/learned-rows.ts";
 import { type Route, routeOf } from "./routing/route.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./local-commands.ts";
-import { type PinnedRoute, pinnedRouteOf } from "./pinned/commands.ts";
+import { type PinnedRoute, pinnedRouteOf } from "./pinned-commands.ts";
 
 interface Routes {
   readonly of: readonly Route[];

@@ -26,7 +26,7 @@ import { sendToAllShards } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
 import { info } from "./info.ts";
 import { MERGED_COMMANDS } from "./merged-commands.ts";
-import { forwardPinned } from "./pinned/commands.ts";
+import { forwardPinned } from "./pinned-commands.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";

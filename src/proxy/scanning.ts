@@ -15,8 +15,7 @@ import {
   slotPositionAt,
 } from "./routing/slot-scan.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
-import { byteText, bytesOf } from "../resp/byte-text.ts";
-import { joinBytes } from "../resp/copies.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
@@ -24,19 +23,12 @@ import { readReply } from "../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
 import { wordsOf } from "./request-table.ts";
 import { deliverReply, DEFAULT_PROFILE, type ShardLink } from "./shards/link.ts";
+import { withCursor } from "./shards/scan-reply.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { ProxyShard } from "./shards/shard.ts";
-import {
-  bulksOf,
-  errorBytes,
-  errorText,
-  isError,
-  sendRequest,
-  ReplyCollector,
-} from "./shards/reply-collector.ts";
+import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "./shards/reply-collector.ts";
 import { addressText } from "../client/address.ts";
 
-const CURSOR_LIMIT = 2n ** 64n;
 /** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
 const MAX_SLOTS_PER_STEP = 1024;
 const SLOT_BATCH_SIZE = 16;
@@ -87,17 +79,6 @@ function step(
   const pendingReply = client.reserveReply();
   const receiver = new ReplyCollector((reply) => deliverReply(pendingReply, withCursor(reply, after)));
   link.send(receiver, encodeRequest(words));
-}
-
-/** Replaces the cursor in a reply to SCAN. */
-export function withCursor(reply: Uint8Array, convert: (local: bigint) => bigint): Uint8Array {
-  const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
-  if (head === null) return reply;
-  const cursor = convert(BigInt(head[1]!));
-  if (cursor >= CURSOR_LIMIT)
-    return errorBytes(new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"));
-  const text = String(cursor);
-  return joinBytes([bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`), reply.subarray(head[0].length)]);
 }
 
 function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void {

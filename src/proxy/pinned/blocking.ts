@@ -6,7 +6,7 @@ import { monotonicMs } from "../../io/clock.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import type { ProxyClient } from "../client.ts";
+import type { PinnedClient } from "./client.ts";
 import { decodeRequest, wordsOf } from "../request-table.ts";
 import { deliverReply, type ReplyReceiver, type ShardLink } from "../shards/link.ts";
 import { errorText, isError, ReplyCollector, sendRequest } from "../shards/reply-collector.ts";
@@ -47,8 +47,8 @@ class BlockingRequest extends OwnLinkRequest {
     super(session, receiver, access, session.client.blockedRequest!);
     const { args } = session.client.pool;
     const { streamsAt = args.count } = (this.#layout = layoutOf(row, args));
-    const count = (args.count - streamsAt) >> 1;
-    for (let i = streamsAt; i < streamsAt + count && access === "read"; i++)
+    const count = access === "read" ? (args.count - streamsAt) >> 1 : 0;
+    for (let i = streamsAt; i < streamsAt + count; i++)
       if (args.equals(i + count, "$")) this.#streams.set(i + count, { key: args.bytes(i) });
   }
 
@@ -110,7 +110,7 @@ export function block(
 }
 
 /** Throws a ReplyError if the ID may belong to a client of another process. */
-export function clientWithId({ pool }: ProxyClient, id: number): ProxyClient | undefined {
+export function clientWithId({ pool }: PinnedClient, id: number): PinnedClient | undefined {
   if (pool.settings.workerCount > 1) throw AMBIGUOUS_ID;
   return [...pool.clients].find((client) => client.id === id);
 }

@@ -15,7 +15,7 @@ import {
   TOO_MANY_CLIENTS,
 } from "../../resp/errors.ts";
 import { openSockets } from "../../io/sockets.ts";
-import type { ProxyClient } from "../client.ts";
+import type { PinnedClient } from "./client.ts";
 import { type ConnectionProfile, deliverReply, type ShardLink } from "../shards/link.ts";
 import { errorBytes, ignoreReply } from "../shards/reply-collector.ts";
 import type { ProxyShard } from "../shards/shard.ts";
@@ -43,12 +43,12 @@ export interface LinkStamp {
   readonly term?: number;
 }
 
-export class PinnedSession {
+export class PinnedSession<Client extends PinnedClient = PinnedClient> {
   slot = 0;
   owner!: ProxyShard;
   sharedLink!: ShardLink;
-  readonly tracking = new ClientTracking(this);
-  readonly writes = new WriteOrigins(this);
+  readonly tracking: ClientTracking = new ClientTracking(this);
+  readonly writes: WriteOrigins = new WriteOrigins(this);
   /** The latest request, while any is in flight. */
   lastSent: PinnedRequest | undefined;
   /** Incremented when the owner, the database, the protocol or the user changes. */
@@ -69,7 +69,7 @@ export class PinnedSession {
   #outage: { readonly sinceMs: number; cause: string } | undefined;
   #retry: Timer | undefined;
 
-  constructor(readonly client: ProxyClient) {}
+  constructor(readonly client: Client) {}
 
   get hasRejected(): boolean {
     return this.#rejected.length > 0;

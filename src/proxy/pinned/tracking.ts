@@ -9,7 +9,7 @@ import { after, every, type Timer } from "../../io/clock.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { ProxyClient } from "../client.ts";
+import type { PinnedClient } from "./client.ts";
 import { deliverReply, type ReplyReceiver, type ShardLink } from "../shards/link.ts";
 import { errorText, ignoreReply, isError, ReplyCollector } from "../shards/reply-collector.ts";
 import type { MasterWatcher } from "../shards/shard-set.ts";
@@ -37,7 +37,7 @@ export class ClientTracking implements MasterWatcher {
   needsSetup = false;
   /** The CLIENT CACHING request that applies to the current command. */
   caching: Uint8Array | undefined;
-  #target: ProxyClient | undefined;
+  #target: PinnedClient | undefined;
   #feed: RespClient<Uint8Array> | undefined;
   #feedId = "";
   /** The connection that tracks, and the prefixes that it has. */

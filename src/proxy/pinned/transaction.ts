@@ -98,7 +98,7 @@ export function executePinned(
   const request = new TransactionRequest(session, pendingReply, commands, watch);
   if (request.access === "keyless") session.confirmOwner();
   if (client.refusalOfTransactions === undefined) return session.submit(request);
-  client.waitForReply(pendingReply);
+  client.waitForLatestReply();
   session.locate();
   void client
     .refusalOfTransactions(session.sharedLink)

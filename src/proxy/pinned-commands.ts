@@ -1,18 +1,19 @@
 // Decides how the proxy handles each command on a pinned database.
-import { caching, getRedirection, trackingInfo } from "../../commands/connection/tracking.ts";
-import type { Row } from "../../commands/table.ts";
-import type { Args } from "../../engine/args.ts";
-import { NOT_IN_TRANSACTION, ReplyError } from "../../resp/errors.ts";
-import { sendToAllShards } from "../fan-out.ts";
-import type { Route } from "../routing/route.ts";
-import { ignoreReply } from "../shards/reply-collector.ts";
-import { publish, recountOf } from "../subscribing.ts";
-import { block, unblock } from "./blocking.ts";
-import { AdaptedRequest, type DataAccess, type OwnerAdapter, PinnedRequest } from "./request.ts";
-import { scanAdapter } from "./scan.ts";
-import type { PinnedSession } from "./session.ts";
+import { caching, getRedirection, trackingInfo } from "../commands/connection/tracking.ts";
+import type { Row } from "../commands/table.ts";
+import type { Args } from "../engine/args.ts";
+import { NOT_IN_TRANSACTION, ReplyError } from "../resp/errors.ts";
+import type { ProxyClient } from "./client.ts";
+import { sendToAllShards } from "./fan-out.ts";
+import type { Route } from "./routing/route.ts";
+import { ignoreReply } from "./shards/reply-collector.ts";
+import { publish, recountOf } from "./subscribing.ts";
+import { block, unblock } from "./pinned/blocking.ts";
+import { AdaptedRequest, type DataAccess, type OwnerAdapter, PinnedRequest } from "./pinned/request.ts";
+import { scanAdapter } from "./pinned/scan.ts";
+import type { PinnedSession } from "./pinned/session.ts";
 
-type PinnedHandler = (session: PinnedSession, args: Args, row: Row) => void;
+type PinnedHandler = (session: PinnedSession<ProxyClient>, args: Args, row: Row) => void;
 
 export interface PinnedRoute {
   /** Undefined if the command is handled as on database 0. */
@@ -28,7 +29,11 @@ const SHARD_CHANNEL_IN_TRANSACTION = new ReplyError(
 );
 
 /** Sends the current request to the owner, or queues it inside MULTI. */
-export function forwardPinned(session: PinnedSession, access: DataAccess, adapt?: OwnerAdapter): void {
+export function forwardPinned(
+  session: PinnedSession<ProxyClient>,
+  access: DataAccess,
+  adapt?: OwnerAdapter,
+): void {
   const { client } = session;
   const { transaction, decoder } = client;
   if (transaction.isOpen) return transaction.addPinned(access, adapt);
@@ -65,7 +70,7 @@ const wait: PinnedHandler = (session, _args, row) => {
   else block(session, row, "keyless", (reply) => writes.verify(reply));
 };
 
-function publishOnOwner(session: PinnedSession, args: Args): void {
+function publishOnOwner(session: PinnedSession<ProxyClient>, args: Args): void {
   const channel = args.latin1(1);
   forwardPinned(session, "keyless", () => ({
     rewrite: recountOf(session.client, { kind: "channel", channel, partition: session.slot }, session.slot),
@@ -73,7 +78,7 @@ function publishOnOwner(session: PinnedSession, args: Args): void {
 }
 
 /** The other masters also load the script, for database 0 and for a move. One that fails later replies NOSCRIPT. */
-function loadScript(session: PinnedSession, args: Args): void {
+function loadScript(session: PinnedSession<ProxyClient>, args: Args): void {
   const { client } = session;
   const request = client.request();
   client.pool.partialAnswers.inspect(args.latin1(2), client.pool.commands.table);
