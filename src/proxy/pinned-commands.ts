@@ -121,7 +121,7 @@ const BARRIERS = new Map<string, PinnedHandler>([
 ]);
 
 /** @param route the command's route on database 0 */
-export function pinnedRouteOf({ fullName, group, command: { flags } }: Row, route: Route): PinnedRoute {
+export function pinnedRouteOf({ fullName, group, command: { flags, runs } }: Row, route: Route): PinnedRoute {
   const keepsCaching = fullName.startsWith("client|");
   const pipelined = (handle?: PinnedHandler): PinnedRoute => ({ handle, isBarrier: false, keepsCaching });
   const barrier = (handle?: PinnedHandler): PinnedRoute => ({ handle, isBarrier: true, keepsCaching });
@@ -131,8 +131,8 @@ export function pinnedRouteOf({ fullName, group, command: { flags } }: Row, rout
   if (route.type === "everywhere" && group === "scripting")
     return barrier(outsideTransaction(({ client }) => sendToAllShards(client, route.merge)));
   if ((route.type !== "whole" && route.type !== "split") || flags.includes("pubsub")) return barrier();
-  const access = flags.includes("readonly") ? "read" : "write";
-  if (!flags.includes("blocking")) return pipelined(access === "read" ? read : write);
+  const access = flags.includes("readonly") ? "read" : runs === undefined ? "write" : "script";
+  if (!flags.includes("blocking")) return pipelined((session) => forwardPinned(session, access));
   return barrier((session, _args, row) =>
     session.client.transaction.isOpen ? forwardPinned(session, access) : block(session, row, access),
   );

@@ -4,7 +4,7 @@ import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { PinnedClient } from "./client.ts";
 import { decodeRequest, wordsOf } from "../request-table.ts";
@@ -78,6 +78,10 @@ class BlockingRequest extends OwnLinkRequest {
       words[at] = String(Math.max(1, Math.ceil(this.#startedAtMs + timeoutMs - monotonicMs())) / unitMs);
     for (const [i, { lastId = "$" }] of this.#streams) words[i] = lastId;
     return encodeRequest(words);
+  }
+
+  protected override isRejection(error: string): boolean {
+    return error === ROLE_CHANGED.message || super.isRejection(error);
   }
 
   override take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {

@@ -1,14 +1,14 @@
 // A request on a pinned database. It keeps its bytes until the reply begins, because a node may reject it.
 import { joinBytes } from "../../resp/copies.ts";
-import type { ReplyError } from "../../resp/errors.ts";
+import { type ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { deliverReply, type ReplyReceiver, type ShardLink } from "../shards/link.ts";
 import { errorText, ignoreReply, ReplyCollector } from "../shards/reply-collector.ts";
 import type { PinnedSession } from "./session.ts";
 
 const MINUS = "-".charCodeAt(0);
 
-/** Only the database's owner runs a read or a write. Any node runs a keyless request, such as PUBLISH. */
-export type DataAccess = "read" | "write" | "keyless";
+/** Only the database's owner runs a read, a write or a script. Any node runs a keyless request, such as PUBLISH. */
+export type DataAccess = "read" | "write" | "script" | "keyless";
 
 export type ReplyRewrite = (reply: Uint8Array) => Uint8Array;
 
@@ -55,7 +55,7 @@ export class PinnedRequest implements ReplyReceiver {
 
   /** Returns true if the error means that the request has not run, and that a later attempt may succeed. */
   protected isRejection(error: string): boolean {
-    return this.session.isRejection(error);
+    return this.session.isRejection(error, this.access);
   }
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
@@ -67,7 +67,10 @@ export class PinnedRequest implements ReplyReceiver {
     if (!isLast) return;
     const reply = joinBytes(this.#parts);
     this.#parts = undefined;
-    if (reply[0] === MINUS && this.isRejection(errorText(reply))) session.onRejected(this, errorText(reply));
+    const error = reply[0] === MINUS ? errorText(reply) : "";
+    if (error !== "" && this.isRejection(error)) session.onRejected(this, error);
+    // A demotion has interrupted a long script or MIGRATE, whose outcome is unknown.
+    else if (error === ROLE_CHANGED.message) session.disconnect(error);
     else if (session.hasRejected) session.onOvertaking(this);
     else this.#complete(reply, 0, reply.length);
   }

@@ -19,7 +19,7 @@ import type { PinnedClient } from "./client.ts";
 import { type ConnectionProfile, deliverReply, type ShardLink } from "../shards/link.ts";
 import { errorBytes, ignoreReply } from "../shards/reply-collector.ts";
 import type { ProxyShard } from "../shards/shard.ts";
-import { PinnedRequest } from "./request.ts";
+import { type DataAccess, PinnedRequest } from "./request.ts";
 import { ClientTracking } from "./tracking.ts";
 import { DBSIZE, WriteOrigins } from "./wait.ts";
 import { formatScriptUser } from "../../acl/script-user.ts";
@@ -32,8 +32,7 @@ const MAX_RETRY_MS = 100;
 const REPLICA_WAIT_MS = 10_000;
 /** The texts are specific, because a script that has run may return its own error with one of these codes. */
 const NOT_SERVING =
-  /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot)|TRYAGAIN Multiple keys request|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
-const NOT_MASTER = new Set([LOADING, READ_ONLY_REPLICA, ROLE_CHANGED].map(({ message }) => message));
+  /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
 const NO_DATABASE = new Set([SELECT_IN_CLUSTER.message, DATABASE_OUT_OF_RANGE.message]);
 
 /** Identifies a connection to an owner. State that a request has left there is lost with either. */
@@ -170,16 +169,18 @@ export class PinnedSession<Client extends PinnedClient = PinnedClient> {
     return term === this.#term && connection === link.nextConnection;
   }
 
-  isRejection(error: string): boolean {
-    if (error === NO_REPLICAS.message)
+  isRejection(error: string, access: DataAccess): boolean {
+    // A script may pass on these two errors of its first write, after it has published a message.
+    if (error === READ_ONLY_REPLICA.message) return access !== "script";
+    if (error === NO_REPLICAS.message && access !== "script")
       return this.hasRejected || steadyMs() - this.#movedAtMs < REPLICA_WAIT_MS;
-    return error.startsWith(`MOVED ${this.slot} `) || NOT_MASTER.has(error) || NOT_SERVING.test(error);
+    return error.startsWith(`MOVED ${this.slot} `) || error === LOADING.message || NOT_SERVING.test(error);
   }
 
   /** Called before the end of a reply reaches the client, which may then submit its next request. */
   onReplied(request: PinnedRequest): void {
     if (--this.#inFlightCount === 0) this.lastSent = undefined;
-    if (request.access === "write") this.writes.record(this.#link);
+    if (request.access === "write" || request.access === "script") this.writes.record(this.#link);
     this.endOutage();
   }
 
@@ -242,6 +243,7 @@ export class PinnedSession<Client extends PinnedClient = PinnedClient> {
     this.#retry?.stop();
     this.#retry = this.#outage = undefined;
     this.#waiting = [];
+    this.#rejected = [];
     this.tracking.stop();
     this.#closeOwnLink();
   }

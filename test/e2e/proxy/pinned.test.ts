@@ -1,5 +1,7 @@
 // A pinned database through the proxy: one server, also across moves and failovers.
 import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
+import { pinnedSlotOf } from "../../../src/engine/pinned-slots.ts";
+import { ROLE_CHANGED } from "../../../src/resp/errors.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -140,6 +142,46 @@ describe("with running masters", () => {
     send(client, "SET k 5; INCR k");
     await expectClosedWithoutReply(client);
     expect(await run(await db.connect(), "GET k")).toBe("2");
+  });
+
+  test("the remaining replies of a closed client do not disturb the shared connection", async () => {
+    db.owner.failOn({ command: "set", times: 1, error: "CLUSTERDOWN The cluster is down" });
+    send(client, "SET k 5; INCR k; INCR k; GET k");
+    await expectClosedWithoutReply(client);
+    expect(await run(await db.connect(), "GET k")).toBe("2");
+  });
+
+  test("a demotion repeats a blocked command, but not a script, which has run", async () => {
+    for (const command of ["blpop", "eval"])
+      db.owner.failOn({ command, times: 1, error: ROLE_CHANGED.message });
+    expect(await run(client, "RPUSH jobs a; BLPOP jobs 0")).toEqual(["jobs", "a"]);
+    send(client, "EVAL return(1) 0");
+    await expectClosedWithoutReply(client);
+  });
+
+  test("a script that passes on NOREPLICAS runs once", async () => {
+    const fresh = await connectToProxyWith({ redis_db: 1 }); // its owner counts as new
+    await db.owner.command("CONFIG", "RESETSTAT");
+    await db.owner.command("CONFIG", "SET", "min-replicas-to-write", 9);
+    const error = await errorOf(fresh, "EVAL redis.call('publish','c','m')return(redis.pcall('incr','k')) 0");
+    await db.owner.command("CONFIG", "SET", "min-replicas-to-write", 0);
+    expect(error).toStartWith("-NOREPLICAS");
+    expect(await db.owner.command<string>("INFO", "commandstats")).toContain("cmdstat_publish:calls=1,");
+  });
+
+  test("a request waits while the slot of its empty database migrates key by key", async () => {
+    const { owner } = db;
+    const target = db.cluster.nodes.find((node) => node.role === "master" && node !== owner)!;
+    const setSlot = (...words: string[]) => owner.command("CLUSTER", "SETSLOT", pinnedSlotOf(1)!, ...words);
+    await owner.command("CONFIG", "RESETSTAT");
+    await setSlot("MIGRATING", await target.command<string>("CLUSTER", "MYID"));
+    send(client, "INCR k");
+    await eventually(
+      async () => (await owner.command<string>("INFO", "errorstats")).includes("TRYAGAIN"),
+      "the owner has rejected the request",
+    );
+    await setSlot("STABLE");
+    expect(await next(client)).toBe(1);
   });
 
   describe.each([
