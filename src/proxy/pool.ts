@@ -165,7 +165,7 @@ export class Pool {
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
     await waitUntilLocated(next);
-    if ((before.redirects?.pinning.highest ?? 0) > 0) await next.redirects?.pinning.check();
+    if (before.redirects !== undefined) await next.redirects?.pinning.continueFrom(before.redirects.pinning);
     return next;
   }
 

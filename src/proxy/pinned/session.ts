@@ -33,6 +33,7 @@ const REPLICA_WAIT_MS = 10_000;
 /** The texts are specific, because a script that has run may return its own error with one of these codes. */
 const NOT_SERVING =
   /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
+const ACCESS_DENIED = /\b(WRONGPASS|NOAUTH|NOPERM) /;
 const NO_DATABASE = new Set([SELECT_IN_CLUSTER.message, DATABASE_OUT_OF_RANGE.message]);
 
 /** Identifies a connection to an owner. State that a request has left there is lost with either. */
@@ -228,8 +229,8 @@ export class PinnedSession<Client extends PinnedClient = PinnedClient> {
 
   onFailed(request: PinnedRequest, error: ReplyError, isUnsent: boolean): void {
     if (!isUnsent) return this.disconnect(error.message);
-    if (!NO_DATABASE.has(error.message)) return this.onRejected(request, error.message);
-    void this.client.shardSet.redirects!.pinning.check();
+    if (NO_DATABASE.has(error.message)) void this.client.shardSet.redirects!.pinning.check();
+    else if (!ACCESS_DENIED.test(error.message)) return this.onRejected(request, error.message);
     deliverReply(request, errorBytes(error));
   }
 

@@ -285,7 +285,7 @@ export class ClusterShards implements ShardSet, Redirects {
           this.refreshTopology();
         }
       });
-      if (this.settings.database !== 0) this.pinning.learnFrom(node);
+      if (this.settings.database !== 0 || this.pinning.wasOn) this.pinning.learnFrom(node);
       node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
     });
   }

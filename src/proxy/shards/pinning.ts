@@ -19,6 +19,8 @@ const highestIn = (reply: Uint8Array): number =>
 export class Pinning {
   /** The highest pinned database, or 0 if none is known. */
   highest = 0;
+  /** True once clients may have selected a pinned database. They stay in it while the directive is off. */
+  wasOn = false;
   #check: Promise<boolean> | undefined;
 
   constructor(
@@ -41,6 +43,12 @@ export class Pinning {
     }));
   }
 
+  /** Called at a reload. The earlier answer stays if no master replies. */
+  async continueFrom({ highest, wasOn }: Pinning): Promise<void> {
+    this.wasOn ||= wasOn;
+    if (highest > 0 && !(await this.check())) this.#update(highest);
+  }
+
   #ask(): Promise<number | undefined> {
     return new Promise((resolve) => {
       const haveReplied = this.masters().map(async (node) => {
@@ -56,6 +64,7 @@ export class Pinning {
   #update(highest: number): void {
     if (highest === this.highest) return;
     this.highest = highest;
+    this.wasOn = true;
     this.changed();
   }
 }

@@ -128,6 +128,13 @@ describe("with running masters", () => {
     expect(await errorOf(user, readSecret)).toStartWith("-NOPERM");
   });
 
+  test("a request fails at once if the owner denies the proxy's own user", async () => {
+    for (const node of db.cluster.nodes)
+      await node.command("ACL", "SETUSER", "narrow", "on", ">p", "~*", "+@all", "-select");
+    const denied = await connectToProxyWith({ redis_db: 1, redis_user: "narrow", redis_auth: "p" });
+    expect(await errorOf(denied, "GET a")).toContain("NOPERM");
+  });
+
   test("a script's own error is not taken for a rejection", async () => {
     const script = "redis.call('incr', 'runs') return redis.error_reply('TRYAGAIN later')";
     expect(String((await client.reply("EVAL", script, 0)).raw)).toBe("-TRYAGAIN later\r\n");
@@ -470,6 +477,12 @@ test(
     await eventually(
       async () => (await errorOf(client, "SELECT 1")).includes("not allowed"),
       "SELECT is refused",
+    );
+    await set("yes");
+    await eventually(
+      async () => (await errorOf(client, "MSETNX a 1 b 2")) === ":1\r\n",
+      "the database is pinned again",
+      TIMEOUT_MS,
     );
   },
   TIMEOUT_MS,
