@@ -87,7 +87,10 @@ export class EmbeddedProxy {
     return this.#updates
       .run(async () => {
         const settings = this.#domain.hasEnded ? undefined : this.#readChangedSettings();
-        if (settings !== undefined) await this.#domain.within(() => this.#pool.reconfigure(settings));
+        if (settings === undefined) return;
+        // The users come first, because a new login to the nodes takes time and can fail.
+        for (const each of [{ ...this.#pool.settings, users: settings.users }, settings])
+          if (!this.#domain.hasEnded) await this.#domain.within(() => this.#pool.reconfigure(each));
       })
       .catch((error: unknown) => printError(`slotmesh: the proxy keeps its settings: ${reasonOf(error)}\n`));
   }

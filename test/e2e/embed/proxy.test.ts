@@ -54,6 +54,16 @@ test("the proxy has the certificates and the current users of the nodes", async 
   await eventually(() => redis.status === "end");
 });
 
+test("a new password applies before the proxy has logged in with it", async () => {
+  await using cluster = await startCluster({ masters: 2, replicas: 0, config: { requirepass: "old" } });
+  const { url } = await cluster.proxy();
+  // Without CLUSTER, the proxy cannot locate the shards again.
+  await cluster.command("ACL", "SETUSER", "default", "-cluster");
+  await cluster.command("CONFIG", "SET", "requirepass", "new");
+  expect(await connect(url, { password: "old" }).ping().catch(String)).toContain("WRONGPASS");
+  expect(await connect(url, { password: "new" }).ping()).toBe("PONG");
+});
+
 test.each([
   ["after stop()", {}, "await cluster.stop();"],
   ["without stop() if the cluster is intercepted", { intercept: "redis://cache.test:7000" }, ""],
