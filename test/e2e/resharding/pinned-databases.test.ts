@@ -141,6 +141,12 @@ test("config set turns the directive on, and off only if no node can have such k
   expect(await setDirective(other, "no")).toStartWith("error: a node that cannot be checked");
 });
 
+test("the cluster's directive applies before a restarted node loads its keys", async () => {
+  const { cluster, owner } = await start(0, false);
+  await cluster.ownerOf("b").restart({ keepData: true });
+  expect(await eventually(() => inDatabase(owner, "MGET", "a", "{a}b"))).toEqual(["1", "2"]);
+});
+
 test("add-node gives the directive to a new master and a new replica", async () => {
   const { owner: first } = await start();
   const [master, replica] = [await startNode(), await startNode()];
