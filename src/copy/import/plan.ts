@@ -38,6 +38,8 @@ export interface ImportPlan extends Sides {
   readonly emptiesTarget: boolean;
   /** What the selection leaves out, as far as the source reveals it. A scan does not even list these. */
   readonly unselected: Skipped;
+  /** True if the source's user may not see every database. */
+  readonly hidesDatabases: boolean;
   readonly shift: ExpiryShift;
   /** True if a master of either side hides its clock, so that `shift` is a guess. */
   readonly hasHiddenClock: boolean;
@@ -129,6 +131,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     destination,
     emptiesTarget,
     unselected,
+    hidesDatabases: !keyStats.hasAllDatabases,
     shift,
     hasHiddenClock: [...surveyed.shards, ...target.shards].some(({ clock }) => clock === undefined),
     datasetBytes: needs.bytes,

@@ -66,7 +66,7 @@ export class CollisionSearch {
 }
 
 /** Returns 32 bits. Different odd multipliers give independent hashes. */
-function hashOf(bytes: Uint8Array, seed: number, multiplier: number): number {
+export function hashOf(bytes: Uint8Array, seed: number, multiplier: number): number {
   let hash = Math.imul(seed, multiplier);
   for (let i = 0; i <= bytes.length; i++) {
     hash = Math.imul(hash ^ (hash >>> 15), multiplier);

@@ -19,6 +19,7 @@ import { hasProduct, startDeployment, type TestDeployment } from "../../support/
 import { asUser, Following, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { RandomWrites } from "../../support/copy/random-writes.ts";
+import { eventually } from "../../support/eventually.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { pickSeed, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
@@ -142,6 +143,38 @@ test("users who may not run INFO copy every key", async () => {
   const { source: entry } = await asUser(cluster, "~* +@all -info");
   expect((await restoreTo(cluster, path, { entry })).ok).toBe(true);
   expect(await differences(single, cluster)).toEqual([]);
+});
+
+test("a write to a hidden database deletes no key that only the target has", async () => {
+  await single.client.must("SET", "b", "own");
+  await cluster.client.must("MSET", "{a}kept", 1, "{a}scanned", 1);
+  const user = await asUser(cluster, `${READ_ONLY_RULES} +cluster|nodes -select`);
+  const following = new Following(cluster, single, { ...user, method: "scan", replaces: true });
+  await following.copied();
+  await cluster.clientOf(1).must("SET", "b", "hidden");
+  await cluster.client.must("SET", "{a}tracked", 1);
+  await eventually(async () => (await single.client.must("GET", "{a}tracked")) === "1");
+  await cluster.client.must("DEL", "{a}scanned", "{a}tracked");
+  await following.finish();
+  const values = await single.client.must("MGET", "b", "{a}kept", "{a}scanned", "{a}tracked");
+  expect(values).toEqual(["own", "1", null, null]);
+});
+
+test("a replica without the directive does not hinder users who may not run INFO", async () => {
+  const mixed = await startDeployment(scope, {
+    masters: 1,
+    replicas: 1,
+    flags: { "repl-diskless-sync-delay": 0 },
+  });
+  await mixed.onMasters("CONFIG", "SET", DIRECTIVE, "yes");
+  await eventually(async () =>
+    String(await mixed.clientOf(1).must("GET", "a").catch(String)).includes("NOREPLICAS"),
+  );
+  await single.client.must("SET", "a", 1);
+  const { source: entry } = await asUser(mixed, "~* +@all -info");
+  expect((await restoreTo(mixed, await backUp(single), { entry })).ok).toBe(true);
+  await runImport(mixed, redis, { source: entry, method: "scan" });
+  expect(await differences(single, redis)).toEqual([]);
 });
 
 test("a key in a pinned database makes the target non-empty, and --keep-existing keeps it", async () => {

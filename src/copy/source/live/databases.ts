@@ -18,10 +18,10 @@ export interface Databases {
 
 /**
  * Returns true for the reply to DBSIZE in a pinned database that has no keys for clients on this node. TRYAGAIN means
- * that the slot is migrating key by key, which requires an empty database.
+ * that the slot is migrating key by key, and NOREPLICAS that a replica lacks the directive. Both need an empty database.
  */
 export const isUnserved = (reply: RawReply | undefined): boolean =>
-  isError(reply) && /^(MOVED |TRYAGAIN |CLUSTERDOWN Hash slot not served)/.test(reply.message);
+  isError(reply) && /^(MOVED |TRYAGAIN |NOREPLICAS |CLUSTERDOWN Hash slot not served)/.test(reply.message);
 
 /** Removes the pinned databases that have left the node. It asks the node, because a target may be resharded. */
 export async function withoutUnserved<T>(
