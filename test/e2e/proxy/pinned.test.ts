@@ -132,6 +132,7 @@ describe("with running masters", () => {
     for (const node of db.cluster.nodes)
       await node.command("ACL", "SETUSER", "narrow", "on", ">p", "~*", "+@all", "-select");
     const denied = await connectToProxyWith({ redis_db: 1, redis_user: "narrow", redis_auth: "p" });
+    await denied.ok("AUTH", "p");
     expect(await errorOf(denied, "GET a")).toContain("NOPERM");
   });
 
@@ -481,8 +482,8 @@ test(
     await set("yes");
     await eventually(
       async () => (await errorOf(client, "MSETNX a 1 b 2")) === ":1\r\n",
-      "the database is pinned again",
       TIMEOUT_MS,
+      "the database is pinned again",
     );
   },
   TIMEOUT_MS,
