@@ -1,5 +1,6 @@
 // The faults of the application scenario. Each returns once all hosts are running and connected again.
 import { join } from "node:path";
+import { pinnedSlotOf } from "../../../src/engine/pinned-slots.ts";
 import { Scope } from "../cleanup.ts";
 import { eventually } from "../eventually.ts";
 import { type Host, type HostGroup, SETTLE_MS } from "../hosts/host-group.ts";
@@ -11,7 +12,7 @@ import { tempDir } from "../temp.ts";
 import { type Period, SlotOwners } from "./period.ts";
 import { RoutedClient } from "./routed-client.ts";
 import { silenceReplicationLink } from "./silent-link.ts";
-import type { Workload } from "./workload.ts";
+import { PINNED_DATABASE, type Workload } from "./workload.ts";
 
 export interface FaultContext {
   readonly group: HostGroup;
@@ -25,14 +26,18 @@ export interface FaultContext {
   untilServedWithoutVictim(): Promise<void>;
 }
 
+const PINNED_SLOT = pinnedSlotOf(PINNED_DATABASE)!;
+
 export const BACKUP_USER = "user backup on >backup-password +psync +replconf +cluster|nodes +info";
 
 /** Stays in the hosts' files after its revocation. */
 export const CONTRACTOR = "user contractor on >contractor-password ~* &* +@all";
 
 export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>> = {
-  async "kill a host"(context) {
-    const host = pickVictim(context);
+  async "kill the host of the pinned database"(context) {
+    const { group, period } = context;
+    const host = group.hosts.find(({ site }) => site.address === period.owners.ofSlot(PINNED_SLOT).host)!;
+    period.victims.add(host);
     await host.site.kill();
     await context.untilServedWithoutVictim();
     await host.start().untilReady();
@@ -84,6 +89,8 @@ export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<
 
   "move slots": moveSlots,
 
+  "move the pinned database": movePinnedDatabase,
+
   "back up and restore": backUpAndRestore,
 };
 
@@ -124,6 +131,18 @@ async function moveSlots({ group, random, period }: FaultContext): Promise<void>
   const stayed = after.masters.some(({ slots }) => Bun.deepEquals(slots, largest!.slots));
   if (stayed)
     throw new Error(`no slot has left the largest shard; the shards have ${sizesOf(after).join(", ")}`);
+}
+
+async function movePinnedDatabase({ group, random, period: { owners } }: FaultContext): Promise<void> {
+  const others = owners.masters.filter((each) => each !== owners.ofSlot(PINNED_SLOT));
+  // A slot identifies the target shard even after an unplanned failover.
+  const targetSlot = random.pick(others).slots[0]!;
+  await operate(async () => {
+    const { host, port } = (await SlotOwners.read(group)).ofSlot(targetSlot);
+    return await group.cli("rebalance", "--database", `${PINNED_DATABASE}=${host}:${port}`, "--yes");
+  });
+  const after = await SlotOwners.read(group);
+  if (after.ofSlot(PINNED_SLOT) !== after.ofSlot(targetSlot)) throw new Error("the database has not moved");
 }
 
 /** Takes a backup under load, restores it into a single server, and has each workload check that server. */

@@ -36,7 +36,11 @@ export class SlotOwners {
   }
 
   of(key: string): Master {
-    return this.#owners[slotOf(key)]!;
+    return this.ofSlot(slotOf(key));
+  }
+
+  ofSlot(slot: number): Master {
+    return this.#owners[slot]!;
   }
 }
 

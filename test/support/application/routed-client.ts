@@ -38,7 +38,13 @@ export class RoutedClient {
     private readonly entries: readonly Address[],
     private readonly access: ConnectOptions,
     private readonly timeoutMs = REQUEST_TIMEOUT_MS,
+    private readonly database = 0,
   ) {}
+
+  /** Returns a client of the same servers for another database. The caller closes it. */
+  inDatabase(database: number): RoutedClient {
+    return new RoutedClient(this.entries, this.access, this.timeoutMs, database);
+  }
 
   /** Follows MOVED. Rejects on an error reply that no fault explains, such as NOPERM. */
   async send(...request: readonly Argument[]): Promise<Outcome> {
@@ -65,7 +71,7 @@ export class RoutedClient {
 
   async #sendTo({ host, port }: Address, request: readonly Argument[]): Promise<Outcome> {
     const name = `${host}:${port}`;
-    const opening = this.#clients.get(name) ?? Client.open(port, { ...this.access, host });
+    const opening = this.#clients.get(name) ?? this.#connect({ host, port });
     this.#clients.set(name, opening);
     let isSent = false;
     let reply: Plain;
@@ -81,6 +87,17 @@ export class RoutedClient {
     if (REFUSAL.test(reply)) return { kind: "refused", reason: reply };
     if (PROXY_FAILURE.test(reply)) return { kind: "uncertain", reason: reply };
     throw new Error(`${name} replied to ${request.join(" ")}: ${reply}`);
+  }
+
+  async #connect({ host, port }: Address): Promise<Client> {
+    const client = await Client.open(port, { ...this.access, host });
+    try {
+      if (this.database !== 0) await client.ok("SELECT", this.database);
+      return client;
+    } catch (error) {
+      client.close();
+      throw error;
+    }
   }
 
   #disconnect(name: string): void {

@@ -31,15 +31,16 @@ import type { WorkloadKind } from "./workload.ts";
 import { documents } from "./workloads/documents.ts";
 import { events } from "./workloads/events.ts";
 import { http } from "./workloads/http.ts";
-import { queue } from "./workloads/queue.ts";
+import { pinnedQueue, queue } from "./workloads/queue.ts";
 
-const WORKLOADS: readonly WorkloadKind[] = [queue, documents, events, http];
+const WORKLOADS: readonly WorkloadKind[] = [queue, pinnedQueue, documents, events, http];
 
 /** Each shard has a node on each host, so it accepts writes while one host is away. */
 const NODES_PER_HOST = 3;
 const DIRECTIVES = {
   replicas: NODES_PER_HOST - 1,
   "cluster-write-acks": 1,
+  "cluster-pinned-databases": "yes",
   "cluster-node-timeout": 5000,
   "cluster-fast-fail": "yes",
   // The timeout must not end a silent link before the replica has noticed the silence.

@@ -6,6 +6,9 @@ import type { Random } from "../random.ts";
 import type { Period } from "./period.ts";
 import type { Address, RoutedClient } from "./routed-client.ts";
 
+/** The pinned database that workloads use and that a fault moves. */
+export const PINNED_DATABASE = 1;
+
 export interface WorkloadContext {
   /** Closes when the scenario ends, before the hosts stop. */
   readonly scope: Scope;

@@ -1,6 +1,7 @@
 // Explains skipped tests: which files skipped them, what this machine lacks, and how to provide it.
 import { dirname } from "node:path";
 import { canBreakNetwork } from "../clusters/breakable-network.ts";
+import { JOB_LIBRARIES } from "../job-queues/libraries.ts";
 import { hasRedisPy } from "../libraries/python.ts";
 import { hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
 import { canMount, smallDisk } from "../persistence/disks.ts";
@@ -41,6 +42,11 @@ async function otherRequirements(): Promise<Requirement[]> {
       program,
       Bun.which(program) !== null,
       `apt-get install ${pack}`,
+    ]),
+    ...JOB_LIBRARIES.map(({ name, missingPackage }): Requirement => [
+      name,
+      missingPackage === undefined,
+      `apt-get install ${missingPackage}`,
     ]),
     ["chromium", hasChromium, "apt-get install chromium, or set SLOTMESH_CHROMIUM"],
     ["redis-py (soaks)", hasRedisPy, "apt-get install python3-redis"],

@@ -17,8 +17,10 @@ export interface Soak {
 export const SOAKS: readonly Soak[] = [
   {
     name: "application",
-    summary: "a queue, documents, events and HTTP on three hosts, through faults and operations",
-    loops: ["soak/application/"],
+    summary: "job queues, documents, events and HTTP on three hosts, through faults and operations",
+    needs: "Sidekiq, Celery and RQ",
+    loops: ["soak/application/application.test.ts"],
+    overruns: ["soak/application/job-queues.test.ts"],
   },
   {
     name: "simulator",

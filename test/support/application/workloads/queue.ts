@@ -1,19 +1,23 @@
-// BullMQ queues over an ioredis cluster client. Every acknowledged job completes with its own result. BullMQ
-// repeats a job whose worker has lost its lock, so a job may run as often as the queue has recorded a start.
+// BullMQ queues: with hash tags over an ioredis cluster client, and without them in a pinned database through the
+// proxies. Every acknowledged job completes with its own result. BullMQ repeats a job whose worker has lost its lock,
+// so a job may run as often as the queue has recorded a start.
 import { type Job, Queue, Worker } from "bullmq";
-import { Cluster } from "ioredis";
+import { Cluster, Redis } from "ioredis";
 import { assertNone, untilNoProblems } from "../checks.ts";
 import type { Period } from "../period.ts";
 import { REQUEST_TIMEOUT_MS, type RoutedClient, within } from "../routed-client.ts";
-import type { Workload, WorkloadContext, WorkloadKind } from "../workload.ts";
+import { PINNED_DATABASE, type Workload, type WorkloadContext, type WorkloadKind } from "../workload.ts";
 
 /** Each of these hash tags starts on another shard. */
-const PREFIXES = ["app:queue:{a}", "app:queue:{b}", "app:queue:{c}"];
+const TAGGED_PREFIXES = ["app:queue:{a}", "app:queue:{b}", "app:queue:{c}"];
 const NAME = "jobs";
 /** A step fails while the workers are further behind than this many jobs. */
 const MAX_BACKLOG = 10;
 /** Longer than the workers' blocking command, which takes `drainDelay`. */
 const SOCKET_TIMEOUT_MS = 4000;
+/** In all queues of a workload. The workers must catch up with the producer after a fault. */
+const CONCURRENT_JOBS = 3;
+const RECONNECT_DELAY_MS = 100;
 const WORKER_OPTIONS = { drainDelay: 1, lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
 
 interface JobRecord {
@@ -42,22 +46,30 @@ async function readIds(client: RoutedClient, prefix: string): Promise<string[]> 
 class QueueWorkload implements Workload {
   readonly counts = { "completed jobs": 0, "repeated jobs": 0, "uncertain jobs": 0, "restored jobs": 0 };
   readonly #jobs = new Map<string, JobRecord>();
+  readonly #admin: RoutedClient;
   readonly #queues: Queue[];
   readonly #strayRuns: string[] = [];
   #nextInput = 0;
   #periodIndex = 0;
 
-  constructor(private readonly context: WorkloadContext) {
-    const { scope, entries, access } = context;
-    const { tls, username, password } = access;
-    const connection = new Cluster([...entries], {
-      enableReadyCheck: false, // as docs/developers/clients.md advises
-      slotsRefreshTimeout: REQUEST_TIMEOUT_MS,
-      redisOptions: { tls, username, password, maxRetriesPerRequest: null, socketTimeout: SOCKET_TIMEOUT_MS },
-    });
-    this.#queues = PREFIXES.map((prefix) => new Queue(NAME, { connection, prefix }));
-    const workers = PREFIXES.map(
-      (prefix) => new Worker(NAME, async (job) => this.#run(job), { connection, prefix, ...WORKER_OPTIONS }),
+  constructor(
+    { scope, admin }: WorkloadContext,
+    connection: Cluster | Redis,
+    private readonly prefixes: readonly string[],
+    private readonly database: number,
+  ) {
+    this.#admin = admin.inDatabase(database);
+    scope.defer(() => this.#admin.close());
+    this.#queues = prefixes.map((prefix) => new Queue(NAME, { connection, prefix }));
+    const concurrency = CONCURRENT_JOBS / prefixes.length;
+    const workers = prefixes.map(
+      (prefix) =>
+        new Worker(NAME, async (job) => this.#run(job), {
+          connection,
+          prefix,
+          concurrency,
+          ...WORKER_OPTIONS,
+        }),
     );
     // Faults cause connection errors. The checker notices any error that has a lasting effect.
     for (const each of [connection, ...this.#queues, ...workers]) (each as Cluster).on("error", () => {});
@@ -74,11 +86,11 @@ class QueueWorkload implements Workload {
 
   async step(): Promise<boolean> {
     const input = this.#nextInput++;
-    const [id, prefix] = [`job-${input}`, PREFIXES[input % PREFIXES.length]!];
+    const [id, prefix] = [`job-${input}`, this.prefixes[input % this.prefixes.length]!];
     const job = { id, input, prefix, periodIndex: this.#periodIndex, isAcknowledged: false, runs: 0 };
     this.#jobs.set(id, job);
     // ioredis sends a command again after a reconnect. The job ID makes that harmless.
-    const adding = this.#queues[input % PREFIXES.length]!.add("multiply", input, { jobId: id });
+    const adding = this.#queues[input % this.prefixes.length]!.add("multiply", input, { jobId: id });
     const acknowledgement = adding.then(() => (job.isAcknowledged = true));
     await within(REQUEST_TIMEOUT_MS, acknowledgement).catch(() => this.counts["uncertain jobs"]++);
     return job.isAcknowledged && this.#jobs.get(`job-${input - MAX_BACKLOG}`)?.runs !== 0;
@@ -93,7 +105,7 @@ class QueueWorkload implements Workload {
 
   async verify({ index }: Period): Promise<void> {
     await untilNoProblems("every job has completed", async () =>
-      (await Promise.all(PREFIXES.map((prefix) => this.#findProblems(prefix)))).flat(),
+      (await Promise.all(this.prefixes.map((prefix) => this.#findProblems(prefix)))).flat(),
     );
     assertNone(this.#strayRuns);
     const jobs = [...this.#jobs.values()];
@@ -109,12 +121,12 @@ class QueueWorkload implements Workload {
   }
 
   readonly #remove = async ({ id, prefix }: JobRecord): Promise<void> => {
-    await this.context.admin.must("ZREM", keyOf(prefix, "completed"), id);
-    await this.context.admin.must("DEL", keyOf(prefix, id));
+    await this.#admin.must("ZREM", keyOf(prefix, "completed"), id);
+    await this.#admin.must("DEL", keyOf(prefix, id));
   };
 
   async #findProblems(prefix: string): Promise<string[]> {
-    const { admin } = this.context;
+    const admin = this.#admin;
     const completed = new Set(await admin.must<string[]>("ZRANGE", keyOf(prefix, "completed"), 0, -1));
     const expected = [...this.#jobs.values()].filter(
       (job) => job.prefix === prefix && (job.isAcknowledged || job.runs > 0 || completed.has(job.id)),
@@ -136,8 +148,8 @@ class QueueWorkload implements Workload {
 
   expectInBackup(): (restored: RoutedClient) => Promise<void> {
     const expected = [...this.#jobs.values()].filter(({ isAcknowledged }) => isAcknowledged);
-    return async (restored) => {
-      const ids = (await Promise.all(PREFIXES.map((prefix) => readIds(restored, prefix)))).flat();
+    const check = async (restored: RoutedClient): Promise<void> => {
+      const ids = (await Promise.all(this.prefixes.map((prefix) => readIds(restored, prefix)))).flat();
       const findProblem = async ({ id, input, prefix }: JobRecord): Promise<string[]> => {
         const data = await restored.must<string | null>("HGET", keyOf(prefix, id), "data");
         const states = ids.filter((each) => each === id).length;
@@ -148,12 +160,55 @@ class QueueWorkload implements Workload {
       assertNone((await Promise.all(expected.map(findProblem))).flat());
       this.counts["restored jobs"] += expected.length;
     };
+    return (server) => {
+      const restored = server.inDatabase(this.database);
+      return check(restored).finally(() => restored.close());
+    };
   }
 }
 
+function connectionOptions({ access: { tls, username, password } }: WorkloadContext) {
+  return { tls, username, password, maxRetriesPerRequest: null, socketTimeout: SOCKET_TIMEOUT_MS };
+}
+
+const COMMAND_RULES = "+@all -@dangerous -function -script +script|load +script|exists +info";
+const MINIMUMS = { "completed jobs": 200, "restored jobs": 10 };
+
 export const queue: WorkloadKind = {
   name: "queue",
-  rules: "~app:queue:* +@all -@dangerous -function -script +script|load +script|exists +info",
-  minimums: { "completed jobs": 200, "restored jobs": 10 },
-  start: async (context) => new QueueWorkload(context),
+  rules: `~app:queue:* ${COMMAND_RULES}`,
+  minimums: MINIMUMS,
+  async start(context) {
+    const connection = new Cluster([...context.entries], {
+      enableReadyCheck: false, // as docs/developers/clients.md advises
+      slotsRefreshTimeout: REQUEST_TIMEOUT_MS,
+      redisOptions: connectionOptions(context),
+    });
+    return new QueueWorkload(context, connection, TAGGED_PREFIXES, 0);
+  },
+};
+
+export const pinnedQueue: WorkloadKind = {
+  name: "pinned-queue",
+  rules: `~bull:* ${COMMAND_RULES}`,
+  minimums: MINIMUMS,
+  async start(context) {
+    const { group, random } = context;
+    const options = connectionOptions(context);
+    const connection = new Redis({
+      ...options,
+      port: group.proxyPort,
+      db: PINNED_DATABASE,
+      connectTimeout: REQUEST_TIMEOUT_MS,
+      retryStrategy: () => RECONNECT_DELAY_MS,
+      tls: {
+        ...options.tls,
+        // Like a load balancer, this gives each connection the proxy of any host.
+        get host() {
+          return random.pick(group.hosts).site.address;
+        },
+      },
+    });
+    return new QueueWorkload(context, connection, ["bull"], PINNED_DATABASE);
+  },
 };
