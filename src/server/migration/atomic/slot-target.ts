@@ -21,6 +21,9 @@ import { SELECT_RECORD } from "./slot-log.ts";
 import type { PinnedDatabases } from "../../../engine/keyspace/pinned-databases.ts";
 import type { DatabaseScope } from "../../../commands/databases.ts";
 
+/** A slow target can need longer for the socket's buffers than the source's timeout, so it reports its progress. */
+const KEEPALIVE_BYTES = 1 << 18;
+
 const encoder = new TextEncoder();
 
 export interface SlotTargetParts {
@@ -49,6 +52,7 @@ export class SlotTarget {
   readonly times = new JobTimes();
   /** True during the ownership transfer. */
   #isTaking = false;
+  #bytesSinceKeepalive = 0;
   /** True once the AOF has what the last MARK or TAKE requires. */
   #isOnDisk = (): boolean => true;
 
@@ -75,7 +79,10 @@ export class SlotTarget {
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
     connection.handler = {
-      received: (bytes) => this.#received(bytes),
+      received: (bytes) => {
+        this.#reportProgress(bytes.length);
+        this.#received(bytes);
+      },
       closed: () => this.handleEvent({ type: "closed", reason: "the source closed the connection" }),
     };
     this.#send(this.#databases.length === 0 ? "+OK" : `+OK ${pinned.highest}`);
@@ -108,6 +115,13 @@ export class SlotTarget {
   /** Closes the connection at shutdown, without notifications. */
   abandon(): void {
     this.connection.close();
+  }
+
+  #reportProgress(bytes: number): void {
+    this.#bytesSinceKeepalive += bytes;
+    if (this.#bytesSinceKeepalive < KEEPALIVE_BYTES) return;
+    this.#bytesSinceKeepalive = 0;
+    this.#send("");
   }
 
   #received(bytes: Uint8Array): void {
