@@ -13,7 +13,8 @@ import type { InitDirectory } from "./directory.ts";
 
 const SECRET_BYTES = 32;
 const ALL_RULES = "~* &* +@all";
-const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info`;
+/** RQ's workers need CLIENT LIST to start. */
+const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info +client|list`;
 
 export const REDIRECT_TO_NAMES = "cluster-preferred-endpoint-type hostname";
 
