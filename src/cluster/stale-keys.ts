@@ -175,6 +175,9 @@ export function settleAfterPromotion(step: StepContext): void {
   const { slots } = state;
   if (!hasNeverSynced(state)) verifyCaughtUp(step);
   state.lostSlots.clear();
+  // A slot that left again right after its import has no departed mark, and the files may still have its keys.
+  for (const slot of slots.replicatedImports)
+    if (slots.owner(slot) !== state.myself && keyspace.countKeysInSlot(slot) === 0) slots.departed.add(slot);
   slots.replicatedImports.clear();
   for (const slot of keyspace.staleSlots?.() ?? []) {
     if (slots.owner(slot) === state.myself) continue;

@@ -111,3 +111,24 @@ bedScenario(
     expect(await (await select(bed, "m1", 2)).call("DBSIZE")).toBeLessThan(800);
   },
 );
+
+bedScenario(
+  "a power failure does not bring back a database that only passed through a shard",
+  { ...pinned([0, 1, 0], { appendonly: "yes", appendfsync: "no", "cluster-fast-fail": "yes" }), delayMs: 1 },
+  async (bed) => {
+    await fill(await select(bed, "m0"), 5);
+    // Without its master's heartbeats, the replica never learns that the import is complete.
+    bed.delayBus("m1", "r1a", 900);
+    await (await Export.start(bed, "m0", "m1", [SLOT])).result();
+    await bed.must("r1a", "BGREWRITEAOF");
+    await bed.sim.sleep(300);
+    await (await Export.start(bed, "m1", "m2", [SLOT])).result();
+    await bed.until(() => totalKeys(bed, "r1a") === 0, 500);
+    bed.kill("m1");
+    await bed.must("r1a", "CLUSTER FAILOVER TAKEOVER");
+    bed.server("r1a").losePower();
+    bed.restart("r1a");
+    await bed.sim.sleep(5000);
+    expect([bed.openSlots(), totalKeys(bed, "r1a")]).toEqual([[], 0]);
+  },
+);
