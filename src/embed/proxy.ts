@@ -11,8 +11,8 @@ import { printError } from "../io/process.ts";
 import { reasonOf } from "../io/reason.ts";
 import { Log } from "../io/serving/log.ts";
 import { ACL_ENVIRONMENT } from "../proxy/config/acl-environment.ts";
-import { clusterPoolText } from "../proxy/config/cluster-pool.ts";
-import { type PoolSettings, readSettings } from "../proxy/config/settings.ts";
+import { clusterPoolSettings } from "../proxy/config/cluster-pool.ts";
+import type { PoolSettings } from "../proxy/config/settings.ts";
 import { Pool } from "../proxy/pool.ts";
 import type { ProxyEndpoint } from "./api.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -111,9 +111,8 @@ export class EmbeddedProxy {
       return undefined;
     this.#inputs = inputs;
     const source = { listen: this.#listen, nodes: this.#seeds, config, login: node.login };
-    const text = clusterPoolText(source, { users: {} }, node.clientSettings.tls !== undefined);
-    const [settings] = readSettings(text, "proxy()");
-    return { ...settings!, users: new Map(users.all().map((user) => [user.name, rulesInProxy(user)])) };
+    const definitions = new Map(users.all().map((user) => [user.name, rulesInProxy(user)]));
+    return clusterPoolSettings(source, definitions, node.clientSettings.tls !== undefined);
   }
 }
 

@@ -4,8 +4,9 @@ import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { absolute } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
-import { clusterPoolText, type ProxySource } from "../../proxy/config/cluster-pool.ts";
+import type { ProxySource } from "../../proxy/config/cluster-pool.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
+import { clusterPoolText } from "../../proxy/config/cluster-pool-file.ts";
 
 export const proxyFileIn = (dir: string): string => absolute("proxy.yml", dir);
 
