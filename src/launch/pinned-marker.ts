@@ -6,7 +6,8 @@ export const PINNED_DIRECTIVE = "cluster-pinned-databases";
 
 const markerIn = (dir: string): string => absolute(PINNED_DIRECTIVE, dir);
 
-export const wasPinned = (dir: string): boolean => exists(markerIn(dir));
+/** Checks the directory first, so that a DiskError names the path that the user gave. */
+export const wasPinned = (dir: string): boolean => exists(dir) && exists(markerIn(dir));
 
 /** Call after a successful start. Throws a DiskError. */
 export function recordPinned(dir: string, isPinned: boolean): void {
