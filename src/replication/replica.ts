@@ -312,7 +312,8 @@ export class ReplicaMachine {
   }
 
   #onPingReply(line: string): void {
-    const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
+    // A master whose disk fails still serves replicas, and needs one to take over.
+    const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|MISCONF|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
     const { user, password, port, announceIp, member, masterId, pinnedDatabases } = this.context;
     const pendingReplies: string[] = [];

@@ -256,7 +256,11 @@ export class ReplicationMaster {
     if (this.parts.backlog.end > 0) return;
     this.#ensureBacklog();
     this.restartBacklogTtl();
-    this.propagateControl(["PING"]);
+    // The history is new, so no replica has it. One may still report an offset from before this node's restart.
+    const cluster = this.parts.state.cluster?.state;
+    const outdated = new Set(cluster?.replicasOf(cluster.myself).map((node) => node.replicationOffset));
+    do this.propagateControl(["PING"]);
+    while (outdated.has(this.parts.backlog.end));
     this.flush();
   }
 

@@ -1,0 +1,39 @@
+// A replica whose link to its master has broken at a bad moment.
+import { expect } from "bun:test";
+import { bedScenario, keyIn } from "./support/testbed.ts";
+
+const LAYOUT = {
+  replicas: [1, 0, 0],
+  delayMs: 1,
+  directives: { appendonly: "yes", "cluster-node-timeout": 15_000 },
+};
+
+bedScenario("a replica reconnects to a master whose disk is full", LAYOUT, async (bed) => {
+  bed.fillDisk("m0");
+  void bed
+    .server("m0")
+    .connect()
+    .call("SET", keyIn(0, ""), "x".repeat(1 << 20));
+  await bed.sim.sleep(2000);
+  expect(await bed.call("m0", "PING")).toStartWith("-MISCONF");
+  await bed.must("r0a", "CLIENT KILL TYPE master");
+  await bed.sim.sleep(2000);
+  expect(bed.state("r0a").replication.masterLinkUp).toBe(true);
+});
+
+bedScenario(
+  "a manual failover does not take an offset from before the master's restart for current",
+  LAYOUT,
+  async (bed) => {
+    bed.stallReplication("r0a");
+    bed.server("m0").losePower();
+    bed.restart("m0");
+    await bed.sim.until(
+      "m0 takes a write",
+      async () => (await bed.call("m0", `SET ${keyIn(0, "")} new`)) === "OK",
+    );
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.sim.sleep(20_000);
+    expect([bed.keyCount("m0", 0), bed.keyCount("r0a", 0)]).toEqual([1, 1]);
+  },
+);
