@@ -11,8 +11,6 @@ export const inStage = (stage: Stage, database: number): number =>
 
 export const importingDatabase = (database: number): number => inStage(IMPORTING_DATABASE, database);
 
-export const exportedDatabase = (database: number): number => inStage(EXPORTED_DATABASE, database);
-
 /** Returns the live database of a staging database. A live database is returned unchanged. */
 export const liveDatabase = (database: number): number =>
   database < DATABASE_COUNT ? database : (database - DATABASE_COUNT) >> 1;
