@@ -58,10 +58,6 @@ const subscribe =
       for (const [i, bytes] of confirmations.entries())
         pendingReply.take(bytes, 0, bytes.length, i === confirmations.length - 1);
     };
-    // The notification filter must know the pinned databases, even if no client has selected one.
-    const { redirects, shards } = client.shardSet;
-    if (names.some((name) => /^(\*|__key(?!\w+@0_))/.test(name)))
-      for (const shard of shards) redirects?.pinning.learnFrom(shard);
     for (const name of names) client.pool.hub.subscribe(client, kind, name, done);
   };
 

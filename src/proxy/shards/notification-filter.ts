@@ -30,8 +30,8 @@ function slotOfNotification(message: Uint8Array, { pinning }: Redirects): number
 }
 
 interface Candidate {
-  /** Defined if the slot map does not attribute the key to this node. */
-  readonly foreignSlot: number | undefined;
+  /** The message, if the slot map does not attribute the key to this node. */
+  readonly foreign: Uint8Array | undefined;
   deliver(): void;
 }
 
@@ -44,19 +44,20 @@ export class NotificationFilter {
 
   add(message: Uint8Array, cluster: Redirects, deliver: () => void): void {
     const slot = slotOfNotification(message, cluster);
-    const foreignSlot = slot === undefined || cluster.isServedBy(slot, this.shard) ? undefined : slot;
-    if (this.#backlog !== undefined) this.#backlog.push({ foreignSlot, deliver });
-    else if (foreignSlot === undefined) deliver();
-    else void this.#verify((this.#backlog = [{ foreignSlot, deliver }]), cluster);
+    const foreign = slot === undefined || cluster.isServedBy(slot, this.shard) ? undefined : message;
+    if (this.#backlog !== undefined) this.#backlog.push({ foreign, deliver });
+    else if (foreign === undefined) deliver();
+    else void this.#verify((this.#backlog = [{ foreign, deliver }]), cluster);
   }
 
   /** Asks the node itself, because it may be importing the slot, or the slot map may be stale. */
   async #verify(backlog: Candidate[], cluster: Redirects): Promise<void> {
     while (backlog.length > 0) {
       const batch = backlog.splice(0);
-      const needsQuery = batch.some(({ foreignSlot }) => foreignSlot !== undefined);
-      const own = needsQuery ? await this.#ownSlots() : undefined;
-      for (const { foreignSlot: slot, deliver } of batch) {
+      const needsQuery = batch.some(({ foreign }) => foreign !== undefined);
+      const own = needsQuery ? await this.#ownSlots(cluster) : undefined;
+      for (const { foreign, deliver } of batch) {
+        const slot = foreign && slotOfNotification(foreign, cluster);
         // Without a reply, a duplicate of a broadcast is better than a lost notification.
         if (slot === undefined || own === undefined || own.importing.has(slot)) deliver();
         else if (own.served.has(slot)) {
@@ -68,7 +69,9 @@ export class NotificationFilter {
     this.#backlog = undefined;
   }
 
-  async #ownSlots(): Promise<OwnSlots | undefined> {
+  /** Also learns the pinned databases, which are unknown if no client has selected one. */
+  async #ownSlots({ pinning }: Redirects): Promise<OwnSlots | undefined> {
+    pinning.learnFrom(this.shard);
     const reply = await replyWithin(QUERY_TIMEOUT_MS, this.shard.link(DEFAULT_PROFILE, 0), CLUSTER_NODES);
     return reply === undefined || isError(reply) ? undefined : readOwnSlots(String(readReply(reply)));
   }

@@ -488,3 +488,20 @@ test(
   },
   TIMEOUT_MS,
 );
+
+test(
+  "a subscriber gets the notifications of a pinned database that no client of its proxy has selected",
+  async () => {
+    const config = { "cluster-pinned-databases": "no", "notify-keyspace-events": "E$" };
+    db = await PinnedDeployment.start(scope, { config });
+    const subscriber = await db.proxy.connect();
+    await subscriber.must("PSUBSCRIBE", "__*");
+    for (const node of db.cluster.nodes)
+      await node.command("CONFIG", "SET", "cluster-pinned-databases", "yes");
+    // The hash slots of these keys are on different masters.
+    await run(await db.connectDirectly(), "MSET a 1 b 1 c 1");
+    for (const key of "abc")
+      expect(await next(subscriber)).toEqual(["pmessage", "__*", "__keyevent@1__:set", key]);
+  },
+  TIMEOUT_MS,
+);
