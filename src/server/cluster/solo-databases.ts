@@ -141,7 +141,8 @@ export class SoloDatabases {
     if (used !== undefined)
       return `pinned database ${used} has keys on this node. Copy them elsewhere with slotmesh import, and empty the database first`;
     // `hasUsedOthers` is not enough here: a master's stream can continue in a database without a new SELECT.
-    return this.#temporaryObstacle() ?? (persistence.rewriteFiles() ? undefined : REWRITE_FAILED);
+    // The files are therefore always rewritten, which would store a running transaction's writes twice.
+    return this.#temporaryObstacle(true) ?? (persistence.rewriteFiles() ? undefined : REWRITE_FAILED);
   }
 
   #applyScope(): void {
@@ -166,14 +167,13 @@ export class SoloDatabases {
       this.parts.blockedClients.unblockWithError(client, DATABASE_UNAVAILABLE);
   }
 
-  #temporaryObstacle(): string | undefined {
+  #temporaryObstacle(hasUsedOthers?: boolean): string | undefined {
     if (this.parts.conditions.isLoading) return "it is still loading its data. Try again afterwards";
-    return this.#requestObstacle();
+    return this.#requestObstacle(hasUsedOthers);
   }
 
-  #requestObstacle(): string | undefined {
-    const { clients, databaseScope, scripting } = this.parts;
-    const { hasUsedOthers } = databaseScope;
+  #requestObstacle(hasUsedOthers = this.parts.databaseScope.hasUsedOthers): string | undefined {
+    const { clients, scripting } = this.parts;
     const isInTheWay = ({ isInScript, transaction }: ClientConnection): boolean =>
       (hasUsedOthers && isInScript) ||
       (transaction?.isExecuting === true && (hasUsedOthers || transaction.selectsDatabase));

@@ -124,6 +124,14 @@ bedScenario(
   },
 );
 
+bedScenario("a transaction cannot turn the directive off", pinned([0, 0, 0], DURABLE), async (bed) => {
+  const key = keyIn(0, "");
+  const replies = await run(await select(bed, "m0", 0), `MULTI, INCR ${key}, ${SET_DIRECTIVE} no, EXEC`);
+  await bed.must("m0", "DEBUG LOADAOF");
+  expect(await bed.call("m0", `GET ${key}`)).toBe("1");
+  expect(replies.at(-1)).toEqual([1, error(/Send the command on its own/)]);
+});
+
 bedScenario("a restricted user cannot give its scripts wider rules", pinned([0, 0, 0]), async (bed) => {
   await bed.must("m0", "ACL SETUSER app on nopass ~* &* +@all");
   const user = await select(bed, "m0");
