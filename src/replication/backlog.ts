@@ -10,13 +10,21 @@ export class Backlog extends RecordStream {
   /** True on a replica: the backlog contains the master's stream and accepts no local records. */
   isReplicating = false;
   readonly wantsMessages = true;
+  /** No replica may resume before this offset, because the earlier bytes may select a database that it lacks. */
+  resumableFrom = 0;
 
   get wantsRecords(): boolean {
     return !this.isReplicating && this.wanted;
   }
 
-  /** Returns the last retained bytes, at most `maxBytes`. */
+  override restart(offset: number): void {
+    super.restart(offset);
+    this.resumableFrom = 0;
+  }
+
+  /** Returns the last bytes from which a replica may resume, at most `maxBytes`. */
   tail(maxBytes: number): Uint8Array {
-    return joinBytes(this.peekAll({ name: "tail", position: Math.max(this.start, this.end - maxBytes) }));
+    const position = Math.max(this.start, this.resumableFrom, this.end - maxBytes);
+    return joinBytes(this.peekAll({ name: "tail", position }));
   }
 }

@@ -155,10 +155,16 @@ export class ReplicationMaster {
 
   attach(caller: Client, request: PsyncRequest | undefined, reply: Reply): void {
     this.#attach(caller, request, reply);
-    this.checkPinnedDatabases();
+    this.#checkPinnedDatabases();
   }
 
-  checkPinnedDatabases(): void {
+  onPinningChanged(): void {
+    const { backlog, keys } = this.parts;
+    if (!keys.pinned.isOn) backlog.resumableFrom = backlog.end;
+    this.#checkPinnedDatabases();
+  }
+
+  #checkPinnedDatabases(): void {
     updatePinnedObstacle(this.parts.keys.pinned, this.replicas, this.parts.state.cluster?.state);
   }
 
@@ -170,8 +176,8 @@ export class ReplicationMaster {
     const cut = this.parts.writeHold.takeCut(caller);
     const hasUsedOthers = databaseScope.hasUsedOthers || keys.pinned.inUse().length > 0;
     const canReadBacklog = !cut && !(hasUsedOthers && lacksDatabases(keys.pinned, link));
-    const backlogRange =
-      backlog.window > 0 && canReadBacklog ? { start: backlog.start, end: backlog.end } : undefined;
+    const start = Math.max(backlog.start, backlog.resumableFrom);
+    const backlogRange = backlog.window > 0 && canReadBacklog ? { start, end: backlog.end } : undefined;
     const answer = request && answerPsync(request, history, backlogRange);
     const refusal = answer?.type === "partial" ? undefined : this.parts.fullSyncs.formats.refuse(link);
     if (refusal !== undefined) throw new ReplyError(refusal);
@@ -330,7 +336,7 @@ export class ReplicationMaster {
     this.parts.fullSyncs.leave(link);
     this.parts.fullSyncs.formats.onClosed(link);
     link.onClosed(this.parts.backlog);
-    this.checkPinnedDatabases();
+    this.#checkPinnedDatabases();
     this.acks.refresh();
     this.parts.conditions.replicaLagChanged.emit();
   }
@@ -349,7 +355,7 @@ export class ReplicationMaster {
     const now = steadyMs();
     for (const link of this.#links.values()) if (link.phase !== "handshake") this.#check(link, now);
     this.parts.fullSyncs.wake();
-    if (this.parts.keys.pinned.obstacle !== undefined) this.checkPinnedDatabases();
+    if (this.parts.keys.pinned.obstacle !== undefined) this.#checkPinnedDatabases();
     this.progressed.emit(); // the AOF may have been turned off
     if (role.isReplica) return;
     this.acks.refresh();

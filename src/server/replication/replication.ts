@@ -105,7 +105,7 @@ export class NodeReplication implements Replication {
 
   /** A replica reconnects, because its handshake announces whether it stores pinned databases. */
   onPinningChanged(): void {
-    this.master.checkPinnedDatabases();
+    this.master.onPinningChanged();
     if (this.parts.role.isReplica)
       this.replica.feed({ type: "closed", reason: "cluster-pinned-databases has changed" });
   }

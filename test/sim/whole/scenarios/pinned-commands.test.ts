@@ -124,6 +124,33 @@ bedScenario(
   },
 );
 
+// A Redis replica would ignore the failed SELECT, and flush database 0.
+bedScenario(
+  "after the directive is turned off, no replica resumes before a write to a database",
+  pinned([1, 0, 0], DURABLE),
+  async (bed) => {
+    const info = (await bed.must("m0", "INFO replication")) as string;
+    const [, replId, offset] = /master_replid:(\w+).*master_repl_offset:(\d+)/s.exec(info)!;
+    expect(await run(await select(bed, "m0"), "SET a 1, FLUSHDB, WAIT 1 0")).toEqual(["OK", "OK", 1]);
+    for (const name of ["m0", "r0a"]) await bed.must(name, `${SET_DIRECTIVE} no`);
+    await bed.until(() => bed.logged("r0a", "Successful partial resynchronization").length > 0, 5000);
+    const expectFullSync = async (): Promise<void> => {
+      const replica = bed.server("m0").connect();
+      await replica.must("REPLCONF", "listening-port", 7000);
+      void replica.call("PSYNC", replId!, Number(offset) + 1).catch(() => {});
+      await bed.sim.sleep(100);
+      expect(await bed.must("m0", "INFO stats")).toContain("sync_partial_err:1");
+      replica.close();
+    };
+    await expectFullSync();
+    void bed.call("m0", "SHUTDOWN NOW").catch(() => {});
+    await bed.sim.sleep(100);
+    bed.restart("m0");
+    await bed.until(() => bed.logged("m0", "Restored the replication position").length > 0, 5000);
+    await expectFullSync();
+  },
+);
+
 bedScenario("a transaction cannot turn the directive off", pinned([0, 0, 0], DURABLE), async (bed) => {
   const key = keyIn(0, "");
   const replies = await run(await select(bed, "m0", 0), `MULTI, INCR ${key}, ${SET_DIRECTIVE} no, EXEC`);
