@@ -58,7 +58,7 @@ export class ClusterEffects {
         replication.transitions.becomeMaster();
         return cron.wake();
       case "pauseWrites":
-        replication.master.leaveOffsetZero();
+        replication.master.leaveAmbiguousOffset();
         pauses.begin("failover", "write", effect.untilMs);
         this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
         return cluster.reportReplication(); // writes are paused, so the offset is final

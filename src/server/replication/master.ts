@@ -255,18 +255,20 @@ export class ReplicationMaster {
   }
 
   /**
-   * Called before a manual failover. A master that never had a replica has keys at offset 0, which is also
-   * the offset of an empty replica, and Redis's replicas take equal offsets for equal data.
+   * Called before a manual failover, in which a replica takes equal offsets for equal data. Advances the stream
+   * past offset 0, where a master that never had a replica has keys and an empty replica has none. Also skips
+   * the offsets of replicas without a known link, which may be from before this node's restart.
    */
-  leaveOffsetZero(): void {
-    if (this.parts.backlog.end > 0) return;
+  leaveAmbiguousOffset(): void {
+    const { backlog, state } = this.parts;
+    const cluster = state.cluster?.state;
+    const linked = new Set(this.replicas.map(({ member }) => member?.id));
+    const unlinked = cluster?.replicasOf(cluster.myself).filter(({ id }) => !linked.has(id)) ?? [];
+    const ambiguous = new Set([0, ...unlinked.map((node) => node.replicationOffset)]);
+    if (!ambiguous.has(backlog.end)) return;
     this.#ensureBacklog();
     this.restartBacklogTtl();
-    // The history is new, so no replica has it. One may still report an offset from before this node's restart.
-    const cluster = this.parts.state.cluster?.state;
-    const outdated = new Set(cluster?.replicasOf(cluster.myself).map((node) => node.replicationOffset));
-    do this.propagateControl(["PING"]);
-    while (outdated.has(this.parts.backlog.end));
+    while (ambiguous.has(backlog.end)) this.propagateControl(["PING"]);
     this.flush();
   }
 
