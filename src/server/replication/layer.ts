@@ -131,6 +131,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   const position = new SavedPosition({
     backlog,
     config,
+    databaseScope,
     keyspace,
     log,
     master,

@@ -1,5 +1,6 @@
 // Carries a node's place in the replication history across a restart: decides whether the data on disk has
 // such a place, and restores it after loading.
+import type { DatabaseScope } from "../../commands/databases.ts";
 import type { Config } from "../../config/config.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -19,6 +20,7 @@ type RdbPosition = NonNullable<RdbOrigin["replication"]>;
 interface SavedPositionParts {
   readonly backlog: Backlog;
   readonly config: Config;
+  readonly databaseScope: DatabaseScope;
   readonly keyspace: KeyspaceParts;
   readonly log: Log;
   readonly master: ReplicationMaster;
@@ -47,16 +49,18 @@ export class SavedPosition {
 
   /** Returns the position for the AOF of a node that is stopping; undefined if it has none or is in doubt. */
   forAof(): ReplicationPosition | undefined {
-    const { backlog, config, keyspace, log, state } = this.parts;
+    const { backlog, config, databaseScope, keyspace, log, state } = this.parts;
     const position = config.flag("appendonly") ? this.forRdb() : undefined;
     if (position === undefined) return undefined;
     const doubt = this.#doubt();
     if (doubt !== undefined) return void log.notice(`Not saving the replication position: ${doubt}`);
+    // After the restart, nothing would keep these bytes from a replica that lacks the pinned databases.
+    const hasPinnedWrites = keyspace.keys.pinned.isOn && databaseScope.hasUsedOthers;
     return {
       ...position,
       previousIds: state.history.previousIds,
       keyCount: keyspace.keys.databases.total(),
-      backlog: backlog.tail(MAX_SAVED_BACKLOG_BYTES),
+      backlog: backlog.tail(hasPinnedWrites ? 0 : MAX_SAVED_BACKLOG_BYTES),
     };
   }
 

@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import { fill, pinned, run, select, SLOT, totalKeys } from "./support/pinned.ts";
-import { bedScenario, DURABLE, keyIn } from "./support/testbed.ts";
+import { bedScenario, DURABLE, keyIn, type Testbed } from "./support/testbed.ts";
 
 const error = (pattern: RegExp) => expect.stringMatching(pattern);
 const MOVED = error(new RegExp(`^-MOVED ${SLOT} `));
@@ -124,30 +124,54 @@ bedScenario(
   },
 );
 
+/** Returns the arguments with which a replica would resume at the current offset of m0. */
+async function positionOf(bed: Testbed): Promise<[string, number]> {
+  const info = (await bed.must("m0", "INFO replication")) as string;
+  const [, replId, offset] = /master_replid:(\w+).*master_repl_offset:(\d+)/s.exec(info)!;
+  return [replId!, Number(offset) + 1];
+}
+
+async function expectFullSync(bed: Testbed, position: [string, number]): Promise<void> {
+  const replica = bed.server("m0").connect();
+  await replica.must("REPLCONF", "listening-port", 7000);
+  void replica.call("PSYNC", ...position).catch(() => {});
+  await bed.sim.sleep(100);
+  expect(await bed.must("m0", "INFO stats")).toContain("sync_partial_err:1");
+  replica.close();
+}
+
+async function restartCleanly(bed: Testbed): Promise<void> {
+  void bed.call("m0", "SHUTDOWN NOW").catch(() => {});
+  await bed.sim.sleep(100);
+  bed.restart("m0");
+  await bed.until(() => bed.logged("m0", "Restored the replication position").length > 0, 5000);
+}
+
 // A Redis replica would ignore the failed SELECT, and flush database 0.
 bedScenario(
   "after the directive is turned off, no replica resumes before a write to a database",
   pinned([1, 0, 0], DURABLE),
   async (bed) => {
-    const info = (await bed.must("m0", "INFO replication")) as string;
-    const [, replId, offset] = /master_replid:(\w+).*master_repl_offset:(\d+)/s.exec(info)!;
+    const position = await positionOf(bed);
     expect(await run(await select(bed, "m0"), "SET a 1, FLUSHDB, WAIT 1 0")).toEqual(["OK", "OK", 1]);
     for (const name of ["m0", "r0a"]) await bed.must(name, `${SET_DIRECTIVE} no`);
     await bed.until(() => bed.logged("r0a", "Successful partial resynchronization").length > 0, 5000);
-    const expectFullSync = async (): Promise<void> => {
-      const replica = bed.server("m0").connect();
-      await replica.must("REPLCONF", "listening-port", 7000);
-      void replica.call("PSYNC", replId!, Number(offset) + 1).catch(() => {});
-      await bed.sim.sleep(100);
-      expect(await bed.must("m0", "INFO stats")).toContain("sync_partial_err:1");
-      replica.close();
-    };
-    await expectFullSync();
-    void bed.call("m0", "SHUTDOWN NOW").catch(() => {});
-    await bed.sim.sleep(100);
-    bed.restart("m0");
-    await bed.until(() => bed.logged("m0", "Restored the replication position").length > 0, 5000);
-    await expectFullSync();
+    await expectFullSync(bed, position);
+    await restartCleanly(bed);
+    await expectFullSync(bed, position);
+  },
+);
+
+bedScenario(
+  "after a restart, no replica without the directive resumes before a write to a database",
+  pinned([1, 0, 0], DURABLE),
+  async (bed) => {
+    const position = await positionOf(bed);
+    expect(await run(await select(bed, "m0"), "SET a 1, FLUSHDB, WAIT 1 0")).toEqual(["OK", "OK", 1]);
+    await bed.must("m0", "BGREWRITEAOF");
+    await bed.sim.sleep(1000);
+    await restartCleanly(bed);
+    await expectFullSync(bed, position);
   },
 );
 
