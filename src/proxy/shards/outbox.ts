@@ -1,7 +1,8 @@
 // Collects a connection's output and writes it at the end of the event-loop iteration, so that many requests
 // or replies share one write. Unlike the write batch of a node, an outbox can wait several iterations.
-import { soon } from "../../io/clock.ts";
+import { FaultDomain } from "../../io/fault-domain.ts";
 import type { Connection } from "../../io/sockets.ts";
+import { setImmediate } from "../../io/time/real-time.ts";
 import { copyBytes } from "../../resp/copies.ts";
 
 const FIRST_BYTES = 512;
@@ -15,15 +16,22 @@ export const SHARD_BUFFER_BYTES = 65_536;
 /** Output may wait this many iterations for more, because several shards reply to one pipeline. */
 const MAX_DELAY_ITERATIONS = 4;
 
+/** Shared by all proxies in the process. Its callback belongs to no fault domain, because a domain can end first. */
 let scheduled: Outbox[] = [];
+
+const endIterationOf = (box: Outbox): void => box.endIteration();
 
 function endIteration(): void {
   const boxes = scheduled;
   scheduled = [];
-  for (const box of boxes) box.endIteration();
+  for (const box of boxes) {
+    if (box.domain === undefined) box.endIteration();
+    else box.domain.run(endIterationOf, box, undefined);
+  }
 }
 
 export class Outbox {
+  readonly domain = FaultDomain.current;
   #bytes = new Uint8Array(FIRST_BYTES);
   #end = 0;
   #isScheduled = false;
@@ -53,7 +61,7 @@ export class Outbox {
 
   #schedule(): void {
     this.#isScheduled = true;
-    if (scheduled.push(this) === 1) soon(endIteration);
+    if (scheduled.push(this) === 1) setImmediate(endIteration);
   }
 
   endIteration(): void {
