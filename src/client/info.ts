@@ -26,7 +26,7 @@ export const readOptionalInfo = (server: Requester, ...sections: readonly string
     ...sections,
   );
 
-/** Returns the number of keys of each database that has any. Undefined if INFO lacks the section, as a proxy's does. */
+/** Returns the number of keys of each database that has any. Undefined if INFO lacks the section, as a proxy's may. */
 export async function readKeyCounts(server: Requester): Promise<ReadonlyMap<number, number> | undefined> {
   const text = String(await server.ask("INFO", "keyspace"));
   return /^# Keyspace/im.test(text) ? keyCountsIn(infoFields(text)) : undefined;

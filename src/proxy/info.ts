@@ -54,7 +54,8 @@ const sectionsOf = ({ pool, profile }: ProxyClient, masters?: MasterInfos): read
   ["CPU", masters?.sums("used_cpu_sys", "used_cpu_user") ?? []],
   ["Modules", moduleFields(pool.commands.modules)],
   ["Cluster", [["cluster_enabled", 0]]],
-  ["Keyspace", masters?.keyspace() ?? []],
+  // Tools such as `slotmesh import` take a database that this section does not list for empty.
+  ...(masters?.missingCount === 0 ? [["Keyspace", masters.keyspace()] as const] : []),
   [
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {

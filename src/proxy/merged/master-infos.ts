@@ -76,6 +76,7 @@ export class MasterInfos {
     ];
   }
 
+  /** Complete only if no master is missing. */
   keyspace(): Field[] {
     const all = [...this.infos.values()];
     const databases = new Set(all.flatMap((info) => [...numberedIn(info, "db").keys()]));

@@ -1,5 +1,6 @@
 // Tests the commands whose replies the proxy merges over the shards: INFO, CONFIG GET and PUBSUB.
 import { expect, test } from "bun:test";
+import { readKeyCounts } from "../../../src/client/info.ts";
 import { type EmbeddedCluster, startCluster, startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -53,6 +54,7 @@ test("INFO has the masters' totals, and omits them while a master is stalled or 
     const partial = await infoOf(client, 1);
     expect(partial).toMatchObject(always);
     expect(Object.keys(whole).filter((name) => name in partial)).toEqual([]);
+    expect(await readKeyCounts({ ask: (...request) => client.text(...request) })).toBeUndefined();
   }
   expect(await client.ask("CONFIG", "GET", "maxmemory", "appendonly")).toEqual(["appendonly", "no"]);
   expect(await client.ask("PUBSUB", "NUMPAT")).toBe(0);
