@@ -56,7 +56,7 @@ export function readOptions(operation: Operation, args: readonly string[]): Comm
     isPlacement,
     allowEviction: flags.has("allow-eviction"),
     weights: new Map(flags.all("weight").map(readWeight)),
-    databases: flags.has("database") ? new Map(flags.all("database").map(readDatabase)) : undefined,
+    databases: flags.has("database") ? readDatabases(flags.all("database")) : undefined,
     replicaOf: flags.text("replica-of"),
     ...readConfirmation(flags),
   };
@@ -98,6 +98,15 @@ function readWindowMs(text: string | undefined): number | undefined {
   throw new OperatorError(
     `--window must be from ${MIN_WINDOW_SECONDS} to ${MAX_WINDOW_SECONDS} seconds, not ${text}`,
   );
+}
+
+function readDatabases(texts: readonly string[]): Map<number, string> {
+  const masters = new Map<number, string>();
+  for (const [database, master] of texts.map(readDatabase)) {
+    if (masters.has(database)) throw new OperatorError(`--database names database ${database} twice`);
+    masters.set(database, master);
+  }
+  return masters;
 }
 
 function readDatabase(text: string): [database: number, master: string] {

@@ -90,6 +90,7 @@ test("--database takes a pinned database and its new master, and excludes the ba
   expect(Object.fromEntries(databases!)).toEqual({ 1: "8002", 15: "a:1" });
   for (const value of ["0=8002", "16=8002", "1", "x=8002"])
     expect(() => read("rebalance", `--database ${value}`)).toThrow("a number from 1 to 15");
+  expect(() => read("rebalance", "--database 1=8002 --database 1=8003")).toThrow("database 1 twice");
   for (const flag of ["--watch", "--placement", "--by keys"])
     expect(() => read("rebalance", `--database 1=8002 ${flag}`)).toThrow("cannot be combined");
 });
