@@ -56,7 +56,7 @@ function read(build: EngineBuild): Uint8Array<ArrayBuffer> {
     throw new EngineMissing(
       checkout === undefined
         ? `the ${build} engine is available only in a source checkout of slotmesh`
-        : `the engine is not built: run src/tooling/setup.ts in ${checkout}, with Bun or Deno`,
+        : `the engine is not built: run src/tooling/setup.ts${build === "debug" ? " --debug" : ""} in ${checkout}, with Bun or Deno`,
     );
   }
 }

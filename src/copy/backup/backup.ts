@@ -81,7 +81,7 @@ export async function backUp(options: BackupOptions, ui: OperatorUi): Promise<Ba
   } catch (error) {
     if (!(error instanceof PsyncRefused)) throw error;
     throw new OperatorError(
-      `${error.message}\nA backup needs the permissions +psync +replconf, and +cluster|nodes in a cluster. If the server does not allow PSYNC, copy its data to a slotmesh server with slotmesh import.`,
+      `${error.message}\nA backup needs the permissions +psync +replconf, and +cluster|nodes in a cluster. Name a node, not the proxy. If the server does not allow PSYNC, copy its data to a slotmesh server with slotmesh import.`,
     );
   }
 }
