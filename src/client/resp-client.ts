@@ -14,6 +14,8 @@ export interface Target extends Endpoint {
   readonly username?: Part | undefined;
   /** If set, the client sends AUTH and waits for the reply before it sends any other request. */
   readonly password?: Part | undefined;
+  /** True if each connection must select database 0, because a proxy with `redis_db` starts it in another. */
+  readonly needsSelect?: boolean;
   /** Marks the source of a copy. Error messages then name the source's flags, such as `--source-user`. */
   readonly role?: "source";
   /** How the operator switches TLS on or off for this server, if passing or omitting `--tls` is not the way. */
@@ -83,6 +85,16 @@ export class RespClient<Reply> {
       contained((connection: Connection) => this.#opened(connection)),
       contained((cause: unknown) => this.#fail({ kind: "connect", reason: reasonOf(cause), cause })),
     );
+    if (target.needsSelect === true)
+      this.askAs(
+        (reader) => reader.next(),
+        ["SELECT", 0],
+        (reply) => {
+          if (!(reply instanceof ReplyError)) return;
+          const reason = `SELECT 0 was rejected: ${reply.message}`;
+          this.#fail({ kind: "connect", reason, cause: new Error(reason) });
+        },
+      );
   }
 
   get isClosed(): boolean {

@@ -98,15 +98,18 @@ export const connectServer = (target: Target): Promise<CommandLink> =>
 
 /** Rejects with an OperatorError if a slot has no reachable owner. Leaves no connection open. */
 export async function surveyDeployment(entry: Target, options: SurveyOptions = {}): Promise<Deployment> {
-  const { kind, product, version, info } = await withLink(connectServer(entry), (link) =>
-    identify(link).catch((error: unknown) => Promise.reject(withHint(error, entry))),
-  );
+  const { kind, product, version, info, target } = await withLink(connectServer(entry), async (link) => {
+    const identity = await identify(link).catch((error: unknown) => Promise.reject(withHint(error, entry)));
+    const mayBeProxy = identity.kind === "proxy" || (identity.kind === "single" && identity.info.size === 0);
+    const needsSelect = mayBeProxy && (await link.ask("SELECT", 0).catch(ignoreErrorReply)) !== undefined;
+    return { ...identity, target: needsSelect ? { ...entry, needsSelect } : entry };
+  });
   const address = `${entry.host}:${entry.port}`;
   if (kind === "sentinel") throw sentinelError(address, info);
   const shards = kind === "cluster" ? await surveyMasters(entry, product, options) : undefined;
   const slots = { slots: [ALL_SLOTS], openSlots: [], migratingSlots: [] };
-  const single: CopiedShard = { nodeId: undefined, address, target: entry, ...slots, product, version };
-  return { entry, isCluster: shards !== undefined, shards: shards ?? [single] };
+  const single: CopiedShard = { nodeId: undefined, address, target, ...slots, product, version };
+  return { entry: target, isCluster: shards !== undefined, shards: shards ?? [single] };
 }
 
 function sentinelError(address: string, info: Info): OperatorError {

@@ -21,6 +21,7 @@ import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { RandomWrites } from "../../support/copy/random-writes.ts";
 import { eventually } from "../../support/eventually.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
+import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { pickSeed, seeded } from "../../support/random.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -326,3 +327,22 @@ test.if(hasProduct("valkey"))(
     expect(await differences(redis, cluster)).toEqual([]);
   },
 );
+
+test("an import keeps the database numbers of a proxy whose clients start in database 1", async () => {
+  const seeds = [`127.0.0.1:${cluster.target.port}`];
+  const { port } = await startInProcessProxy(scope, { cluster: seeds, redis_db: 1, fan_out: true });
+  const proxy = { host: "127.0.0.1", port };
+  for (const database of [0, 1])
+    await fillDeployment(cluster, {
+      database,
+      seed: database + 1,
+      copies: 1,
+      hasLargeValues: false,
+      hasFunctions: false,
+    });
+  await runImport(cluster, single, { source: proxy });
+  expect(await differences(cluster, single)).toEqual([]);
+  await cluster.empty();
+  await runImport(single, cluster, { target: proxy });
+  expect(await differences(single, cluster)).toEqual([]);
+});
