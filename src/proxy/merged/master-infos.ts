@@ -45,7 +45,9 @@ export class MasterInfos {
       const entries = (await currentMasters(set)).map(async (master) => {
         // Without a slot map, the shards are the seed nodes, which may be replicas or only some of the masters.
         const reply = set.isLocated && (await query(master, INFO, TIMEOUT_MS).catch(() => undefined));
-        return [master, typeof reply === "string" ? infoFields(reply) : undefined] as const;
+        const info = typeof reply === "string" ? infoFields(reply) : undefined;
+        // A master that is loading reports only the keys that it has read so far.
+        return [master, info?.get("loading") === "1" ? undefined : info] as const;
       });
       return new MasterInfos(set, new Map(await Promise.all(entries)));
     }));

@@ -7,6 +7,7 @@ import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { parseInfo } from "../../support/info.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
+import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 const SMALL = { masters: 2, replicas: 0 };
@@ -58,6 +59,21 @@ test("INFO has the masters' totals, and omits them while a master is stalled or 
   }
   expect(await client.ask("CONFIG", "GET", "maxmemory", "appendonly")).toEqual(["appendonly", "no"]);
   expect(await client.ask("PUBSUB", "NUMPAT")).toBe(0);
+});
+
+test("INFO omits the keyspace while a master is loading its data", async () => {
+  const server = await startRedis(scope, {
+    "key-load-delay": 10_000,
+    "loading-process-events-interval-bytes": 1024,
+    rdbcompression: "no",
+  });
+  const direct = await server.connect();
+  await direct.must("DEBUG", "POPULATE", 10_000, "key", 1024);
+  const proxy = await startInProcessProxy(scope, { servers: [`127.0.0.1:${server.port}:1`] });
+  const [client, watcher] = [await proxy.connect(), await server.connect()];
+  direct.ask("DEBUG", "RELOAD").catch(() => {}); // outlasts the test
+  await eventually(async () => (await watcher.text("INFO", "persistence")).includes("\nloading:1"));
+  expect(await readKeyCounts({ ask: (...request) => client.text(...request) })).toBeUndefined();
 });
 
 test("CONFIG GET merges the masters' values, hides their secrets and needs permission", async () => {
