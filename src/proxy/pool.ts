@@ -164,8 +164,9 @@ export class Pool {
     if (JSON.stringify(settings.sentinels) === JSON.stringify(before.settings.sentinels))
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
-    await waitUntilLocated(next);
-    if (before.redirects !== undefined) await next.redirects?.pinning.continueFrom(before.redirects.pinning);
+    await waitUntilLocated(next, () => this.#hasStopped);
+    if (before.redirects !== undefined && !this.#hasStopped)
+      await next.redirects?.pinning.continueFrom(before.redirects.pinning);
     return next;
   }
 
@@ -284,6 +285,9 @@ function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
 }
 
 /** Waits for the shards' addresses, but with a timeout, because discovery may never succeed. */
-export async function waitUntilLocated(set: ShardSet): Promise<void> {
-  await pollUntil(() => set.isLocated, { intervalMs: POLL_INTERVAL_MS, timeoutMs: LOCATE_TIMEOUT_MS });
+export async function waitUntilLocated(set: ShardSet, isCancelled = (): boolean => false): Promise<void> {
+  await pollUntil(() => set.isLocated || isCancelled(), {
+    intervalMs: POLL_INTERVAL_MS,
+    timeoutMs: LOCATE_TIMEOUT_MS,
+  });
 }

@@ -1,6 +1,7 @@
 // The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
+import { contained } from "../../io/fault-domain.ts";
 import { readSlots, type SlotOwners, slotOf } from "../../client/slots.ts";
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -68,6 +69,10 @@ export class ClusterShards implements ShardSet, Redirects {
   /** The removed nodes whose pending requests may still complete, and the timers that close them. */
   readonly #retired = new Map<ProxyShard, Timer>();
   readonly #clock = new ShardClock(() => this.#tick());
+  /** `#handleSlots` in the pool's fault domain, which is no longer current after an `await`. */
+  readonly #onSlots = contained((ranges: readonly SlotOwners[], sender: ProxyShard) =>
+    this.#handleSlots(ranges, sender),
+  );
   #refreshedAtMs = -Infinity;
   #isRefreshing = false;
   #hasStopped = false;
@@ -192,7 +197,7 @@ export class ClusterShards implements ShardSet, Redirects {
             this.#owners.slice(first, last + 1).some((nodes) => nodes[0] === former),
         );
       const view = views[i];
-      if (view !== undefined && (!this.isLocated || view.some(hasMoved))) this.#handleSlots(view, node);
+      if (view !== undefined && (!this.isLocated || view.some(hasMoved))) this.#onSlots(view, node);
     }
   }
 

@@ -1,7 +1,7 @@
 // A data connection to a shard, which pipelines the requests of many clients. The link connects on demand,
 // also after a disconnection. Requests in flight are never resent, because they may have been executed.
 // Unlike RespClient, a link streams replies to their receivers without buffering or copying them.
-import { contained } from "../../io/fault-domain.ts";
+import { contained, FaultDomain } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
@@ -87,6 +87,8 @@ export interface Destination {
   readonly connectOptions: ConnectOptions;
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
+  /** Owns the connections. A request that is sent after an `await` has no current domain. */
+  readonly domain: FaultDomain | undefined;
   onSuccess(): void;
   onFailure(): void;
   logHandshakeFailure(reason: string): void;
@@ -232,7 +234,8 @@ export class ShardLink {
 
   /** Starts connecting, or returns the reason why no attempt is possible now. */
   #connect(): ReplyError | undefined {
-    const { address, connectOptions, confirmation } = this.destination;
+    const { address, connectOptions, confirmation, domain } = this.destination;
+    if (domain !== undefined && domain !== FaultDomain.current) return domain.within(() => this.#connect());
     if (this.#hasEnded || this.profile.login?.isReleased === true)
       return this.#error("the connection was closed");
     if (address === undefined) return this.#error("its address is unknown");

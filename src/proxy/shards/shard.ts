@@ -1,5 +1,6 @@
 // One backend server of a pool: its address, connections and statistics.
 import { after } from "../../io/clock.ts";
+import { FaultDomain } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { StatsTree } from "../stats-tree.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
@@ -29,6 +30,7 @@ export const keyOf = ({
 
 export class ProxyShard implements Destination {
   readonly name: string;
+  readonly domain = FaultDomain.current;
   address: Address | undefined;
   /** The first shard at the same address. A configuration may list one server under several names. */
   server: ProxyShard = this;

@@ -83,3 +83,35 @@ test.each([
   const result = await run([process.execPath, "-e", program], { cwd: ROOT });
   expect(result).toMatchObject({ output: "1,2\n", code: 0 });
 });
+
+test("stop() leaves none of the proxy's timers pending", async () => {
+  const program = `
+    import { Redis } from "ioredis";
+    import { startCluster } from "./src/embed/index.ts";
+    import { replaceTime } from "./src/io/time/real-time.ts";
+    const pending = new Set();
+    const { startTimeout } = replaceTime({
+      startTimeout(run, delayMs) {
+        const timeout = startTimeout(() => (pending.delete(timeout), run()), delayMs);
+        pending.add(timeout);
+        const forget = (method) => () => (pending.delete(timeout), timeout[method]());
+        return { cancel: forget("cancel"), unref: forget("unref") };
+      },
+    });
+    const cluster = await startCluster({ masters: 2, replicas: 0 });
+    const redis = new Redis((await cluster.proxy()).url);
+    await redis.mset("a", 1, "b", 2);
+    redis.disconnect();
+    await cluster.stop();
+    console.log(pending.size);
+    const other = await startCluster({ masters: 2, replicas: 0 });
+    await other.proxy();
+    // The proxy logs in again, and cannot locate the shards.
+    await other.command("ACL", "SETUSER", "default", "-cluster");
+    await other.command("CONFIG", "SET", "requirepass", "new");
+    await other.stop();
+    await Bun.sleep(200);
+    console.log(pending.size);`;
+  const result = await run([process.execPath, "-e", program], { cwd: ROOT });
+  expect(result).toMatchObject({ output: "0\n0\n", code: 0 });
+});
