@@ -7,10 +7,12 @@ import { processId } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../resp/compatibility.ts";
+import { encodeRequest } from "../resp/encode.ts";
 import { renderSections, type Section } from "../resp/info-fields.ts";
 import type { Reply } from "../resp/reply.ts";
 import { VERSION } from "../config/version.ts";
 import { poolExpiryFields } from "./access/certificates.ts";
+import { refusalOfEncoded } from "./access/permissions.ts";
 import type { ProxyClient } from "./client.ts";
 import { replyLater } from "./merged-commands.ts";
 import { MasterInfos } from "./merged/master-infos.ts";
@@ -23,8 +25,14 @@ const SUMMED_STATS =
   instantaneous_input_kbps instantaneous_output_kbps expired_keys evicted_keys keyspace_hits keyspace_misses
   total_error_replies`.split(/\s+/);
 
+const SELECT_ZERO = encodeRequest(["SELECT", 0]);
+
+/** True if the client cannot leave the database of `redis_db`. Such a client takes that database for database 0. */
+const isConfined = ({ pool, user }: Pick<ProxyClient, "pool" | "user">): boolean =>
+  pool.settings.database !== 0 && refusalOfEncoded(user, SELECT_ZERO) !== undefined;
+
 /** @param masters undefined unless one of the `MERGED_SECTIONS` is requested */
-const sectionsOf = ({ pool, profile }: ProxyClient, masters?: MasterInfos): readonly Section[] => [
+const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos): readonly Section[] => [
   [
     "Server",
     [
@@ -55,7 +63,9 @@ const sectionsOf = ({ pool, profile }: ProxyClient, masters?: MasterInfos): read
   ["Modules", moduleFields(pool.commands.modules)],
   ["Cluster", [["cluster_enabled", 0]]],
   // Tools such as `slotmesh import` take a database that this section does not list for empty.
-  ...(masters?.missingCount === 0 ? [["Keyspace", masters.keyspace()] as const] : []),
+  ...(masters?.missingCount === 0 && !isConfined({ pool, user })
+    ? [["Keyspace", masters.keyspace()] as const]
+    : []),
   [
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {

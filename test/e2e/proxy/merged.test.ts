@@ -76,6 +76,21 @@ test("INFO omits the keyspace while a master is loading its data", async () => {
   expect(await readKeyCounts({ ask: (...request) => client.text(...request) })).toBeUndefined();
 });
 
+test("INFO omits the keyspace for a user who cannot leave the database of redis_db", async () => {
+  await using server = await startServer();
+  const users = { default: "on nopass ~* +@read +info", root: "on >p ~* &* +@all" };
+  const proxy = await startInProcessProxy(scope, {
+    servers: [`127.0.0.1:${server.port}:1`],
+    redis_db: 1,
+    users,
+  });
+  const [confined, root] = [await proxy.connect(), await proxy.connect()];
+  await root.ok("AUTH", "root", "p");
+  await root.ok("SET", "a", 1);
+  await eventually(async () => (await root.text("INFO", "keyspace")).includes("db1:keys=1"));
+  expect(await readKeyCounts({ ask: (...request) => confined.text(...request) })).toBeUndefined();
+});
+
 test("CONFIG GET merges the masters' values, hides their secrets and needs permission", async () => {
   const config = { requirepass: "hunter2", maxmemory: 100_000_000 };
   await using cluster = await startCluster({ ...SMALL, config, users: { app: "on >pw ~* +@read" } });
