@@ -49,7 +49,7 @@ const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos)
   ],
   ["Clients", [["connected_clients", pool.clients.size], ...(masters?.sums("blocked_clients") ?? [])]],
   ["Memory", masters?.memory(profile.database) ?? []],
-  ["Persistence", [["loading", 0], ...(masters?.sums("rdb_changes_since_last_save") ?? [])]],
+  ["Persistence", [["loading", 0], ...(masters?.sums("rdb_changes_since_last_save", "rdb_saves") ?? [])]],
   [
     "Stats",
     [

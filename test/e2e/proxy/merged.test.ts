@@ -1,6 +1,8 @@
 // Tests the commands whose replies the proxy merges over the shards: INFO, CONFIG GET and PUBSUB.
 import { expect, test } from "bun:test";
 import { readKeyCounts } from "../../../src/client/info.ts";
+import type { ConnectedMaster } from "../../../src/copy/connected-masters.ts";
+import { readEvictions } from "../../../src/copy/target/checks/contents.ts";
 import { type EmbeddedCluster, startCluster, startServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -43,6 +45,7 @@ test("INFO has the masters' totals, and omits them while a master is stalled or 
     used_memory_peak_human: expect.stringMatching(/^[\d.]+[KM]$/),
     instantaneous_input_kbps: expect.stringMatching(/^\d+\.\d\d$/),
     keyspace_hits: "2",
+    rdb_saves: expect.stringMatching(/^\d+$/),
     db0: expect.stringMatching(/^keys=2,expires=1,avg_ttl=\d+$/),
   };
   const always = { cluster_enabled: "0", loading: "0", uptime_in_days: "0", maxmemory_policy: "noeviction" };
@@ -56,6 +59,8 @@ test("INFO has the masters' totals, and omits them while a master is stalled or 
     expect(partial).toMatchObject(always);
     expect(Object.keys(whole).filter((name) => name in partial)).toEqual([]);
     expect(await readKeyCounts({ ask: (...request) => client.text(...request) })).toBeUndefined();
+    const asMaster = { address: "proxy", ask: (...request: string[]) => client.text(...request) };
+    expect((await readEvictions([asMaster as ConnectedMaster])).size).toBe(0);
   }
   expect(await client.ask("CONFIG", "GET", "maxmemory", "appendonly")).toEqual(["appendonly", "no"]);
   expect(await client.ask("PUBSUB", "NUMPAT")).toBe(0);

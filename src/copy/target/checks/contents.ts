@@ -32,13 +32,13 @@ async function countOwnKeys(master: ConnectedMaster): Promise<number> {
   return keys;
 }
 
-/** Returns the number of keys that each master has evicted since its start, by address. 0 if INFO is denied. */
+/** Returns the number of keys that each master has evicted since its start, by address, if INFO reports it. */
 export async function readEvictions(
   masters: readonly ConnectedMaster[],
 ): Promise<ReadonlyMap<string, number>> {
-  const read = async (master: ConnectedMaster): Promise<[string, number]> => [
-    master.address,
-    numberIn(await readInfo(master, "stats").catch(ignoreErrorReply), "evicted_keys"),
-  ];
-  return new Map(await Promise.all(masters.map(read)));
+  const read = async (master: ConnectedMaster): Promise<[string, number][]> => {
+    const info = await readInfo(master, "stats").catch(ignoreErrorReply);
+    return info?.has("evicted_keys") === true ? [[master.address, numberIn(info, "evicted_keys")]] : [];
+  };
+  return new Map((await Promise.all(masters.map(read))).flat());
 }
