@@ -12,6 +12,8 @@ const WRITE_SIZES = [120_000, 9000, 600];
 /** Keys whose only purpose is to use memory. */
 export class Ballast {
   readonly keys: string[] = [];
+  /** The keys that `removeLast` has deleted. They stay in `keys`, because a failover can undo the deletion. */
+  readonly removed = new Set<string>();
   readonly slot: number;
 
   /** @param tag a hash tag whose slot stays in its shard */
@@ -51,7 +53,9 @@ export class Ballast {
   }
 
   async removeLast(master: Server, count: number): Promise<void> {
-    await master.must("DEL", ...this.keys.slice(-count));
+    const keys = this.keys.slice(-count);
+    await master.must("DEL", ...keys);
+    for (const key of keys) this.removed.add(key);
   }
 
   /** Deletes the keys. Returns the problem if the shard does not accept that yet. */
@@ -68,7 +72,7 @@ export class Ballast {
 export async function exerciseFullNode(cluster: Cluster, ballast: Ballast): Promise<void> {
   const firstIndex = ballast.keys.length;
   const master = await ballast.fill();
-  const key = ballast.keys[firstIndex]!;
+  const key = ballast.keys.slice(firstIndex).find((each) => !ballast.removed.has(each))!;
   const digest = await master.must("DEBUG", "DIGEST");
   const steps: (() => Promise<unknown>)[] = [
     () => master.must("DUMP", key),
