@@ -86,8 +86,12 @@ test("a directory keeps the directive, and INFO and CONFIG GET rely on the datab
   const other = cluster.ownerOf({ database: 2 });
   await other.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
   expect(await client.ask("CONFIG", "GET", "maxmemory-policy")).toEqual(["maxmemory-policy", "noeviction"]);
+  await eventually(async () => (await client.text("INFO")).includes("db1:keys=2,"));
   await other.kill();
-  await eventually(async () => /unavailable_shards:1.*db1:keys=2,/s.test(await client.text("INFO")));
+  const partial = /maxmemory_policy:noeviction.*unavailable_shards:1/s;
+  await eventually(async () => partial.test(await client.text("INFO")));
+  // A list with only database 1 would claim that the other databases are empty.
+  expect(await client.text("INFO")).not.toContain("# Keyspace");
 });
 
 test("the HTTP API serves a pinned database, and follows a migration and a failover", async () => {
