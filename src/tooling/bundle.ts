@@ -3,13 +3,14 @@
 //   declarations, the other entries, and the CLI.
 // - `bun run build:exe [file]` writes a standalone executable that needs no runtime. Default: build/slotmesh.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { isBuiltin } from "node:module";
+import { createRequire, isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { deflateRawSync } from "node:zlib";
 import { decode, encode } from "@jridgewell/sourcemap-codec";
 import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
+import { STEMMER_MODULES } from "../search/analysis/languages.ts";
 import { withDeferredModules } from "./deferred-modules.ts";
 import { writeLibraryFiles } from "./library-files.ts";
 import { tuneForV8, withUsedMetricTypes } from "./load-time.ts";
@@ -24,6 +25,7 @@ const MAIN = `${ROOT}src/main.ts`;
 const isExecutable = process.argv[2] === "--executable";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
+const STEMMER_LIBRARY = /[\\/]search[\\/]analysis[\\/]stemmer-library\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
 const IMPORTS = `
   import { Buffer } from "node:buffer";
@@ -122,6 +124,33 @@ const withRegexLibrary: Bun.BunPlugin = {
 };
 
 /**
+ * A bundler plugin that replaces src/search/analysis/stemmer-library.ts in the same way. The stemmers share much
+ * code, so they are compressed together.
+ */
+const withStemmers: Bun.BunPlugin = {
+  name: "stemmers",
+  setup(build) {
+    replaceModule(build, STEMMER_LIBRARY, () => {
+      const { resolve } = createRequire(import.meta.url);
+      const sources = STEMMER_MODULES.map((name) => [
+        name,
+        readFileSync(resolve(`@orama/stemmers/${name}`), "utf8"),
+      ]);
+      return {
+        loader: "js",
+        contents: `${IMPORTS}
+          export function loadStemmer(name) {
+            const loaded = {};
+            const sources = ${compressed(Buffer.from(JSON.stringify(Object.fromEntries(sources))))}.toString();
+            builtin("node:vm").compileFunction(JSON.parse(sources)[name], ["exports"])(loaded);
+            return loaded.stemmer;
+          }`,
+      };
+    });
+  },
+};
+
+/**
  * A bundler plugin that routes `require` calls for Node built-ins, such as `require("fs")` in bundled
  * CommonJS packages, in the same way as `builtin` in src/io/runtime.ts. Bun would otherwise emit
  * `createRequire(import.meta.url)` for these calls. That expression throws once a user's bundler has
@@ -175,7 +204,14 @@ function withRuntimeGlobals(banner = ""): Pick<Bun.BuildConfig, "banner" | "defi
 
 const inputsOf = (build: Bun.BuildOutput): string[] => Object.keys(build.metafile!.inputs);
 
-const PLUGINS = [withEngine, withPage, withRegexLibrary, withPortableRequire, withUsedMetricTypes];
+const PLUGINS = [
+  withEngine,
+  withPage,
+  withRegexLibrary,
+  withStemmers,
+  withPortableRequire,
+  withUsedMetricTypes,
+];
 
 /**
  * The output is not minified. Stack traces then have function names without a source map, and Node prints the
@@ -276,7 +312,7 @@ async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void>
     bytecode: true,
     format: "cjs",
     metafile: true,
-    plugins: [withEngine, withPage, withRegexLibrary],
+    plugins: [withEngine, withPage, withRegexLibrary, withStemmers],
   });
   writeFileSync(
     join(dirname(outfile), NOTICES_FILE),

@@ -12,7 +12,7 @@ export const NOTICES_FILE = "THIRD-PARTY-NOTICES.txt";
  * Packages whose code is embedded as WebAssembly or as a string. They are listed here because they are not among
  * the bundler's input files.
  */
-const EMBEDDED_PACKAGES = ["assemblyscript", "re2js", "wasmoon-lua5.1"];
+const EMBEDDED_PACKAGES = ["@orama/stemmers", "assemblyscript", "re2js", "wasmoon-lua5.1"];
 
 /**
  * MIT-licensed projects compiled into the Lua interpreter, with their copyright holders. The interpreter's

@@ -63,13 +63,13 @@ export interface IndexedDocument {
 }
 
 /**
- * The first byte of a stem and of a phonetic code. No word starts with a control character, and prefixes and
- * fuzzy terms match words only.
+ * The first byte of a stem, of a phonetic code, and of a term that stands for an empty or a missing value. No word
+ * starts with a control character, and prefixes and fuzzy terms match words only.
  */
-export const DERIVED_MARKS = { stem: "\x01", phonetic: "\x02" } as const;
+export const DERIVED_MARKS = { stem: "\x01", phonetic: "\x02", absence: "\x03" } as const;
 
 export const isDerived = (term: string): boolean =>
-  term[0] === DERIVED_MARKS.stem || term[0] === DERIVED_MARKS.phonetic;
+  term[0] === DERIVED_MARKS.stem || term[0] === DERIVED_MARKS.phonetic || term[0] === DERIVED_MARKS.absence;
 
 /** Selects terms of the dictionary: the words of the TEXT fields, or the tags of one field. */
 export type TermPattern =

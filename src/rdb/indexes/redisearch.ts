@@ -38,6 +38,12 @@ const SPECIAL_FIELDS = [
   ["PAYLOAD_FIELD", "__payload"],
 ] as const;
 
+/** By the number that RediSearch saves. */
+const LANGUAGES =
+  `english arabic basque catalan chinese danish dutch finnish french german greek hindi hungarian italian
+  indonesian irish lithuanian nepali norwegian portuguese romanian russian spanish swedish tamil turkish armenian
+  serbian yiddish`.split(/\s+/);
+
 export interface SearchDataSink {
   index(index: StoredIndex): void;
   /** Receives what is left out: an alias, a dictionary, or an index that FT.CREATE cannot describe. */
@@ -123,8 +129,7 @@ function* readIndex(input: ModuleFields, codec: RdbCodec, sink: SearchDataSink):
     "SCHEMA",
     ...fields.flat(),
   ];
-  if (!rule.isEnglish)
-    sink.unsupported(unsupportedIndex(name, "a LANGUAGE other than english is not supported"));
+  if (!rule.hasKnownLanguage) sink.unsupported(unsupportedIndex(name, "its LANGUAGE cannot be identified"));
   else if (synonyms.length > 0) sink.unsupported(unsupportedSynonyms(name));
   else sink.index(unversionedIndex(name, options, codec));
   for (const alias of aliases) sink.unsupported(unsupportedAlias(alias));
@@ -140,7 +145,7 @@ function flagWords(flags: number): string[] {
   return words;
 }
 
-function* readKeyRule(input: ModuleFields): Parse<{ words: string[]; isEnglish: boolean }> {
+function* readKeyRule(input: ModuleFields): Parse<{ words: string[]; hasKnownLanguage: boolean }> {
   const words = ["ON", yield* input.name(), "PREFIX", ...counted(yield* input.list(() => input.name()))];
   const filter = yield* input.optionalName();
   if (filter !== undefined) words.push("FILTER", filter);
@@ -150,9 +155,12 @@ function* readKeyRule(input: ModuleFields): Parse<{ words: string[]; isEnglish: 
       words.push(option, field);
   }
   words.push("SCORE", String(yield* input.double()));
-  const isEnglish = (yield* input.integer()) === 0;
+  const number = yield* input.integer();
+  // RediSearch 2.0 renumbered the languages without a new encoding version.
+  const language = number > 0 && input.version === SINCE.oldest ? undefined : LANGUAGES[number];
+  if (number > 0 && language !== undefined) words.push("LANGUAGE", language);
   if (input.version >= SINCE.indexAll && (yield* input.integer()) !== 0) words.push("INDEXALL", "ENABLE");
-  return { words, isEnglish };
+  return { words, hasKnownLanguage: language !== undefined };
 }
 
 function* skipSynonym(input: ModuleFields): Parse {

@@ -5,11 +5,11 @@ import { lowerCase } from "./terms.ts";
 
 /** Returns the distinct tags. A field without a separator keeps the spaces around its values. */
 export function tagsOf(field: TagField, texts: readonly string[], quotas: DocumentQuotas): string[] {
-  const { separator, isCaseSensitive } = field;
+  const { separator, isCaseSensitive, indexesEmpty } = field;
   const spellings = new Set<string>();
   const add = (spelling: string): void => {
     quotas.words.spend(1);
-    if (spelling === "" || spellings.has(spelling)) return;
+    if ((spelling === "" && !indexesEmpty) || spellings.has(spelling)) return;
     quotas.entries.spend(1);
     spellings.add(spelling);
   };

@@ -1,9 +1,9 @@
 // The terms that stand for a word, in documents and in queries alike. All texts are byte strings.
 import { doubleMetaphone } from "double-metaphone";
-import { stem } from "porter2";
 import { DERIVED_MARKS } from "../../engine/search/model.ts";
 import { bytesOf, byteText, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
+import { type Language, stemmerOf } from "./languages.ts";
 
 /** A longer word has no stem and no phonetic code. */
 const MAX_DERIVED_BYTES = 64;
@@ -14,6 +14,12 @@ const PHONETIC_INPUT_BYTES = 24;
 const DEFAULT_STOP_WORDS =
   "a an and are as at be but by for if in into is it no not of on or such that the their then there these they " +
   "this to was will with";
+
+/** The term of an empty value in an INDEXEMPTY field of the type TEXT. */
+export const EMPTY_TERM = DERIVED_MARKS.absence;
+
+/** Returns the term of the documents that lack the INDEXMISSING field at a position of the schema. */
+export const missingTerm = (position: number): string => DERIVED_MARKS.absence + position;
 
 const NON_ASCII = /[\x80-\xff]/;
 
@@ -35,9 +41,10 @@ export function lowerCase(text: string): string {
 export const foldCase = (text: string): string =>
   lowerCase(isAscii(text) ? text : (mapUnicode(text, (unicode) => unicode.toUpperCase()) ?? text));
 
-/** Returns the English stem of a lower-case word, with its mark, even if the word is its own stem. */
-export function stemTerm(word: string): string | undefined {
+/** Returns the stem of a lower-case word, with its mark, even if the word is its own stem. */
+export function stemTerm(word: string, language: Language): string | undefined {
   if (word.length > MAX_DERIVED_BYTES) return undefined;
+  const stem = stemmerOf(language);
   const stemmed = isAscii(word) ? stem(word) : mapUnicode(word, stem);
   return stemmed ? DERIVED_MARKS.stem + stemmed : undefined;
 }

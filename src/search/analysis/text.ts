@@ -2,8 +2,9 @@
 import { type Occurrences, positionOf } from "../../engine/search/model.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { TextField } from "../definition/model.ts";
+import type { Language } from "./languages.ts";
 import type { DocumentQuotas } from "./quotas.ts";
-import { lowerCase, phoneticTerm, stemTerm } from "./terms.ts";
+import { EMPTY_TERM, lowerCase, missingTerm, phoneticTerm, stemTerm } from "./terms.ts";
 
 /** A shorter word of a document has no stem, or no phonetic code. */
 const MIN_STEMMED_BYTES = 4;
@@ -65,6 +66,7 @@ export class TermCollector {
 
   constructor(
     private readonly stopWords: ReadonlySet<string>,
+    private readonly language: Language,
     private readonly quotas: DocumentQuotas,
   ) {}
 
@@ -76,7 +78,7 @@ export class TermCollector {
       this.quotas.words.spend(1);
       let terms = termsBySpelling.get(spelling);
       if (terms === undefined) {
-        terms = this.#termsOf(field, wordOf(spelling));
+        terms = spelling === "" ? [this.#term(field, EMPTY_TERM, 1)] : this.#termsOf(field, wordOf(spelling));
         this.quotas.entries.spend(Math.max(1, terms.length));
         termsBySpelling.set(spelling, terms);
       }
@@ -89,16 +91,23 @@ export class TermCollector {
       }
     };
     for (const text of texts) {
-      forEachSpelling(text, addWord);
+      if (text === "" && field.indexesEmpty) addWord(text);
+      else forEachSpelling(text, addWord);
       position++; // No phrase spans two values.
     }
+  }
+
+  /** Records that the document lacks the field at a position of the schema. The field can have any type. */
+  addMissing(position: number): void {
+    this.terms.set(missingTerm(position), { fields: 1, frequency: 1, positions: [0] });
   }
 
   /** Returns the word and then its derived terms. A stop word has no terms. */
   #termsOf(field: TextField, word: string): WeightedTerm[] {
     if (word === "" || this.stopWords.has(word)) return [];
     const terms = [this.#term(field, word, 1)];
-    const stem = field.isStemmed && word.length >= MIN_STEMMED_BYTES ? stemTerm(word) : undefined;
+    const stem =
+      field.isStemmed && word.length >= MIN_STEMMED_BYTES ? stemTerm(word, this.language) : undefined;
     if (stem !== undefined && stem.slice(1) !== word) terms.push(this.#term(field, stem, STEM_FACTOR));
     const code = field.isPhonetic && word.length >= MIN_PHONETIC_BYTES ? phoneticTerm(word) : undefined;
     if (code !== undefined) terms.push(this.#term(field, code, 1));

@@ -9,13 +9,15 @@ type Value = string | number | readonly Value[] | ((reply: Reply) => void);
 type Entries = Readonly<Record<string, Value | undefined>>;
 
 export function writeInfo(reply: Reply, definition: IndexDefinition, stats: IndexStats): void {
-  const { name, hints, keyType, prefixes, defaultScore, fields, stopWords, idleSeconds } = definition;
+  const { name, hints, keyType, prefixes, defaultScore, language, fields, stopWords, idleSeconds } =
+    definition;
   const info = map({
     index_name: name,
     index_options: hints,
     index_definition: map({
       key_type: keyType,
       prefixes,
+      default_language: language === "english" ? undefined : language,
       default_score: defaultScore === 0 ? undefined : double(defaultScore),
       indexes_all: "false",
     }),
@@ -49,6 +51,8 @@ function attribute(field: Field): Value {
     NOSTEM: field.type === "TEXT" && !field.isStemmed,
     NOINDEX: !field.isIndexed,
     WITHSUFFIXTRIE: "hasSuffixTrie" in field && field.hasSuffixTrie,
+    INDEXEMPTY: "indexesEmpty" in field && field.indexesEmpty,
+    INDEXMISSING: field.indexesMissing,
   }).flatMap(([flag, isSet]) => (isSet ? flag : []));
   return (reply) =>
     write(reply, reply.protocol === 3 ? map({ ...entries, flags }) : [...flatten(entries), ...flags]);

@@ -1,5 +1,6 @@
 // The definition of a search index, as FT.CREATE states it. All texts are byte strings (resp/byte-text.ts).
 import type { VectorLayout } from "../../engine/search/model.ts";
+import type { Language } from "../analysis/languages.ts";
 
 interface CommonField {
   /** A field of the hash, or a JSON path. */
@@ -11,6 +12,8 @@ interface CommonField {
   readonly isUnnormalized: boolean;
   /** False for NOINDEX. */
   readonly isIndexed: boolean;
+  /** INDEXMISSING: `ismissing()` finds the documents that lack the field. */
+  readonly indexesMissing: boolean;
 }
 
 export interface TextField extends CommonField {
@@ -22,6 +25,8 @@ export interface TextField extends CommonField {
   readonly isPhonetic: boolean;
   /** WITHSUFFIXTRIE, which changes only FT.INFO. */
   readonly hasSuffixTrie: boolean;
+  /** INDEXEMPTY: `""` finds the empty values. */
+  readonly indexesEmpty: boolean;
 }
 
 export interface TagField extends CommonField {
@@ -30,6 +35,7 @@ export interface TagField extends CommonField {
   readonly separator: string;
   readonly isCaseSensitive: boolean;
   readonly hasSuffixTrie: boolean;
+  readonly indexesEmpty: boolean;
 }
 
 export interface ScalarField extends CommonField {
@@ -56,6 +62,8 @@ export interface IndexDefinition {
   /** `[""]` if the index covers all keys. */
   readonly prefixes: readonly string[];
   readonly defaultScore: number;
+  /** Selects the stemmer, but not the stop words. */
+  readonly language: Language;
   /** Options that change only FT.INFO, in the order of `STORAGE_HINTS`. */
   readonly hints: readonly StorageHint[];
   /** In lower case, sorted and distinct. Undefined for the default list. */

@@ -1,5 +1,6 @@
 // Parses FT.CREATE. Definitions from files and from other nodes pass through the same parser: see words.ts.
 import { ReplyError } from "../../resp/errors.ts";
+import { findLanguage, type Language } from "../analysis/languages.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
 import { lowerCase } from "../analysis/terms.ts";
 import { Cursor, isKeyword, unsupported } from "./cursor.ts";
@@ -60,11 +61,11 @@ function parseOptions(cursor: Cursor): Omit<IndexDefinition, "name" | "fields"> 
     else break;
   }
   if (prefixes.length > MAX_PREFIXES) throw new ReplyError(`Index is limited to ${MAX_PREFIXES} prefixes`);
-  if (!isKeyword(language, "english")) throw unsupported(`LANGUAGE ${language}: only english`);
   return {
     keyType: parseKeyType(keyType),
     prefixes: prefixes.length === 0 ? [""] : prefixes,
     defaultScore: parseScore(score),
+    language: parseLanguage(language),
     hints: STORAGE_HINTS.filter((hint) => flags.has(hint)),
     stopWords: stopWords && normalizeStopWords(stopWords),
     idleSeconds: idleSeconds === -1 ? undefined : idleSeconds,
@@ -75,6 +76,12 @@ function parseKeyType(word: string): IndexDefinition["keyType"] {
   if (isKeyword(word, "HASH")) return "HASH";
   if (isKeyword(word, "JSON")) return "JSON";
   throw new ReplyError(`Invalid rule type: ${word}`);
+}
+
+function parseLanguage(word: string): Language {
+  const language = findLanguage(word);
+  if (language === undefined) throw unsupported(`LANGUAGE ${word}`);
+  return language;
 }
 
 function parseScore(word: string): number {

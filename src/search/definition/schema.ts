@@ -6,9 +6,13 @@ import type { Field, IndexDefinition, TagField, TextField } from "./model.ts";
 import { parseVectorOptions } from "./vector-options.ts";
 
 type KeyType = IndexDefinition["keyType"];
-type TextOptions = Pick<TextField, "weight" | "isStemmed" | "isPhonetic" | "hasSuffixTrie">;
-type TagOptions = Pick<TagField, "separator" | "isCaseSensitive" | "hasSuffixTrie">;
+type StringOptions = typeof STRING_DEFAULTS;
+type TextOptions = Pick<TextField, "weight" | "isStemmed" | "isPhonetic"> & StringOptions;
+type TagOptions = Pick<TagField, "separator" | "isCaseSensitive"> & StringOptions;
 type Flags = Pick<Field, "isSortable" | "isUnnormalized" | "isIndexed">;
+
+/** The options that TEXT and TAG share. */
+const STRING_DEFAULTS = { hasSuffixTrie: false, indexesEmpty: false, indexesMissing: false };
 
 export function parseSchema(cursor: Cursor, keyType: KeyType): Field[] {
   if (cursor.isAtEnd) throw new ReplyError("Fields arguments are missing");
@@ -22,6 +26,10 @@ export function parseSchema(cursor: Cursor, keyType: KeyType): Field[] {
     const field = parseField(cursor, { identifier, name }, keyType, textFields);
     if (field.type === "TEXT" && ++textFields > MAX_TEXT_FIELDS)
       throw new ReplyError(`Schema is limited to ${MAX_TEXT_FIELDS} TEXT fields`);
+    if (field.indexesMissing && !field.isIndexed)
+      throw new ReplyError(
+        `'Field cannot be defined with both \`NOINDEX\` and \`INDEXMISSING\` \`${name}\` '`,
+      );
     fields.set(name, field);
   }
   return [...fields.values()];
@@ -46,10 +54,9 @@ function parseField(
     }
     case "NUMERIC":
     case "GEO":
-      return { ...names, type, ...parseFlags(cursor, isJson || type === "NUMERIC") };
+      return { ...names, type, ...parseMissing(cursor), ...parseFlags(cursor, isJson || type === "NUMERIC") };
     case "VECTOR": {
-      const options = parseVectorOptions(cursor);
-      cursor.refuse("INDEXMISSING");
+      const options = { ...parseVectorOptions(cursor), ...parseMissing(cursor) };
       return { ...names, type, ...options, isSortable: false, isUnnormalized: false, isIndexed: true };
     }
     case undefined:
@@ -57,16 +64,28 @@ function parseField(
   }
 }
 
+const parseMissing = (cursor: Cursor): Pick<Field, "indexesMissing"> => ({
+  indexesMissing: cursor.accept("INDEXMISSING") !== undefined,
+});
+
+/** Returns false if the next word is not such an option. */
+function acceptStringOption(cursor: Cursor, options: StringOptions): boolean {
+  if (cursor.accept("WITHSUFFIXTRIE")) options.hasSuffixTrie = true;
+  else if (cursor.accept("INDEXEMPTY")) options.indexesEmpty = true;
+  else if (cursor.accept("INDEXMISSING")) options.indexesMissing = true;
+  else return false;
+  return true;
+}
+
 function parseTextOptions(cursor: Cursor): TextOptions {
-  const options = { weight: 1, isStemmed: true, isPhonetic: false, hasSuffixTrie: false };
+  const options = { weight: 1, isStemmed: true, isPhonetic: false, ...STRING_DEFAULTS };
   for (;;) {
     if (cursor.accept("NOSTEM")) options.isStemmed = false;
     else if (cursor.accept("WEIGHT")) options.weight = cursor.number("weight", -MAX_WEIGHT, MAX_WEIGHT);
-    else if (cursor.accept("WITHSUFFIXTRIE")) options.hasSuffixTrie = true;
     else if (cursor.accept("PHONETIC")) {
       checkMatcher(cursor.valueOf("PHONETIC"));
       options.isPhonetic = true;
-    } else return options;
+    } else if (!acceptStringOption(cursor, options)) return options;
   }
 }
 
@@ -80,15 +99,14 @@ function checkMatcher(matcher: string): void {
 }
 
 function parseTagOptions(cursor: Cursor, separator: string): TagOptions {
-  const options = { separator, isCaseSensitive: false, hasSuffixTrie: false };
+  const options = { separator, isCaseSensitive: false, ...STRING_DEFAULTS };
   for (;;) {
     if (cursor.accept("CASESENSITIVE")) options.isCaseSensitive = true;
-    else if (cursor.accept("WITHSUFFIXTRIE")) options.hasSuffixTrie = true;
     else if (cursor.accept("SEPARATOR")) {
       options.separator = cursor.valueOf("SEPARATOR");
       if (options.separator.length !== 1)
         throw new ReplyError(`Tag separator must be a single character. Got \`${options.separator}\``);
-    } else return options;
+    } else if (!acceptStringOption(cursor, options)) return options;
   }
 }
 
@@ -96,7 +114,6 @@ function parseTagOptions(cursor: Cursor, separator: string): TagOptions {
 function parseFlags(cursor: Cursor, impliesUnf: boolean): Flags {
   const flags = { isSortable: false, isUnnormalized: false, isIndexed: true };
   for (;;) {
-    cursor.refuse("INDEXMISSING", "INDEXEMPTY");
     if (cursor.accept("NOINDEX")) flags.isIndexed = false;
     else if (cursor.accept("SORTABLE")) {
       flags.isSortable = true;

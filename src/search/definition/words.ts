@@ -5,9 +5,11 @@ import type { Field, IndexDefinition, VectorField } from "./model.ts";
 
 /** Returns words, starting with the name, from which `parseDefinition` builds an equal definition. */
 export function definitionWords(definition: IndexDefinition): string[] {
-  const { name, keyType, prefixes, defaultScore, hints, stopWords, idleSeconds, fields } = definition;
+  const { name, keyType, prefixes, defaultScore, language, hints, stopWords, idleSeconds, fields } =
+    definition;
   const words = [name, "ON", keyType, "PREFIX", ...counted(prefixes), ...hints];
   if (defaultScore !== 1) words.push("SCORE", String(defaultScore));
+  if (language !== "english") words.push("LANGUAGE", language);
   if (stopWords !== undefined) words.push("STOPWORDS", ...counted(stopWords));
   if (idleSeconds !== undefined) words.push("TEMPORARY", String(idleSeconds));
   return [...words, "SCHEMA", ...fields.flatMap(fieldWords)];
@@ -26,6 +28,8 @@ function fieldWords(field: Field): string[] {
     if (field.isCaseSensitive) words.push("CASESENSITIVE");
   } else if (field.type === "VECTOR") words.push(field.algorithm, ...counted(vectorParameters(field)));
   if ("hasSuffixTrie" in field && field.hasSuffixTrie) words.push("WITHSUFFIXTRIE");
+  if ("indexesEmpty" in field && field.indexesEmpty) words.push("INDEXEMPTY");
+  if (field.indexesMissing) words.push("INDEXMISSING");
   if (field.isSortable) words.push("SORTABLE");
   if (field.isUnnormalized) words.push("UNF");
   if (!field.isIndexed) words.push("NOINDEX");

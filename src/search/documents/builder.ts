@@ -6,7 +6,7 @@ import { tagsOf } from "../analysis/tags.ts";
 import { foldCase, stopWordsOf } from "../analysis/terms.ts";
 import { TermCollector } from "../analysis/text.ts";
 import type { Field, IndexDefinition } from "../definition/model.ts";
-import { pointOf, readNumbers, readTexts, readVectors } from "./values.ts";
+import { isMissing, pointOf, readNumbers, readTexts, readVectors } from "./values.ts";
 
 export class DocumentBuilder {
   readonly #score: number;
@@ -18,11 +18,23 @@ export class DocumentBuilder {
   constructor(definition: IndexDefinition, quotas: DocumentQuotas) {
     this.#quotas = quotas;
     this.#score = definition.defaultScore;
-    this.#collector = new TermCollector(stopWordsOf(definition), quotas);
+    this.#collector = new TermCollector(stopWordsOf(definition), definition.language, quotas);
   }
 
   /** Call it for each field, in the order of the schema. Throws a ReplyError if a value does not fit the field. */
   add(source: Source, field: Field): void {
+    const position = this.#values.length;
+    const count = this.#addValues(source, field);
+    if (count === 0 && field.indexesMissing && isMissing(source, field)) this.#collector.addMissing(position);
+  }
+
+  finish(): IndexedDocument {
+    const { terms, length } = this.#collector;
+    return { terms, length, score: this.#score, values: this.#values, sortValues: this.#sortValues };
+  }
+
+  /** Returns the number of values. */
+  #addValues(source: Source, field: Field): number {
     const quotas = this.#quotas;
     if (field.type === "VECTOR")
       return this.#push(field, readVectors(source, field, quotas.vectors), undefined);
@@ -38,16 +50,13 @@ export class DocumentBuilder {
     if (field.type === "TEXT") this.#push(field, [], sortValue);
     else
       this.#push(field, field.type === "TAG" ? tagsOf(field, texts, quotas) : texts.map(pointOf), sortValue);
+    return texts.length;
   }
 
-  finish(): IndexedDocument {
-    const { terms, length } = this.#collector;
-    return { terms, length, score: this.#score, values: this.#values, sortValues: this.#sortValues };
-  }
-
-  #push(field: Field, values: FieldValues, sortValue: SortValue | undefined): void {
+  #push(field: Field, values: FieldValues, sortValue: SortValue | undefined): number {
     this.#values.push(field.isIndexed && values.length > 0 ? values : undefined);
     this.#sortValues.push(sortValue);
+    return values.length;
   }
 }
 

@@ -10,6 +10,12 @@ import type { Field, VectorField } from "../definition/model.ts";
 
 const MAX_QUOTED_BYTES = 128;
 
+/** As in RediSearch, a JSON null and an empty array are not missing. */
+export const isMissing = (source: Source, { identifier }: Field): boolean =>
+  source.type === "HASH"
+    ? source.getBytes(identifier) === undefined
+    : source.match(identifier, 1).length === 0;
+
 /** Returns the values of a TEXT, TAG or GEO field. */
 export function readTexts(source: Source, field: Field): string[] {
   if (source.type === "HASH") {

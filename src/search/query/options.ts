@@ -1,5 +1,6 @@
 // Parses the arguments of FT.SEARCH that follow the query string.
 import { ReplyError } from "../../resp/errors.ts";
+import { findLanguage, type Language } from "../analysis/languages.ts";
 import { parseDecimal } from "../analysis/numbers.ts";
 import { Cursor, isKeyword } from "../definition/cursor.ts";
 import { echo, overLimit, unsupported } from "./errors.ts";
@@ -16,6 +17,8 @@ export interface SearchOptions {
   parameters?: ReadonlyMap<string, string>;
   inFields?: readonly string[];
   timeoutMs?: number;
+  /** Selects the stemmer for the words of the query. Default: the language of the index. */
+  language?: Language;
   readonly flags: Set<(typeof FLAGS)[number]>;
 }
 
@@ -49,8 +52,8 @@ const READERS: Readonly<Record<string, (cursor: Cursor, options: SearchOptions) 
   DIALECT: readDialect,
   TIMEOUT: readTimeout,
   INFIELDS: readInFields,
-  LANGUAGE: (cursor) => expectDefault(cursor, "LANGUAGE", "english"),
-  SCORER: (cursor) => expectDefault(cursor, "SCORER", "BM25STD"),
+  LANGUAGE: readLanguage,
+  SCORER: readScorer,
 };
 const READER_NAMES = Object.keys(READERS);
 
@@ -166,8 +169,14 @@ function readTimeout(cursor: Cursor, options: SearchOptions): void {
   options.timeoutMs = timeoutMs;
 }
 
-/** Reads an option of which only the default value is supported. */
-function expectDefault(cursor: Cursor, option: string, supported: string): void {
-  const value = cursor.word(option);
-  if (!isKeyword(value, supported)) throw unsupported(`${option} ${value}`);
+function readLanguage(cursor: Cursor, options: SearchOptions): void {
+  const name = cursor.word("LANGUAGE");
+  const language = findLanguage(name);
+  if (language === undefined) throw unsupported(`LANGUAGE ${name}`);
+  options.language = language;
+}
+
+function readScorer(cursor: Cursor): void {
+  const name = cursor.word("SCORER");
+  if (!isKeyword(name, "BM25STD")) throw unsupported(`SCORER ${name}`);
 }

@@ -75,6 +75,17 @@ describe("one cluster under three runtimes", () => {
     });
   });
 
+  test("each master loads a stemmer", async () => {
+    const { port } = servers[0]!;
+    await eventually(async () => {
+      for (const key of ["a", "b", "c"])
+        await redisCli(["-c", "-p", port, "HSET", `{${key}}`, "t", "Kindern"]);
+      await redisCli(["-p", port, ..."FT.CREATE de LANGUAGE german SCHEMA t TEXT".split(" ")]);
+      expect((await redisCli(["-p", port, "FT.SEARCH", "de", "kinder", "LIMIT", 0, 0])).trim()).toBe("3");
+      return true;
+    });
+  });
+
   test.each(variants(RUNTIMES, 2))(
     "a master under %s is killed, its replica is promoted, and it rejoins as a replica",
     async (runtime) => {

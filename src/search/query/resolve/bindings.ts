@@ -1,6 +1,7 @@
 // What the names in a syntax tree stand for: the fields of the index, and the values after PARAMS.
 import type { FieldMask } from "../../../engine/search/model.ts";
 import { ReplyError } from "../../../resp/errors.ts";
+import type { Language } from "../../analysis/languages.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";
 import { isStopWord } from "../../analysis/terms.ts";
 import type { Field, IndexDefinition } from "../../definition/model.ts";
@@ -14,12 +15,14 @@ import { type FieldTable, fieldTableOf, maskOf, type NumberedField } from "./fie
 export class Bindings {
   readonly options: SearchOptions;
   readonly fields: FieldTable;
+  readonly language: Language;
   readonly isStopWord: (word: string) => boolean;
   #sizeBytes = 0;
 
   constructor(definition: IndexDefinition, options: SearchOptions, query: string) {
     this.options = options;
     this.fields = fieldTableOf(definition);
+    this.language = options.language ?? definition.language;
     this.isStopWord = options.flags.has("NOSTOPWORDS") ? () => false : (word) => isStopWord(definition, word);
     this.#count(query);
   }

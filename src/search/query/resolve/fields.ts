@@ -17,6 +17,7 @@ export interface FieldTable {
   readonly byName: ReadonlyMap<string, NumberedField>;
   readonly stemmed: FieldMask;
   readonly phonetic: FieldMask;
+  readonly indexingEmpty: FieldMask;
   /**
    * The PHONETIC fields that follow only indexed TEXT fields in the schema. In RediSearch 8.0, `@field:word` matches
    * by sound only in these. For the others, a query needs `$phonetic: true`, or must name no field.
@@ -37,6 +38,7 @@ export function fieldTableOf(definition: IndexDefinition): FieldTable {
       byName: new Map(definition.fields.map((field, position) => [field.name, { ...field, position }])),
       stemmed: maskOf(texts.filter(({ isStemmed }) => isStemmed)),
       phonetic: maskOf(texts.filter(({ isPhonetic }) => isPhonetic)),
+      indexingEmpty: maskOf(texts.filter(({ indexesEmpty }) => indexesEmpty)),
       phoneticByName: maskOf(leadingTexts.filter(({ isPhonetic }) => isPhonetic)),
     };
     tables.set(definition, table);

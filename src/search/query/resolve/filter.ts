@@ -9,7 +9,7 @@ import type { Bindings } from "./bindings.ts";
 import { combine } from "./combine.ts";
 import { commonFields } from "./fields.ts";
 import { textFilter, type TextScope } from "./text.ts";
-import { valueFilter } from "./values.ts";
+import { missingFilter, valueFilter } from "./values.ts";
 import { vectorRangeFilter } from "./vectors.ts";
 
 export class FilterBuilder {
@@ -45,6 +45,8 @@ export class FilterBuilder {
         return this.#attributed(expression, scope);
       case "vectorRange":
         return this.#vectorRange(expression, undefined);
+      case "missing":
+        return missingFilter(bindings, expression.field);
       case "tags":
       case "range":
       case "radius":

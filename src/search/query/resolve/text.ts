@@ -1,8 +1,14 @@
 // Turns words, phrases and patterns into filters on the terms that the index stores.
-import { type FieldMask, type Filter, isDerived, type TermPattern } from "../../../engine/search/model.ts";
+import {
+  ALL_FIELDS,
+  type FieldMask,
+  type Filter,
+  isDerived,
+  type TermPattern,
+} from "../../../engine/search/model.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { parseNumeric } from "../../analysis/numbers.ts";
-import { lowerCase, phoneticTerm, stemTerm } from "../../analysis/terms.ts";
+import { EMPTY_TERM, lowerCase, phoneticTerm, stemTerm } from "../../analysis/terms.ts";
 import { type Token, unescaped } from "../syntax/lexer.ts";
 import type { TextCondition } from "../syntax/tree.ts";
 import type { Bindings } from "./bindings.ts";
@@ -24,12 +30,11 @@ export const MIN_AFFIX_BYTES = 2;
 
 export const normalized = (text: string): string => lowerCase(unescaped(text));
 
-export function nonEmpty(text: string): string {
-  if (text !== "") return text;
-  throw new ReplyError("Use `INDEXEMPTY` in field creation in order to index and query for empty strings");
-}
+export const NEEDS_INDEXEMPTY = new ReplyError(
+  "Use `INDEXEMPTY` in field creation in order to index and query for empty strings",
+);
 
-/** Only a parameter or a quoted text can contain a mark. It must not select stems or phonetic codes. */
+/** Only a parameter or a quoted text can contain a mark. It must not select derived terms. */
 const isWord = (text: string): boolean => !isDerived(text);
 
 function term(pattern: TermPattern, { fields, weight }: TextScope): Filter {
@@ -62,18 +67,25 @@ function phraseFilter(words: readonly string[], scope: TextScope): Filter {
 function wordFilter(bindings: Bindings, token: Token, scope: TextScope): Filter | undefined {
   if (token.kind === "stopWord" || (token.kind === "word" && bindings.isStopWord(token.text)))
     return undefined;
-  const word = nonEmpty(normalized(bindings.text(token)));
+  const word = normalized(bindings.text(token));
+  if (word === "") return emptyFilter(bindings, scope);
   if (!isWord(word)) return NOTHING;
   const { dialect, flags } = bindings.options;
   const isVerbatim = flags.has("VERBATIM") || (dialect === 2 && !Number.isNaN(parseNumeric(word)));
   return combine("or", [exact(word, scope), ...(isVerbatim ? [] : derivedTerms(bindings, word, scope))]);
 }
 
+function emptyFilter({ fields }: Bindings, scope: TextScope): Filter {
+  const isRestricted = scope.fields !== ALL_FIELDS && scope.fields !== 0;
+  if (isRestricted && commonFields(scope.fields, fields.indexingEmpty) === 0) throw NEEDS_INDEXEMPTY;
+  return exact(EMPTY_TERM, { ...scope, fields: commonFields(scope.fields, fields.indexingEmpty) });
+}
+
 /**
  * As in RediSearch, nothing is derived for named NOSTEM fields, not even a phonetic code. A query that names no field
  * searches all fields for the stem, so `cups` finds the word `cup` even in a NOSTEM field.
  */
-function derivedTerms({ fields }: Bindings, word: string, scope: TextScope): Filter[] {
+function derivedTerms({ fields, language }: Bindings, word: string, scope: TextScope): Filter[] {
   const { isNamed } = scope;
   const stemmed = isNamed ? { ...scope, fields: commonFields(scope.fields, fields.stemmed) } : scope;
   if (stemmed.fields === 0) return [];
@@ -81,12 +93,12 @@ function derivedTerms({ fields }: Bindings, word: string, scope: TextScope): Fil
     throw new ReplyError("field does not support phonetics");
   }
   const byDefault = commonFields(scope.fields, isNamed ? fields.phoneticByName : fields.phonetic) !== 0;
-  const stem = stemTerm(word);
+  const stem = stemTerm(word, language);
   // A document has no marked stem for a word that is its own stem.
-  const stemAsWord = stem?.slice(1);
+  const stemAsWord = stem?.slice(1) ?? word;
   return [
     exact((scope.isPhonetic ?? byDefault) ? phoneticTerm(word) : undefined, scope),
     exact(stem, stemmed),
-    exact(stemAsWord === word ? undefined : stemAsWord, stemmed),
+    exact(stemAsWord === word || !isWord(stemAsWord) ? undefined : stemAsWord, stemmed),
   ];
 }

@@ -1,15 +1,16 @@
 // Turns the conditions on TAG, NUMERIC and GEO fields into filters.
-import type { Filter, TermPattern } from "../../../engine/search/model.ts";
+import { ALL_FIELDS, type Filter, type TermPattern } from "../../../engine/search/model.ts";
 import { lowerAscii } from "../../../resp/ascii.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { isOnMap, parseNumeric } from "../../analysis/numbers.ts";
-import { lowerCase } from "../../analysis/terms.ts";
-import { echo } from "../errors.ts";
-import { unescaped } from "../syntax/lexer.ts";
+import { lowerCase, missingTerm } from "../../analysis/terms.ts";
+import type { TagField } from "../../definition/model.ts";
+import { echo, errorAt } from "../errors.ts";
+import { type Token, unescaped } from "../syntax/lexer.ts";
 import type { Bound, FieldCondition, Tag } from "../syntax/tree.ts";
 import type { Bindings } from "./bindings.ts";
 import { combine, NOTHING } from "./combine.ts";
-import { MIN_AFFIX_BYTES, nonEmpty } from "./text.ts";
+import { MIN_AFFIX_BYTES, NEEDS_INDEXEMPTY } from "./text.ts";
 
 type Condition<Kind> = Extract<FieldCondition, { kind: Kind }>;
 
@@ -34,11 +35,24 @@ export function valueFilter(
   return condition.kind === "range" ? rangeFilter(bindings, condition) : radiusFilter(bindings, condition);
 }
 
+/** A match adds nothing to the score. */
+export function missingFilter(bindings: Bindings, name: Token): Filter {
+  const field = bindings.anyField(name);
+  if (field?.indexesMissing !== true)
+    throw errorAt("'ismissing' requires defining the field with 'INDEXMISSING'", name);
+  return {
+    kind: "term",
+    pattern: { kind: "exact", text: missingTerm(field.position) },
+    fields: ALL_FIELDS,
+    weight: 0,
+  };
+}
+
 function tagsFilter(bindings: Bindings, condition: Condition<"tags">, weight: number): Filter {
   const field = bindings.field(condition.field, "TAG");
   if (field === undefined) return NOTHING;
   const filters = condition.tags.map((tag): Filter => {
-    const pattern = tagPattern(bindings, tag, field.isCaseSensitive);
+    const pattern = tagPattern(bindings, tag, field);
     const isTooShort = pattern.kind !== "exact" && pattern.text.length < MIN_AFFIX_BYTES;
     return isTooShort ? NOTHING : { kind: "tag", field: field.position, pattern, weight };
   });
@@ -46,9 +60,12 @@ function tagsFilter(bindings: Bindings, condition: Condition<"tags">, weight: nu
 }
 
 /** As in RediSearch, words with unescaped spaces between them are lower-cased even for a CASESENSITIVE field. */
-function tagPattern(bindings: Bindings, tag: Tag, isCaseSensitive: boolean): TermPattern {
-  const words = tag.kind === "exact" ? tag.words : [tag.value];
-  const text = words.map((word) => nonEmpty(unescaped(bindings.text(word)))).join(" ");
+function tagPattern(bindings: Bindings, tag: Tag, { isCaseSensitive, indexesEmpty }: TagField): TermPattern {
+  const words = (tag.kind === "exact" ? tag.words : [tag.value]).map((word) =>
+    unescaped(bindings.text(word)),
+  );
+  if (!indexesEmpty && words.includes("")) throw NEEDS_INDEXEMPTY;
+  const text = words.join(" ");
   return { kind: tag.kind, text: isCaseSensitive && words.length === 1 ? text : lowerCase(text) };
 }
 

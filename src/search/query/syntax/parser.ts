@@ -1,5 +1,5 @@
 // Parses a query string into a syntax tree, by recursive descent. precedence.ts decides where an operand ends.
-import { overLimit, unsupported } from "../errors.ts";
+import { overLimit } from "../errors.ts";
 import { MAX_NESTING } from "../limits.ts";
 import { isKeyword, parseAttributes, parseBracketed, parseComparison, parseKnn } from "./clauses.ts";
 import type { Dialect } from "./lexer.ts";
@@ -85,13 +85,21 @@ function parseOperand(tokens: Tokens, context: Context): Expression {
   }
   if (!context.isTextOnly) {
     if (tokens.isAt("field")) return parseField(tokens, context);
-    if (tokens.dialect === 2 && isAtIsMissing(tokens)) throw unsupported("ismissing()");
+    if (tokens.dialect === 2 && isAtIsMissing(tokens)) return parseIsMissing(tokens);
   }
   return parseTextCondition(tokens);
 }
 
 const isAtIsMissing = (tokens: Tokens): boolean =>
   isKeyword(tokens.next, "ismissing") && tokens.peekAfter(tokens.next).kind === "(";
+
+function parseIsMissing(tokens: Tokens): Expression {
+  tokens.take();
+  tokens.expect("(");
+  const field = tokens.expect("field");
+  tokens.expect(")");
+  return tokens.counted({ kind: "missing", field });
+}
 
 function parseField(tokens: Tokens, { depth }: Context): Expression {
   const field = tokens.take();

@@ -50,6 +50,8 @@ export type Expression =
   | TextCondition
   | FieldCondition
   | { readonly kind: "all" }
+  /** `ismissing(@field)` */
+  | { readonly kind: "missing"; readonly field: Token }
   | { readonly kind: "and" | "or"; readonly children: Expression[] }
   | { readonly kind: "not" | "optional"; readonly child: Expression }
   /** `@a|b:child` */

@@ -122,11 +122,13 @@ export class Documents {
   }
 
   #value(attribute: Attribute): Json {
+    const text = (): string => (this.random.chance(0.08) ? "" : this.text());
+    const tag = (): string => (this.random.chance(0.08) ? "" : this.tag());
     const values: Record<Attribute, () => Json> = {
-      title: () => this.text(),
-      body: () => (this.random.chance(0.7) ? this.text() : this.#some(3, () => this.text())),
-      kind: () => this.tag(),
-      tags: () => this.#some(4, () => this.tag()),
+      title: text,
+      body: () => (this.random.chance(0.7) ? text() : this.#some(3, text)),
+      kind: tag,
+      tags: () => this.#some(4, tag),
       price: () => this.number(),
       sizes: () => this.#some(3, () => this.number()),
       place: () => this.point().join(),

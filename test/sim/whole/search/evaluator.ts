@@ -93,6 +93,16 @@ function matches(schema: Schema, condition: Condition, document: Document): bool
       return valuesOf<string>(condition.field).some((tag) =>
         condition.patterns.some((pattern) => fits(pattern, tag, condition.field)),
       );
+    case "missing": {
+      const stored = document.originals.get(condition.field);
+      // The path of `tags` ends in [*].
+      const selectsItems = schema.keyType === "JSON" && condition.field.attribute === "tags";
+      return selectsItems ? !Array.isArray(stored) || stored.length === 0 : stored === undefined;
+    }
+    case "empty":
+      return condition.field.type === "TAG"
+        ? valuesOf<string>(condition.field).includes("")
+        : [document.originals.get(condition.field)].flat().includes("");
     case "range":
       return valuesOf<number>(condition.field).some((value) =>
         isBetween(condition.min, value, condition.max),

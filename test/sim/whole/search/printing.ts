@@ -61,6 +61,12 @@ class Printer {
         return inFields(condition.fields, `"${condition.words.join(" ")}"`);
       case "tags":
         return `@${condition.field.name}:{${condition.patterns.map((tag) => this.#tag(tag)).join(" | ")}}`;
+      case "missing":
+        return `ismissing(@${condition.field.name})`;
+      case "empty": {
+        const value = this.random.chance(0.3) ? this.#parameter("") : this.random.pick(['""', "''"]);
+        return `@${condition.field.name}:${condition.field.type === "TAG" ? `{${value}}` : value}`;
+      }
       case "range":
         return `@${condition.field.name}:[${this.#bound(condition.min)} ${this.#bound(condition.max)}]`;
       case "radius": {

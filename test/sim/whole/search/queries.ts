@@ -23,6 +23,7 @@ export type Condition =
       readonly words: readonly string[];
     }
   | { readonly kind: "tags"; readonly field: Field; readonly patterns: readonly Pattern[] }
+  | { readonly kind: "missing" | "empty"; readonly field: Field }
   | { readonly kind: "range"; readonly field: Field; readonly min: Bound; readonly max: Bound }
   | {
       readonly kind: "radius";
@@ -56,6 +57,14 @@ export interface Search {
 /** More results than any run has documents. */
 export const ALL_RESULTS = 10_000;
 
+const ABSENCE_KINDS = new Map([["INDEXMISSING", "missing"], ["INDEXEMPTY", "empty"]] as const); // prettier-ignore
+
+function needsDialect2(condition: Condition): boolean {
+  if ("children" in condition) return condition.children.some(needsDialect2);
+  if ("child" in condition) return needsDialect2(condition.child);
+  return condition.kind === "missing" || condition.kind === "empty";
+}
+
 export class Queries {
   constructor(
     private readonly random: Random,
@@ -86,7 +95,7 @@ export class Queries {
     const isPaged = !isApproximate && random.chance(isSorted ? 0.7 : 0.2);
     return {
       schema,
-      dialect: nearest || isRange || random.chance(0.5) ? 2 : 1,
+      dialect: nearest || isRange || needsDialect2(condition) || random.chance(0.5) ? 2 : 1,
       condition,
       nearest,
       isApproximate,
@@ -114,6 +123,12 @@ export class Queries {
 
   #leaf(): Condition {
     const { random, documents } = this;
+    const absences = this.schema.fields
+      .filter(({ flags }) => !flags.includes("NOINDEX"))
+      .flatMap((field) =>
+        [...ABSENCE_KINDS].flatMap(([flag, kind]) => (field.flags.includes(flag) ? { kind, field } : [])),
+      );
+    if (absences.length > 0 && random.chance(0.15)) return random.pick(absences);
     const fields = this.schema.fields.filter(
       ({ type, flags }) => type !== "VECTOR" && !flags.includes("NOINDEX"),
     );

@@ -81,9 +81,13 @@ function randomField(random: Random, attribute: Attribute, needsGraph: boolean):
   const flags = [
     ...sometimes("NOSTEM", type === "TEXT" ? 0.3 : 0),
     ...sometimes("CASESENSITIVE", type === "TAG" ? 0.3 : 0),
+    ...sometimes("INDEXEMPTY", type === "TEXT" || type === "TAG" ? 0.4 : 0),
+    ...sometimes("INDEXMISSING", 0.4),
   ];
-  if (SCALAR_ATTRIBUTES.includes(attribute) && random.chance(0.5))
-    flags.push("SORTABLE", ...sometimes("UNF", type === "NUMERIC" ? 0 : 0.3), ...sometimes("NOINDEX", 0.15));
+  if (SCALAR_ATTRIBUTES.includes(attribute) && random.chance(0.5)) {
+    flags.push("SORTABLE", ...sometimes("UNF", type === "NUMERIC" ? 0 : 0.3));
+    flags.push(...sometimes("NOINDEX", flags.includes("INDEXMISSING") ? 0 : 0.25));
+  }
   return {
     attribute,
     name: random.chance(0.7) ? attribute : `my_${attribute}`,

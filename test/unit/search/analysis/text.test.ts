@@ -17,12 +17,14 @@ import { parseDefinition } from "../../../../src/search/definition/parse.ts";
 
 const define = (options: string): IndexDefinition => parseDefinition(["index", ...options.split(" ")]);
 
+const englishStem = (word: string): string | undefined => stemTerm(word, "english");
+
 const wordsOf = (text: string): string[] => [...collect("SCHEMA t TEXT NOSTEM", [text]).terms.keys()];
 
 /** Collects one list of values for each field. */
 function collect(options: string, ...values: string[][]): TermCollector {
   const definition = define(options);
-  const collector = new TermCollector(stopWordsOf(definition), new DocumentQuotas());
+  const collector = new TermCollector(stopWordsOf(definition), definition.language, new DocumentQuotas());
   for (const [i, texts] of values.entries()) collector.add(definition.fields[i] as TextField, texts);
   return collector;
 }
@@ -37,19 +39,19 @@ test.each([
 
 test("invalid UTF-8 keeps its bytes", () => {
   expect(wordsOf("AB\xc0\xff \xc3\x89")).toEqual(["ab\xc0\xff", "\xc3\xa9"]);
-  expect(stemTerm("walk\xffing")).toBeUndefined();
+  expect(englishStem("walk\xffing")).toBeUndefined();
   expect(lowerCase(fromUnicode("É\ufffd"))).toBe(fromUnicode("é\ufffd"));
 });
 
 test("words of one family have one stem, and words that sound alike have one code", () => {
-  expect(["hop", "hopping", "hops"].map(stemTerm)).toEqual(Array(3).fill("\x01hop"));
-  expect(stemTerm(fromUnicode("éclairs"))).toBe(fromUnicode("\x01éclair"));
+  expect(["hop", "hopping", "hops"].map(englishStem)).toEqual(Array(3).fill("\x01hop"));
+  expect(englishStem(fromUnicode("éclairs"))).toBe(fromUnicode("\x01éclair"));
   expect(["philipson", "filipsen"].map(phoneticTerm)).toEqual(Array(2).fill("\x02FLPS"));
   expect(phoneticTerm("2024")).toBeUndefined();
 });
 
 test("only a word of at most 64 bytes has derived terms", () => {
-  for (const derive of [stemTerm, phoneticTerm]) {
+  for (const derive of [englishStem, phoneticTerm]) {
     expect(derive("b".repeat(64))).toBeDefined();
     expect(derive("b".repeat(65))).toBeUndefined();
   }

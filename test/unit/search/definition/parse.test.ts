@@ -18,6 +18,7 @@ const EXAMPLES = [
   "SCHEMA g TAG SEPARATOR ; CASESENSITIVE SORTABLE n NUMERIC NOINDEX SORTABLE t TEXT SORTABLE UNF u TEXT SORTABLE",
   "SCHEMA v VECTOR HNSW 16 TYPE FLOAT16 DIM 4 DISTANCE_METRIC COSINE M 8 EF_CONSTRUCTION 50 EF_RUNTIME 7 " +
     "EPSILON 0.1 INITIAL_CAP 9 w VECTOR FLAT 8 DIM 1 BLOCK_SIZE 5 TYPE UINT8 DISTANCE_METRIC L2",
+  `LANGUAGE German SCHEMA t TEXT INDEXMISSING NOSTEM INDEXEMPTY g TAG INDEXEMPTY n GEO INDEXMISSING SORTABLE v ${HNSW} INDEXMISSING`,
 ] as const;
 
 test("the defaults", () => {
@@ -44,6 +45,9 @@ test("the stored form, which other releases read", () => {
       "t TEXT SORTABLE UNF u TEXT SORTABLE",
     "index ON HASH PREFIX 1  SCHEMA v VECTOR HNSW 12 TYPE FLOAT16 DIM 4 DISTANCE_METRIC COSINE M 8 " +
       "EF_CONSTRUCTION 50 EF_RUNTIME 7 w VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2",
+    "index ON HASH PREFIX 1  LANGUAGE german SCHEMA t TEXT NOSTEM INDEXEMPTY INDEXMISSING g TAG SEPARATOR , " +
+      "INDEXEMPTY n GEO INDEXMISSING SORTABLE v VECTOR HNSW 12 TYPE INT8 DIM 3 DISTANCE_METRIC IP M 16 " +
+      "EF_CONSTRUCTION 200 EF_RUNTIME 10 INDEXMISSING",
   ]);
 });
 
@@ -61,11 +65,12 @@ test.each([
   ["SCHEMA a VECTOR FLAT 4 DIM 2", "Expected 4 parameters but got 2"],
   ["SCHEMA a VECTOR FLAT 2 M 2", "Bad arguments for algorithm FLAT: M"],
   ["FILTER @a>1 SCHEMA a NUMERIC", "does not support FILTER"],
-  ["LANGUAGE german SCHEMA a TEXT", "does not support LANGUAGE german"],
+  ["LANGUAGE chinese SCHEMA a TEXT", "does not support LANGUAGE chinese"],
+  ["LANGUAGE_FIELD f SCHEMA a TEXT", "does not support LANGUAGE_FIELD"],
   ["skipinitialscan SCHEMA a TEXT", "does not support SKIPINITIALSCAN"],
   ["SCHEMA a GEOSHAPE", "does not support GEOSHAPE"],
-  ["SCHEMA a TAG INDEXEMPTY", "does not support INDEXEMPTY"],
-  [`SCHEMA a ${HNSW} INDEXMISSING`, "does not support INDEXMISSING"],
+  ["SCHEMA a NUMERIC INDEXEMPTY", "Field `INDEXEMPTY` does not have a type"],
+  ["SCHEMA a TAG INDEXMISSING NOINDEX", "Field cannot be defined with both `NOINDEX` and `INDEXMISSING` `a`"],
 ])("refuses %s", (options, message) => expect(() => define(options)).toThrow(message));
 
 const numbered = (count: number, suffix: string): string =>

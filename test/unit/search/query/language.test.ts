@@ -37,7 +37,9 @@ describe("words", () => {
     ["%Cup% %%mug%% %%%the%%%", "and(cup~1 mug~2 the~3)"],
     ["%%cup%", SYNTAX],
     ["w'c?p'", "and(w c p)", "ERR a wildcard pattern (w'...') is not supported in FT.SEARCH"],
-    ["ismissing(@size)", SYNTAX, "ERR ismissing() is not supported in FT.SEARCH"],
+    ["ismissing(@size)", SYNTAX, "'ismissing' requires defining the field with 'INDEXMISSING'"],
+    ["ismissing(@other)", SYNTAX, "Unknown field"],
+    ["ismissing(@size @shop)", SYNTAX],
   ]);
 });
 
@@ -51,7 +53,8 @@ describe("phrases and stop words", () => {
     ['"cup of tea"', SYNTAX, '"cup of tea"'],
     ['"big cup of tea"', '"big cup tea"', '"big cup of tea"'],
     ['"cup', SYNTAX],
-    ['""', SYNTAX, EMPTY],
+    ['""', SYNTAX, "none"],
+    ['@name:""', SYNTAX, EMPTY],
     ['" "', SYNTAX, "none"],
     ["THE", "none"],
     ["cup -of | the", "cup"],

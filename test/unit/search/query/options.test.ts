@@ -54,7 +54,7 @@ describe("options", () => {
     "SLOP",
     "INKEYS",
     "SCORER TFIDF",
-    "LANGUAGE french",
+    "LANGUAGE chinese",
   ])("%s is refused by name", (option) =>
     expect(outcome("*", option)).toBe(`ERR ${option} is not supported in FT.SEARCH`),
   );

@@ -110,12 +110,20 @@ describe("RediSearch's global data", () => {
   });
 
   const changed = (change: Partial<SavedIndex>): number[] => indexesRecord(24, { ...PLAIN, ...change });
+  test("keeps a language, INDEXEMPTY and INDEXMISSING", () => {
+    const record = changed({ language: 9, fields: [{ name: "t", type: "TEXT", optionBits: 0x301 }] });
+    expect(load(rdbWith(record))).toEqual([
+      definitionOf("i LANGUAGE german SCHEMA t TEXT WEIGHT 2 INDEXEMPTY INDEXMISSING SORTABLE"),
+    ]);
+  });
+
   test.each([
     [/search index i: .*FILTER/, changed({ filter: "@n > 1" })],
     [/search index i: .*NOFREQS/, changed({ flags: 0x43 })],
-    [/search index i: .*LANGUAGE/, changed({ language: 9 })],
+    [/search index i: .*LANGUAGE chinese/, changed({ language: 4 })],
+    [/search index i: its LANGUAGE/, changed({ language: 99 })],
+    [/search index i: its LANGUAGE/, indexesRecord(17, { ...PLAIN, language: 9 })],
     [/search index i: .*GEOSHAPE/, changed({ fields: [{ name: "g", type: "GEOSHAPE" }] })],
-    [/search index i: .*INDEXMISSING/, changed({ fields: [{ name: "n", type: "TAG", optionBits: 0x200 }] })],
     [/search index i: synonyms/, changed({ synonyms: ["car"] })],
     [/search alias other: aliases/, changed({ aliases: ["other"] })],
     [/search dictionary slang: dictionaries/, dictionariesRecord({ slang: ["yo"] })],
