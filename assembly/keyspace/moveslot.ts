@@ -6,7 +6,7 @@ import { Database, slotForInsert } from "./database";
 import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
-import { markSlot } from "./unreported";
+import { markMove } from "./unreported";
 
 /**
  * Moves a slot's keys to another database, deleting any keys that the destination had in that slot. The only
@@ -29,7 +29,7 @@ export function moveSlot(slot: u32, fromDatabase: u32, toDatabase: u32): i32 {
   FieldSchedule.moveSlot(slot, fromDatabase, toDatabase);
   const keys = <i32>TableRecord.count(moved);
   const expiring = <i32>TableRecord.spare(moved);
-  if (keys != 0) markSlot(min(fromDatabase, toDatabase), slot);
+  if (keys != 0) markMove(slot, fromDatabase, toDatabase);
   Database.count(from, slot, -keys);
   Database.countExpiring(from, slot, -expiring);
   Database.count(to, slot, keys);

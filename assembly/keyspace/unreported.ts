@@ -1,11 +1,13 @@
-// The slots of database 0 in which keys have appeared, changed or vanished without a key event (events.ts): by a
-// flush, a swap, a slot migration, or while the host loads a file. The host indexes these slots again for search.
-import { CLASS_UNREPORTED, SLOT_COUNT, STATE_DB, STATE_EVENTS_WANTED } from "../abi";
+// The slots in which keys have appeared, changed or vanished without a key event (events.ts): by a flush, a swap, a
+// slot migration, or while the host loads a file. The host indexes these slots again for search. Only database 0 and
+// its importing database count.
+import { CLASS_UNREPORTED, IMPORTING_DATABASE, SLOT_COUNT, STATE_DB, STATE_EVENTS_WANTED } from "../abi";
 import { NewKeys } from "./newkeys";
 
 const BITMAP_BYTES: usize = SLOT_COUNT >> 3;
-/** Slot n is bit n & 7 of byte n >> 3. Valid only while `hasMarks`. */
-const BITMAP: usize = memory.data(2048);
+/** | changed slots | arrived slots |. Slot n is bit n & 7 of byte n >> 3. Valid only while `hasMarks`. */
+const CHANGED: usize = memory.data(4096);
+const ARRIVED: usize = CHANGED + BITMAP_BYTES;
 
 let hasMarks: bool = false;
 
@@ -17,25 +19,43 @@ export abstract class Unreported {
   }
 }
 
+function isIndexed(database: u32): bool {
+  return database == 0 || database == <u32>IMPORTING_DATABASE;
+}
+
+function beginMarks(): void {
+  if (!hasMarks) memory.fill(CHANGED, 0, 2 * BITMAP_BYTES);
+  hasMarks = true;
+}
+
+function mark(bitmap: usize, slot: u32): void {
+  beginMarks();
+  const at = bitmap + (slot >> 3);
+  store<u8>(at, load<u8>(at) | (1 << ((<u8>slot) & 7)));
+}
+
 export function markSlot(database: u32, slot: u32): void {
   NewKeys.noteSlotChange(slot);
-  if (database != 0) return;
-  if (!hasMarks) memory.fill(BITMAP, 0, BITMAP_BYTES);
-  hasMarks = true;
-  const at = BITMAP + (slot >> 3);
-  store<u8>(at, load<u8>(at) | (1 << ((<u8>slot) & 7)));
+  if (isIndexed(database)) mark(CHANGED, slot);
+}
+
+/** Call when all keys of a slot have moved. The keys of a completed import are unchanged, and keep their entries. */
+export function markMove(slot: u32, from: u32, to: u32): void {
+  NewKeys.noteSlotChange(slot);
+  if (from == <u32>IMPORTING_DATABASE && to == 0) mark(ARRIVED, slot);
+  else if (isIndexed(from) || isIndexed(to)) mark(CHANGED, slot);
 }
 
 export function markDatabase(database: u32): void {
   NewKeys.noteDatabaseChange();
-  if (database != 0) return;
-  hasMarks = true;
-  memory.fill(BITMAP, 0xff, BITMAP_BYTES);
+  if (!isIndexed(database)) return;
+  beginMarks();
+  memory.fill(CHANGED, 0xff, BITMAP_BYTES);
 }
 
-/** Returns the address of a bitmap of the slots marked since the last call, or 0 if there are none. */
+/** Returns the address of the two bitmaps of the slots marked since the last call, or 0 if there are none. */
 export function takeUnreportedSlots(): usize {
   if (!hasMarks) return 0;
   hasMarks = false;
-  return BITMAP;
+  return CHANGED;
 }

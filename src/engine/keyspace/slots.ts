@@ -69,10 +69,18 @@ export class Slots {
     return count < 0 ? undefined : { count, bulks: this.memory.result() };
   }
 
-  /** Returns a bitmap of the slots of database 0 that have changed without key events since the last call. */
-  takeUnreported(): Uint8Array | undefined {
+  /**
+   * Returns bitmaps of the slots that have changed without key events since the last call, in database 0 or its
+   * importing database, and of the slots that have moved from the latter to the former.
+   */
+  takeUnreported(): { readonly changed: Uint8Array; readonly arrived: Uint8Array } | undefined {
     const ptr = this.memory.wasm.takeUnreportedSlots() >>> 0;
-    return ptr === 0 ? undefined : this.memory.copy({ ptr, length: abi.SLOT_COUNT >> 3 });
+    if (ptr === 0) return undefined;
+    const length = abi.SLOT_COUNT >> 3;
+    return {
+      changed: this.memory.copy({ ptr, length }),
+      arrived: this.memory.copy({ ptr: ptr + length, length }),
+    };
   }
 
   /** Deletes all keys of a slot and returns their number. */

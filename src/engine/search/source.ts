@@ -1,6 +1,8 @@
 // Reads the hashes and JSON documents of database 0 for a search index. Reading has no side effects: it deletes no
 // expired key, and touches no access time, statistic, event or reply. It gives the same result on a master and on a
 // replica, even during a replayed command. All texts are byte strings.
+//
+// A slot that is being imported has no keys in database 0, and is read from the importing database.
 import * as abi from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Memory } from "../memory.ts";
@@ -182,7 +184,13 @@ export function isValidPath(memory: Memory, path: string): boolean {
 
 function open(memory: Memory, key: string, type: Source["type"], budget: ReadBudget): Source | undefined {
   const { wasm } = memory;
-  const entry = withText(memory, key, (ptr) => wasm.sourceOpen(ptr, key.length, type === "JSON" ? 1 : 0));
+  const entry = withText(memory, key, (ptr) => {
+    const isJson = type === "JSON" ? 1 : 0;
+    const live = wasm.sourceOpen(ptr, key.length, isJson);
+    if (live !== 0 || wasm.slotKeys(0, wasm.slotOf(ptr, key.length)) !== 0) return live;
+    memory.database = abi.IMPORTING_DATABASE;
+    return wasm.sourceOpen(ptr, key.length, isJson);
+  });
   if (entry === 0) return undefined;
   const expiresAtMs = wasm.sourceExpiry(entry);
   if (type === "JSON") return new JsonSource(memory, entry, budget, expiresAtMs);

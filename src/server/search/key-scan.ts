@@ -1,4 +1,4 @@
-// Lists the keys of database 0 in steps, whichever database is selected.
+// Lists the keys of a database in steps, whichever database is selected.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
@@ -22,10 +22,10 @@ export interface ScanStep {
  * Lists about `count` keys. Throws OUT_OF_MEMORY.
  * @param cursor a SCAN cursor. A slot's number is the cursor of the slot's start.
  */
-export function scanKeys({ keys, memory }: Keyspace, cursor: bigint, count: number): ScanStep {
+export function scanKeys({ keys, memory }: Keyspace, cursor: bigint, count: number, database = 0): ScanStep {
   const names: string[] = [];
-  const { database } = memory;
-  memory.database = 0;
+  const selected = memory.database;
+  memory.database = database;
   try {
     const next = keys.databases.scan(
       cursor,
@@ -35,6 +35,6 @@ export function scanKeys({ keys, memory }: Keyspace, cursor: bigint, count: numb
     );
     return { names, cursor: next, nextSlot: next === 0n ? SLOT_COUNT : slotAt(next) };
   } finally {
-    memory.database = database;
+    memory.database = selected;
   }
 }

@@ -50,6 +50,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     cron,
     eviction,
     feed,
+    importStaging: lower.migration.importStaging,
     keys,
     log,
     memory,

@@ -1,8 +1,9 @@
 // One index on this node: its entries in the engine, and the work that makes them match database 0.
-import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { forEachSlot } from "../../cluster/bus/slot-bitmap.ts";
-import { EngineIndex } from "../../engine/search/index.ts";
+import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { IndexEntries } from "../../engine/search/entries.ts";
+import type { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
@@ -11,6 +12,7 @@ import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { DocumentReader } from "../../search/documents/reader.ts";
 import { IndexCounters } from "./counters.ts";
+import { HiddenSlots } from "./hidden-slots.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
 import { UnreadySlots } from "./unready-slots.ts";
 
@@ -24,7 +26,11 @@ const ORDINARY_WORK = 64 * 1024;
 /** Beyond these limits, keys are indexed at once, which slows their writers down. */
 const MAX_DEFERRED_KEYS = 1024;
 const MAX_DEFERRED_KEY_BYTES = 4096;
+/** The entries that one step removes. Removing one from an HNSW graph costs almost as much as inserting it. */
 const PURGE_BUDGET = 256;
+const GRAPH_PURGE_BUDGET = STEP_KEYS;
+/** A purge tests this many entries in about the time that indexing one key takes. */
+const TESTS_PER_KEY = 256;
 /** The time after which indexing is tried again when memory was full. */
 const RETRY_MS = 1000;
 /** The least time between two warnings about documents that exceed a limit. */
@@ -41,14 +47,19 @@ export class LiveIndex {
   readonly reader: DocumentReader;
   readonly counters: IndexCounters;
   /** Undefined until the first step, which may fail to allocate them. */
-  entries: EngineIndex | undefined;
-  unready = new UnreadySlots();
+  entries: IndexEntries | undefined;
+  unready = new UnreadySlots(fullBitmap());
   /** The start of the idle time, on the monotonic clock. If undefined, the next cron run starts it. */
   usedAtMs: number | undefined;
   /** The number of times that room was made for the next step. */
   attempts = 0;
   /** Keys whose entries may be outdated, because large documents had used up the work of a step or an update. */
   readonly #deferred = new Set<string>();
+  /** Defined together with `entries`. */
+  #hidden: HiddenSlots | undefined;
+  /** The time until which imported keys are not indexed, because memory was full. On the monotonic clock. */
+  #importRetryAtMs = 0;
+  readonly #purgeBudget: number;
   /** Defined from `pause` until the scan continues, on the monotonic clock. */
   #retryAtMs: number | undefined;
   /** The last time at which the index dropped something because it had expired. */
@@ -62,10 +73,16 @@ export class LiveIndex {
   ) {
     this.reader = new DocumentReader(parts.memory, definition);
     this.counters = new IndexCounters(parts.userPatterns);
+    const hasGraph = definition.fields.some((field) => field.type === "VECTOR" && field.algorithm === "HNSW");
+    this.#purgeBudget = hasGraph ? GRAPH_PURGE_BUDGET : PURGE_BUDGET;
   }
 
   get isOutOfMemory(): boolean {
     return this.#retryAtMs !== undefined && this.#hasKeysToIndex;
+  }
+
+  get hasHiddenSlots(): boolean {
+    return this.#hidden?.isEmpty === false;
   }
 
   /** True for a TEMPORARY index whose idle time has passed. */
@@ -93,16 +110,32 @@ export class LiveIndex {
   /** Returns the number of keys in the unready slots, and at least 1 if there is such a slot. */
   countPendingKeys(): number {
     if (this.unready.isEmpty) return 0;
-    let count = 0;
-    forEachSlot(this.unready.bitmap, (slot) => void (count += this.parts.keys.slots.countInSlot(slot, 0)));
-    return Math.max(1, count);
+    return Math.max(1, this.#countKeys(this.unready, 0));
+  }
+
+  #countKeys(unready: UnreadySlots, database: number): number {
+    return unready.countKeys((slot) => this.parts.keys.slots.countInSlot(slot, database));
+  }
+
+  /** Returns about the number of keys to index before the imported keys can be searched. Undefined if memory is full. */
+  countImportWork(): number | undefined {
+    if (this.isOutOfMemory || monotonicMs() < this.#importRetryAtMs) return undefined;
+    const hidden = this.#hidden;
+    const liveKeys = this.#countKeys(this.unready, 0) + this.#deferred.size;
+    if (hidden === undefined) return liveKeys + this.parts.keys.databases.size(IMPORTING_DATABASE);
+    if (!hidden.hasWork) return liveKeys;
+    const { documentIds } = this.entries!.stats();
+    const untested = this.unready.countUntested(documentIds) + hidden.unready.countUntested(documentIds);
+    const importedKeys = this.#countKeys(hidden.unready, IMPORTING_DATABASE) + hidden.queuedKeys;
+    return liveKeys + importedKeys + Math.floor(untested / TESTS_PER_KEY);
   }
 
   /** Discards all entries. */
   reset(): void {
     if (this.entries !== undefined) this.parts.retire(this.entries);
     this.entries = undefined;
-    this.unready = new UnreadySlots();
+    this.#hidden = undefined;
+    this.unready = new UnreadySlots(fullBitmap());
     this.#deferred.clear();
     this.#retryAtMs = undefined;
   }
@@ -111,35 +144,83 @@ export class LiveIndex {
   rescan(): void {
     this.#recheckedAtMs = 0;
     for (let slot = 0; slot < SLOT_COUNT; slot++) this.unready.addIncomplete(slot);
+    this.#hidden?.rescan();
   }
 
   /** Call after keys of these slots have changed without a report. */
   invalidate(slots: readonly number[]): void {
     if (slots.length === SLOT_COUNT) this.reset();
-    else if (this.entries !== undefined) this.unready.addStale(slots);
+    if (this.#hidden === undefined || slots.length === 0) return;
+    const hasKeys = (slot: number): boolean => this.parts.keys.slots.countInSlot(slot, 0) > 0;
+    const live = slots.filter(hasKeys);
+    this.#hidden.hide(slots.filter((slot) => !hasKeys(slot)));
+    this.reveal(live);
+    if (live.length > 0) this.unready.addStale(live);
+  }
+
+  /** Call after the imported keys of these slots have moved to database 0. */
+  reveal(slots: readonly number[]): void {
+    for (const key of this.#hidden?.reveal(slots, this.unready) ?? []) this.#deferred.add(key);
   }
 
   /** Brings the entries of keys that the index covers up to date, at once unless several documents are large. */
   update(keys: readonly string[]): void {
-    if (this.entries === undefined) return;
+    const visible = this.#hidden?.filter(keys, (slots) => this.invalidate(slots));
+    if (visible === undefined || this.entries === undefined) return;
     const maxWork = this.reader.work + UPDATE_WORK;
-    for (const [i, key] of keys.entries())
+    for (const [i, key] of visible.entries())
       if (!this.#deferAfter(maxWork + i * ORDINARY_WORK, key)) this.#updateNow(key);
   }
 
   #updateNow(key: string): void {
     this.#deferred.delete(key);
-    if (!this.#index(this.entries!, key)) this.unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
+    if (this.#index(this.entries!, key)) return;
+    const { unready } = this.#hidden?.hasKey(key) === true ? this.#hidden : this;
+    unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
   }
 
   /** Removes some stale entries. Returns false if there are none. */
   purge(): boolean {
-    return this.unready.purge((slots, cursor) => this.entries!.removeSlots(slots, cursor, PURGE_BUDGET));
+    return this.#purge(this.unready) || (this.#hidden !== undefined && this.#purge(this.#hidden.unready));
+  }
+
+  #purge(unready: UnreadySlots): boolean {
+    return unready.purge((slots, cursor) => this.entries!.removeSlots(slots, cursor, this.#purgeBudget));
+  }
+
+  /**
+   * Does a bounded amount of work on the hidden slots. Returns false if there is none, or if it must wait.
+   * @param mayGrow false to remove entries only
+   */
+  stepHidden(mayGrow: boolean): boolean {
+    const hidden = this.#hidden;
+    if (hidden === undefined) return false;
+    if (this.purge()) return true;
+    hidden.settle();
+    if (!hidden.hasWork) return false;
+    const canGrow = (): boolean => mayGrow && !this.isOutOfMemory && monotonicMs() >= this.#importRetryAtMs;
+    if (hidden.queuedKeys === 0 && !canGrow()) return false;
+    try {
+      if (hidden.queuedKeys === 0) hidden.scan(STEP_KEYS, (key) => this.reader.covers(key));
+    } catch (error) {
+      if (error !== OUT_OF_MEMORY) throw error;
+      this.#importRetryAtMs = monotonicMs() + RETRY_MS;
+    }
+    const index = (key: string): boolean => {
+      if (!canGrow()) return false;
+      const isStored = this.#index(this.entries!, key);
+      if (!isStored) this.#importRetryAtMs = monotonicMs() + RETRY_MS;
+      return isStored;
+    };
+    const maxWork = this.reader.work + STEP_WORK;
+    for (let i = 0; i < STEP_KEYS && hidden.queuedKeys > 0 && this.reader.work < maxWork; i++)
+      hidden.takeKey(index);
+    return true;
   }
 
   /** Does a bounded amount of work. It fails if memory is full, and the next step then tries the same again. */
   step(): "worked" | "idle" | "failed" {
-    if (this.purge() || this.#recheck()) return "worked";
+    if (this.#purge(this.unready) || this.#recheck()) return "worked";
     if (!this.#hasKeysToIndex || monotonicMs() < (this.#retryAtMs ?? 0)) return "idle";
     try {
       if (!(this.#deferred.size > 0 ? this.#indexDeferred() : this.#scan())) return "failed";
@@ -174,7 +255,8 @@ export class LiveIndex {
 
   /** Returns false if out of memory. The next call then repeats the same keys. */
   #scan(): boolean {
-    const entries = (this.entries ??= new EngineIndex(this.parts.memory, this.definition.fields));
+    const entries = (this.entries ??= new IndexEntries(this.parts.memory, this.definition.fields));
+    this.#hidden ??= new HiddenSlots(this.parts, entries);
     const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS);
     const maxWork = this.reader.work + STEP_WORK;
     for (const key of step.names)

@@ -2,8 +2,10 @@
 // indexed at the end of the frame. All other changes make slots unready, which background steps then complete.
 //
 // Data takes precedence over indexes: nothing is indexed while a file loads, and an index is discarded when data
-// from a master or a file needs its memory.
-import { forEachSlot } from "../../cluster/bus/slot-bitmap.ts";
+// from a master or a file needs its memory. The entries of imported keys (hidden-slots.ts) evict nothing, and wait
+// for the import's snapshot.
+import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
+import { slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
@@ -30,6 +32,7 @@ interface MaintenanceParts {
   readonly cron: Cron;
   readonly eviction: Eviction;
   readonly feed: KeyFeed;
+  readonly importStaging: { readonly isLoading: boolean };
   readonly keys: Keys;
   readonly log: Log;
   readonly memory: Memory;
@@ -51,6 +54,7 @@ export class IndexMaintenance {
     this.#modified = new ModifiedKeys(parts.keys, this);
     parts.catalog.onChange((name, entry) => this.#setDefinition(name, entry?.definition));
     parts.feed.add(this.#modified);
+    parts.feed.importedKeyChanged.on((key) => this.#modified.changed(0, key));
     parts.memory.ceiling.giveWay = (isUrgent) => this.#giveWayToData(isUrgent);
   }
 
@@ -65,6 +69,24 @@ export class IndexMaintenance {
   /** The memory of all indexes, without those that are being freed. */
   get usedBytes(): number {
     return [...this.all()].reduce((sum, { entries }) => sum + (entries?.stats().totalBytes ?? 0), 0);
+  }
+
+  /** Whether the indexes can answer for all keys of database 0. Undefined without an index. */
+  get buildState(): "built" | "building" | undefined {
+    if (!this.isActive) return undefined;
+    return [...this.all()].every(({ unready }) => unready.isEmpty) ? "built" : "building";
+  }
+
+  /**
+   * Returns about the number of keys to index before the imported keys can be searched. An index that lacks memory
+   * does not count. Returns undefined if no index counts, or if there are no such keys.
+   */
+  countImportWork(): number | undefined {
+    const { eviction, keys } = this.parts;
+    if (!this.isActive || keys.databases.size(IMPORTING_DATABASE) === 0 || eviction.isOverLimit)
+      return undefined;
+    const counts = [...this.all()].flatMap((index) => index.countImportWork() ?? []);
+    return counts.length === 0 ? undefined : counts.reduce((sum, count) => sum + count);
   }
 
   covers(key: string): boolean {
@@ -103,11 +125,11 @@ export class IndexMaintenance {
   }
 
   #takeUnreported(): void {
-    const bitmap = this.parts.keys.slots.takeUnreported();
-    if (bitmap === undefined) return;
-    const slots: number[] = [];
-    forEachSlot(bitmap, (slot) => void slots.push(slot));
-    this.#invalidate(slots);
+    const marks = this.parts.keys.slots.takeUnreported();
+    if (marks === undefined) return;
+    const arrived = slotsIn(slotRanges(marks.arrived));
+    for (const index of this.all()) index.reveal(arrived);
+    this.#invalidate(slotsIn(slotRanges(marks.changed)));
   }
 
   #invalidate(slots: readonly number[]): void {
@@ -145,8 +167,16 @@ export class IndexMaintenance {
   step(): boolean {
     let hasWorked = this.#release();
     this.update();
-    for (const index of this.all()) if (this.advance(index, true)) hasWorked = true;
+    for (const index of this.all())
+      if (this.advance(index, true) || this.#advanceHidden(index)) hasWorked = true;
     return hasWorked;
+  }
+
+  #advanceHidden(index: LiveIndex): boolean {
+    const { conditions, eviction, importStaging } = this.parts;
+    if (conditions.isLoading || !index.hasHiddenSlots) return false;
+    const mayGrow = !importStaging.isLoading && !eviction.isOverLimit;
+    return this.#work(index, () => index.stepHidden(mayGrow));
   }
 
   /** Frees some entries that no query needs. Returns false if there are none. */

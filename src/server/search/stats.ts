@@ -7,7 +7,7 @@ import type { LiveIndex } from "./live-index.ts";
 
 /** Sizes and totals cannot be divided by key, so they are 0 for a user that may not read every document. */
 export function statsOf(
-  { counters, definition, entries }: LiveIndex,
+  { counters, definition, entries, hasHiddenSlots }: LiveIndex,
   { slots, keyPatterns }: Visibility,
   isOverdue: () => boolean,
 ): IndexStats {
@@ -17,7 +17,7 @@ export function statsOf(
   const shown = (all: Failures | undefined, lastError: IndexingError | undefined): Failures =>
     seesAll ? (all ?? NO_FAILURES) : { failures: lastError === undefined ? 0 : 1, lastError };
   const { vectorBytes = [], ...sizes } = (seesAll ? entries?.stats() : undefined) ?? {};
-  const isCounted = entries !== undefined && !(seesAll && slots === undefined);
+  const isCounted = entries !== undefined && (!seesAll || slots !== undefined || hasHiddenSlots);
   return {
     ...NO_STATS,
     ...sizes,

@@ -2,7 +2,14 @@
 // purged of entries whose keys may be gone, and then scanned for keys. Writes update the index meanwhile.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
-import { addSlot, emptyBitmap, fullBitmap, hasSlot, removeSlot } from "../../cluster/bus/slot-bitmap.ts";
+import {
+  addSlot,
+  countSlots,
+  emptyBitmap,
+  forEachSlot,
+  hasSlot,
+  removeSlot,
+} from "../../cluster/bus/slot-bitmap.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
 import type { ScanStep } from "./key-scan.ts";
 
@@ -13,12 +20,17 @@ interface Purge {
 }
 
 export class UnreadySlots {
-  readonly bitmap = fullBitmap();
-  #count = SLOT_COUNT;
+  #count: number;
   /** The first purge may have begun. Slots that become stale meanwhile share the second. */
   readonly #purges: Purge[] = [];
   /** A SCAN cursor. The scan wraps around, so that a slot with frequent changes cannot delay the others. */
   #cursor = 0n;
+  /** The keys before the cursor in its slot. */
+  #scannedKeys = 0;
+
+  constructor(readonly bitmap: SlotBitmap) {
+    this.#count = countSlots(bitmap);
+  }
 
   get isEmpty(): boolean {
     return this.#count === 0;
@@ -30,9 +42,47 @@ export class UnreadySlots {
     return this.bitmap.some((bits, i) => (bits & slots[i]!) !== 0);
   }
 
+  isStale(slot: number): boolean {
+    return this.#purges.some(({ slots }) => hasSlot(slots, slot));
+  }
+
+  /** Returns true if the scan has yet to begin the slot. */
+  isAhead(slot: number): boolean {
+    return hasSlot(this.bitmap, slot) && (slotAt(this.#cursor) !== slot || this.#cursor === BigInt(slot));
+  }
+
+  /** Returns about the number of keys that the scan has yet to list. */
+  countKeys(countInSlot: (slot: number) => number): number {
+    let count = 0;
+    if (!this.isEmpty) forEachSlot(this.bitmap, (slot) => void (count += countInSlot(slot)));
+    return Math.max(0, count - this.#scannedKeys);
+  }
+
+  /** Returns the number of entries that the purges have yet to test. */
+  countUntested(entryCount: number): number {
+    return this.#purges.reduce((sum, { cursor }) => sum + Math.max(0, entryCount - cursor), 0);
+  }
+
+  /** Removes a slot, and returns the work that it still needs. */
+  take(slot: number): "stale" | "incomplete" | undefined {
+    if (!hasSlot(this.bitmap, slot)) return undefined;
+    this.#restart(slot);
+    removeSlot(this.bitmap, slot);
+    const work = this.isStale(slot) ? "stale" : "incomplete";
+    for (const { slots } of this.#purges) removeSlot(slots, slot);
+    if (--this.#count === 0) this.#purges.length = 0;
+    return work;
+  }
+
+  #restart(slot: number): void {
+    if (slotAt(this.#cursor) !== slot) return;
+    this.#cursor = BigInt(slot);
+    this.#scannedKeys = 0;
+  }
+
   /** Notes that the index may lack keys of the slot. */
   addIncomplete(slot: number): void {
-    if (slotAt(this.#cursor) === slot) this.#cursor = BigInt(slot);
+    this.#restart(slot);
     if (hasSlot(this.bitmap, slot)) return;
     addSlot(this.bitmap, slot);
     this.#count++;
@@ -65,11 +115,13 @@ export class UnreadySlots {
     let slot = slotAt(this.#cursor);
     if (hasSlot(this.bitmap, slot)) return this.#cursor;
     while (!hasSlot(this.bitmap, slot)) slot = (slot + 1) % SLOT_COUNT;
+    this.#scannedKeys = 0;
     return (this.#cursor = BigInt(slot));
   }
 
   /** Call when the keys from `nextCursor` on have been indexed. */
-  advance({ cursor, nextSlot }: ScanStep): void {
+  advance({ cursor, names, nextSlot }: ScanStep): void {
+    this.#scannedKeys = nextSlot === slotAt(this.#cursor) ? this.#scannedKeys + names.length : 0;
     for (let slot = slotAt(this.#cursor); slot < nextSlot; slot++) {
       if (hasSlot(this.bitmap, slot)) this.#count--;
       removeSlot(this.bitmap, slot);

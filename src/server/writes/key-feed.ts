@@ -3,6 +3,7 @@
 import { CLASS_MODIFIED, EVENT_EVICTED, EVENT_EXPIRED } from "../../../assembly/abi.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
+import { Emitter } from "../base/emitter.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import { isFieldExpiry } from "../../engine/events.ts";
 
@@ -25,6 +26,8 @@ export class KeyFeed implements KeyChangeSink {
   isActive = false;
   /** The client whose request is running. Maintained only while `isActive`. */
   currentClient: ClientConnection | undefined;
+  /** Emitted for a key that an atomic slot migration is importing into database 0, but only while `isActive`. */
+  readonly importedKeyChanged = new Emitter<[key: string]>();
   readonly #listeners: KeyListener[] = [];
 
   constructor(private readonly memory: Memory) {}

@@ -63,6 +63,11 @@ export class ImportStaging {
     this.#deletions = new SlotDeletions(parts, IMPORTING_DATABASE);
   }
 
+  /** True while the snapshot of an import is arriving. */
+  get isLoading(): boolean {
+    return this.#memory.loading.size > 0;
+  }
+
   /**
    * Deletes some leftover keys of another node's slots. A recent export or a failed import can leave
    * millions. Returns true if none remain.
@@ -291,7 +296,9 @@ export class ImportSnapshotLoader {
     // A full node accepts empty slots.
     const hasData = this.#reader.isInsideValue || keyspace.keys.pinned.countInStage(IMPORTING_DATABASE) > 0;
     if (hasData) this.importMemory.makeRoom(this.#size, this.done);
-    if (this.done) this.importMemory.loading.delete(this.#size);
+    if (!this.done) return;
+    this.importMemory.loading.delete(this.#size);
+    this.parts.cron.wake(); // search indexes wait for the end of the snapshot
   }
 
   abandon(): void {

@@ -129,6 +129,8 @@ export class SlotDeletions {
       for (const key of deleted) keys.delete(key);
     });
     if (hasListeners) for (const key of deleted) feed.changed(liveDatabase(database), byteText(key), 0);
+    if (database === IMPORTING_DATABASE && feed.isActive)
+      for (const key of deleted) feed.importedKeyChanged.emit(byteText(key));
     if (deleted.length > 0) changes.propagate(database, ["DEL", ...deleted]);
     changes.sinceSave += deleted.length;
   }
