@@ -113,6 +113,8 @@ export const STATE_KEY_FILTER_COUNT = 1004;
 export const STATE_KEY_FILTER = 2048;
 export const MAX_KEY_PREFIXES = 32;
 export const KEY_PREFIX_BYTES = 32;
+/** The filter of hash fields (keyspace/keyfilter.ts) reads only this many bytes of a name. */
+export const FILTERED_NAME_BYTES = 256;
 /** u32: non-zero if a lookup has found an entry with a value above 64 KiB, or a long key. The host resets it. */
 export const STATE_FOUND_LARGE = 992;
 /** u32: the number of commands at STATE_RECORD_PTR. */
@@ -628,6 +630,13 @@ export const SEARCH_SORT_VALUE_ID = 0x50000000;
 export const SEARCH_TEXT_FLAG = 0x40000000;
 export const SEARCH_INLINE_FREQUENCY_BITS = 7;
 export const SEARCH_INLINE_WORD_BITS = 19;
+/** In the `data` of a term that belongs to one field as a whole, the word is this number plus the field. */
+export const SEARCH_FIRST_OWNER_WORD = 0x7f000;
+/** The first byte of a stem and of a phonetic code. */
+export const SEARCH_STEM_MARK = 1;
+export const SEARCH_PHONETIC_MARK = 2;
+/** A document has a fingerprint for each group of fields. Field n is in group n % SEARCH_GROUPS. */
+export const SEARCH_GROUPS = 32;
 /** The kinds of a filter's nodes: see search/query/filter.ts. */
 export const FILTER_ALL = 0;
 export const FILTER_TERMS = 1;
@@ -676,6 +685,8 @@ export const FAULT_UNREACHABLE = 1;
 
 // The documents of a search index (search/source/).
 export const SOURCE_BUFFER_BYTES = 4096;
+/** The limit of a document's indexed values. */
+export const SOURCE_MAX_BYTES = 8388608;
 /** Differs from every REFUSED_ code. */
 export const SOURCE_INVALID_PATH = -1000;
 // The types of JSON values.

@@ -208,7 +208,8 @@ export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./extended/json/comm
 export { jsonClear, jsonDel } from "./extended/json/commands/remove";
 export { jsonStrappend, jsonToggle } from "./extended/json/commands/scalars";
 export { jsonMerge, jsonSet } from "./extended/json/commands/set";
-export { sourceBuffer, sourceExpiry, sourceOpen } from "./search/source/document";
+export { addToFieldFilter, resetFieldFilter } from "./keyspace/keyfilter";
+export { sourceBuffer, sourceExpiry, sourceFingerprintedBytes, sourceOpen } from "./search/source/document";
 export * from "./search/source/hash";
 export * from "./search/source/json";
 export { rdbVersionForStreams } from "./rdb/stream/type";
@@ -225,6 +226,7 @@ export {
   searchRemove,
   searchRemoveSlots,
   searchResultLength,
+  searchRevision,
   searchRun,
 } from "./search/exports";
 export { geohashOf as searchGeohash } from "./search/query/spans";

@@ -8,7 +8,6 @@ import {
   REFUSED_WRONG_TYPE,
 } from "../abi";
 import { Args } from "../wire/args";
-import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";
 import { findField, isHash, readValue, textLength, textPtr } from "./value";
@@ -16,6 +15,7 @@ import { parse, parsed, render } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { KEEP_TIME } from "../base/fieldtime";
 import { LazyExpiry } from "./expired";
+import { FieldReport } from "./report";
 
 const DIGITS: usize = memory.data(24);
 
@@ -38,8 +38,9 @@ export function hincrby(): i32 {
   }
   const sum = value + by;
   if (by < 0 ? sum > value : sum < value) return REFUSED_OVERFLOW;
+  const isOptional = FieldReport.isOptional(entry);
   if (!putSum(entry, sum)) return REFUSED_OUT_OF_MEMORY;
-  Events.changed(EVENT_HINCRBY, Args.ptr(1), Args.length(1));
+  FieldReport.send(EVENT_HINCRBY, isOptional, 2);
   replyInteger(sum);
   return 1;
 }

@@ -1,13 +1,13 @@
 // HSET, HMSET, HSETNX and HDEL: the commands that set and delete hash fields.
 import { EVENT_HDEL, EVENT_HSET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
-import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { putField, createForPairs, convertForPairs } from "./create";
 import { countFields, fieldIsNew, findField, isHash, removeField, setField, finishRemoval } from "./value";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 import { Members } from "../prefetch/members";
 import { NEVER } from "../base/fieldtime";
+import { FieldReport } from "./report";
 import { hasRoomForPairs } from "./room";
 import { LazyExpiry } from "./expired";
 import { isCompat8 } from "../wire/compat";
@@ -40,8 +40,9 @@ export function hsetnx(): i32 {
       return 0;
     }
   }
+  const isOptional = FieldReport.isOptional(entry);
   if (!putPair(entry)) return REFUSED_OUT_OF_MEMORY;
-  Events.changed(EVENT_HSET, Args.ptr(1), Args.length(1));
+  FieldReport.send(EVENT_HSET, isOptional, 2);
   replyInteger(1);
   return 1;
 }
@@ -51,6 +52,7 @@ export function hdel(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
+  const isOptional = FieldReport.isOptional(entry);
   let removed: i32 = 0;
   let left: u32 = entry == 0 ? 0 : countFields(entry);
   for (let i: u32 = 2; i < Args.count() && left > 0; i++) {
@@ -63,8 +65,8 @@ export function hdel(): i32 {
   }
   replyInteger(removed);
   if (removed == 0) return 0;
-  Events.changed(EVENT_HDEL, Args.ptr(1), Args.length(1));
-  finishRemoval(Args.slot(), entry);
+  FieldReport.send(EVENT_HDEL, isOptional, 1);
+  finishRemoval(Args.slot(), entry); // reports the deletion of an empty hash
   return removed;
 }
 
@@ -78,6 +80,7 @@ function setPairs(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
+  const isOptional = FieldReport.isOptional(entry);
   let added: i32 = 0;
   if (Args.count() == 4) {
     if (!putPair(entry)) return REFUSED_OUT_OF_MEMORY;
@@ -93,7 +96,7 @@ function setPairs(): i32 {
     }
     if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   }
-  Events.changed(EVENT_HSET, Args.ptr(1), Args.length(1));
+  FieldReport.send(EVENT_HSET, isOptional, 2);
   return added;
 }
 

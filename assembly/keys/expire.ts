@@ -3,7 +3,7 @@
 import { EVENT_EXPIRE, LEFT_TO_HANDLER, RECORDED, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { changeExpiry } from "../keyspace/access";
 import { Events } from "../keyspace/events";
-import { lookupWrite } from "../keyspace/expiry";
+import { lookupWrite, postponesExpiry } from "../keyspace/expiry";
 import { futureTimeAt, MAX_RECORDED_BYTES, MILLISECONDS, SECONDS, UNIX_MS } from "../keyspace/expirytime";
 import { Args } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
@@ -34,10 +34,11 @@ function expireIn(unit: i64): i32 {
   if (!Record.reserve(length + 6 * RECORD_HEAD) || !Reply.reserve(MAX_LINE_BYTES))
     return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), key, length);
+  const isPostponed = entry != 0 && postponesExpiry(entry, atMs);
   if (entry != 0 && !changeExpiry(Args.slot(), entry, atMs)) return REFUSED_OUT_OF_MEMORY;
   replyInteger(i64(entry != 0));
   if (entry == 0) return 0;
-  Events.changed(EVENT_EXPIRE, key, length);
+  Events.changedForIndexes(EVENT_EXPIRE, key, length, !isPostponed);
   if (unit == UNIX_MS) return 1;
   Record.request(3);
   Record.text("PEXPIREAT");

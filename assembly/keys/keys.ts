@@ -16,7 +16,7 @@ import { Args } from "../wire/args";
 import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
-import { lookupCounted, lookupWrite } from "../keyspace/expiry";
+import { lookupCounted, lookupWrite, postponesExpiry } from "../keyspace/expiry";
 import { MAX_LINE_BYTES, Reply, replyInteger, replySimple } from "../wire/reply";
 import { Extended } from "../kinds/extended";
 
@@ -84,8 +84,9 @@ export function persist(): i32 {
     replyInteger(0);
     return 0;
   }
+  const isPostponed = postponesExpiry(entry, Infinity);
   if (!changeExpiry(Args.slot(), entry, 0)) return REFUSED_OUT_OF_MEMORY;
-  Events.changed(EVENT_PERSIST, Args.ptr(1), Args.length(1));
+  Events.changedForIndexes(EVENT_PERSIST, Args.ptr(1), Args.length(1), !isPostponed);
   replyInteger(1);
   return 1;
 }

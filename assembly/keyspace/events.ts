@@ -31,7 +31,7 @@ import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
-import { passesKeyFilter } from "./keyfilter";
+import { hasFieldFilter, passesKeyFilter } from "./keyfilter";
 
 const INITIAL_CAPACITY: u32 = 4096;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
@@ -67,6 +67,12 @@ export abstract class Events {
   @inline static changed(kind: u32, key: usize, length: u32): void {
     if (!ASC_NO_ASSERT) countModification();
     Events.signal(kind, key, length);
+  }
+  /** Like `changed`. If `concernsIndexes` is false, search indexes may not learn of the change. */
+  @inline static changedForIndexes(kind: u32, key: usize, length: u32, concernsIndexes: bool): void {
+    if (!ASC_NO_ASSERT) countModification();
+    if (concernsIndexes || !hasFieldFilter) Events.signal(kind, key, length);
+    else Events.emit(kind, key, length);
   }
   /** Like `changed`, for an event that may occur although the command has nothing to propagate. */
   @inline static signal(kind: u32, key: usize, length: u32): void {

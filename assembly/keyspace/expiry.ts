@@ -27,6 +27,14 @@ export function hasExpired(entry: usize): bool {
 }
 
 /**
+ * Returns true if an expiry at `atMs` does not shorten the life of a key that is alive. A search index needs no report
+ * of such a change, because it reads the key again at the earlier time.
+ */
+export function postponesExpiry(entry: usize, atMs: f64): bool {
+  return Entry.expires(entry) && !hasExpired(entry) && Entry.expireAt(entry) <= atMs;
+}
+
+/**
  * Returns a key's entry, or 0 if the key is missing. The treatment of an expired key depends on
  * STATE_KEEP_EXPIRED:
  * - EXPIRED_DELETED: deletes the key, unless it is in transfer (transfers.ts), and returns 0.

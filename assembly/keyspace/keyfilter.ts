@@ -1,7 +1,36 @@
 // Limits the reports of modified keys (CLASS_MODIFIED) to the keys with certain prefixes, so that a search index
-// costs nothing for the keys that it does not cover. STATE_KEY_FILTER has the layout.
-import { KEY_PREFIX_BYTES, STATE_KEY_FILTER, STATE_KEY_FILTER_COUNT } from "../abi";
+// costs nothing for the keys that it does not cover. STATE_KEY_FILTER has the layout. While search is the only
+// listener, a command can also omit the report of a change that cannot affect an index.
+import { FILTERED_NAME_BYTES, KEY_PREFIX_BYTES, STATE_KEY_FILTER, STATE_KEY_FILTER_COUNT } from "../abi";
 import { equal } from "../base/bytes";
+import { hashOf } from "../base/siphash";
+
+const FIELD_FILTER_BYTES: u32 = 1024;
+/** A Bloom filter of the names of the indexed hash fields. A false positive only causes a needless report. */
+const FIELD_FILTER: usize = memory.data(FIELD_FILTER_BYTES);
+
+/** True while only search indexes need the reports. */
+export let hasFieldFilter: bool = false;
+
+/** Empties the field filter, or disables it. */
+export function resetFieldFilter(isEnabled: bool): void {
+  hasFieldFilter = isEnabled;
+  if (isEnabled) memory.fill(FIELD_FILTER, 0, FIELD_FILTER_BYTES);
+}
+
+export function addToFieldFilter(name: usize, length: u32): void {
+  const bit = bitOfName(name, length);
+  store<u8>(FIELD_FILTER + (bit >> 3), (<u32>load<u8>(FIELD_FILTER + (bit >> 3))) | (1 << (bit & 7)));
+}
+
+export function passesFieldFilter(name: usize, length: u32): bool {
+  const bit = bitOfName(name, length);
+  return (((<u32>load<u8>(FIELD_FILTER + (bit >> 3))) >> (bit & 7)) & 1) != 0;
+}
+
+function bitOfName(name: usize, length: u32): u32 {
+  return <u32>hashOf(name, min<u32>(length, FILTERED_NAME_BYTES)) % (8 * FIELD_FILTER_BYTES);
+}
 
 export function passesKeyFilter(key: usize, length: u32): bool {
   const count = load<u32>(STATE_KEY_FILTER_COUNT);

@@ -1,6 +1,7 @@
 // The search indexes' interface to the host (src/engine/search/). The host copies the arguments of a call to
 // `searchInput`, and the call frees them. A function that returns an id returns NO_ID for none.
-import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
+import { STATE_RESULT_LENGTH, STATE_RESULT_NUMBER, STATE_RESULT_PTR } from "../abi";
+import { Bytes } from "../base/bytes";
 import { Scratch } from "../heap/scratch";
 import { Item } from "../table/item";
 import { countCells } from "../tree/tree";
@@ -17,6 +18,7 @@ import {
 } from "./store/documents";
 import { readId } from "./store/ids";
 import { indexOf } from "./store/index";
+import { MERGER } from "./store/patch";
 import { NO_ID } from "./store/rows";
 import { VectorIndex } from "./vector/index";
 
@@ -48,31 +50,56 @@ export function searchAddVectors(
 /**
  * Adds or replaces a document. If out of memory, returns false, and the index lacks the key.
  *
- *   input: | record (`setRecord`) | its terms | vectors (`setVectors`) | key |
+ *   input: | record (`setRecord`) | its terms | vectors (`setVectors`) | Patch | fingerprints | key |
+ *
+ * @param patchAt 0 if there is no `Patch`. With one, the document must exist, and `length` is that of the changed fields.
  */
 export function searchPut(
   handle: u32,
   recordBytes: u32,
   vectorsAt: u32,
+  patchAt: u32,
   keyAt: u32,
   isSearchable: bool,
-  length: u32,
+  length: f64,
   score: f32,
+  usage: u32,
 ): bool {
   const index = indexOf(handle);
-  const doc = openDocument(index, INPUT.start + keyAt, INPUT.length - keyAt);
+  const key = INPUT.start + keyAt;
+  const patch: usize = patchAt == 0 ? 0 : INPUT.start + patchAt;
+  const doc = openDocument(index, key, INPUT.length - keyAt);
+  assert(patch == 0 || index.document(doc).isSearchable, "a patch has no document");
   const isStored =
     doc != NO_ID &&
-    setRecord(index, doc, INPUT.start, recordBytes) &&
-    setVectors(index, doc, INPUT.start + vectorsAt);
-  INPUT.clear();
+    setRecord(index, doc, INPUT.start, recordBytes, patch) &&
+    setVectors(index, doc, INPUT.start + vectorsAt, patch);
   if (isStored) {
-    setSearchable(index, doc, isSearchable, length);
-    index.document(doc).score = score;
-  } else if (doc != NO_ID) {
-    removeDocument(index, doc);
+    const document = index.document(doc);
+    const keptLength = patch == 0 ? 0 : <f64>document.length - MERGER.removedLength;
+    setSearchable(index, doc, isSearchable, <u32>min<f64>(keptLength + length, u32.MAX_VALUE));
+    document.score = score;
+    document.usage = usage;
+    Bytes.copy(document.fingerprints(), key - index.fingerprintBytes(), index.fingerprintBytes());
   }
+  INPUT.clear();
+  if (!isStored && doc != NO_ID) removeDocument(index, doc);
   return isStored;
+}
+
+/**
+ * Returns the `usage` of a document, or -1 if it cannot be patched. The result is its fingerprints, and
+ * STATE_RESULT_NUMBER is its recheck time, or 0.
+ */
+export function searchRevision(handle: u32, doc: u32): f64 {
+  const index = indexOf(handle);
+  const document = index.document(doc);
+  const recheck = document.record.numbers(index.fieldCount - 1);
+  store<u32>(STATE_RESULT_PTR, <u32>document.fingerprints());
+  store<u32>(STATE_RESULT_LENGTH, index.fingerprintBytes());
+  store<f64>(STATE_RESULT_NUMBER, recheck.count == 0 ? 0 : recheck.at(0));
+  // Nothing can be subtracted from a length that has been cut.
+  return document.isSearchable && document.length != u32.MAX_VALUE ? <f64>document.usage : -1;
 }
 
 /** Returns the id of the document whose key is the input. */

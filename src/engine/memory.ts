@@ -182,6 +182,21 @@ export class Memory {
     }
   }
 
+  /**
+   * Lets the engine omit the CLASS_MODIFIED events of changes that only postpone a key's expiry, or that concern none
+   * of these hash fields. With undefined, it omits none.
+   * @param names one character per byte
+   */
+  filterModifiedFields(names: readonly string[] | undefined): void {
+    const { wasm, bytes } = this;
+    wasm.resetFieldFilter(names === undefined ? 0 : 1);
+    for (const name of names ?? []) {
+      const [at, length] = [wasm.sourceBuffer(), Math.min(name.length, abi.FILTERED_NAME_BYTES)];
+      for (let n = 0; n < length; n++) bytes[at + n] = name.charCodeAt(n);
+      wasm.addToFieldFilter(at, length);
+    }
+  }
+
   /** Returns true if recording is enabled for an event (an EVENT_ constant). */
   isEventEnabled(kind: number): boolean {
     const modified = isChange(kind) ? 1 << (abi.CLASS_MODIFIED >>> 8) : 0;

@@ -6,6 +6,7 @@ import { JSON_KIND } from "../../extended/json/value";
 import { isHash } from "../../hash/value";
 import { lookupPeek } from "../../keyspace/expiry";
 import { Entry } from "../../table/entry";
+import { FINGERPRINT } from "./fingerprint";
 
 const BUFFER: usize = memory.data(SOURCE_BUFFER_BYTES, 16);
 
@@ -18,12 +19,18 @@ export function sourceBuffer(): usize {
 export function sourceOpen(key: usize, length: u32, isJson: bool): usize {
   const entry = lookupPeek(slotOf(key, length), key, length);
   if (entry == 0) return 0;
+  FINGERPRINT.bytes = 0;
   return (isJson ? JSON_KIND.isKindOf(entry) : isHash(entry)) ? entry : 0;
 }
 
 /** Returns the key's expiry time in Unix milliseconds, or Infinity. */
 export function sourceExpiry(entry: usize): f64 {
   return Entry.expires(entry) ? Entry.expireAt(entry) : Infinity;
+}
+
+/** Returns the size of the values that fingerprints have covered since `sourceOpen`. */
+export function sourceFingerprintedBytes(): f64 {
+  return FINGERPRINT.bytes;
 }
 
 export function setResult(ptr: usize, length: u32): void {

@@ -16,6 +16,7 @@ import { Entry } from "../../table/entry";
 import { ItemExpiry } from "../../table/itemexpiry";
 import { MemberIterator } from "../../table/memberiterator";
 import { setResult } from "./document";
+import { FINGERPRINT } from "./fingerprint";
 
 /** The state of the iteration over a hashtable, which is not the position of a field. */
 const ITERATOR: usize = memory.data(sizeof<u64>(), 8);
@@ -52,4 +53,14 @@ export function sourceFieldValue(entry: usize, position: usize): void {
 export function sourceFieldExpiry(entry: usize, position: usize): f64 {
   const atMs = fieldTime(entry, position);
   return atMs == NEVER ? Infinity : <f64>atMs;
+}
+
+/** Continues a fingerprint with a field's value. `position` may be 0. Returns NaN if the document is too large. */
+export function sourceFieldFingerprint(entry: usize, position: usize, previous: f64): f64 {
+  FINGERPRINT.begin(previous);
+  if (position != 0) {
+    readValue(entry, position);
+    FINGERPRINT.addText(textPtr, textLength);
+  }
+  return FINGERPRINT.end();
 }

@@ -21,11 +21,17 @@ import { ArrayNode, Container, StringNode } from "../../extended/json/tree/nodes
 import { doubleOf } from "../../extended/json/tree/scalars";
 import { recordOf } from "../../kinds/extended";
 import { setResult, sourceBuffer } from "./document";
+import { FINGERPRINT } from "./fingerprint";
 
 /** Paths run for every write and every result, so a small document gets far fewer steps than in a JSON command. */
 const BASE_STEPS: u64 = 500_000;
 const STEPS_PER_TEXT_BYTE: u64 = 64;
 const MAX_STEPS: u64 = 20_000_000;
+
+/** An index reads no deeper than the items of the arrays in an array. */
+const ARRAY_DEPTH: u32 = 2;
+/** Makes a word a NaN, which differs from every JSON number. */
+const NOT_A_NUMBER: u64 = 0x7ff8 << 48;
 
 const WRITER = changetype<TextWriter>(memory.data(TEXT_WRITER_BYTES, 4));
 
@@ -46,6 +52,29 @@ export function sourceMatch(entry: usize, text: usize, length: u32): i32 {
 /** Returns the steps since `sourceReleasePaths`. */
 export function sourceSpentSteps(): f64 {
   return <f64>Budget.spent();
+}
+
+/**
+ * Continues a fingerprint with the `count` matches of the last path. Returns NaN if the document may exceed a limit.
+ * Analysing a field can evaluate its path twice.
+ */
+export function sourceMatchesFingerprint(entry: usize, count: u32, previous: f64): f64 {
+  if (2 * Budget.spent() > BASE_STEPS) return NaN;
+  FINGERPRINT.begin(previous);
+  for (let i: u32 = 0; i < count; i++) addValue(recordOf<Document>(entry), Matches.value(i), ARRAY_DEPTH);
+  return FINGERPRINT.end();
+}
+
+/** Adds everything that an index can read of a value. No field accepts an object. */
+function addValue(document: Document, cell: Cell, depth: u32): void {
+  FINGERPRINT.bytes += 8;
+  if (Cells.isNumber(cell)) return FINGERPRINT.add(reinterpret<u64>(doubleOf(document, cell)));
+  const count = Cells.isArray(cell) && depth > 0 ? Container.count(document.node(cell)) : 0;
+  FINGERPRINT.add(NOT_A_NUMBER | ((<u64>count) << 8) | (sourceType(cell) << 1) | u32(cell == TRUE));
+  if (Cells.isString(cell))
+    FINGERPRINT.addText(StringNode.bytes(document.node(cell)), StringNode.length(document.node(cell)));
+  for (let i: u32 = 0; i < count && !FINGERPRINT.isTooLarge(); i++)
+    addValue(document, ArrayNode.item(document.node(cell), i), depth - 1);
 }
 
 export function sourceMatchAt(index: u32): Cell {

@@ -6,6 +6,7 @@ import { findMember, insertMember, releaseMembers, removeMember } from "../../ta
 import { createWithId, idOf, setId } from "./ids";
 import { SearchIndex } from "./index";
 import { link, unlink } from "./links";
+import { MERGER, Patch } from "./patch";
 import { DocumentRecord, EMPTY_RECORD, Entry } from "./record";
 import { NO_ID } from "./rows";
 
@@ -41,12 +42,13 @@ export function openDocument(index: SearchIndex, key: usize, length: u32): u32 {
  * Replaces a document's record. If out of memory, returns false, and the caller must remove the document.
  * @param draft a record in which the id of a term is the offset from `draft` to | length u32 | term |. It is
  * overwritten.
+ * @param patch 0, or the address of a `Patch` that names the only fields that the draft has
  */
-export function setRecord(index: SearchIndex, doc: u32, draft: usize, bytes: u32): bool {
+export function setRecord(index: SearchIndex, doc: u32, draft: usize, bytes: u32, patch: usize): bool {
   const address = index.meter().alloc(bytes);
   if (address == 0) return false;
   memory.copy(address, draft, bytes);
-  const record = changetype<DocumentRecord>(address);
+  let record = changetype<DocumentRecord>(address);
   const document = index.document(doc);
   const old = document.record;
   if (!internTerms(index, record, draft)) {
@@ -54,11 +56,23 @@ export function setRecord(index: SearchIndex, doc: u32, draft: usize, bytes: u32
     return false;
   }
   mergeSort<Entry>(changetype<usize>(record.entry(0)), draft, record.terms);
+  if (patch != 0) {
+    const merged = MERGER.merge(index, changetype<Patch>(patch), old, record, bytes);
+    if (merged == 0) pruneTerms(index, record, record.terms);
+    index.meter().free(address);
+    if (merged == 0) return false;
+    record = changetype<DocumentRecord>(merged);
+  }
   unlink(index, doc, old, record);
   document.record = record;
   const isLinked = link(index, doc, record, old);
   freeRecord(index, old);
   return isLinked;
+}
+
+/** Removes the new terms among the first `count` terms of a record that is not linked. */
+function pruneTerms(index: SearchIndex, record: DocumentRecord, count: u32): void {
+  for (let i: u32 = 0; i < count; i++) index.dictionary().prune(record.entry(i).id);
 }
 
 /** Replaces each term's offset with its id. If out of memory, returns false and leaves no new term. */
@@ -67,7 +81,7 @@ function internTerms(index: SearchIndex, record: DocumentRecord, draft: usize): 
     const text = draft + record.entry(i).id;
     const id = index.dictionary().intern(text + 4, load<u32>(text));
     if (id == NO_ID) {
-      while (i > 0) index.dictionary().prune(record.entry(--i).id);
+      pruneTerms(index, record, i);
       return false;
     }
     record.entry(i).id = id;
@@ -77,12 +91,12 @@ function internTerms(index: SearchIndex, record: DocumentRecord, draft: usize): 
 
 /**
  * Replaces a document's vectors. If out of memory, returns false, and the caller must remove the document.
- * @param at for each VECTOR field: | count u32 | vectors |
+ * @param at for each VECTOR field, or each that the patch replaces: | count u32 | vectors |
  */
-export function setVectors(index: SearchIndex, doc: u32, at: usize): bool {
+export function setVectors(index: SearchIndex, doc: u32, at: usize, patch: usize): bool {
   for (let number: u32 = 0; number < index.fieldCount; number++) {
     const field = index.field(number);
-    if (field.vectorIndex == 0) continue;
+    if (field.vectorIndex == 0 || (patch != 0 && !changetype<Patch>(patch).replaces(number))) continue;
     const count = load<u32>(at);
     if (!field.vectors().set(doc, at + 4, count)) return false;
     at += 4 + count * field.dimensions * sizeof<f32>();

@@ -5,6 +5,7 @@
 //
 // The keys are a hash table (table/members.ts) of items with their document's id (ids.ts). After the schema's fields
 // comes one whose numbers are the documents' recheck times.
+import { SEARCH_GROUPS } from "../../abi";
 import { alloc, free } from "../../heap/heap";
 import { TABLE_RECORD } from "../../table/record";
 import { VectorIndex } from "../vector/index";
@@ -14,6 +15,7 @@ import { Postings } from "./postings";
 import { DocumentRecord } from "./record";
 import { NO_ID, Rows } from "./rows";
 
+/** In its row, a document is followed by the fingerprints of its groups of fields, as doubles. */
 @unmanaged
 export class Document {
   item: usize;
@@ -22,10 +24,16 @@ export class Document {
   pass: u32;
   length: u32;
   score: f32;
+  /** An upper bound of the share of the limits that the document uses. The host defines the unit. */
+  usage: u32;
   slot: u16;
   /** False for a key that is kept only for its recheck time. */
   isSearchable: bool;
   private padding: u8;
+
+  @inline fingerprints(): usize {
+    return changetype<usize>(this) + offsetof<Document>();
+  }
 
   /** @param slots a bitmap of hash slots */
   @inline isInSlots(slots: usize): bool {
@@ -93,6 +101,10 @@ export class SearchIndex {
     return changetype<Document>(this.documents().at(doc));
   }
 
+  @inline fingerprintBytes(): u32 {
+    return min<u32>(this.fieldCount - 1, SEARCH_GROUPS) * sizeof<f64>();
+  }
+
   /** Starts a pass in which no document has been visited. */
   beginPass(): void {
     if (++this.pass != 0) return;
@@ -128,7 +140,7 @@ export function createIndex(fields: u32): u32 {
   memory.fill(address, 0, bytes);
   const index = indexOf(handle);
   index.fieldCount = fields + 1;
-  index.documents().init(offsetof<Document>());
+  index.documents().init(offsetof<Document>() + index.fingerprintBytes());
   index.dictionary().init(offsetof<Postings>());
   return handle;
 }

@@ -13,9 +13,10 @@ import { NO_ID } from "./rows";
 
 /** Adds the parts of `record` that `linked` lacks. Returns false if out of memory, with only some of them added. */
 export function link(index: SearchIndex, doc: u32, record: DocumentRecord, linked: DocumentRecord): bool {
-  for (let i: u32 = 0; i < record.terms; i++) {
+  for (let i: u32 = 0, n: u32 = 0; i < record.terms; i++) {
     const id = record.entry(i).id;
-    if (linked.term(id) != 0) continue;
+    while (n < linked.terms && linked.entry(n).id < id) n++;
+    if (n < linked.terms && linked.entry(n).id == id) continue;
     if (!index.dictionary().postings(id).add(doc, index.dictionary().meter())) return false;
     index.postingCount++;
   }
@@ -32,9 +33,10 @@ export function link(index: SearchIndex, doc: u32, record: DocumentRecord, linke
 
 /** Removes the parts of `record` that `kept` lacks. `record` may be linked only in part. */
 export function unlink(index: SearchIndex, doc: u32, record: DocumentRecord, kept: DocumentRecord): void {
-  for (let i: u32 = 0; i < record.terms; i++) {
+  for (let i: u32 = 0, n: u32 = 0; i < record.terms; i++) {
     const id = record.entry(i).id;
-    if (kept.term(id) != 0) continue;
+    while (n < kept.terms && kept.entry(n).id < id) n++;
+    if (n < kept.terms && kept.entry(n).id == id) continue;
     if (index.dictionary().postings(id).remove(doc, index.dictionary().meter())) index.postingCount--;
     index.dictionary().prune(id);
   }

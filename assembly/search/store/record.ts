@@ -14,7 +14,10 @@
 // Most terms occur once in a document. Such a term has no details, and its `data` is:
 //
 //   | 1, the top bit | frequency, 7 bits | TEXT field, 5 bits | word, 19 bits |
+//
+// A tag, or the mark of a missing field, has no position. Its word is SEARCH_FIRST_OWNER_WORD plus its field.
 import {
+  SEARCH_FIRST_OWNER_WORD,
   SEARCH_INLINE_FREQUENCY_BITS,
   SEARCH_INLINE_WORD_BITS,
   SEARCH_NUMBERS_ID,
@@ -124,7 +127,20 @@ export class DocumentRecord {
 /** A record without entries. */
 export const EMPTY_RECORD: usize = memory.data(8, 4);
 
-function isInline(data: u32): bool {
+/** Returns the `data` of a term with one position, or 0 if the term needs details. */
+export function inlineData(position: u32, frequency: f64): u32 {
+  const word = position & ((1 << SEARCH_WORD_BITS) - 1);
+  if (word >= <u32>SEARCH_FIRST_OWNER_WORD || frequency >= f64(1 << SEARCH_INLINE_FREQUENCY_BITS)) return 0;
+  const head = (1 << SEARCH_INLINE_FREQUENCY_BITS) | (<u32>frequency);
+  return (((head << INLINE_FIELD_BITS) | (position >> SEARCH_WORD_BITS)) << SEARCH_INLINE_WORD_BITS) | word;
+}
+
+/** Returns the field of a term that has no position, or a negative number for a term of the TEXT fields. */
+export function ownerOf(data: u32): i32 {
+  return isInline(data) ? <i32>(data & ((1 << SEARCH_INLINE_WORD_BITS) - 1)) - SEARCH_FIRST_OWNER_WORD : -1;
+}
+
+export function isInline(data: u32): bool {
   return <i32>data < 0;
 }
 

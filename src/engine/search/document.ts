@@ -3,19 +3,31 @@
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../memory.ts";
 import { type Input, rangeOfTags, rangeOfTerm } from "./input.ts";
-import type { FieldLayout, IndexedDocument, Occurrences, Point, SortValue } from "./model.ts";
+import {
+  type FieldLayout,
+  groupOf,
+  type IndexedDocument,
+  type Occurrences,
+  type Patch,
+  type Point,
+  type SortValue,
+} from "./model.ts";
 
 const HEADER_BYTES = 8;
 const ENTRY_BYTES = 8;
 const INLINE_FLAG = 1 << 31;
 const INLINE_FREQUENCY_SHIFT = 31 - abi.SEARCH_INLINE_FREQUENCY_BITS;
-/** A tag counts as a word that occurs once. */
-const TAG_DATA = INLINE_FLAG | (1 << INLINE_FREQUENCY_SHIFT);
+
+/** Returns the `data` of a tag, or another term without positions. It counts as a word that occurs once. */
+const ownedData = (field: number): number =>
+  INLINE_FLAG | (1 << INLINE_FREQUENCY_SHIFT) | (abi.SEARCH_FIRST_OWNER_WORD + field);
 
 /** Where the parts of an encoded document end. */
 export interface DocumentParts {
   readonly recordBytes: number;
   readonly vectorsAt: number;
+  /** 0 without a patch. */
+  readonly patchAt: number;
 }
 
 /** The distinct values of a field. */
@@ -24,13 +36,14 @@ type Values<T> = readonly [field: number, values: readonly T[]];
 const distinct = <T>(values: readonly T[]): readonly T[] =>
   values.length > 1 ? [...new Set(values)] : values;
 
-/** Writes everything but the key. */
+/** Writes everything but the fingerprints and the key. */
 export function encodeDocument(
   input: Input,
   memory: Memory,
   layouts: readonly FieldLayout[],
   document: IndexedDocument,
   recheckAtMs: number,
+  patch: Patch | undefined,
 ): DocumentParts {
   const tags: Values<string>[] = [];
   const numbers: Values<number>[] = [];
@@ -62,14 +75,24 @@ export function encodeDocument(
   let entry = 0;
   for (const occurrences of document.terms.values())
     setData(input, entry++, inlineData(occurrences) ?? writeOccurrences(input, occurrences));
-  while (entry < terms) setData(input, entry++, TAG_DATA);
+  for (const [field, values] of tags)
+    for (let i = 0; i < values.length; i++) setData(input, entry++, ownedData(field));
   writeValues(input, entry, numbers, sortValues);
 
   const recordBytes = input.length;
   writeTerms(input, document, tags);
   const vectorsAt = input.length;
-  writeVectors(input, layouts, document);
-  return { recordBytes, vectorsAt };
+  writeVectors(input, layouts, document, patch);
+  return { recordBytes, vectorsAt, patchAt: patch === undefined ? 0 : writePatch(input, patch) };
+}
+
+/** Returns the offset of the patch. */
+function writePatch(input: Input, { groups, textFields, weights }: Patch): number {
+  const at = input.length;
+  input.u32(groups);
+  input.u32(textFields);
+  if (textFields !== 0) for (const pair of weights) for (const weight of pair) input.f32(weight);
+  return at;
 }
 
 function setId(input: Input, entry: number, id: number): void {
@@ -81,13 +104,14 @@ function setData(input: Input, entry: number, data: number): void {
 }
 
 /** Returns the `data` of a term that needs no details. */
-function inlineData({ fields, frequency, positions }: Occurrences): number | undefined {
+function inlineData({ fields, frequency, positions, owner }: Occurrences): number | undefined {
+  if (owner !== undefined) return ownedData(owner);
   if (positions.length !== 1) return undefined;
   const field = positions[0]! >>> abi.SEARCH_WORD_BITS;
   const word = positions[0]! & ((1 << abi.SEARCH_WORD_BITS) - 1);
   const fits =
     (fields | 0) === 1 << field &&
-    word >>> abi.SEARCH_INLINE_WORD_BITS === 0 &&
+    word < abi.SEARCH_FIRST_OWNER_WORD &&
     frequency === (frequency & ((1 << abi.SEARCH_INLINE_FREQUENCY_BITS) - 1));
   if (!fits) return undefined;
   return INLINE_FLAG | (frequency << INLINE_FREQUENCY_SHIFT) | (field << abi.SEARCH_INLINE_WORD_BITS) | word;
@@ -147,9 +171,16 @@ function writeTerms(input: Input, document: IndexedDocument, tags: readonly Valu
   for (const [field, values] of tags) for (const tag of values) write(rangeOfTags(field), tag);
 }
 
-function writeVectors(input: Input, layouts: readonly FieldLayout[], document: IndexedDocument): void {
-  for (const [field, layout] of layouts.entries()) {
-    if (layout.type !== "VECTOR") continue;
+function writeVectors(
+  input: Input,
+  layouts: readonly FieldLayout[],
+  document: IndexedDocument,
+  patch: Patch | undefined,
+): void {
+  for (let field = 0; field < layouts.length; field++) {
+    const layout = layouts[field]!;
+    if (layout.type !== "VECTOR" || (patch !== undefined && (patch.groups & (1 << groupOf(field))) === 0))
+      continue;
     const vectors = (document.values[field] ?? []) as readonly Float32Array[];
     input.u32(vectors.length);
     for (const vector of vectors) input.vector(vector, layout.dimensions);

@@ -8,7 +8,16 @@ import { encodeDocument } from "./document.ts";
 import { SEARCH_TIMED_OUT, TOO_MANY_EXPANSIONS } from "./errors.ts";
 import { readHits, resultText } from "./hits.ts";
 import { Input } from "./input.ts";
-import type { EngineIndexStats, FieldLayout, Hits, IndexedDocument, Query, Visibility } from "./model.ts";
+import type {
+  EngineIndexStats,
+  FieldLayout,
+  Hits,
+  IndexedDocument,
+  Patch,
+  Query,
+  Revision,
+  Visibility,
+} from "./model.ts";
 import { encodeQuery } from "./query.ts";
 
 const NO_ID = -1;
@@ -18,6 +27,8 @@ const ALGORITHMS = { FLAT: abi.VECTOR_FLAT, HNSW: abi.VECTOR_HNSW };
 const METRICS = { L2: abi.VECTOR_L2, IP: abi.VECTOR_IP, COSINE: abi.VECTOR_COSINE };
 
 const NO_CONTENT: IndexedDocument = { terms: new Map(), length: 0, score: 0, values: [], sortValues: [] };
+
+const NO_REVISION: Revision = { fingerprints: [], usage: MAX_U32 };
 
 export const COUNT_ALL: Query = {
   filter: { kind: "all" },
@@ -49,38 +60,61 @@ export class EngineIndex {
   /**
    * Adds or replaces a document. Only the parts that have changed are indexed again.
    * @param recheckAtMs the time after which `dueKeys` returns the key, or 0 for never
+   * @param patch requires that `revisionOf` has just returned a revision for the key
    * @returns false if out of memory. The index then lacks the key.
    */
-  put(key: string, document: IndexedDocument, recheckAtMs: number): boolean {
+  put(
+    key: string,
+    document: IndexedDocument,
+    recheckAtMs: number,
+    revision = NO_REVISION,
+    patch?: Patch,
+  ): boolean {
+    const { memory, layouts } = this;
     const input = new Input();
-    const { recordBytes, vectorsAt } = encodeDocument(
+    const { recordBytes, vectorsAt, patchAt } = encodeDocument(
       input,
-      this.memory,
-      this.layouts,
+      memory,
+      layouts,
       document,
       recheckAtMs,
+      patch,
     );
+    const groups = Math.min(layouts.length, abi.SEARCH_GROUPS);
+    for (let group = 0; group < groups; group++) input.f64(revision.fingerprints[group] ?? NaN);
     const keyAt = input.length;
     input.text(key);
-    if (!input.send(this.memory)) {
+    if (!input.send(memory)) {
       this.remove(key);
       return false;
     }
     const isSearchable = document === NO_CONTENT ? 0 : 1;
-    const { length, score } = document;
-    const { wasm } = this.memory;
     const before = this.#trackedCorpus();
-    const isStored = wasm.searchPut(
+    const isStored = memory.wasm.searchPut(
       this.#handle,
       recordBytes,
       vectorsAt,
+      patchAt,
       keyAt,
       isSearchable,
-      u32(length),
-      score,
+      document.length,
+      document.score,
+      revision.usage,
     );
     if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus()!);
     return isStored !== 0;
+  }
+
+  /** Returns undefined if a patch cannot change the key's document. */
+  revisionOf(key: string): (Revision & { readonly recheckAtMs: number }) | undefined {
+    const { memory } = this;
+    const doc = this.#find(key);
+    const usage = doc === NO_ID ? -1 : memory.wasm.searchRevision(this.#handle, doc);
+    if (usage < 0 || usage === NO_REVISION.usage) return undefined;
+    const { ptr, length } = memory.result();
+    const fingerprints: number[] = [];
+    for (let at = ptr; at < ptr + length; at += 8) fingerprints.push(memory.unaligned.getFloat64(at, true));
+    return { fingerprints, usage, recheckAtMs: memory.getF64(abi.STATE_RESULT_NUMBER) };
   }
 
   /** Like `put`, for a key that no query sees. The index keeps it only for its recheck. */
@@ -91,9 +125,7 @@ export class EngineIndex {
   /** Never fails. Does nothing if the index lacks the key. */
   remove(key: string): void {
     const { wasm } = this.memory;
-    const input = new Input();
-    input.text(key);
-    const doc = input.send(this.memory) ? wasm.searchFind(this.#handle) : this.#scanFor(key);
+    const doc = this.#find(key);
     if (doc === NO_ID) return;
     const before = this.#trackedCorpus();
     wasm.searchRemove(this.#handle, doc);
@@ -212,6 +244,12 @@ export class EngineIndex {
   #keyOf(doc: number): string {
     this.memory.wasm.searchKeyOf(this.#handle, doc);
     return resultText(this.memory);
+  }
+
+  #find(key: string): number {
+    const input = new Input();
+    input.text(key);
+    return input.send(this.memory) ? this.memory.wasm.searchFind(this.#handle) : this.#scanFor(key);
   }
 
   /** Finds a long key when there is no memory to pass it to the engine. */

@@ -1,6 +1,11 @@
 // What the engine's search indexes store, and what they can be asked. Keys, terms, tags and patterns are byte
 // strings (resp/byte-text.ts). A field is identified by its position in the schema.
-import { SEARCH_WORD_BITS } from "../../../assembly/abi.ts";
+import {
+  SEARCH_GROUPS,
+  SEARCH_PHONETIC_MARK,
+  SEARCH_STEM_MARK,
+  SEARCH_WORD_BITS,
+} from "../../../assembly/abi.ts";
 
 /** A vector index stores 32-bit floats, whatever type the client sends. */
 export interface VectorLayout {
@@ -35,6 +40,8 @@ export interface Occurrences {
    * phrase spans two.
    */
   readonly positions: number[];
+  /** Defined for a term that has no positions, and belongs to this field of the schema as a whole. */
+  readonly owner?: number;
 }
 
 /** Bits of a position that number the words within a field. The TEXT field's number is above them. */
@@ -62,11 +69,36 @@ export interface IndexedDocument {
   readonly sortValues: readonly (SortValue | undefined)[];
 }
 
+/** Returns the group of a field. The fields of a group share a fingerprint, and are analysed together. */
+export const groupOf = (field: number): number => field % SEARCH_GROUPS;
+
+/** What an index knows of the values from which it has built a document. */
+export interface Revision {
+  /** By group. */
+  readonly fingerprints: readonly number[];
+  /** An upper bound of the share of the limits that the document uses, as an integer of 32 bits. */
+  readonly usage: number;
+}
+
+/** Names the only fields that an `IndexedDocument` has. The other fields stay as they are in the index. */
+export interface Patch {
+  /** A mask of groups. */
+  readonly groups: number;
+  /** The TEXT fields in those groups. */
+  readonly textFields: FieldMask;
+  /** By TEXT field: what an occurrence adds to the frequency of a word, and of a stem. */
+  readonly weights: readonly (readonly [word: number, stem: number])[];
+}
+
 /**
  * The first byte of a stem, of a phonetic code, and of a term that stands for an empty or a missing value. No word
  * starts with a control character, and prefixes and fuzzy terms match words only.
  */
-export const DERIVED_MARKS = { stem: "\x01", phonetic: "\x02", absence: "\x03" } as const;
+export const DERIVED_MARKS = {
+  stem: String.fromCharCode(SEARCH_STEM_MARK),
+  phonetic: String.fromCharCode(SEARCH_PHONETIC_MARK),
+  absence: "\x03",
+} as const;
 
 export const isDerived = (term: string): boolean =>
   term[0] === DERIVED_MARKS.stem || term[0] === DERIVED_MARKS.phonetic || term[0] === DERIVED_MARKS.absence;

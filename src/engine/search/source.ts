@@ -7,6 +7,7 @@ import * as abi from "../../../assembly/abi.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { Memory } from "../memory.ts";
 import { resultText } from "./hits.ts";
+import { groupOf } from "./model.ts";
 
 /** A value in the JSON document that is open. */
 export type JsonCell = number & { readonly brand: "JsonCell" };
@@ -35,6 +36,8 @@ export interface ReadBudget {
 
 /** The work of looking for a hash field or a path, apart from its text and its steps. */
 const LOOKUP_WORK = 16;
+/** Hashing 32 bytes takes no longer than analysing one. */
+const HASHED_BYTES_SHIFT = 5;
 /** What each value costs at least, so that a budget also bounds the number of values. */
 const MIN_VALUE_BYTES = 8;
 
@@ -72,14 +75,25 @@ export class HashSource {
     }
   }
 
+  /** Continues a fingerprint with a field's value. Returns NaN if the document exceeds a limit. */
+  fingerprint(name: string, previous: number): number {
+    return this.memory.wasm.sourceFieldFingerprint(this.entry, this.#find(name), previous);
+  }
+
   #read(name: string): boolean {
+    const position = this.#find(name);
+    if (position !== 0) this.memory.wasm.sourceFieldValue(this.entry, position);
+    return position !== 0;
+  }
+
+  /** Returns a field's position, or 0. */
+  #find(name: string): number {
     const { wasm } = this.memory;
     this.budget.onWork(LOOKUP_WORK + name.length);
     const position = withText(this.memory, name, (ptr) => wasm.sourceFindField(this.entry, ptr, name.length));
-    if (position === 0) return false;
-    this.expiresAtMs = Math.min(this.expiresAtMs, wasm.sourceFieldExpiry(this.entry, position));
-    wasm.sourceFieldValue(this.entry, position);
-    return true;
+    if (position !== 0)
+      this.expiresAtMs = Math.min(this.expiresAtMs, wasm.sourceFieldExpiry(this.entry, position));
+    return position;
   }
 }
 
@@ -96,10 +110,25 @@ export class JsonSource {
   /** Returns the first `limit` matches. An invalid path has none. Throws a DocumentLimitError. */
   match(path: string, limit = Infinity): JsonCell[] {
     const { wasm } = this.memory;
+    return this.#cells(Math.min(this.#evaluate(path), limit), (i) => wasm.sourceMatchAt(i));
+  }
+
+  /** Continues a fingerprint with a path's matches. Returns NaN if the document may exceed a limit. */
+  fingerprint(path: string, previous: number): number {
+    try {
+      return this.memory.wasm.sourceMatchesFingerprint(this.entry, this.#evaluate(path), previous);
+    } catch (error) {
+      if (error instanceof DocumentLimitError) return NaN;
+      throw error;
+    }
+  }
+
+  /** Returns the number of matches. */
+  #evaluate(path: string): number {
+    const { wasm } = this.memory;
     const stepsBefore = wasm.sourceSpentSteps();
     try {
-      const count = Math.min(countMatches(this.memory, this.entry, path) ?? 0, limit);
-      return this.#cells(count, (i) => wasm.sourceMatchAt(i));
+      return countMatches(this.memory, this.entry, path) ?? 0;
     } finally {
       this.budget.onWork(LOOKUP_WORK + path.length + wasm.sourceSpentSteps() - stepsBefore);
     }
@@ -172,6 +201,26 @@ export function withSource<T>(
     memory.database = selected;
     if (type === "JSON") memory.wasm.sourceReleasePaths();
   }
+}
+
+/** Returns the fingerprints of the groups of fields, or undefined if the document may exceed a limit. */
+export function fingerprintsOf(
+  memory: Memory,
+  source: Source,
+  fields: readonly { readonly identifier: string }[],
+  { onWork }: ReadBudget,
+): number[] | undefined {
+  const fingerprints: number[] = [];
+  let last = 0;
+  for (let field = 0; field < fields.length && !Number.isNaN(last); field++) {
+    const group = groupOf(field);
+    last = source.fingerprint(fields[field]!.identifier, group === field ? 0 : fingerprints[group]!);
+    fingerprints[group] = last;
+  }
+  onWork(Math.min(memory.wasm.sourceFingerprintedBytes(), abi.SOURCE_MAX_BYTES) >>> HASHED_BYTES_SHIFT);
+  // These steps must not count towards the limit of the analysis.
+  if (source.type === "JSON") memory.wasm.sourceReleasePaths();
+  return Number.isNaN(last) ? undefined : fingerprints;
 }
 
 export function isValidPath(memory: Memory, path: string): boolean {

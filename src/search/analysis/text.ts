@@ -99,7 +99,7 @@ export class TermCollector {
 
   /** Records that the document lacks the field at a position of the schema. The field can have any type. */
   addMissing(position: number): void {
-    this.terms.set(missingTerm(position), { fields: 1, frequency: 1, positions: [0] });
+    this.terms.set(missingTerm(position), { fields: 1, frequency: 1, positions: [], owner: position });
   }
 
   /** Returns the word and then its derived terms. A stop word has no terms. */
@@ -125,3 +125,9 @@ export class TermCollector {
 
 /** As in RediSearch, an occurrence counts a whole number of times, and at least once. */
 const frequencyOf = (weight: number): number => Math.max(1, Math.trunc(Math.fround(weight)));
+
+/** Returns what an occurrence in a field adds to the frequency of a word, and of a stem. */
+export const weightsOf = ({ weight }: TextField): [word: number, stem: number] => [
+  frequencyOf(weight),
+  frequencyOf(weight * STEM_FACTOR),
+];

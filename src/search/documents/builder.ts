@@ -28,6 +28,12 @@ export class DocumentBuilder {
     if (count === 0 && field.indexesMissing && isMissing(source, field)) this.#collector.addMissing(position);
   }
 
+  /** Call it instead of `add` for a field that a patch leaves unchanged. */
+  skip(): void {
+    this.#values.push(undefined);
+    this.#sortValues.push(undefined);
+  }
+
   finish(): IndexedDocument {
     const { terms, length } = this.#collector;
     return { terms, length, score: this.#score, values: this.#values, sortValues: this.#sortValues };

@@ -1,10 +1,24 @@
 // Reads the keys of database 0 as the documents of one index. It hides expired keys and fields, and has no side
 // effects, so it may run at any point between two engine calls.
 import type { Memory } from "../../engine/memory.ts";
-import type { Hit, IndexedDocument, SortValue } from "../../engine/search/model.ts";
-import { DocumentLimitError, type ReadBudget, type Source, withSource } from "../../engine/search/source.ts";
+import {
+  groupOf,
+  type Hit,
+  type IndexedDocument,
+  type Patch,
+  type Revision,
+  type SortValue,
+} from "../../engine/search/model.ts";
+import {
+  DocumentLimitError,
+  fingerprintsOf,
+  type ReadBudget,
+  type Source,
+  withSource,
+} from "../../engine/search/source.ts";
 import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
-import { DocumentQuotas, Quota } from "../analysis/quotas.ts";
+import { DocumentQuotas, FULL_USAGE, Quota } from "../analysis/quotas.ts";
+import { weightsOf } from "../analysis/text.ts";
 import type { IndexDefinition } from "../definition/model.ts";
 import type { SearchRequest } from "../query/request.ts";
 import type { Content } from "../results/model.ts";
@@ -25,7 +39,18 @@ export type ReadResult =
       readonly isOverLimit: boolean;
       readonly recheckAtMs: number;
     }
-  | { readonly kind: "document"; readonly document: IndexedDocument; readonly recheckAtMs: number };
+  /** The index already has the document and its recheck time. */
+  | { readonly kind: "unchanged" }
+  | {
+      readonly kind: "document";
+      readonly document: IndexedDocument;
+      readonly recheckAtMs: number;
+      readonly revision: Revision | undefined;
+      /** Defined if `document` has only the fields that have changed. */
+      readonly patch: Patch | undefined;
+    };
+
+type Indexed = Revision & { readonly recheckAtMs: number };
 
 /** Receives the work of reading, in bytes and steps of JSON paths. It may throw to end a query that is overdue. */
 type OnWork = ReadBudget["onWork"];
@@ -45,11 +70,16 @@ export class DocumentReader {
   readonly #memory: Memory;
   readonly #definition: IndexDefinition;
   readonly #content: ContentBuilder;
+  readonly #weights: Patch["weights"];
 
   constructor(memory: Memory, definition: IndexDefinition) {
     this.#memory = memory;
     this.#definition = definition;
     this.#content = new ContentBuilder(definition);
+    const weights: [word: number, stem: number][] = [];
+    for (const field of definition.fields)
+      if (field.type === "TEXT" && field.isIndexed) weights[field.textNumber] = weightsOf(field);
+    this.#weights = Array.from(weights, (pair) => pair ?? [0, 0]);
   }
 
   /** Returns true if the key has one of the index's prefixes. */
@@ -57,18 +87,28 @@ export class DocumentReader {
     return this.#definition.prefixes.some((prefix) => key.startsWith(prefix));
   }
 
-  read(key: string): ReadResult {
+  /** @param indexed what the index has of the key. Only the fields that differ from it are analysed. */
+  read(key: string, indexed?: Indexed): ReadResult {
     const quotas = new DocumentQuotas();
-    const budget = { bytes: quotas.bytes, onWork: (amount: number) => void (this.work += amount) };
+    const budget = { bytes: quotas.bytes, onWork: this.#addWork };
+    let result: ReadResult | undefined;
     try {
-      return this.#with(key, budget, (source) => this.#analyze(source, quotas)) ?? { kind: "absent" };
+      result = this.#with(key, budget, (source) => {
+        const fingerprints = fingerprintsOf(this.#memory, source, this.#definition.fields, budget);
+        return this.#analyze(source, quotas, fingerprints, indexed);
+      });
     } catch (error) {
       if (error === OUT_OF_MEMORY) return { kind: "outOfMemory" };
       throw error;
     } finally {
       this.work += quotas.work;
     }
+    // The usage of a patched document still includes the replaced values. Only the whole document can exceed a limit.
+    if (result?.kind === "document" && (result.revision?.usage ?? 0) > FULL_USAGE) return this.read(key);
+    return result ?? { kind: "absent" };
   }
+
+  readonly #addWork = (amount: number): void => void (this.work += amount);
 
   /** Returns the sort value of a field that is neither NUMERIC nor SORTABLE. Throws a ReplyError. */
   sortValue(key: string, field: number, onWork = ignoreWork): SortValue | undefined {
@@ -90,18 +130,57 @@ export class DocumentReader {
     return withSource(this.#memory, key, this.#definition.keyType, budget, use);
   }
 
-  #analyze(source: Source, quotas: DocumentQuotas): ReadResult {
+  #analyze(
+    source: Source,
+    quotas: DocumentQuotas,
+    fingerprints: number[] | undefined,
+    indexed: Indexed | undefined,
+  ): ReadResult {
     const { fields } = this.#definition;
+    const patch = fingerprints && indexed && this.#patch(indexed.fingerprints, fingerprints);
+    if (patch?.groups === 0 && indexed!.recheckAtMs === recheckTime(source)) return { kind: "unchanged" };
     const builder = new DocumentBuilder(this.#definition, quotas);
     let field = 0;
     try {
-      for (; field < fields.length; field++) builder.add(source, fields[field]!);
+      for (; field < fields.length; field++)
+        if (patch === undefined || (patch.groups & (1 << groupOf(field))) !== 0)
+          builder.add(source, fields[field]!);
+        else builder.skip();
     } catch (error) {
       if (error === OUT_OF_MEMORY || !(error instanceof ReplyError)) throw error;
       const isOverLimit = error instanceof DocumentLimitError;
       return { kind: "failed", field, message: error.message, isOverLimit, recheckAtMs: recheckTime(source) };
     }
-    return { kind: "document", document: builder.finish(), recheckAtMs: recheckTime(source) };
+    const revision = fingerprints && {
+      fingerprints,
+      usage: quotas.usage + (patch === undefined ? 0 : indexed!.usage),
+    };
+    return {
+      kind: "document",
+      document: builder.finish(),
+      recheckAtMs: recheckTime(source),
+      revision,
+      patch,
+    };
+  }
+
+  /** Returns undefined if every field has changed. */
+  #patch(before: readonly number[], after: readonly number[]): Patch | undefined {
+    const { fields } = this.#definition;
+    let groups = 0;
+    let textFields = 0;
+    let keepsField = false;
+    for (let position = 0; position < fields.length; position++) {
+      const field = fields[position]!;
+      const group = groupOf(position);
+      if (before[group] === after[group]) {
+        keepsField = true;
+      } else {
+        groups |= 1 << group;
+        if (field.type === "TEXT" && field.isIndexed) textFields |= 1 << field.textNumber;
+      }
+    }
+    return keepsField ? { groups, textFields, weights: this.#weights } : undefined;
   }
 }
 

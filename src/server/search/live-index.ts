@@ -282,8 +282,10 @@ export class LiveIndex {
 
   /** Returns false if out of memory. The key then has no entry. */
   #index(entries: EngineIndex, key: string): boolean {
-    const read = this.reader.read(key);
-    if (read.kind === "document") return entries.put(key, read.document, read.recheckAtMs);
+    const read = this.reader.read(key, entries.revisionOf(key));
+    if (read.kind === "unchanged") return true;
+    if (read.kind === "document")
+      return entries.put(key, read.document, read.recheckAtMs, read.revision, read.patch);
     if (read.kind === "failed") {
       this.counters.recordFailure(read.field, { key, message: read.message });
       if (read.isOverLimit) this.#warnOfLimit(read.message);

@@ -45,6 +45,8 @@ export class IndexMaintenance {
   isActive = false;
   /** The key prefixes of all indexes. */
   prefixes: readonly string[] = [];
+  /** The hash fields of all indexes. */
+  fields: readonly string[] = [];
   readonly #indexes = new Map<string, LiveIndex>();
   readonly #modified: ModifiedKeys;
   /** The entries of dropped and discarded indexes. */
@@ -104,6 +106,8 @@ export class IndexMaintenance {
     for (const index of this.all()) index.resume();
     this.isActive = this.#indexes.size > 0;
     this.prefixes = [...new Set([...this.all()].flatMap((index) => index.definition.prefixes))];
+    const ofHashes = [...this.all()].filter((index) => index.definition.keyType === "HASH");
+    this.fields = ofHashes.flatMap((index) => index.definition.fields.map(({ identifier }) => identifier));
     if (!this.isActive) this.#modified.take();
     feed.refresh();
     cron.wake();

@@ -13,6 +13,7 @@ const BYTES_PER_KEY = 64;
 interface Indexer {
   readonly isActive: boolean;
   readonly prefixes: readonly string[];
+  readonly fields: readonly string[];
   covers(key: string): boolean;
   update(): void;
 }
@@ -33,6 +34,10 @@ export class ModifiedKeys implements KeyListener {
 
   get prefixes(): readonly string[] {
     return this.indexer.prefixes;
+  }
+
+  get fields(): readonly string[] {
+    return this.indexer.fields;
   }
 
   get hasWatchedKeys(): boolean {

@@ -18,6 +18,11 @@ export interface KeyListener extends KeyChangeSink {
   readonly isActive: boolean;
   /** The prefixes of the keys that concern the listener, one character per byte. Default: all keys. */
   readonly prefixes?: readonly string[];
+  /**
+   * The hash fields that concern the listener. Such a listener may also miss that a key's expiry was postponed.
+   * Default: all changes.
+   */
+  readonly fields?: readonly string[];
   /** Called between two commands, also within a transaction or a script. */
   betweenCommands?(): void;
 }
@@ -36,11 +41,12 @@ export class KeyFeed implements KeyChangeSink {
     this.#listeners.push(listener);
   }
 
-  /** Call when a listener's `isActive` or `prefixes` has changed. */
+  /** Call when a listener's `isActive`, `prefixes` or `fields` has changed. */
   refresh(): void {
     const active = this.#listeners.filter((listener) => listener.isActive);
     this.isActive = active.length > 0;
     this.memory.filterModifiedKeys(active.length === 1 ? (active[0]!.prefixes ?? []) : []);
+    this.memory.filterModifiedFields(active.length === 1 ? active[0]!.fields : undefined);
     this.memory.enableEvents(CLASS_MODIFIED, this.isActive);
     if (!this.isActive) this.currentClient = undefined;
   }

@@ -65,7 +65,8 @@ test("an occurrence of a word takes about 10 bytes, and the statistics account f
     });
   const { records, terms, documents, totalBytes } = fixture.index.stats();
   expect({ records, terms, documents }).toEqual({ records: 100_000, terms: 500, documents: 2000 });
-  expect(fixture.usedBytes / records).toBeLessThan(12);
+  const fingerprintBytes = documents * LAYOUTS.length * 8;
+  expect((fixture.usedBytes - fingerprintBytes) / records).toBeLessThan(12);
   expect(totalBytes / fixture.usedBytes).toBeCloseTo(1, 1);
 });
 
