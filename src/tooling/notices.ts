@@ -54,6 +54,16 @@ function interpreterSections(): string[] {
   );
 }
 
+/** The stemmers are generated from Snowball, whose notice their npm package lacks. asn1js has the same licence. */
+function snowballSection(): string {
+  const terms = readFileSync(`${ROOT}node_modules/asn1js/LICENSE`, "utf8").replace(
+    /^[^]*?(?=Redistribution)/,
+    "",
+  );
+  const holders = "Dr Martin Porter, Richard Boulton, Olly Betts, Yoshiki Shibukawa, et al.";
+  return section("Snowball (BSD-3-Clause)", `Copyright (c) ${holders}\n\n${terms}`);
+}
+
 /** Returns Bun's own list of the libraries that it links, from the documentation in bun-types. */
 function bunSection(): string {
   const page = readFileSync(`${ROOT}node_modules/bun-types/docs/project/license.mdx`, "utf8");
@@ -76,6 +86,7 @@ export function thirdPartyNotices(
     "slotmesh includes the following third-party software.\n",
     ...[...folders].map(packageSection).toSorted(),
     ...interpreterSections(),
+    snowballSection(),
     ...(product === "executable" ? [bunSection()] : []),
   ].join("\n");
 }

@@ -83,7 +83,8 @@ function expectNotices(folder: string): string {
     expect(notices).toContain(readFileSync(licence!, "utf8").trim());
   }
   expect(notices).toContain("Lua.org, PUC-Rio");
-  for (const name of ["preact", "uplot"]) expect(notices).toContain(`\n${name} `);
+  for (const name of ["preact", "uplot", "@orama/stemmers", "Snowball"])
+    expect(notices).toContain(`\n${name} `);
   return notices;
 }
 

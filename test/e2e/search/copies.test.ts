@@ -132,6 +132,23 @@ test("an import that follows warns of a new index that it cannot copy, and conti
   expect(await redis.keyCount()).toBe(3);
 });
 
+test("a backup and a restore keep a language, INDEXEMPTY and INDEXMISSING", async () => {
+  await onFirst(single, "FT.CREATE de LANGUAGE german SCHEMA t TEXT INDEXEMPTY n NUMERIC INDEXMISSING");
+  await single.client.mustAll([
+    ["HSET", "c", "t", "Kindern"],
+    ["HSET", "d", "t", ""],
+  ]);
+  const path = join(tempDir(scope), "backup");
+  await takeBackup(single.target, path);
+  expect(await restoreFile(path, cluster)).toMatchObject({ indexes: 2, warnings: [] });
+  for (const [query, count] of [
+    ["kinder", 1],
+    ['@t:""', 1],
+    ["ismissing(@n)", 2],
+  ])
+    expect(await onFirst(cluster, `FT.SEARCH de ${query} LIMIT 0 0 DIALECT 2`)).toEqual([count]);
+});
+
 test("an import with SCAN names the indexes that it leaves out", async () => {
   const warnings = [expect.stringContaining("definition of the search index i")];
   expect(await runImport(single, cluster, { method: "scan" })).toMatchObject({ indexes: 0, warnings });
