@@ -2,19 +2,23 @@
 import { Buffer } from "node:buffer";
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../memory.ts";
-import { isDerived } from "./model.ts";
+import { DERIVED_MARKS, isDerived } from "./model.ts";
 
 const FIRST_BYTES = 4096;
 const KEPT_BYTES = 65_536;
 /** Below this length, a loop copies a text faster than a call of the runtime. */
 const SHORT_TEXT = 32;
+/** Follows all tags, so that the count of terms omits empty and missing values. */
+const ABSENCE_RANGE = 0xffff;
 
 /** The buffer of the last input, for the next one. */
 let spare: DataView | undefined;
 
 /** Returns the range of the dictionary that contains a term of the TEXT fields. */
-export const rangeOfTerm = (term: string): number =>
-  isDerived(term) ? abi.SEARCH_DERIVED_RANGE : abi.SEARCH_WORD_RANGE;
+export function rangeOfTerm(term: string): number {
+  if (!isDerived(term)) return abi.SEARCH_WORD_RANGE;
+  return term[0] === DERIVED_MARKS.absence ? ABSENCE_RANGE : abi.SEARCH_DERIVED_RANGE;
+}
 
 export const rangeOfTags = (field: number): number => abi.SEARCH_FIRST_TAG_RANGE + field;
 

@@ -40,8 +40,9 @@ test("a text is empty only without any byte, and a tag is empty between separato
     expect(ask(`FT.SEARCH i '${query}' DIALECT 2`)).toStartWith("-Use `INDEXEMPTY` in field creation");
 });
 
-test("no word or pattern matches an empty or a missing value", () => {
+test("an empty or a missing value is no term, and no word or pattern matches it", () => {
   must('FT.CREATE i LANGUAGE indonesian SCHEMA m TEXT INDEXMISSING t TEXT INDEXEMPTY; HSET a t ""');
+  expect(valueIn(must("FT.INFO i"), "num_terms")).toBe(0);
   for (const text of ["a", "\\x03", "\\x030", "di\\x030"])
     for (const query of ["$p", "%%%$p%%%", "$p*", "*$p*"])
       expect(find(query, `PARAMS 2 p "${text}"`)).toEqual([]);
