@@ -656,6 +656,7 @@ export const PATTERN_FUZZY = 4;
 export const ORDER_BY_SCORE = 0;
 export const ORDER_BY_DISTANCE = 1;
 export const ORDER_BY_FIELD = 2;
+export const ORDER_NONE = 3;
 /** The most terms that the prefix, suffix, infix and fuzzy patterns of one query may match together. */
 export const SEARCH_MAX_EXPANSIONS = 250000;
 /** The reasons for which a query fails. */

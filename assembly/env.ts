@@ -27,5 +27,8 @@ export declare function testRegex(slot: u32, text: usize, length: u32): i32;
 /** Returns true if the running search query has used up its time. */
 export declare function isSearchOverdue(): bool;
 
+/** Passes some hits of a query without an order to the host. Returns false to stop the query. */
+export declare function takeSearchHits(hits: usize, length: u32): bool;
+
 /** Debug build only: like `runCommand`, with the host's checks before and after the command. */
 export declare function runChecked(at: u32): i32;

@@ -228,6 +228,7 @@ export {
   searchResultLength,
   searchRevision,
   searchRun,
+  searchSortValue,
 } from "./search/exports";
 export { geohashOf as searchGeohash } from "./search/query/spans";
 export { searchDocumentCount, searchFieldBytes, searchStats, searchTotalLength } from "./search/stats";

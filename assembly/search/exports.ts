@@ -19,6 +19,7 @@ import {
 import { readId } from "./store/ids";
 import { indexOf } from "./store/index";
 import { MERGER } from "./store/patch";
+import { DocumentRecord } from "./store/record";
 import { NO_ID } from "./store/rows";
 import { VectorIndex } from "./vector/index";
 
@@ -170,6 +171,11 @@ export function searchRun(handle: u32): i32 {
   store<u32>(STATE_RESULT_PTR, <u32>RESULTS.hits.start);
   store<u32>(STATE_RESULT_LENGTH, RESULTS.hits.length);
   return total;
+}
+
+/** Returns the address of a field's sort value in the record of a hit, or 0. */
+export function searchSortValue(record: usize, field: u32): usize {
+  return changetype<DocumentRecord>(record).sortValue(field);
 }
 
 /** Returns the sum of the lengths of the last query's results. */

@@ -17,6 +17,8 @@ export interface EngineCallbacks {
   readonly testRegex: (slot: number, text: number, length: number) => number;
   /** Polled by a long search query. Returns 1 to stop the query. */
   readonly isSearchOverdue: () => number;
+  /** Receives some hits of a search query without an order. Returns 0 to stop the query. */
+  readonly takeSearchHits: (hits: number, length: number) => number;
   /** Runs a command for the debug build: see assembly/env.ts. */
   readonly runChecked: (at: number) => number;
   /** Called when an assertion fails. Must throw. */

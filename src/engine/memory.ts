@@ -55,6 +55,8 @@ export class Memory {
   readonly scratches: { shrink(): void }[] = [];
   /** The deadline of the running search query. */
   isSearchOverdue: (() => boolean) | undefined;
+  /** Reads hits of the running search query. Returns false to stop the query, and must not throw. */
+  takeSearchHits: ((ptr: number, length: number) => boolean) | undefined;
   /** Events that precede those in the engine's buffer. */
   #events: EngineEvent[] = [];
 
@@ -73,6 +75,7 @@ export class Memory {
       },
       testRegex: (slot, text, length) => testRegex(slot, this.#view(text, length)),
       isSearchOverdue: () => Number(this.isSearchOverdue?.() ?? false),
+      takeSearchHits: (hits, length) => Number(this.takeSearchHits?.(hits >>> 0, length) ?? true),
       runChecked: (at) => this.wasm.runCommand(at),
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);

@@ -1,5 +1,15 @@
 // Runs a query: plans its filter, counts the results, and keeps those of the requested page.
-import { FILTER_ALL, FILTER_RANGE, ORDER_BY_DISTANCE, ORDER_BY_SCORE, SEARCH_TEXT_FLAG } from "../../abi";
+import {
+  FILTER_ALL,
+  FILTER_RANGE,
+  ORDER_BY_DISTANCE,
+  ORDER_BY_FIELD,
+  ORDER_BY_SCORE,
+  ORDER_NONE,
+  SEARCH_OVERDUE,
+  SEARCH_TEXT_FLAG,
+} from "../../abi";
+import { takeSearchHits } from "../../env";
 import { Scratch } from "../../heap/scratch";
 import { leadingValue } from "../store/dictionary";
 import { idOf } from "../store/ids";
@@ -23,6 +33,8 @@ export const RESULTS = Ranking.over(
 );
 export const RUN = changetype<Run>(memory.data(offsetof<Run>(), 8));
 const OFFERED = changetype<Hit>(memory.data(offsetof<Hit>(), 8));
+/** The hits that the host receives at once. Their records stay in the processor's cache until it has read them. */
+const BATCH_HITS: u32 = 256;
 
 /** Returns the number of results, or the SEARCH_ constant for which the query failed. */
 export function execute(index: SearchIndex, request: Request): i32 {
@@ -31,12 +43,30 @@ export function execute(index: SearchIndex, request: Request): i32 {
   RESULTS.begin(request.limit == 0 ? 0 : request.offset + request.limit, request.isDescending != 0);
   plan(run, request.filter());
   if (run.failure == 0) collect(run);
-  RESULTS.sort(run, request.offset);
+  if (!isStreamed(request)) RESULTS.sort(run, request.offset);
   completePage(run);
   clearTerms();
   clearSpans();
   NEAREST.hits.clear();
   return run.failure != 0 ? run.failure : <i32>run.total;
+}
+
+/**
+ * Without an order, the host gets the hits in batches, so they need no memory. The order of the candidates depends on
+ * forbidden documents too, so a query with key patterns is sorted by key instead.
+ */
+function isStreamed(request: Request): bool {
+  return request.order == ORDER_NONE && request.keyPatternsAt == 0;
+}
+
+function stream(run: Run, hit: Hit): void {
+  if (RESULTS.count() == BATCH_HITS) {
+    completePage(run);
+    if (run.failure == 0 && !takeSearchHits(RESULTS.hits.start, RESULTS.hits.length))
+      run.fail(SEARCH_OVERDUE);
+    RESULTS.hits.length = 0;
+  }
+  RESULTS.append(run, hit);
 }
 
 function collect(run: Run): void {
@@ -70,11 +100,14 @@ function addResult(run: Run, document: Document, score: f64, distance: f32): voi
   hit.score = score;
   hit.distance = distance;
   hit.item = document.item;
+  hit.record = document.record;
   hit.text = 0;
-  if (run.request.order == ORDER_BY_SCORE) hit.rank = -score;
-  else if (run.request.order == ORDER_BY_DISTANCE) hit.rank = distance;
-  else rankByValue(hit, document.record.sortValue(run.request.orderField));
-  RESULTS.offer(run, hit);
+  const request = run.request;
+  if (request.order == ORDER_BY_FIELD) rankByValue(hit, document.record.sortValue(request.orderField));
+  else if (request.order == ORDER_BY_DISTANCE) hit.rank = distance;
+  else hit.rank = -score;
+  if (isStreamed(request)) stream(run, hit);
+  else RESULTS.offer(run, hit);
 }
 
 function rankByValue(hit: Hit, value: usize): void {
@@ -91,6 +124,7 @@ function rankByValue(hit: Hit, value: usize): void {
 /** Computes the scores and distances that the order did not need. */
 function completePage(run: Run): void {
   const request = run.request;
+  if (!request.needsScores && run.within == null) return;
   for (let i = request.offset; i < RESULTS.count() && run.spend(1); i++) {
     const hit = RESULTS.at(i);
     const document = run.index.document(idOf(hit.item));

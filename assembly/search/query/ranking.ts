@@ -4,6 +4,7 @@ import { SEARCH_TEXT_FLAG } from "../../abi";
 import { compare } from "../../base/bytes";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
+import { DocumentRecord } from "../store/record";
 import { Run } from "./run";
 
 /** The host reads this layout (src/engine/search/hits.ts). */
@@ -18,7 +19,7 @@ export class Hit {
   text: usize;
   /** NaN if there is none. */
   distance: f32;
-  private padding: u32;
+  record: DocumentRecord;
 }
 
 const DISPLACED = changetype<Hit>(memory.data(offsetof<Hit>(), 8));
@@ -64,6 +65,12 @@ export class Ranking {
 
   @inline at(index: u32): Hit {
     return changetype<Hit>(this.hits.start + index * offsetof<Hit>());
+  }
+
+  /** Copies a hit to the end, for a list that is not a heap. */
+  append(run: Run, hit: Hit): void {
+    const last = run.extend(this.hits, offsetof<Hit>());
+    if (last != 0) copyHit(changetype<Hit>(last), hit);
   }
 
   /** Copies a hit if it is among the first. */

@@ -10,7 +10,11 @@ const SCORE = 8;
 const ITEM = 16;
 const TEXT = 20;
 const DISTANCE = 24;
+const RECORD = 28;
 const HITS_PER_POLL = 4096;
+/** The size of the cache of sorted texts, and of the longest text in it. */
+const CACHED_TEXTS = 4096;
+const MAX_CACHED_BYTES = 64;
 
 /** Returns the engine's result as a byte string. */
 export function resultText(memory: Memory): string {
@@ -47,4 +51,81 @@ function readSortValue({ unaligned: view, bytes }: Memory, hit: number): SortVal
   if (text !== 0) return byteText(bytes, text + 4, text + 4 + view.getUint32(text, true) - SEARCH_TEXT_FLAG);
   const rank = view.getFloat64(hit, true);
   return Number.isNaN(rank) ? undefined : rank;
+}
+
+/** One hit in the engine's memory. It is valid only during its visit. */
+export class HitView {
+  at = 0;
+  /** By their hash. A field often has few distinct values, and a comparison costs far less than a new string. */
+  readonly #texts: (string | undefined)[] = [];
+
+  constructor(private readonly memory: Memory) {}
+
+  key(): string {
+    this.memory.wasm.searchReadKey(this.memory.unaligned.getUint32(this.at + ITEM, true));
+    return resultText(this.memory);
+  }
+
+  score(): number {
+    return this.memory.unaligned.getFloat64(this.at + SCORE, true);
+  }
+
+  distance(): number | undefined {
+    const distance = this.memory.unaligned.getFloat32(this.at + DISTANCE, true);
+    return Number.isNaN(distance) ? undefined : distance;
+  }
+
+  sortValue(field: number): SortValue | undefined {
+    const { unaligned: view, wasm } = this.memory;
+    const value = wasm.searchSortValue(view.getUint32(this.at + RECORD, true), field) >>> 0;
+    if (value === 0) return undefined;
+    const length = view.getUint32(value, true) - SEARCH_TEXT_FLAG;
+    return length < 0 ? view.getFloat64(value + 4, true) : this.#text(value + 4, length);
+  }
+
+  #text(start: number, length: number): string {
+    const { bytes } = this.memory;
+    if (length > MAX_CACHED_BYTES) return byteText(bytes, start, start + length);
+    let hash = 0;
+    for (let i = 0; i < length; i++) hash = (hash * 31 + bytes[start + i]!) & (CACHED_TEXTS - 1);
+    const cached = this.#texts[hash];
+    let equal = 0;
+    if (cached?.length === length) {
+      while (equal < length && cached.charCodeAt(equal) === bytes[start + equal]) equal++;
+      if (equal === length) return cached;
+    }
+    return (this.#texts[hash] = byteText(bytes, start, start + length));
+  }
+}
+
+/**
+ * Visits the hits of a query: the batches that the engine passes while it runs, and then its result.
+ * @param run runs the query, and calls `finish` while its result is valid
+ */
+export function visitHits(
+  memory: Memory,
+  visit: (hit: HitView) => void,
+  run: (finish: () => void) => void,
+): void {
+  const hit = new HitView(memory);
+  const visitAll = (ptr: number, length: number): void => {
+    for (hit.at = ptr; hit.at < ptr + length; hit.at += HIT_BYTES) visit(hit);
+  };
+  // An exception must not pass through the engine, which has yet to free the query's memory.
+  const failures: unknown[] = [];
+  memory.takeSearchHits = (ptr, length) => {
+    try {
+      visitAll(ptr, length);
+    } catch (error) {
+      failures.push(error);
+    }
+    return failures.length === 0;
+  };
+  try {
+    run(() => visitAll(memory.result().ptr, memory.result().length));
+  } catch (error) {
+    throw failures[0] ?? error;
+  } finally {
+    memory.takeSearchHits = undefined;
+  }
 }

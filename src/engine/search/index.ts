@@ -6,7 +6,7 @@ import type { Memory } from "../memory.ts";
 import { Corpora, type Corpus, EMPTY_CORPUS } from "./corpora.ts";
 import { encodeDocument } from "./document.ts";
 import { SEARCH_TIMED_OUT, TOO_MANY_EXPANSIONS } from "./errors.ts";
-import { readHits, resultText } from "./hits.ts";
+import { type HitView, readHits, resultText, visitHits } from "./hits.ts";
 import { Input } from "./input.ts";
 import type {
   EngineIndexStats,
@@ -16,6 +16,7 @@ import type {
   Patch,
   Query,
   Revision,
+  Scan,
   Visibility,
 } from "./model.ts";
 import { encodeQuery } from "./query.ts";
@@ -171,6 +172,16 @@ export class EngineIndex {
    * @param isOverdue polled about once per millisecond of work. It must not throw or call the engine.
    */
   search(query: Query, visibility: Visibility, isOverdue: () => boolean): Hits {
+    const read = (total: number): Hits => ({ total, hits: readHits(this.memory, query, isOverdue) });
+    return this.#run(query, visibility, isOverdue, read);
+  }
+
+  /** Like `search`, but calls `visit` for each hit. `visit` may throw and may read keys, but must change nothing. */
+  scan(query: Scan, visibility: Visibility, isOverdue: () => boolean, visit: (hit: HitView) => void): void {
+    visitHits(this.memory, visit, (finish) => this.#run(query, visibility, isOverdue, finish));
+  }
+
+  #run<T>(query: Scan, visibility: Visibility, isOverdue: () => boolean, read: (total: number) => T): T {
     const { memory } = this;
     const permitted = this.#permittedCorpus(query, visibility, isOverdue);
     const input = new Input();
@@ -182,7 +193,7 @@ export class EngineIndex {
       if (total === abi.SEARCH_NO_MEMORY) throw OUT_OF_MEMORY;
       if (total === abi.SEARCH_OVERDUE) throw SEARCH_TIMED_OUT;
       if (total === abi.SEARCH_TOO_MANY_TERMS) throw TOO_MANY_EXPANSIONS;
-      return { total, hits: readHits(memory, query, isOverdue) };
+      return read(total);
     } finally {
       memory.isSearchOverdue = undefined;
       memory.wasm.searchEnd();
@@ -190,7 +201,7 @@ export class EngineIndex {
   }
 
   /** Like the statistics of the whole index, those of the permitted keys include all slots. */
-  #permittedCorpus(query: Query, { keyPatterns }: Visibility, isOverdue: () => boolean): Corpus {
+  #permittedCorpus(query: Scan, { keyPatterns }: Visibility, isOverdue: () => boolean): Corpus {
     const hasScores = query.limit > 0 && (query.needsScores || query.order.by === "score");
     if (keyPatterns === undefined || !hasScores) return EMPTY_CORPUS;
     return this.#corpora.of(keyPatterns, () => ({

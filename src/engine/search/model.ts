@@ -182,6 +182,9 @@ export interface Query {
   readonly needsScores: boolean;
 }
 
+/** Without an order, a query has no `nearest`, and its page has all results. */
+export type Scan = Omit<Query, "order"> & { readonly order: Order | { readonly by: "none" } };
+
 export interface Hit {
   readonly key: string;
   /** BM25. */

@@ -7,7 +7,7 @@ import {
   type FieldLayout,
   type FieldMask,
   type Filter,
-  type Query,
+  type Scan,
   type TermPattern,
   type Visibility,
 } from "./model.ts";
@@ -15,7 +15,12 @@ import {
 /** More than an index can have documents. The sum of two such counts fits in a u32. */
 const MAX_COUNT = 2 ** 30;
 
-const ORDERS = { score: abi.ORDER_BY_SCORE, distance: abi.ORDER_BY_DISTANCE, field: abi.ORDER_BY_FIELD };
+const ORDERS = {
+  score: abi.ORDER_BY_SCORE,
+  distance: abi.ORDER_BY_DISTANCE,
+  field: abi.ORDER_BY_FIELD,
+  none: abi.ORDER_NONE,
+};
 const PATTERNS = {
   exact: abi.PATTERN_EXACT,
   prefix: abi.PATTERN_PREFIX,
@@ -31,14 +36,14 @@ const count = (value: number): number => Math.min(value, MAX_COUNT);
 export function encodeQuery(
   input: Input,
   layouts: readonly FieldLayout[],
-  query: Query,
+  query: Scan,
   { slots, keyPatterns }: Visibility,
   permitted: Corpus,
 ): void {
   const { order, nearest } = query;
   input.u32(ORDERS[order.by]);
   input.u32(order.by === "field" ? order.field : 0);
-  input.u32(Number(order.by !== "score" && order.isDescending));
+  input.u32(Number("isDescending" in order && order.isDescending));
   input.u32(count(query.offset));
   input.u32(count(query.limit));
   input.u32(Number(query.needsScores));
