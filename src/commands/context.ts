@@ -391,6 +391,8 @@ export interface Search {
   readonly drop: SearchHandler;
   readonly info: SearchHandler;
   readonly search: SearchHandler;
+  aggregate(client: Client, kind: "aggregate" | "hybrid", words: readonly string[], reply: Reply): void;
+  readonly cursor: SearchHandler;
   /** REPLCONF SEARCH, the request of another node of the cluster. */
   readonly serve: SearchHandler;
   names(): string[];

@@ -41,6 +41,18 @@ export function search({ client, server }: Context, args: Args, reply: Reply): v
   server.search.search(client, wordsOf(args, "FT.SEARCH", 2), reply);
 }
 
+export function aggregate({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.aggregate(client, "aggregate", wordsOf(args, "FT.AGGREGATE", 2), reply);
+}
+
+export function hybrid({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.aggregate(client, "hybrid", wordsOf(args, "FT.HYBRID", 2), reply);
+}
+
+export function cursor({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.cursor(client, wordsOf(args, "FT.CURSOR", 3), reply);
+}
+
 /** REPLCONF SEARCH. */
 export function serveSearch({ client, server }: Context, args: Args, reply: Reply): void {
   server.search.serve(client, wordsOf(args, "REPLCONF", 1).slice(1), reply);

@@ -1,9 +1,10 @@
 // Command table entries for the search commands. Their flags, arities and categories are those of RediSearch, so
 // each handler checks the number of its arguments.
 import { family } from "../family.ts";
-import { create, dropIndex, info, list, search } from "./handlers.ts";
+import { aggregate, create, cursor, dropIndex, hybrid, info, list, search } from "./handlers.ts";
 
 const READS = ["hgetall", "json.get"];
+const QUERIES = [...READS, "ft.search"];
 
 export const searchFamily = family("search", [
   {
@@ -16,6 +17,20 @@ export const searchFamily = family("search", [
     summary: "Returns the names of all search indexes.",
     coversCluster: true,
     run: list,
+  },
+  {
+    name: "ft.aggregate",
+    arity: -1,
+    flags: ["readonly", "module"],
+    since: "1.1.0",
+    complexity: "O(N) for N matching documents, times the size of the clauses.",
+    summary: "Groups, transforms, filters and sorts the documents that match a query.",
+    syntax:
+      "index query [VERBATIM] [ADDSCORES] [clause...] [cursor(WITHCURSOR [COUNT count:integer] [MAXIDLE idle:integer])] " +
+      "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
+    equivalents: QUERIES,
+    coversCluster: true,
+    run: aggregate,
   },
   {
     name: "ft.create",
@@ -33,6 +48,18 @@ export const searchFamily = family("search", [
     run: create,
   },
   {
+    name: "ft.cursor",
+    arity: -1,
+    flags: ["readonly", "module"],
+    since: "1.1.0",
+    complexity: "O(N) for N returned rows.",
+    summary: "Reads the next rows of an aggregation, or closes its cursor.",
+    syntax: "action(READ | DEL) index id:integer [COUNT count:integer]",
+    equivalents: QUERIES,
+    coversCluster: true,
+    run: cursor,
+  },
+  {
     name: "ft.dropindex",
     arity: -1,
     flags: ["write", "module"],
@@ -44,6 +71,20 @@ export const searchFamily = family("search", [
     equivalents: ["del"],
     coversCluster: true,
     run: dropIndex,
+  },
+  {
+    name: "ft.hybrid",
+    arity: -1,
+    flags: ["readonly", "module"],
+    since: "8.4.0",
+    complexity: "O(N) for N documents that match the text, plus the vector search.",
+    summary: "Finds documents by a combination of their text score and their vector similarity.",
+    syntax:
+      "index SEARCH query VSIM field vector [option...] params(PARAMS nargs:integer parameter...) " +
+      "[TIMEOUT timeout:integer]",
+    equivalents: QUERIES,
+    coversCluster: true,
+    run: hybrid,
   },
   {
     name: "ft.info",

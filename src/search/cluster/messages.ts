@@ -13,7 +13,7 @@ import { MALFORMED, WordReader } from "./words.ts";
  * `delete` deletes the documents of an index. `check` runs its checks, and changes nothing. `checkIdle` also fails if a
  * TEMPORARY index was used within its idle time.
  */
-const OPERATIONS = ["search", "info", "check", "checkIdle", "delete"] as const;
+const OPERATIONS = ["search", "aggregate", "hybrid", "info", "check", "checkIdle", "delete"] as const;
 
 /** What a coordinator asks of all slots. */
 export interface Question {
@@ -22,11 +22,12 @@ export interface Question {
   readonly user: string;
   readonly name: string;
   readonly version: Version;
-  /** The arguments of FT.SEARCH after the name. */
+  /** The arguments of the command after the name. */
   readonly words: readonly string[];
 }
 
-export const isRead = ({ operation }: Question): boolean => operation === "search" || operation === "info";
+export const isRead = ({ operation }: Question): boolean =>
+  ["search", "aggregate", "hybrid", "info"].includes(operation);
 
 export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap } & Question;
 
@@ -39,6 +40,8 @@ export type Request =
    * definition does not replace another.
    */
   | { readonly type: "write" | "create"; readonly entries: readonly CatalogEntry[] }
+  /** Runs FT.CURSOR for a user, on the node that has the cursor. */
+  | { readonly type: "cursor"; readonly user: string; readonly words: readonly string[] }
   | Comparison;
 
 export interface Envelope {
@@ -59,7 +62,11 @@ export interface AnswerResponse {
 }
 
 /** A query gets `entries` if the master has another version of the definition, or none. */
-export type Response = AnswerResponse | CatalogResponse<IndexDefinition> | Failure;
+export type Response =
+  | AnswerResponse
+  | { readonly type: "chunk"; readonly result: readonly string[] }
+  | CatalogResponse<IndexDefinition>
+  | Failure;
 
 export const entriesOf = (response: Response): readonly CatalogEntry[] =>
   response.type === "entries" ? response.entries : [];
@@ -83,6 +90,8 @@ function argumentsOf(request: Request): readonly string[] {
     case "write":
     case "create":
       return request.entries.map(encodeEntry);
+    case "cursor":
+      return [request.user, ...request.words];
     case "compare":
       return [request.digest];
     default:
@@ -97,7 +106,7 @@ export function parseEnvelope(texts: readonly string[]): Envelope {
 }
 
 function readRequest(words: WordReader): Request {
-  const type = words.oneOf(["query", "read", "prepare", "write", "create", "compare"]);
+  const type = words.oneOf(["query", "read", "prepare", "write", "create", "cursor", "compare"]);
   switch (type) {
     case "query": {
       const [operation, user, name] = [words.oneOf(OPERATIONS), words.text(), words.text()];
@@ -110,6 +119,8 @@ function readRequest(words: WordReader): Request {
     case "write":
     case "create":
       return { type, entries: readEntries(words) };
+    case "cursor":
+      return { type, user: words.text(), words: words.rest() };
     case "compare":
       return { type, digest: words.text() };
     default:
@@ -124,6 +135,8 @@ export function responseWords(response: Response): string[] {
       const { held, stableMs, covered, cause, result } = response;
       return [type, byteText(held), String(stableMs), byteText(covered), cause, ...result];
     }
+    case "chunk":
+      return [type, ...response.result];
     case "entries":
       return [type, ...response.entries.map(encodeEntry)];
     case "equal":
@@ -136,12 +149,14 @@ export function responseWords(response: Response): string[] {
 /** Throws a ReplyError. */
 export function parseResponse(texts: readonly string[]): Response {
   const words = new WordReader(texts);
-  const type = words.oneOf(["answer", "entries", "equal", "unavailable", "refused", "failed"]);
+  const type = words.oneOf(["answer", "chunk", "entries", "equal", "unavailable", "refused", "failed"]);
   switch (type) {
     case "answer": {
       const [held, stableMs, covered] = [words.slots(), words.number(), words.slots()];
       return { type, held, stableMs, covered, cause: words.text(), result: words.rest() };
     }
+    case "chunk":
+      return { type, result: words.rest() };
     case "entries":
       return { type, entries: readEntries(words) };
     case "equal":

@@ -49,7 +49,7 @@ export class WordReader {
   }
 }
 
-function numberOf(word: string): number {
+export function numberOf(word: string): number {
   const number = Number(word);
   if (String(number) !== word) throw MALFORMED;
   return number;
@@ -99,7 +99,7 @@ export const RESULTS: Codec<Results> = {
   read: (words) => ({ total: readCount(words), rows: words.list(() => readRow(words)) }),
 };
 
-function readCount(words: WordReader): number {
+export function readCount(words: WordReader): number {
   const count = words.number();
   if (!Number.isSafeInteger(count) || count < 0) throw MALFORMED;
   return count;

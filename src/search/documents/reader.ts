@@ -59,7 +59,7 @@ const ignoreWork: OnWork = () => {};
 
 const MAX_CONTENT_BYTES = 128 * 2 ** 20;
 
-const contentBudget = (onWork: OnWork): ReadBudget => ({
+export const contentBudget = (onWork: OnWork): ReadBudget => ({
   bytes: new Quota(MAX_CONTENT_BYTES, "bytes of returned fields"),
   onWork,
 });

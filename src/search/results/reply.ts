@@ -23,14 +23,7 @@ function writeArray(reply: Reply, { content, showsScores }: Shape, { total, rows
 
 function writeMap(reply: Reply, { content, showsScores }: Shape, { total, rows }: Results): void {
   const hasContent = content !== "none";
-  reply.map(5);
-  reply.simple("attributes");
-  reply.array(0);
-  reply.simple("format");
-  reply.simple("STRING");
-  reply.simple("results");
-  reply.array(rows.length);
-  for (const row of rows) {
+  writeResultMap(reply, total, rows, (row) => {
     reply.map(2 + Number(showsScores) + Number(hasContent));
     reply.simple("id");
     reply.bulkLatin1(row.key);
@@ -42,6 +35,28 @@ function writeMap(reply: Reply, { content, showsScores }: Shape, { total, rows }
       reply.simple("extra_attributes");
       writeContent(reply, row.content);
     }
+  });
+}
+
+/**
+ * Writes the RESP3 reply that FT.SEARCH and FT.AGGREGATE share.
+ * @param writeRow writes the map of a row, except for its last entry
+ */
+export function writeResultMap<T>(
+  reply: Reply,
+  total: number,
+  rows: readonly T[],
+  writeRow: (row: T) => void,
+): void {
+  reply.map(5);
+  reply.simple("attributes");
+  reply.array(0);
+  reply.simple("format");
+  reply.simple("STRING");
+  reply.simple("results");
+  reply.array(rows.length);
+  for (const row of rows) {
+    writeRow(row);
     reply.simple("values");
     reply.array(0);
   }

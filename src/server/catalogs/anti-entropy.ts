@@ -16,8 +16,8 @@ type Progress =
   | { readonly phase: "comparing" }
   | { readonly phase: "equal" | "unavailable" | "refused"; readonly dueAtMs: number };
 
-/** `answer` is a response of search that no comparison gets. */
-type Outcome<Definition> = CatalogResponse<Definition> | Failure | { readonly type: "answer" };
+/** `answer` and `chunk` are responses of search that no comparison gets. */
+type Outcome<Definition> = CatalogResponse<Definition> | Failure | { readonly type: "answer" | "chunk" };
 type OnOutcome<Definition> = (outcome: Outcome<Definition>) => void;
 
 interface AntiEntropyParts<Definition> {

@@ -8,7 +8,7 @@ import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 
-export type SearchCommand = "ft.create" | "ft.dropindex" | "ft.info" | "ft.search";
+export type SearchCommand = `ft.${"aggregate" | "create" | "dropindex" | "hybrid" | "info" | "search"}`;
 
 export class SearchAccess {
   /** @param commands the commands under their original names */

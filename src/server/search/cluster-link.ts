@@ -2,6 +2,7 @@
 import type { Reply } from "../../resp/reply.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { ClientConnection } from "../connections/client.ts";
+import type { AggregationKind } from "./aggregations.ts";
 
 /**
  * Returns true if it has blocked the client, and false if this node must act alone. May throw a
@@ -13,7 +14,9 @@ export interface ClusterSearch {
   readonly create: Request;
   readonly drop: Request;
   readonly info: Request;
-  readonly search: Request;
+  query(client: ClientConnection, kind: "search" | AggregationKind, words: readonly string[]): boolean;
+  /** `words` are the arguments of FT.CURSOR. */
+  readonly cursor: Request;
   /** Called on a master while a TEMPORARY index is idle there. Returns false if this node must drop it alone. */
   expire(definition: IndexDefinition): boolean;
   /** Called before a flush of database 0 removes the definitions from this node's catalog. */

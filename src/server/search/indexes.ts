@@ -15,7 +15,7 @@ import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
 import type { LiveIndex } from "./live-index.ts";
 import type { IndexMaintenance } from "./maintenance.ts";
-import { runQuery } from "./query.ts";
+import { type ReadyIndex, runQuery } from "./query.ts";
 import { statsOf } from "./stats.ts";
 
 /** The steps that a request does before it waits for an index: at least the first number, and within the time. */
@@ -140,12 +140,22 @@ export class Indexes {
     visibility: Visibility,
     isOverdue = deadline(this.timeLimitMs(request, visibility)),
   ): Results {
+    return this.read(name, request, visibility, (index) => runQuery(index, request, visibility, isOverdue));
+  }
+
+  /** Calls `use` with the index. Throws a ReplyError if the index is missing, or a visible slot is unready. */
+  read<T>(
+    name: string,
+    request: Pick<SearchRequest, "dialect">,
+    visibility: Visibility,
+    use: (index: ReadyIndex) => T,
+  ): T {
     return this.parts.frame.run(() => {
       const index = this.#use(name);
       const { counters, definition, entries, reader } = index;
       if (entries === undefined || !index.isReady(visibility.slots)) throw this.#notReady(index, visibility);
       counters.dialectUses[request.dialect - 1] = (counters.dialectUses[request.dialect - 1] ?? 0) + 1;
-      return runQuery({ definition, entries, reader }, request, visibility, isOverdue);
+      return use({ definition, entries, reader });
     });
   }
 

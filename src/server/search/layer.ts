@@ -8,7 +8,9 @@ import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import { keyPatternsOf, SearchAccess } from "./access.ts";
+import { Aggregations } from "./aggregations.ts";
 import { type ClusterSearchLayer, createClusterSearch } from "./cluster/layer.ts";
+import { Cursors } from "./cursors.ts";
 import { DocumentDeletions } from "./deletions.ts";
 import { Indexes } from "./indexes.ts";
 import { IndexMaintenance } from "./maintenance.ts";
@@ -70,11 +72,15 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     scripting,
     snapshots,
   });
+  const cursors = new Cursors({ access, catalog, nodeId: () => lower.cluster.cluster?.id });
+  const aggregations = new Aggregations({ access, cursors, indexes, memory });
   const search = new NodeSearch({
     access,
+    aggregations,
     blockedClients,
     catalog,
     conditions,
+    cursors,
     deletions,
     indexes,
     log,
@@ -84,7 +90,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     role,
     scripting,
   });
-  const local = { access, maintenance, indexes, deletions, search };
+  const local = { access, aggregations, cursors, maintenance, indexes, deletions, search };
   const { cluster } = lower.cluster;
   const clusterSearch = cluster && createClusterSearch(lower, cluster, local);
 

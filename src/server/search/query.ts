@@ -1,11 +1,11 @@
 // Runs a search on an index that is ready, and loads the content of the results. One time limit covers all of it.
-import { MAX_RESULT_BYTES, RESULTS_TOO_LARGE, SEARCH_TIMED_OUT } from "../../engine/search/errors.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
 import type { Hit, Hits, Visibility } from "../../engine/search/model.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { DocumentReader } from "../../search/documents/reader.ts";
 import type { SearchRequest } from "../../search/query/request.ts";
+import { Budget } from "../../search/results/budget.ts";
 import type { Results, Row } from "../../search/results/model.ts";
 import { compareHits } from "../../search/results/order.ts";
 
@@ -14,35 +14,12 @@ const BYTES_PER_HIT = 200;
 const BYTES_PER_FIELD = 100;
 /** The most matches that are sorted by a field that is not SORTABLE. */
 const MAX_SORTED_MATCHES = 500_000;
-/** The work between two readings of the clock, in bytes, so that a small query never reads it. */
-const BYTES_PER_POLL = 256 * 1024;
 const BYTES_PER_COMPARISON = 8;
 
-interface ReadyIndex {
+export interface ReadyIndex {
   readonly definition: IndexDefinition;
   readonly entries: EngineIndex;
   readonly reader: DocumentReader;
-}
-
-/** Throws a ReplyError when a query has used too much time or memory. */
-class Budget {
-  #bytes = 0;
-  #unpolledBytes = 0;
-
-  constructor(readonly isOverdue: () => boolean) {}
-
-  keep(bytes: number): void {
-    this.#bytes += bytes;
-    if (this.#bytes > MAX_RESULT_BYTES) throw RESULTS_TOO_LARGE;
-    this.work(bytes);
-  }
-
-  readonly work = (bytes: number): void => {
-    this.#unpolledBytes += bytes;
-    if (this.#unpolledBytes < BYTES_PER_POLL) return;
-    this.#unpolledBytes = 0;
-    if (this.isOverdue()) throw SEARCH_TIMED_OUT;
-  };
 }
 
 export function runQuery(

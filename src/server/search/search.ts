@@ -9,6 +9,8 @@ import { nameText } from "../../rdb/indexes/stored-index.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { parseCursorRequest } from "../../search/aggregate/plan/cursor.ts";
+import { writeCursorReply } from "../../search/aggregate/reply.ts";
 import type { Catalog } from "../../search/catalog.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import { writeInfo } from "../../search/definition/info.ts";
@@ -25,7 +27,9 @@ import { connectionOf } from "../connections/client.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { SearchAccess, SearchCommand } from "./access.ts";
+import type { AggregationKind, Aggregations } from "./aggregations.ts";
 import type { ClusterSearch } from "./cluster-link.ts";
+import type { Cursors } from "./cursors.ts";
 import { deferReply } from "./deferred-reply.ts";
 import type { DocumentDeletions } from "./deletions.ts";
 import { deadline, type Indexes } from "./indexes.ts";
@@ -44,11 +48,19 @@ const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
 );
 
+interface ParsedQuery {
+  readonly limitMs: number;
+  /** Writes the reply, or throws a ReplyError. */
+  readonly run: (reply: Reply, isOverdue: () => boolean) => void;
+}
+
 interface SearchParts {
   readonly access: SearchAccess;
+  readonly aggregations: Aggregations;
   readonly blockedClients: BlockedClients;
   readonly catalog: Catalog;
   readonly conditions: Conditions;
+  readonly cursors: Cursors;
   readonly deletions: DocumentDeletions;
   readonly indexes: Indexes;
   readonly log: Log;
@@ -151,26 +163,61 @@ export class NodeSearch implements Search {
   }
 
   search(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.search(connectionOf(client), words) === true) return;
-    const { blockedClients, conditions, indexes, scripting } = this.parts;
-    const name = words[0]!;
-    // The index and the user's rules may change while the client waits.
-    const parse = () => {
-      const definition = this.#definition(name);
+    if (this.cluster?.query(connectionOf(client), "search", words) === true) return;
+    const { indexes } = this.parts;
+    this.#whenReady(client, words[0]!, reply, (definition) => {
       const visibility = this.#visibility(client, "ft.search", definition);
-      return { visibility, request: parseSearch(definition, words.slice(1)) };
-    };
-    const { request, visibility } = parse();
-    const limitMs = indexes.timeLimitMs(request, visibility);
+      const request = parseSearch(definition, words.slice(1));
+      return {
+        limitMs: indexes.timeLimitMs(request, visibility),
+        run: (out, isOverdue) =>
+          writeResults(out, request, indexes.search(definition.name, request, visibility, isOverdue)),
+      };
+    });
+  }
+
+  aggregate(client: Client, kind: AggregationKind, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.query(connectionOf(client), kind, words) === true) return;
+    const { aggregations, indexes } = this.parts;
+    const startedAtMs = monotonicMs();
+    this.#whenReady(client, words[0]!, reply, (definition) => {
+      const request = aggregations.parse(client.user, kind, definition, words.slice(1));
+      const { plan, visibility } = request;
+      return {
+        limitMs: indexes.timeLimitMs(plan, visibility),
+        run: (out, isOverdue) => {
+          const part = aggregations.part(definition.name, plan, visibility, isOverdue);
+          aggregations.reply(out, request, [part], startedAtMs, isOverdue);
+        },
+      };
+    });
+  }
+
+  cursor(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.cursor(connectionOf(client), words) === true) return;
+    const request = parseCursorRequest(words);
+    writeCursorReply(reply, request, this.parts.cursors.run(client.user, request));
+  }
+
+  /** Runs a query at once, or blocks the client until the index is ready. `parse` may throw a ReplyError. */
+  #whenReady(
+    client: Client,
+    name: string,
+    reply: Reply,
+    parse: (definition: IndexDefinition) => ParsedQuery,
+  ): void {
+    const { blockedClients, conditions, indexes, scripting } = this.parts;
+    const { limitMs, run } = parse(this.#definition(name));
     const isOverdue = deadline(limitMs);
     if (indexes.prepare(name, undefined, client.cannotBlock ? isOverdue : undefined) || client.cannotBlock)
-      return writeResults(reply, request, indexes.search(name, request, visibility, isOverdue));
+      return run(reply, isOverdue);
 
     const write = (later: Reply): void => {
       if (scripting.busy !== undefined) throw scripting.busy;
       if (conditions.isLoading) throw LOADING; // a full sync has emptied the catalog
-      const current = parse();
-      writeResults(later, current.request, indexes.search(name, current.request, current.visibility));
+      // The index and the user's rules may have changed while the client waited.
+      const current = parse(this.#definition(name));
+      current.run(later, deadline(current.limitMs));
     };
     const cancel = indexes.whenReady(name, () => answer(write));
     const answer = deferReply(blockedClients, connectionOf(client), limitMs, write, cancel);
@@ -205,9 +252,10 @@ export class NodeSearch implements Search {
     for (const name of this.names()) this.parts.catalog.forget(name, "replayed");
   }
 
-  /** The periodic task. Drops the TEMPORARY indexes that are idle, with their documents. */
+  /** The periodic task. Closes idle cursors, and drops the TEMPORARY indexes that are idle, with their documents. */
   tick(): void {
-    const { catalog, deletions, log, maintenance, pauses } = this.parts;
+    const { catalog, cursors, deletions, log, maintenance, pauses } = this.parts;
+    cursors.closeIdle();
     for (const index of maintenance.all()) {
       const { definition } = index;
       if (definition.idleSeconds === undefined) continue;

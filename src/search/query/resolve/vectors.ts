@@ -67,8 +67,10 @@ export function vectorRangeFilter(
   return { kind: "within", field: field.position, vector, distance };
 }
 
-function readVector(bindings: Bindings, field: VectorField, parameter: Token): Float32Array {
-  const bytes = bindings.parameter(parameter);
+const readVector = (bindings: Bindings, field: VectorField, parameter: Token): Float32Array =>
+  queryVector(field, bindings.parameter(parameter));
+
+export function queryVector(field: VectorField, bytes: string): Float32Array {
   const expected = vectorBytes(field);
   if (bytes.length === expected) return decodeVector(field, bytes);
   throw queryError(

@@ -29,4 +29,4 @@ export const mayWrite = (table: CommandTable, user: User): boolean =>
 
 /** True for a request that changes definitions or documents, or checks that it could. */
 export const needsWriteAccess = (request: Request): boolean =>
-  request.type === "query" ? !isRead(request) : request.type !== "read" && request.type !== "compare";
+  request.type === "query" ? !isRead(request) : !["read", "cursor", "compare"].includes(request.type);

@@ -15,6 +15,7 @@ import { UNKNOWN_INDEX } from "../../../search/results/errors.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import type { AggregationKind } from "../aggregations.ts";
 import type { ClusterSearch } from "../cluster-link.ts";
 import { deferReply } from "../deferred-reply.ts";
 import type { Indexes } from "../indexes.ts";
@@ -23,11 +24,16 @@ import type { Coordinator } from "./coordinator.ts";
 import type { PeerRequests } from "./peer-requests.ts";
 import { type OnEnd, Operation } from "./operation.ts";
 import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
+import type { RemoteCursors } from "./remote-cursors.ts";
 import { IN_USE } from "./shard.ts";
 import type { SharedCatalog } from "./shared-catalog.ts";
 
 const NEEDS_ALL_SLOTS = new ReplyError(
   "ERR in a cluster, a transaction or a script can use a search index only on a master that serves all slots",
+);
+
+const CURSOR_ELSEWHERE = new ReplyError(
+  "ERR a transaction or a script can use only the cursors of its own node",
 );
 
 interface CommandsParts {
@@ -37,6 +43,7 @@ interface CommandsParts {
   readonly endpoint: PeerRequests;
   readonly indexes: Indexes;
   readonly log: Log;
+  readonly remoteCursors: RemoteCursors;
   readonly search: NodeSearch;
   readonly shared: SharedCatalog;
   readonly users: Users;
@@ -57,13 +64,26 @@ export class ClusterCommands implements ClusterSearch {
     return this.parts.cluster.state.nodes.size > 1;
   }
 
-  search(client: ClientConnection, [name = "", ...words]: readonly string[]): boolean {
+  query(
+    client: ClientConnection,
+    kind: "search" | AggregationKind,
+    [name = "", ...words]: readonly string[],
+  ): boolean {
     const { coordinator, indexes } = this.parts;
     // Slots can move while a client waits for the index, and only a coordinator notices that.
     if (this.#actsAlone(client, () => indexes.unreadySlots(name) === undefined)) return false;
     return this.#block(client, "read", (operation) =>
-      coordinator.search(operation, client.user, name, words),
+      kind === "search"
+        ? coordinator.search(operation, client.user, name, words)
+        : coordinator.aggregate(operation, client.user, kind, name, words),
     );
+  }
+
+  cursor(client: ClientConnection, words: readonly string[]): boolean {
+    const { remoteCursors } = this.parts;
+    if (!remoteCursors.isRemote(words)) return false;
+    if (client.cannotBlock) throw CURSOR_ELSEWHERE;
+    return this.#block(client, "read", (operation) => remoteCursors.run(operation, client.user, words));
   }
 
   info(client: ClientConnection, [name = ""]: readonly string[]): boolean {

@@ -2,15 +2,17 @@
 import type { User, Users } from "../../../acl/users.ts";
 import { isMaster } from "../../../cluster/node.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
-import { nowMs } from "../../../io/clock.ts";
+import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { isSameVersion, supersedes } from "../../../catalog/catalog.ts";
 import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
+import type { Table } from "../../../search/aggregate/run/execution.ts";
 import type { Answer } from "../../../search/cluster/coverage.ts";
 import type { Question } from "../../../search/cluster/messages.ts";
 import { tombstoneOf } from "../../../catalog/reconciliation.ts";
 import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
+import { TABLE } from "../../../search/cluster/tables.ts";
 import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
@@ -21,13 +23,14 @@ import { mergeResults } from "../../../search/results/merge.ts";
 import type { Results } from "../../../search/results/model.ts";
 import { writeResults } from "../../../search/results/reply.ts";
 import type { SearchAccess } from "../access.ts";
+import type { AggregationKind, Aggregations } from "../aggregations.ts";
 import type { Indexes } from "../indexes.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
 import { askArbiter, askQuorum } from "./quorum.ts";
 import { RETRY_WINDOW_MS } from "../../catalogs/retries.ts";
-import { SUPERUSER } from "./shard.ts";
+import { nameOf } from "./shard.ts";
 
 /** Added to a shard's time limit, so that its own error arrives first. */
 const TRANSIT_MS = 1000;
@@ -36,6 +39,7 @@ const UNLIMITED_MS = 3_600_000;
 
 interface CoordinatorParts {
   readonly access: SearchAccess;
+  readonly aggregations: Aggregations;
   readonly catalog: Catalog;
   readonly indexes: Indexes;
   readonly peers: SearchPeers;
@@ -63,6 +67,30 @@ export class Coordinator {
             answers.map(({ value }) => value),
           );
           operation.end((reply) => writeResults(reply, request, results));
+        },
+      };
+    });
+  }
+
+  /** @param words the arguments after the name */
+  aggregate(
+    operation: Operation,
+    user: User,
+    kind: AggregationKind,
+    name: string,
+    words: readonly string[],
+  ): void {
+    const { aggregations, indexes } = this.parts;
+    const startedAtMs = monotonicMs();
+    this.#read<Table>(operation, name, (definition) => {
+      const request = aggregations.parse(user, kind, definition, words);
+      return {
+        question: { operation: kind, user: this.#nameOf(user), words },
+        codec: TABLE,
+        timeoutMs: timeoutFor(indexes.timeLimitMs(request.plan, request.visibility)),
+        done: (answers) => {
+          const parts = answers.map(({ value }) => value);
+          operation.end((reply) => aggregations.reply(reply, request, parts, startedAtMs));
         },
       };
     });
@@ -161,7 +189,7 @@ export class Coordinator {
   }
 
   #nameOf(user: User): string {
-    return user === this.parts.users.superuser ? SUPERUSER : user.name;
+    return nameOf(this.parts.users, user);
   }
 }
 

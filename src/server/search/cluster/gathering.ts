@@ -16,7 +16,7 @@ import {
 import { newestOf } from "../../../catalog/reconciliation.ts";
 import { activeMasters } from "../../../search/cluster/shard-slots.ts";
 import { type Codec, WordReader } from "../../../search/cluster/words.ts";
-import { type SearchPeers, throwIfFinal } from "./peers.ts";
+import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
 import { labelOf } from "../../catalogs/peers.ts";
 import type { Operation } from "./operation.ts";
 
@@ -108,7 +108,8 @@ export class Gathering<Value> {
     );
   }
 
-  #outcomeOf(node: ClusterNode, response: Response, receivedAtMs: number): Outcome<Value> {
+  #outcomeOf(node: ClusterNode, received: Response, receivedAtMs: number): Outcome<Value> {
+    const response = isUnknownOperation(received) ? OLDER_RELEASE : received;
     throwIfFinal(node, response);
     switch (response.type) {
       case "answer":
@@ -119,6 +120,7 @@ export class Gathering<Value> {
         return node.slotCount === 0 && this.operation.retries.isExpired
           ? holdsNothing()
           : { report: undefined, cause: response.text };
+      case "chunk":
       case "entries":
       case "equal":
         return { report: undefined, cause: "lacks the definition of the index" };

@@ -7,6 +7,8 @@ import type { ExecutionLayer } from "../../execution/layer.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import { Peers } from "../../catalogs/peers.ts";
 import type { SearchAccess } from "../access.ts";
+import type { Aggregations } from "../aggregations.ts";
+import type { Cursors } from "../cursors.ts";
 import type { ClusterSearch } from "../cluster-link.ts";
 import type { DocumentDeletions } from "../deletions.ts";
 import type { Indexes } from "../indexes.ts";
@@ -17,6 +19,7 @@ import { Coordinator } from "./coordinator.ts";
 import { DefinitionSync } from "./definition-sync.ts";
 import { PeerRequests } from "./peer-requests.ts";
 import { isDeletion, SEARCH_PROTOCOL, type SearchPeers } from "./peers.ts";
+import { RemoteCursors } from "./remote-cursors.ts";
 import { LocalShard } from "./shard.ts";
 import { SharedCatalog } from "./shared-catalog.ts";
 
@@ -30,6 +33,8 @@ interface LowerLayers {
 
 interface LocalSearch {
   readonly access: SearchAccess;
+  readonly aggregations: Aggregations;
+  readonly cursors: Cursors;
   readonly deletions: DocumentDeletions;
   readonly indexes: Indexes;
   readonly maintenance: IndexMaintenance;
@@ -53,22 +58,19 @@ export function createClusterSearch(
   const { frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
   const { scripting } = lower.execution;
-  const { access, indexes, search } = local;
+  const { access, aggregations, cursors, indexes, search } = local;
   const { state } = cluster;
 
   const shared = new SharedCatalog({ catalog, cluster, conditions, frame, gates, pauses, scripting });
   const shard = new LocalShard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
   const endpoint = new PeerRequests({ blockedClients, clients, cluster, shard, table });
-  const peers: SearchPeers = new Peers({
-    config,
-    handle: (request, onResponse) => shard.handle(request, onResponse),
-    isSlow: isDeletion,
-    protocol: SEARCH_PROTOCOL,
-    state,
-    tls,
-  });
+  const peerParts = { config, handle: shard.handle.bind(shard), protocol: SEARCH_PROTOCOL, state, tls };
+  const peers: SearchPeers = new Peers({ ...peerParts, isSlow: isDeletion });
+  // A replica can have cursors too, so each of these requests has its own connection, which no sweep closes.
+  const cursorPeers: SearchPeers = new Peers({ ...peerParts, isSlow: () => true });
+  const remoteCursors = new RemoteCursors({ cursors, peers: cursorPeers, state, users });
   const sync = new DefinitionSync({ cluster, log, peers, shared });
-  const coordinator = new Coordinator({ access, catalog, indexes, peers, state, users });
+  const coordinator = new Coordinator({ access, aggregations, catalog, indexes, peers, state, users });
   const commands = new ClusterCommands({
     blockedClients,
     cluster,
@@ -76,6 +78,7 @@ export function createClusterSearch(
     endpoint,
     indexes,
     log,
+    remoteCursors,
     search,
     shared,
     users,
@@ -89,6 +92,7 @@ export function createClusterSearch(
     stop: () => {
       commands.stop();
       peers.stop();
+      cursorPeers.stop();
     },
   };
 }

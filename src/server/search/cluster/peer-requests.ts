@@ -66,7 +66,7 @@ export class PeerRequests {
     if (needsWriteAccess(request) && !mayWrite(table, user))
       return denied("the user may not run CLUSTER FLUSHSLOT");
     // After CLUSTER RESET, the former peers know this node until they forget it.
-    if (request.type !== "query" && !cluster.state.nodes.has(from))
+    if (request.type !== "query" && request.type !== "cursor" && !cluster.state.nodes.has(from))
       return unavailable("does not know this node");
     return undefined;
   }

@@ -8,6 +8,7 @@ import {
   requestWords,
   type Response,
 } from "../../../search/cluster/messages.ts";
+import { MALFORMED } from "../../../search/cluster/words.ts";
 import type { Protocol } from "../../catalogs/peer-connection.ts";
 import { labelOf, type Peers } from "../../catalogs/peers.ts";
 
@@ -27,6 +28,15 @@ export const SEARCH_PROTOCOL: Protocol<Request, Response> = {
   },
   denied,
 };
+
+export const OLDER_RELEASE: Failure = {
+  type: "refused",
+  text: "runs an earlier release of slotmesh, which lacks this command: upgrade every master",
+};
+
+/** Release 0.2.0 takes a request that it does not know for a malformed one. */
+export const isUnknownOperation = (response: Response): boolean =>
+  response.type === "unavailable" && response.text.endsWith(MALFORMED.message);
 
 /** A deletion blocks its connection until it has ended, which would delay every search. */
 export const isDeletion = (request: Request): boolean =>

@@ -1,6 +1,6 @@
 // Answers the requests of coordinators, this node's own included. Each answer is computed in one step, together with
 // the slots that it covers.
-import type { Users } from "../../../acl/users.ts";
+import type { User, Users } from "../../../acl/users.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { bitmapOf, emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../../engine/keys.ts";
@@ -17,7 +17,9 @@ import {
   heldSlots,
   without,
 } from "../../../search/cluster/shard-slots.ts";
+import { CHUNK, TABLE } from "../../../search/cluster/tables.ts";
 import { RESULTS, STATS } from "../../../search/cluster/words.ts";
+import { parseCursorRequest } from "../../../search/aggregate/plan/cursor.ts";
 import type { IndexDefinition } from "../../../search/definition/model.ts";
 import { echo } from "../../../search/query/errors.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
@@ -26,6 +28,8 @@ import type { Conditions } from "../../base/conditions.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { ExecutionFrame } from "../../writes/frame.ts";
 import type { SearchAccess } from "../access.ts";
+import { type Aggregations, parsePlan } from "../aggregations.ts";
+import type { Cursors } from "../cursors.ts";
 import type { DocumentDeletions } from "../deletions.ts";
 import type { Indexes } from "../indexes.ts";
 import type { IndexMaintenance } from "../maintenance.ts";
@@ -34,12 +38,17 @@ import type { SharedCatalog } from "./shared-catalog.ts";
 export type OnResponse = (response: Response) => void;
 
 /** Names the user of the library's `command()`, and of the node's own requests. No ACL user can have this name. */
-export const SUPERUSER = " ";
+const SUPERUSER = " ";
+
+export const nameOf = (users: Users, user: User): string =>
+  user === users.superuser ? SUPERUSER : user.name;
 
 export const IN_USE = new ReplyError("ERR the index is in use");
 
 const COMMANDS = {
   search: "ft.search",
+  aggregate: "ft.aggregate",
+  hybrid: "ft.hybrid",
   info: "ft.info",
   check: "ft.dropindex",
   checkIdle: "ft.dropindex",
@@ -48,8 +57,10 @@ const COMMANDS = {
 
 interface ShardParts {
   readonly access: SearchAccess;
+  readonly aggregations: Aggregations;
   readonly cluster: Cluster;
   readonly conditions: Conditions;
+  readonly cursors: Cursors;
   readonly deletions: DocumentDeletions;
   readonly frame: ExecutionFrame;
   readonly indexes: Indexes;
@@ -84,7 +95,12 @@ export class LocalShard {
   }
 
   #responseTo(request: Request, respond: OnResponse): Response | undefined {
-    const { cluster, conditions, shared } = this.parts;
+    const { cluster, conditions, cursors, shared } = this.parts;
+    if (request.type === "cursor")
+      return orFailure(() => {
+        const chunk = cursors.run(this.#userOf(request.user), parseCursorRequest(request.words));
+        return { type: "chunk", result: CHUNK.write(chunk) };
+      });
     if (!cluster.isMaster) return unavailable("is not a master");
     const obstacle = conditions.isLoading
       ? "is loading its data"
@@ -99,12 +115,9 @@ export class LocalShard {
     // The definitions that this master has acknowledged may exist only on its replicas.
     if (request.type !== "query" && cluster.state.recovery !== undefined)
       return unavailable("is waiting for its replicas after a restart");
-    try {
-      return request.type === "query" ? this.#query(request, respond) : shared.handle(request);
-    } catch (error) {
-      if (!(error instanceof ReplyError)) throw error;
-      return { type: "failed", text: error.message };
-    }
+    return orFailure(() =>
+      request.type === "query" ? this.#query(request, respond) : shared.handle(request),
+    );
   }
 
   #query(request: QueryRequest, respond: OnResponse): Response | undefined {
@@ -132,11 +145,13 @@ export class LocalShard {
       index?.isOutOfMemory === true ? "lacks the memory for the index" : "is still building the index";
     if (unready !== undefined) covered = without(covered, unready, cause);
     if (isEmptyBitmap(covered.slots)) return this.#answer(covered, []);
+    const visibility = { slots: covered.slots, keyPatterns };
+    if (operation !== "search") {
+      const plan = parsePlan(operation, definition, request.words);
+      return this.#answer(covered, TABLE.write(this.parts.aggregations.part(name, plan, visibility)));
+    }
     const query = shardQuery(parseSearch(definition, request.words));
-    return this.#answer(
-      covered,
-      RESULTS.write(indexes.search(name, query, { slots: covered.slots, keyPatterns })),
-    );
+    return this.#answer(covered, RESULTS.write(indexes.search(name, query, visibility)));
   }
 
   /** Throws a ReplyError if the calling user may not run the command on this node. */
@@ -144,12 +159,17 @@ export class LocalShard {
     { user: name, operation }: QueryRequest,
     definition: IndexDefinition,
   ): Visibility["keyPatterns"] {
-    const { access, cluster, users } = this.parts;
     if (name === SUPERUSER) return undefined;
+    return this.parts.access.patterns(this.#userOf(name), COMMANDS[operation], definition);
+  }
+
+  #userOf(name: string): User {
+    const { cluster, users } = this.parts;
+    if (name === SUPERUSER) return users.superuser;
     const user = users.get(name);
     if (user?.rules.isEnabled !== true)
       throw new ReplyError(`NOPERM the user '${echo(name)}' is missing or disabled on node ${cluster.id}`);
-    return access.patterns(user, COMMANDS[operation], definition);
+    return user;
   }
 
   /** The deletion takes steps, so it covers only the slots that this node still covers at its end. */
@@ -179,5 +199,14 @@ export class LocalShard {
     const hasKeys = (slot: number): boolean => keys.slots.countInSlot(slot, 0) > 0;
     this.#foreignSlots = (this.#foreignSlots ?? foreignSlots(cluster.state, hasKeys)).filter(hasKeys);
     return heldSlots(cluster.state, this.#foreignSlots);
+  }
+}
+
+function orFailure(respond: () => Response | undefined): Response | undefined {
+  try {
+    return respond();
+  } catch (error) {
+    if (!(error instanceof ReplyError)) throw error;
+    return { type: "failed", text: error.message };
   }
 }

@@ -2,7 +2,7 @@
 import { digest } from "../../../io/hash.ts";
 import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
 import { unavailable } from "../../../catalog/messages.ts";
-import type { QueryRequest, Request, Response } from "../../../search/cluster/messages.ts";
+import type { Request, Response } from "../../../search/cluster/messages.ts";
 import { adoptEntries, pruneTombstones, summaryOf, tombstoneOf } from "../../../catalog/reconciliation.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import { type Gates, NEEDS_DISK, NEEDS_WRITABLE, NEEDS_WRITES_UNPAUSED } from "../../base/gates.ts";
@@ -56,7 +56,7 @@ export class SharedCatalog {
     return true;
   }
 
-  handle(request: Exclude<Request, QueryRequest>): Response {
+  handle(request: Exclude<Request, { type: "query" | "cursor" }>): Response {
     switch (request.type) {
       case "read":
       case "prepare":

@@ -1,0 +1,88 @@
+// Resolves the REDUCE clauses of a GROUPBY.
+import { lowerAscii } from "../../../resp/ascii.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { Cursor } from "../../definition/cursor.ts";
+import { echo } from "../../query/errors.ts";
+import { MAX_SAMPLE_SIZE } from "../limits.ts";
+import {
+  Count,
+  Distinct,
+  FirstValue,
+  Quantile,
+  RandomSample,
+  type Reducer,
+  type Statistic,
+  Statistics,
+} from "../run/reducers.ts";
+import { type ReduceClause, withoutAt } from "./clauses.ts";
+
+/** @param property reads the name of a property, and returns its column */
+type Reader = (property: () => number, cursor: Cursor) => Reducer;
+
+const statistic =
+  (name: Statistic): Reader =>
+  (property) => {
+    const column = property();
+    return () => new Statistics(column, name);
+  };
+
+const distinct =
+  (kind: "list" | "count"): Reader =>
+  (property) => {
+    const column = property();
+    return ({ budget }) => new Distinct(column, kind, budget);
+  };
+
+const readQuantile: Reader = (property, cursor) => {
+  const [column, share] = [property(), cursor.number("QUANTILE", 0, 1)];
+  if (!cursor.isAtEnd) cursor.integer("<resolution>", 1); // the result is exact
+  return ({ budget }) => new Quantile(column, share, budget);
+};
+
+const readFirstValue: Reader = (property, cursor) => {
+  const column = property();
+  const by = cursor.accept("BY") && {
+    column: property(),
+    isDescending: cursor.accept("ASC", "DESC") === "DESC",
+  };
+  return ({ budget }) => new FirstValue(column, by, budget);
+};
+
+const readRandomSample: Reader = (property, cursor) => {
+  const [column, size] = [property(), cursor.integer("<sample size>", 0, MAX_SAMPLE_SIZE)];
+  return (resources) => new RandomSample(column, size, resources);
+};
+
+const READERS: ReadonlyMap<string, Reader> = new Map([
+  ["avg", statistic("AVG")],
+  ["count", () => () => new Count()],
+  ["count_distinct", distinct("count")],
+  ["count_distinctish", distinct("count")],
+  ["first_value", readFirstValue],
+  ["max", statistic("MAX")],
+  ["min", statistic("MIN")],
+  ["quantile", readQuantile],
+  ["random_sample", readRandomSample],
+  ["stddev", statistic("STDDEV")],
+  ["sum", statistic("SUM")],
+  ["tolist", distinct("list")],
+]);
+
+const UNSUPPORTED = new Set(["collect", "hll", "hll_sum"]);
+
+export function resolveReducer({ name, words }: ReduceClause, columnOf: (name: string) => number): Reducer {
+  if (UNSUPPORTED.has(lowerAscii(name))) throw new ReplyError(`ERR the reducer ${name} is not supported`);
+  const read = READERS.get(lowerAscii(name));
+  if (read === undefined) throw new ReplyError(`No such reducer: ${echo(name)}`);
+  const cursor = new Cursor(words);
+  const reducer = read(() => columnOf(withoutAt(cursor.word(name))), cursor);
+  if (!cursor.isAtEnd)
+    throw new ReplyError(`Bad arguments for ${name}: Unknown argument \`${echo(cursor.word(name))}\``);
+  return reducer;
+}
+
+/** Returns the name of a reducer's result. Clients know the form of the default. */
+export const resultName = ({ name, words, alias }: ReduceClause): string =>
+  alias ?? lowerAscii(`__generated_alias${name}${words.map(withoutAt).join(",")}`);
+
+export const needsKeys = ({ name }: ReduceClause): boolean => lowerAscii(name) === "first_value";

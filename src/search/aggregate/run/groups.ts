@@ -1,0 +1,90 @@
+// The groups of one GROUPBY.
+import { overLimit } from "../../query/errors.ts";
+import { MAX_ROWS } from "../limits.ts";
+import type { GroupStep } from "../plan/model.ts";
+import { isArray, mapKeyOf, type Row, sizeOf, type Value } from "../values.ts";
+import type { Accumulator, Resources } from "./reducers.ts";
+
+/** Estimates of the JavaScript heap. */
+const BYTES_PER_GROUP = 64;
+const BYTES_PER_ACCUMULATOR = 96;
+
+interface Group {
+  readonly values: readonly Value[];
+  readonly accumulators: readonly Accumulator[];
+}
+
+export class Groups {
+  readonly #groups = new Map<unknown, Group>();
+  /** The values of the group that is being looked up. */
+  readonly #values: Value[];
+  /** The work of adding the current row to one group. */
+  #work = 0;
+
+  constructor(
+    private readonly step: GroupStep,
+    private readonly resources: Resources,
+  ) {
+    this.#values = step.keys.map(() => null);
+  }
+
+  add(row: Row): void {
+    this.#work = BYTES_PER_GROUP;
+    for (const column of this.step.operands) this.#work += sizeOf(row[column]);
+    this.#addFrom(0, row);
+  }
+
+  /** A row with an array belongs to one group for each item. */
+  #addFrom(key: number, row: Row): void {
+    const { keys } = this.step;
+    for (; key < keys.length; key++) {
+      const value = row[keys[key]!] ?? null;
+      if (isArray(value)) {
+        for (const item of value.length === 0 ? [null] : value) {
+          this.#values[key] = item;
+          this.#addFrom(key + 1, row);
+        }
+        return;
+      }
+      this.#values[key] = value;
+    }
+    this.resources.budget.work(this.#work);
+    for (const accumulator of this.#groupOf(this.#values).accumulators) accumulator.add(row);
+  }
+
+  #groupOf(values: readonly Value[]): Group {
+    const { budget } = this.resources;
+    const key = mapKeyOf(values.length === 1 ? values[0]! : values);
+    if (typeof key === "string") budget.work(key.length);
+    let group = this.#groups.get(key);
+    if (group !== undefined) return group;
+    if (this.#groups.size === MAX_ROWS) throw overLimit(MAX_ROWS, "groups");
+    const { reducers } = this.step;
+    const keyBytes = key === values[0] ? 0 : sizeOf(key);
+    budget.keep(BYTES_PER_GROUP + sizeOf(values) + keyBytes + reducers.length * BYTES_PER_ACCUMULATOR);
+    group = { values: [...values], accumulators: reducers.map((reducer) => reducer(this.resources)) };
+    this.#groups.set(key, group);
+    return group;
+  }
+
+  /** Returns a row for each group, for `merge`: its values, and the state of each reducer. */
+  states(): Row[] {
+    return Array.from(this.#groups.values(), ({ values, accumulators }) => [
+      ...values,
+      ...accumulators.map((accumulator) => accumulator.state()),
+    ]);
+  }
+
+  merge(row: Row): void {
+    const { keys } = this.step;
+    this.resources.budget.work(sizeOf(row));
+    const { accumulators } = this.#groupOf(keys.map((_, key) => row[key] ?? null));
+    for (const [i, accumulator] of accumulators.entries()) accumulator.merge(row[keys.length + i]);
+  }
+
+  /** Yields a row for each group: its identity, its values, and the result of each reducer. */
+  *rows(): Iterable<Row> {
+    for (const { values, accumulators } of this.#groups.values())
+      yield [values, ...values, ...accumulators.map((accumulator) => accumulator.result())];
+  }
+}
