@@ -2,7 +2,7 @@
 import type { Reply } from "../../resp/reply.ts";
 import { writeResultMap } from "../results/reply.ts";
 import type { CursorRequest } from "./plan/cursor.ts";
-import type { Pipeline } from "./plan/model.ts";
+import type { Pipeline } from "./model.ts";
 import type { Table } from "./run/execution.ts";
 import { type Cell, isArray, type Row, textOf } from "./values.ts";
 

@@ -8,7 +8,7 @@ import { randomFraction } from "../../io/random.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { parseAggregate } from "../../search/aggregate/plan/aggregate.ts";
 import { parseHybrid } from "../../search/aggregate/plan/hybrid.ts";
-import { type Aggregation, DISTANCE, type DocumentInput, SCORE } from "../../search/aggregate/plan/model.ts";
+import { type Aggregation, DISTANCE, type DocumentInput, SCORE } from "../../search/aggregate/model.ts";
 import { namedRow, writeChunk, writeHybrid, writeTable } from "../../search/aggregate/reply.ts";
 import { loadInputs } from "../../search/aggregate/run/documents.ts";
 import { mergeParts, shardPhase, type Table } from "../../search/aggregate/run/execution.ts";

@@ -5,7 +5,7 @@ import { monotonicMs } from "../../io/clock.ts";
 import { randomFraction } from "../../io/random.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type CursorRequest, noSuchCursor } from "../../search/aggregate/plan/cursor.ts";
-import type { CursorOptions } from "../../search/aggregate/plan/model.ts";
+import type { CursorOptions } from "../../search/aggregate/model.ts";
 import type { Chunk } from "../../search/aggregate/reply.ts";
 import type { Table } from "../../search/aggregate/run/execution.ts";
 import { type Row, sizeOf } from "../../search/aggregate/values.ts";

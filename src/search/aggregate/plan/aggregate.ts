@@ -4,7 +4,7 @@ import type { IndexDefinition } from "../../definition/model.ts";
 import { parseSearch } from "../../query/parse.ts";
 import { bestRows } from "../run/fusion.ts";
 import { ALL_QUERY_OPTIONS, ClauseReader } from "./clauses.ts";
-import { type Aggregation, type CursorOptions, DISTANCE, SCORE } from "./model.ts";
+import { type Aggregation, type CursorOptions, DISTANCE, SCORE } from "../model.ts";
 import { resolvePipeline } from "./pipeline.ts";
 
 const DEFAULT_CURSOR: CursorOptions = { count: 1000, maxIdleMs: 300_000 };

@@ -13,7 +13,7 @@ import { queryVector } from "../../query/resolve/vectors.ts";
 import { fuse, type Fusion } from "../run/fusion.ts";
 import { IDENTITY } from "../values.ts";
 import { checkedName, type Clause, ClauseReader } from "./clauses.ts";
-import { type Aggregation, COMBINED_SCORE, DISTANCE, SCORE } from "./model.ts";
+import { type Aggregation, COMBINED_SCORE, DISTANCE, SCORE } from "../model.ts";
 import { DEFAULT_LIMIT, KEY_NAME, type Provided, resolvePipeline } from "./pipeline.ts";
 
 const DEFAULT_NEIGHBOURS = 10;

@@ -6,7 +6,7 @@ import { fieldTableOf, type NumberedField } from "../../query/resolve/fields.ts"
 import { compileExpression } from "../expressions/parser.ts";
 import { IDENTITY } from "../values.ts";
 import type { Clause } from "./clauses.ts";
-import { type DocumentInput, FIRST_INPUT, type IndexInput, type Pipeline, type Step } from "./model.ts";
+import { type DocumentInput, FIRST_INPUT, type IndexInput, type Pipeline, type Step } from "../model.ts";
 import { needsKeys, resolveReducer, resultName } from "./reducers.ts";
 
 /** The rows that a SORTBY returns without MAX or LIMIT. */

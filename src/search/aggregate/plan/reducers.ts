@@ -4,13 +4,13 @@ import { ReplyError } from "../../../resp/errors.ts";
 import { Cursor } from "../../definition/cursor.ts";
 import { echo } from "../../query/errors.ts";
 import { MAX_SAMPLE_SIZE } from "../limits.ts";
+import type { Reducer } from "../model.ts";
 import {
   Count,
   Distinct,
   FirstValue,
   Quantile,
   RandomSample,
-  type Reducer,
   type Statistic,
   Statistics,
 } from "../run/reducers.ts";

@@ -2,7 +2,7 @@
 import type { JsonSource, Source } from "../../../engine/search/source.ts";
 import type { IndexDefinition } from "../../definition/model.ts";
 import { fieldTableOf } from "../../query/resolve/fields.ts";
-import type { DocumentInput } from "../plan/model.ts";
+import type { DocumentInput } from "../model.ts";
 import type { Cell, Row, Value } from "../values.ts";
 
 export function loadInputs(

@@ -1,10 +1,9 @@
 // Runs the steps of an aggregation. A GROUPBY or a page ends a phase, because it needs all rows before it has a result.
 // Each shard runs the first phase on its own documents. One node merges these parts, and runs the other phases.
 import { Meter } from "../expressions/meter.ts";
-import type { Aggregation, ExpressionStep, GroupStep, PageStep, Step } from "../plan/model.ts";
+import type { Aggregation, ExpressionStep, GroupStep, PageStep, Resources, Step } from "../model.ts";
 import { isTrue, type Row } from "../values.ts";
 import { Groups } from "./groups.ts";
-import type { Resources } from "./reducers.ts";
 import { TopRows } from "./top-rows.ts";
 
 export interface Table {

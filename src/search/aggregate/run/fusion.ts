@@ -1,6 +1,6 @@
 // Combines the rows of the text query and the vector query of FT.HYBRID.
 import type { VectorLayout } from "../../../engine/search/model.ts";
-import { COMBINED_SCORE, DISTANCE, SCORE } from "../plan/model.ts";
+import { COMBINED_SCORE, DISTANCE, SCORE } from "../model.ts";
 import { compareRows, IDENTITY, numberOf, type Row } from "../values.ts";
 
 export interface Fusion {

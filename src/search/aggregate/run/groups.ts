@@ -1,9 +1,8 @@
 // The groups of one GROUPBY.
 import { overLimit } from "../../query/errors.ts";
 import { MAX_ROWS } from "../limits.ts";
-import type { GroupStep } from "../plan/model.ts";
+import type { Accumulator, GroupStep, Resources } from "../model.ts";
 import { isArray, mapKeyOf, type Row, sizeOf, type Value } from "../values.ts";
-import type { Accumulator, Resources } from "./reducers.ts";
 
 /** Estimates of the JavaScript heap. */
 const BYTES_PER_GROUP = 64;

@@ -1,6 +1,7 @@
 // The reducers of GROUPBY. Each has a state that shards can compute separately, and from whose merger the result
 // follows exactly, apart from the rounding of sums.
 import type { Budget } from "../../results/budget.ts";
+import type { Accumulator, Resources } from "../model.ts";
 import {
   type Cell,
   compareValues,
@@ -15,23 +16,6 @@ import {
   type Value,
 } from "../values.ts";
 import { TopRows } from "./top-rows.ts";
-
-/** One reducer of one group. */
-export interface Accumulator {
-  add(row: Row): void;
-  state(): Value;
-  /** The state comes from another node, so it may have any shape. */
-  merge(state: Cell): void;
-  result(): Value;
-}
-
-export interface Resources {
-  readonly budget: Budget;
-  /** Returns a number in [0, 1). */
-  readonly random: () => number;
-}
-
-export type Reducer = (resources: Resources) => Accumulator;
 
 const listOf = (state: Cell): readonly Value[] => (isArray(state) ? state : []);
 

@@ -36,7 +36,7 @@ test.each([
   ["FT.CREATE i SCHEMA a TAG", /^-Index already exists$/],
   ["FT.SEARCH i", /^-ERR wrong number of arguments for 'FT.SEARCH'/],
   ["SELECT 1; FT.CREATE j SCHEMA a TAG", /^-Cannot create index on db != 0$/],
-  ["ft.aggregate i *", /^-ERR FT.AGGREGATE is not supported/],
+  ["ft.explain i *", /^-ERR FT.EXPLAIN is not supported/],
   ["FT.NOTHING", /^-ERR unknown command/],
 ])("%s is refused", (request, error) => {
   expect(ask(request)).toMatch(error);

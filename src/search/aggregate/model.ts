@@ -1,8 +1,8 @@
 // FT.AGGREGATE or FT.HYBRID after parsing. Queries yield a row for each document, and steps transform the rows.
-import type { Scan } from "../../../engine/search/model.ts";
-import type { Expression } from "../expressions/meter.ts";
-import type { Reducer } from "../run/reducers.ts";
-import type { Row, SortKey } from "../values.ts";
+import type { Scan } from "../../engine/search/model.ts";
+import type { Budget } from "../results/budget.ts";
+import type { Expression } from "./expressions/meter.ts";
+import type { Cell, Row, SortKey, Value } from "./values.ts";
 
 /** The columns of a document's row that follow IDENTITY. Those of the inputs come next. */
 export const SCORE = 1;
@@ -32,6 +32,23 @@ export interface ExpressionStep {
   readonly column: number | undefined;
   readonly sizeBytes: number;
 }
+
+/** One reducer of one group. */
+export interface Accumulator {
+  add(row: Row): void;
+  state(): Value;
+  /** The state comes from another node, so it may have any shape. */
+  merge(state: Cell): void;
+  result(): Value;
+}
+
+export interface Resources {
+  readonly budget: Budget;
+  /** Returns a number in [0, 1). */
+  readonly random: () => number;
+}
+
+export type Reducer = (resources: Resources) => Accumulator;
 
 /** The rows after this step have new columns: see `Groups.rows`. */
 export interface GroupStep {
