@@ -1,5 +1,6 @@
 // Benchmark: vector search against Redis's vector sets, selective queries at two sizes, and the cost of indexes to HSET.
 import { type Findings, type Options, selectRows } from "./report.ts";
+import { measureGroups } from "./search/groups.ts";
 import { measureSelective } from "./search/selective.ts";
 import { measureVectors } from "./search/vectors.ts";
 import { measureWrites } from "./search/writes.ts";
@@ -8,6 +9,7 @@ const PARTS = [
   { name: "vectors", measure: measureVectors },
   { name: "selective", measure: measureSelective },
   { name: "HSET", measure: measureWrites },
+  { name: "GROUPBY", measure: measureGroups },
 ];
 
 export async function run(options: Options): Promise<Findings> {
