@@ -90,7 +90,8 @@ export class Aggregations {
           row[IDENTITY] = needsKeys ? hit.key() : undefined;
           row[SCORE] = query.needsScores ? hit.score() : undefined;
           row[DISTANCE] = hit.distance();
-          for (const { column, field } of indexInputs) row[column] = hit.sortValue(field);
+          for (let i = 0; i < indexInputs.length; i++)
+            row[indexInputs[i]!.column] = hit.sortValue(indexInputs[i]!.field);
           if (needsKeys) budget.work(sizeOf(row));
           if (earlyInputs.length > 0) load(earlyInputs, row);
           phase.add(row);

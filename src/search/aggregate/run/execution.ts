@@ -49,17 +49,23 @@ export class Phase {
 
   /** The phase writes to the row's columns, but does not keep the row. */
   add(row: Row): void {
+    this.resources.budget.work(ROW_WORK);
+    if (this.#expressions.length > 0 && !this.#evaluate(row)) return;
+    this.total++;
+    this.#collector.add(row);
+  }
+
+  /** Returns false if a FILTER removes the row. */
+  #evaluate(row: Row): boolean {
     const meter = this.#meter;
     meter.beginRow();
-    meter.budget.work(ROW_WORK);
     for (const { expression, column, sizeBytes } of this.#expressions) {
       meter.budget.work(sizeBytes);
       const value = expression(row, meter);
       if (column !== undefined) row[column] = value;
-      else if (!isTrue(value)) return;
+      else if (!isTrue(value)) return false;
     }
-    this.total++;
-    this.#collector.add(row);
+    return true;
   }
 
   /** Returns a shard's part: the states of its groups, or its rows up to the end of the page. */

@@ -17,8 +17,6 @@ export class Groups {
   readonly #groups = new Map<unknown, Group>();
   /** The values of the group that is being looked up. */
   readonly #values: Value[];
-  /** The work of adding the current row to one group. */
-  #work = 0;
 
   constructor(
     private readonly step: GroupStep,
@@ -28,32 +26,41 @@ export class Groups {
   }
 
   add(row: Row): void {
-    this.#work = BYTES_PER_GROUP;
-    for (const column of this.step.operands) this.#work += sizeOf(row[column]);
-    this.#addFrom(0, row);
+    const { keys, operands } = this.step;
+    let work = 0;
+    for (let i = 0; i < operands.length; i++) work += sizeOf(row[operands[i]!]);
+    // With at most one property, a known group is one lookup away. An array is never a key of the map.
+    const value = keys.length === 1 ? (row[keys[0]!] ?? null) : null;
+    const group = keys.length <= 1 ? this.#groups.get(value) : undefined;
+    if (group === undefined) this.#addFrom(0, row, work + BYTES_PER_GROUP);
+    else this.#addTo(group, row, typeof value === "string" ? work + value.length : work);
+  }
+
+  #addTo({ accumulators }: Group, row: Row, work: number): void {
+    this.resources.budget.work(work + accumulators.length);
+    for (let i = 0; i < accumulators.length; i++) accumulators[i]!.add(row);
   }
 
   /** A row with an array belongs to one group for each item. */
-  #addFrom(key: number, row: Row): void {
+  #addFrom(key: number, row: Row, work: number): void {
     const { keys } = this.step;
     for (; key < keys.length; key++) {
       const value = row[keys[key]!] ?? null;
       if (isArray(value)) {
         for (const item of value.length === 0 ? [null] : value) {
           this.#values[key] = item;
-          this.#addFrom(key + 1, row);
+          this.#addFrom(key + 1, row, work);
         }
         return;
       }
       this.#values[key] = value;
     }
-    this.resources.budget.work(this.#work);
-    for (const accumulator of this.#groupOf(this.#values).accumulators) accumulator.add(row);
+    this.#addTo(this.#groupOf(this.#values), row, work);
   }
 
   #groupOf(values: readonly Value[]): Group {
     const { budget } = this.resources;
-    const key = mapKeyOf(values.length === 1 ? values[0]! : values);
+    const key = mapKeyOf(values.length <= 1 ? (values[0] ?? null) : values);
     if (typeof key === "string") budget.work(key.length);
     let group = this.#groups.get(key);
     if (group !== undefined) return group;
