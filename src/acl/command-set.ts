@@ -34,13 +34,16 @@ export class CommandSet {
     return this.#firstArguments.get(id)?.values() ?? [];
   }
 
-  /** True if the set allows the equivalents of a search command, or grants the command or `@search` by name. */
+  /**
+   * True if the set grants a search command by name, or allows its equivalents. `+@search` stands in for all but the
+   * equivalents that are search commands, so a rule that excludes one of those also excludes a newer command like it.
+   */
   trusts(name: string): boolean {
     const { commands } = this.environment.catalog;
-    return (
-      [name, "@search"].some((granted) => this.#written.get(granted) === `+${granted}`) ||
-      commands.get(name)!.equivalents.every((other) => this.allowed[commands.get(other)!.id] === 1)
-    );
+    const isGranted = (rule: string): boolean => this.#written.get(rule) === `+${rule}`;
+    const isCovered = (other: string): boolean =>
+      this.allowed[commands.get(other)!.id] === 1 || (isGranted("@search") && !other.startsWith("ft."));
+    return isGranted(name) || commands.get(name)!.equivalents.every(isCovered);
   }
 
   /** Applies a rule that starts with `+` or `-`. Throws RuleError. */

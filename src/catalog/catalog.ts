@@ -5,7 +5,7 @@
 export interface Version {
   /** Unix time in milliseconds, raised if necessary to exceed the version that the entry replaces. */
   readonly counter: number;
-  /** Random text that breaks ties. */
+  /** Random text that breaks ties. A revision appends to it: see `revisionOf`. */
   readonly origin: string;
 }
 
@@ -32,11 +32,26 @@ type Listener<Definition> = (
 export const isSameVersion = (a: Version, b: Version): boolean =>
   a.counter === b.counter && a.origin === b.origin;
 
-/** Returns true if `entry` replaces `known`. A tombstone replaces the definition of its own version. */
+const REVISION_MARK = "+";
+const REVISION_DIGITS = 4;
+
+/** Returns the version of a change to an existing definition. It is greater, but stays below any later creation. */
+export function revisionOf({ counter, origin }: Version, tieBreaker: string): Version {
+  const [root, number] = origin.split(REVISION_MARK);
+  const next = String(Number(number ?? 0) + 1).padStart(REVISION_DIGITS, "0");
+  return { counter, origin: [root, next, tieBreaker].join(REVISION_MARK) };
+}
+
+/** True if both versions stem from one creation. */
+export const isSameLineage = (a: Version, b: Version): boolean =>
+  a.counter === b.counter && a.origin.split(REVISION_MARK)[0] === b.origin.split(REVISION_MARK)[0];
+
+/** Returns true if `entry` replaces `known`. A tombstone replaces every revision of the definition that it dropped. */
 export function supersedes(entry: Entry, known: Entry | undefined): boolean {
   if (known === undefined) return true;
   const [a, b] = [entry.version, known.version];
-  if (isSameVersion(a, b)) return entry.definition === undefined && known.definition !== undefined;
+  const isTombstone = entry.definition === undefined;
+  if (isTombstone !== (known.definition === undefined) && isSameLineage(a, b)) return isTombstone;
   return a.counter === b.counter ? a.origin > b.origin : a.counter > b.counter;
 }
 

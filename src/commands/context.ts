@@ -387,6 +387,7 @@ type SearchHandler = (client: Client, words: readonly string[], reply: Reply) =>
 
 /** The search indexes. All texts are byte strings. */
 export interface Search {
+  readonly alter: SearchHandler;
   readonly create: SearchHandler;
   readonly drop: SearchHandler;
   readonly info: SearchHandler;

@@ -28,6 +28,10 @@ export function create({ client, server }: Context, args: Args, reply: Reply): v
   server.search.create(client, words, reply);
 }
 
+export function alter({ client, server }: Context, args: Args, reply: Reply): void {
+  server.search.alter(client, wordsOf(args, "FT.ALTER", 4), reply);
+}
+
 export function dropIndex({ client, server }: Context, args: Args, reply: Reply): void {
   if (args.count > 3) throw wrongArgumentCount("_FT.DROPINDEX");
   server.search.drop(client, wordsOf(args, "FT.DROPINDEX", 1), reply);

@@ -1,7 +1,7 @@
 // Command table entries for the search commands. Their flags, arities and categories are those of RediSearch, so
 // each handler checks the number of its arguments.
 import { family } from "../family.ts";
-import { aggregate, create, cursor, dropIndex, hybrid, info, list, search } from "./handlers.ts";
+import { aggregate, alter, create, cursor, dropIndex, hybrid, info, list, search } from "./handlers.ts";
 
 const READS = ["hgetall", "json.get"];
 const QUERIES = [...READS, "ft.search"];
@@ -31,6 +31,19 @@ export const searchFamily = family("search", [
     equivalents: QUERIES,
     coversCluster: true,
     run: aggregate,
+  },
+  {
+    name: "ft.alter",
+    arity: -1,
+    flags: ["write", "denyoom", "module"],
+    categories: ["-write"],
+    since: "1.0.0",
+    complexity: "O(F) for F fields. The index is built again in the background.",
+    summary: "Adds fields to a search index.",
+    syntax: "index SCHEMA ADD field...",
+    equivalents: ["ft.create", "hset", "del"],
+    coversCluster: true,
+    run: alter,
   },
   {
     name: "ft.create",

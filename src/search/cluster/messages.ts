@@ -33,13 +33,16 @@ export type QueryRequest = { readonly type: "query"; readonly slots: SlotBitmap 
 
 export type Request =
   | QueryRequest
-  /** Returns the entry of a name. `prepare` also fails if a `write` would be denied. */
-  | { readonly type: "read" | "prepare"; readonly name: string }
+  /**
+   * Returns the entry of a name. `prepare` also fails if a `write` would be denied. `prepareExtended` is the same,
+   * but release 0.2.0 does not know it, and so shows that it could not take part.
+   */
+  | { readonly type: "read" | "prepare" | "prepareExtended"; readonly name: string }
   /**
    * Stores the entries that are newer, and returns the entries that have these names afterwards. With `create`, a
-   * definition does not replace another.
+   * definition does not replace another. `replace` stores nothing if there is an entry newer than the first.
    */
-  | { readonly type: "write" | "create"; readonly entries: readonly CatalogEntry[] }
+  | { readonly type: "write" | "create" | "replace"; readonly entries: readonly CatalogEntry[] }
   /** Runs FT.CURSOR for a user, on the node that has the cursor. */
   | { readonly type: "cursor"; readonly user: string; readonly words: readonly string[] }
   | Comparison;
@@ -86,9 +89,11 @@ function argumentsOf(request: Request): readonly string[] {
     }
     case "read":
     case "prepare":
+    case "prepareExtended":
       return [request.name];
     case "write":
     case "create":
+    case "replace":
       return request.entries.map(encodeEntry);
     case "cursor":
       return [request.user, ...request.words];
@@ -106,7 +111,17 @@ export function parseEnvelope(texts: readonly string[]): Envelope {
 }
 
 function readRequest(words: WordReader): Request {
-  const type = words.oneOf(["query", "read", "prepare", "write", "create", "cursor", "compare"]);
+  const type = words.oneOf([
+    "query",
+    "read",
+    "prepare",
+    "prepareExtended",
+    "write",
+    "create",
+    "replace",
+    "cursor",
+    "compare",
+  ]);
   switch (type) {
     case "query": {
       const [operation, user, name] = [words.oneOf(OPERATIONS), words.text(), words.text()];
@@ -115,9 +130,11 @@ function readRequest(words: WordReader): Request {
     }
     case "read":
     case "prepare":
+    case "prepareExtended":
       return { type, name: words.text() };
     case "write":
     case "create":
+    case "replace":
       return { type, entries: readEntries(words) };
     case "cursor":
       return { type, user: words.text(), words: words.rest() };

@@ -72,3 +72,8 @@ export interface IndexDefinition {
   readonly idleSeconds: number | undefined;
   readonly fields: readonly Field[];
 }
+
+/** True if the definition has an option that release 0.2.0 cannot read. */
+export const isExtended = ({ language, fields }: IndexDefinition): boolean =>
+  language !== "english" ||
+  fields.some((field) => field.indexesMissing || ("indexesEmpty" in field && field.indexesEmpty));

@@ -35,6 +35,14 @@ export function parseSchema(cursor: Cursor, keyType: KeyType): Field[] {
   return [...fields.values()];
 }
 
+/** Returns the keywords that may be read as a further option of a field. */
+export function optionsAfter({ type, isSortable, isIndexed }: Field): string[] {
+  const flags = ["INDEXMISSING", "INDEXEMPTY", "WITHSUFFIXTRIE", "SORTABLE", "UNF", "NOINDEX"];
+  if (isSortable || !isIndexed) return flags;
+  if (type === "TEXT") return [...flags, "NOSTEM", "WEIGHT", "PHONETIC"];
+  return type === "TAG" ? [...flags, "CASESENSITIVE", "SEPARATOR"] : flags;
+}
+
 function parseField(
   cursor: Cursor,
   names: Pick<Field, "identifier" | "name">,

@@ -8,7 +8,8 @@ import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 
-export type SearchCommand = `ft.${"aggregate" | "create" | "dropindex" | "hybrid" | "info" | "search"}`;
+export type SearchCommand =
+  `ft.${"aggregate" | "alter" | "create" | "dropindex" | "hybrid" | "info" | "search"}`;
 
 export class SearchAccess {
   /** @param commands the commands under their original names */
@@ -34,7 +35,7 @@ export class SearchAccess {
           `or permission to run ${row.equivalents!.join(" and ")}`,
       );
     // A TEMPORARY index deletes its documents when it expires.
-    if (command === "ft.create" && definition.idleSeconds !== undefined)
+    if ((command === "ft.create" || command === "ft.alter") && definition.idleSeconds !== undefined)
       selectors = selectors.filter(({ commands }) =>
         ["del", "ft.dropindex"].some((name) => commands.allowed[this.commands.named(name)!.id] === 1),
       );

@@ -11,6 +11,7 @@ import type { AggregationKind } from "./aggregations.ts";
 type Request = (client: ClientConnection, words: readonly string[]) => boolean;
 
 export interface ClusterSearch {
+  readonly alter: Request;
   readonly create: Request;
   readonly drop: Request;
   readonly info: Request;

@@ -12,7 +12,9 @@ import type { Reply } from "../../resp/reply.ts";
 import { parseCursorRequest } from "../../search/aggregate/plan/cursor.ts";
 import { writeCursorReply } from "../../search/aggregate/reply.ts";
 import type { Catalog } from "../../search/catalog.ts";
+import { revisionOf } from "../../catalog/catalog.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
+import { parseAlteration } from "../../search/definition/alteration.ts";
 import { writeInfo } from "../../search/definition/info.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { parseDefinition } from "../../search/definition/parse.ts";
@@ -43,6 +45,10 @@ const ATOMIC_DELETION_STEPS = 32;
 const TEMPORARY_DENIED = new ReplyError(
   "NOPERM a TEMPORARY index deletes its documents, so it needs DEL or FT.DROPINDEX, " +
     "and read and write access to all keys with its prefixes",
+);
+const ALTER_DENIED = new ReplyError(
+  "NOPERM FT.ALTER needs read and write access to all keys with the prefixes of the index, " +
+    "and for a TEMPORARY index also DEL or FT.DROPINDEX",
 );
 const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
@@ -116,6 +122,26 @@ export class NodeSearch implements Search {
     if (this.names().length >= MAX_INDEXES)
       throw new ReplyError(`Maximum number of indexes (${MAX_INDEXES}) reached`);
     return definition;
+  }
+
+  alter(client: Client, words: readonly string[], reply: Reply): void {
+    if (this.cluster?.alter(connectionOf(client), words) === true) return;
+    const { catalog, indexes } = this.parts;
+    this.#requireOwnCatalog(client);
+    const name = words[0]!;
+    const definition = this.parseAlter(client, this.#definition(name), words);
+    catalog.put({ name, version: revisionOf(catalog.get(name)!.version, randomHex(8)), definition }, "local");
+    indexes.prepare(name, undefined);
+    reply.ok();
+  }
+
+  /** Returns the definition with the new fields, if the client may add them. Otherwise throws a ReplyError. */
+  parseAlter(client: Client, definition: IndexDefinition, words: readonly string[]): IndexDefinition {
+    // A new field removes the documents whose values do not fit it, for all users.
+    if (this.#visibility(client, "ft.alter", definition).keyPatterns !== undefined) throw ALTER_DENIED;
+    const altered = parseAlteration(definition, words.slice(1));
+    checkPaths(this.parts.memory, altered);
+    return altered;
   }
 
   drop(client: Client, words: readonly string[], reply: Reply): void {

@@ -53,6 +53,11 @@ test("the proxy and the HTTP API return the answer of a whole cluster, which inc
   const replies = await client.mustAll([CREATE, ...WRITES, SEARCH, ["FT._LIST"]]);
   expect(replies.slice(-2).map(({ value }) => plain(value))).toEqual([[KEYS.length, ...KEYS], ["i"]]);
 
+  await client.must("FT.ALTER", "i", "SCHEMA", "ADD", "g", "TAG", "INDEXMISSING");
+  expect(keysOf(await client.must("FT.SEARCH", "i", "ismissing(@g)", "NOCONTENT", "DIALECT", 2))).toEqual(
+    KEYS,
+  );
+
   const connectAs = (username: string): Promise<Client> => proxy.connect({ username, password: "secret" });
   expect(await (await connectAs("app")).ask(...SEARCH)).toStartWith("-NOPERM the proxy cannot limit");
   expect(keysOf(await (await connectAs("reader")).must(...SEARCH))).toEqual(KEYS);

@@ -154,13 +154,14 @@ test("an import with SCAN names the indexes that it leaves out", async () => {
   expect(await runImport(single, cluster, { method: "scan" })).toMatchObject({ indexes: 0, warnings });
 });
 
-test("an import with PSYNC follows the creation and the removal of indexes", async () => {
+test("an import with PSYNC follows the creation, the change and the removal of indexes", async () => {
   const following = new Following(single, cluster);
   await following.copied();
   await untilClusterLists("i");
   await onFirst(single, "FT.DROPINDEX i");
   await onFirst(single, "FT.CREATE j SCHEMA n NUMERIC");
   await untilClusterLists("j");
+  await onFirst(single, "FT.ALTER j SCHEMA ADD g TAG INDEXMISSING");
   await following.finish();
-  expect(await onFirst(cluster, "FT.SEARCH j * LIMIT 0 0")).toEqual([2]);
+  expect(await onFirst(cluster, "FT.SEARCH j ismissing(@g) LIMIT 0 0 DIALECT 2")).toEqual([2]);
 });

@@ -52,6 +52,7 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
 const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "bf.debug",
   "cluster|migrateslots",
+  "ft.alter",
   "ft.create",
   "ft.dropindex",
   "ft.info",

@@ -101,6 +101,14 @@ export class ClusterCommands implements ClusterSearch {
     return this.#block(client, "write", (operation) => coordinator.create(operation, words[0]!, parse));
   }
 
+  alter(client: ClientConnection, words: readonly string[]): boolean {
+    if (this.#changesAlone(client)) return false;
+    const { coordinator, search } = this.parts;
+    return this.#block(client, "write", (operation) =>
+      coordinator.alter(operation, words[0]!, (definition) => search.parseAlter(client, definition, words)),
+    );
+  }
+
   drop(client: ClientConnection, words: readonly string[]): boolean {
     if (this.#changesAlone(client)) return false;
     const { coordinator, search } = this.parts;

@@ -5,7 +5,7 @@ import type { ClusterState } from "../../../cluster/state.ts";
 import { monotonicMs, nowMs } from "../../../io/clock.ts";
 import { randomHex } from "../../../io/random.ts";
 import { ReplyError } from "../../../resp/errors.ts";
-import { isSameVersion, supersedes } from "../../../catalog/catalog.ts";
+import { isSameLineage, isSameVersion, supersedes } from "../../../catalog/catalog.ts";
 import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
 import type { Table } from "../../../search/aggregate/run/execution.ts";
 import type { Answer } from "../../../search/cluster/coverage.ts";
@@ -15,7 +15,7 @@ import { countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import { TABLE } from "../../../search/cluster/tables.ts";
 import { NOTHING, RESULTS, STATS } from "../../../search/cluster/words.ts";
 import { writeInfo } from "../../../search/definition/info.ts";
-import type { IndexDefinition } from "../../../search/definition/model.ts";
+import { type IndexDefinition, isExtended } from "../../../search/definition/model.ts";
 import { addStats, type IndexStats, NO_STATS } from "../../../search/definition/stats.ts";
 import { parseSearch } from "../../../search/query/parse.ts";
 import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../../search/results/errors.ts";
@@ -25,6 +25,7 @@ import { writeResults } from "../../../search/results/reply.ts";
 import type { SearchAccess } from "../access.ts";
 import type { AggregationKind, Aggregations } from "../aggregations.ts";
 import type { Indexes } from "../indexes.ts";
+import { Alteration } from "./alteration.ts";
 import { Gathering, type Inquiry } from "./gathering.ts";
 import type { Operation } from "./operation.ts";
 import type { SearchPeers } from "./peers.ts";
@@ -130,15 +131,22 @@ export class Coordinator {
   }
 
   /** @param parse returns the definition, or throws a ReplyError */
-  create(operation: Operation, name: string, parse: () => IndexDefinition): void {
-    askQuorum(this.parts, operation, { type: "prepare", name }, (newest, masters) => {
+  create(
+    operation: Operation,
+    name: string,
+    parse: () => IndexDefinition,
+    type: "prepare" | "prepareExtended" = "prepare",
+  ): void {
+    askQuorum(this.parts, operation, { type, name }, (newest, masters) => {
       if (newest?.definition !== undefined) throw INDEX_EXISTS;
       const counters = [newest, this.parts.catalog.get(name)].map((each) => (each?.version.counter ?? 0) + 1);
       const version = { counter: Math.max(nowMs(), ...counters), origin: randomHex(8) };
       const entry = { name, version, definition: parse() };
+      if (type === "prepare" && isExtended(entry.definition))
+        return this.create(operation, name, parse, "prepareExtended");
       // The arbiter may have missed the last drop.
       const entries = newest === undefined ? [entry] : [newest, entry];
-      askArbiter(this.parts, operation, masters, entries, (stored) => {
+      askArbiter(this.parts, operation, masters, { type: "create", entries }, (stored) => {
         if (stored?.definition !== undefined && !isSameVersion(stored.version, version)) throw INDEX_EXISTS;
         askQuorum(this.parts, operation, { type: "write", entries: [entry] }, (winner) => {
           // Without a common arbiter, the creation with the greatest version remains.
@@ -147,6 +155,11 @@ export class Coordinator {
         });
       });
     });
+  }
+
+  /** @param parse returns the definition with the new fields, or throws a ReplyError */
+  alter(operation: Operation, name: string, parse: (definition: IndexDefinition) => IndexDefinition): void {
+    new Alteration(this.parts, operation, name, parse).start();
   }
 
   /**
@@ -167,9 +180,10 @@ export class Coordinator {
         const request = { type: "write", entries: [tombstoneOf(entry)] } as const;
         askQuorum(this.parts, operation, request, () => operation.end((reply) => reply.ok()));
       };
-      // If the index is dropped or replaced meanwhile, the documents may belong to its successor.
-      const superseded = (): never => {
-        throw UNKNOWN_INDEX;
+      // If the index is created again meanwhile, the documents may belong to its successor.
+      const superseded = (newer: CatalogEntry): void => {
+        if (!isSameLineage(newer.version, entry.version)) throw UNKNOWN_INDEX;
+        start(newer);
       };
       const gather = (step: Question["operation"], timeoutMs: number, done: () => void): void => {
         const question = { operation: step, user: this.#nameOf(user), words: [] };

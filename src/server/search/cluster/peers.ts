@@ -31,7 +31,7 @@ export const SEARCH_PROTOCOL: Protocol<Request, Response> = {
 
 export const OLDER_RELEASE: Failure = {
   type: "refused",
-  text: "runs an earlier release of slotmesh, which lacks this command: upgrade every master",
+  text: "runs an earlier release of slotmesh, which lacks this command or option: upgrade every master",
 };
 
 /** Release 0.2.0 takes a request that it does not know for a malformed one. */

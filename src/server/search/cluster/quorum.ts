@@ -8,13 +8,13 @@ import { entriesOf, type Request, type Response } from "../../../search/cluster/
 import { newestOf } from "../../../catalog/reconciliation.ts";
 import { activeMasters, countShardsWithSlots } from "../../../search/cluster/shard-slots.ts";
 import type { Operation } from "./operation.ts";
-import { type SearchPeers, throwIfFinal } from "./peers.ts";
+import { isUnknownOperation, OLDER_RELEASE, type SearchPeers, throwIfFinal } from "./peers.ts";
 import { labelOf } from "../../catalogs/peers.ts";
 
 /** A master that takes longer counts as unreachable, and receives the change later. */
 const TIMEOUT_MS = 3000;
 
-interface QuorumParts {
+export interface QuorumParts {
   readonly peers: SearchPeers;
   readonly state: Readonly<ClusterState>;
 }
@@ -28,7 +28,8 @@ export function askQuorum(
 ): void {
   const masters = activeMasters(parts.state);
   const onResponses = (responses: readonly Response[]): void => {
-    for (const [i, master] of masters.entries()) throwIfFinal(master, responses[i]!);
+    for (const [i, response] of responses.entries())
+      throwIfFinal(masters[i]!, isUnknownOperation(response) ? OLDER_RELEASE : response);
     const responders = masters.filter((_, i) => responses[i]!.type === "entries");
     // The shards are counted now, because a master that was asked may have been replaced since.
     if (responders.length > 0 && 2 * responders.filter(hasSlots).length >= countShardsWithSlots(parts.state))
@@ -50,20 +51,20 @@ export function askQuorum(
 }
 
 /**
- * Lets the master with the lowest ID decide between concurrent creations: it stores the first definition only.
+ * Lets the master with the lowest ID decide between concurrent changes: it stores the first one only.
  * @param done receives that master's entry, or undefined if it cannot decide
  */
 export function askArbiter(
   { peers }: QuorumParts,
   operation: Operation,
   masters: readonly ClusterNode[],
-  entries: readonly CatalogEntry[],
+  request: Request,
   done: (stored: CatalogEntry | undefined) => void,
 ): void {
   const arbiter = masters.reduce((lowest, each) => (each.id < lowest.id ? each : lowest));
-  peers.ask(arbiter, { type: "create", entries }, TIMEOUT_MS, (response) =>
+  peers.ask(arbiter, request, TIMEOUT_MS, (response) =>
     operation.continue(() => done(entriesOf(response)[0])),
   );
 }
 
-const hasSlots = ({ slotCount }: ClusterNode): boolean => slotCount > 0;
+export const hasSlots = ({ slotCount }: ClusterNode): boolean => slotCount > 0;

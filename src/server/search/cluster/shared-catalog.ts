@@ -1,6 +1,7 @@
 // This node's catalog as a part of the cluster's definitions: what peers read from it and write to it.
 import { digest } from "../../../io/hash.ts";
 import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
+import { supersedes } from "../../../catalog/catalog.ts";
 import { unavailable } from "../../../catalog/messages.ts";
 import type { Request, Response } from "../../../search/cluster/messages.ts";
 import { adoptEntries, pruneTombstones, summaryOf, tombstoneOf } from "../../../catalog/reconciliation.ts";
@@ -12,6 +13,8 @@ import type { Pauses } from "../../writes/pauses.ts";
 
 /** A change that too few replicas can acknowledge would make the master refuse its reads too. */
 const WRITE_GATES = NEEDS_WRITES_UNPAUSED | NEEDS_WRITABLE | NEEDS_DISK;
+
+const READ_ONLY = unavailable("does not accept writes");
 
 interface SharedCatalogParts {
   readonly catalog: Catalog;
@@ -60,12 +63,19 @@ export class SharedCatalog {
     switch (request.type) {
       case "read":
       case "prepare":
+      case "prepareExtended":
         return this.#entriesOf([request]);
       case "write":
       case "create":
         return this.adopt(request.entries, request.type === "create")
           ? this.#entriesOf(request.entries)
-          : unavailable("does not accept writes");
+          : READ_ONLY;
+      case "replace": {
+        const [base] = request.entries;
+        const known = base && this.catalog.get(base.name);
+        if (known !== undefined && supersedes(known, base)) return this.#entriesOf([known]);
+        return this.adopt(request.entries) ? this.#entriesOf(request.entries.slice(-1)) : READ_ONLY;
+      }
       case "compare":
         return request.digest === this.digest
           ? { type: "equal" }

@@ -17,6 +17,9 @@ scenario("with appendfsync always, an acknowledged change of an index survives",
   await run(server, CREATE);
   server.losePower();
   expect(await namesAfterRestart(sim, server)).toEqual(["i"]);
+  await run(server, "FT.ALTER i SCHEMA ADD g TAG INDEXMISSING");
+  server.losePower();
+  expect(await run(await start(sim, server), "FT.SEARCH i ismissing(@g) DIALECT 2")).toEqual([0]);
   await run(server, "FT.DROPINDEX i");
   server.losePower();
   expect(await namesAfterRestart(sim, server)).toEqual([]);

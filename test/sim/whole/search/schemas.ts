@@ -116,6 +116,12 @@ export function creationOf(schema: Schema): Argument[] {
   ];
 }
 
+/** Returns the FT.ALTER request that adds the fields from position `start` on. */
+export function alterationOf(schema: Schema, start: number): Argument[] {
+  const words = schema.fields.slice(start).flatMap((field) => fieldWords(schema, field));
+  return ["FT.ALTER", schema.name, "SCHEMA", "ADD", ...words];
+}
+
 function fieldWords({ keyType, elementType, dimensions }: Schema, field: Field): Argument[] {
   const { attribute, name, type, flags, separator, metric, algorithm } = field;
   const path = attribute === "tags" ? "$.tags[*]" : `$.${attribute}`;

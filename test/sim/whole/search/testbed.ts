@@ -6,7 +6,7 @@ import { PORT } from "../connection.ts";
 import type { Server } from "../server.ts";
 import { attachReplica, killAndRestart, startStandalone, untilCaughtUp } from "../steps.ts";
 import { HASH_TAGS } from "./documents.ts";
-import { creationOf, randomSchema, type Schema, type VectorFormat } from "./schemas.ts";
+import { alterationOf, creationOf, randomSchema, type Schema, type VectorFormat } from "./schemas.ts";
 import { CLOCK_STEP_SECONDS } from "./writes.ts";
 
 /** This user may read only the keys that match `RESTRICTED_KEYS`. */
@@ -33,11 +33,14 @@ export class Testbed {
     return new Testbed(sim, master, replicas, format);
   }
 
-  /** Creates an index, in place of an earlier one with the same number. */
+  /** Creates an index, in place of an earlier one with the same number. FT.ALTER adds some of the fields. */
   async createIndex(number: number): Promise<void> {
     const schema = randomSchema(this.sim.random, number, this.format);
     if (number in this.schemas) await this.master.must("FT.DROPINDEX", schema.name);
-    await this.master.must(...creationOf(schema));
+    const { fields } = schema;
+    const created = this.sim.random.chance(0.5) ? fields.length : this.sim.random.between(1, fields.length);
+    await this.master.must(...creationOf({ ...schema, fields: fields.slice(0, created) }));
+    if (created < fields.length) await this.master.must(...alterationOf(schema, created));
     this.schemas[number] = schema;
   }
 

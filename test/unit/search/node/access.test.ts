@@ -38,6 +38,10 @@ test.each([
   ["~* +@string +@list +@set +@sortedset +@keyspace +@read -hgetall", "FT.SEARCH i *"],
   ["~* +@all -@read", "FT.INFO i"],
   ["~* +@all -@write", "FT.CREATE j SCHEMA a TAG"],
+  ["~* +@all -@write", "FT.ALTER i SCHEMA ADD a TAG"],
+  ["~* +@all -ft.create", "FT.ALTER i SCHEMA ADD a TAG"],
+  ["~* +@search -ft.create -ft.dropindex", "FT.ALTER i SCHEMA ADD a TAG"],
+  ["~a:* +@all", "FT.ALTER i SCHEMA ADD a TAG"],
   ["~* +@all -del", "FT.DROPINDEX i DD"],
   ["~* +@all -@search", "FT.SEARCH i *"],
   ["~a:* +@all", "FT.CREATE j TEMPORARY 1 PREFIX 2 a: b: SCHEMA a TAG"],
@@ -51,6 +55,20 @@ test.each([
 
 test.each(["+@all -@dangerous", "+@search"])("%s may create a TEMPORARY index on its own keys", (rules) => {
   expect(userWith(`~a:* ${rules}`).must("FT.CREATE j TEMPORARY 9999 PREFIX 1 a:x SCHEMA a TAG")).toBe("OK");
+});
+
+test.each(["+@all -@dangerous", "+@search", "+ft.alter"])(
+  "%s may alter an index on its own keys",
+  (rules) => {
+    must("FT.CREATE j PREFIX 1 a: SCHEMA a TAG");
+    expect(userWith(`~a:* ${rules}`).must("FT.ALTER j SCHEMA ADD b TAG")).toBe("OK");
+  },
+);
+
+test("altering a TEMPORARY index needs the right to delete", () => {
+  must("FT.CREATE j TEMPORARY 9999 SCHEMA a TAG");
+  expect(userWith("~* +ft.alter").ask("FT.ALTER j SCHEMA ADD b TAG")).toStartWith("-NOPERM");
+  expect(userWith("~* +ft.alter +del").must("FT.ALTER j SCHEMA ADD b TAG")).toBe("OK");
 });
 
 test("a script searches as its caller", () => {

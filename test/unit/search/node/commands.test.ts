@@ -15,6 +15,17 @@ beforeEach(() => {
   must("HSET d:1 name fig size 2; HSET d:2 name date size 1; HSET other name fig");
 });
 
+test("FT.ALTER indexes the new fields of existing keys, also in a transaction", () => {
+  must("HSET d:1 weight 5 note ripe");
+  const search = "FT.SEARCH i '@weight:[5 5] @note:ripe fig' NOCONTENT DIALECT 2";
+  expect(must(`MULTI; FT.ALTER i SCHEMA ADD weight NUMERIC note TEXT; ${search}; EXEC`)).toEqual([
+    "OK",
+    [1, "d:1"],
+  ]);
+  expect(ask("FT.ALTER i SCHEMA ADD a TAG b")).toBe("-Field `b` does not have a type");
+  expect(valueIn(must("FT.INFO i"), "attributes")).toHaveLength(4);
+});
+
 test("a search replies with an array in RESP2 and a map in RESP3", () => {
   const peer = new Peer(node);
   const search = (): string =>
@@ -34,6 +45,13 @@ test.each([
   ["FT.DROPINDEX j", /^-Unknown Index name$/],
   ["FT.DROPINDEX i KEEP", /^-Unknown argument$/],
   ["FT.CREATE i SCHEMA a TAG", /^-Index already exists$/],
+  ["FT.ALTER j SCHEMA ADD a TAG", /^-j: no such index/],
+  ["FT.ALTER i SCHEMA ADD", /^-ERR wrong number of arguments for 'FT.ALTER'/],
+  ["FT.ALTER i ADD a TAG", /^-ALTER must be followed by SCHEMA$/],
+  ["FT.ALTER i SCHEMA DROP a", /^-Unknown action passed to ALTER SCHEMA$/],
+  ["FT.ALTER i SKIPINITIALSCAN SCHEMA ADD a TAG", /^-ERR FT.ALTER does not support SKIPINITIALSCAN$/],
+  ["FT.ALTER i SCHEMA ADD a TAG size TAG", /^-Duplicate field in schema - size$/],
+  ["FT.ALTER i SCHEMA ADD SORTABLE TAG", /^-ERR SORTABLE would be read as an option/],
   ["FT.SEARCH i", /^-ERR wrong number of arguments for 'FT.SEARCH'/],
   ["SELECT 1; FT.CREATE j SCHEMA a TAG", /^-Cannot create index on db != 0$/],
   ["ft.explain i *", /^-ERR FT.EXPLAIN is not supported/],
@@ -44,7 +62,9 @@ test.each([
 });
 
 test("only the supported commands are listed", () => {
-  const names = ["ft._list", "ft.create", "ft.dropindex", "ft.info", "ft.search"];
+  const names = "_list aggregate alter create cursor dropindex hybrid info search"
+    .split(" ")
+    .map((name) => `ft.${name}`);
   expect(must("COMMAND LIST FILTERBY MODULE search")).toEqual(names);
   expect(must("ACL CAT search")).toEqual(names);
 });
