@@ -289,7 +289,11 @@ class Machine implements ClusterMachine {
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromWall(facts.masterLastSeenAtMs);
+    const haveIndexesChanged = facts.indexes !== state.replication.indexes;
     state.replication = { ...facts, masterLastSeenAtMs };
+    // Siblings that disagree about their order would split the vote.
+    const master = haveIndexesChanged ? state.masterOf(state.myself) : undefined;
+    if (master !== undefined) broadcastPong(step, [master, ...state.replicasOf(master)]);
     checkCaughtUp(step);
     answerCandidates(step);
     if (facts.writesPaused) pingSuccessor(step);

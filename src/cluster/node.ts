@@ -10,6 +10,7 @@ import {
   type ClientAttributes,
   type GossipEntry,
   type LinkId,
+  type IndexBuildState,
   type NodeId,
   type SlotBitmap,
 } from "./bus/message.ts";
@@ -51,6 +52,8 @@ export interface ClusterNode {
   shardId: string | undefined;
   /** See `Attributes`. */
   settingsVersion: string | undefined;
+  /** See `Attributes`. Undefined for this node itself. */
+  indexes: IndexBuildState | undefined;
   /** According to the node's last heartbeat. */
   dialect: BusDialect;
   /** Replica: the id of its master, which may not be a known node yet. */
@@ -178,6 +181,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     clientAttributes: undefined,
     shardId: undefined,
     settingsVersion: undefined,
+    indexes: undefined,
     dialect: "redis7.0",
     configEpoch: 0,
     slots: NO_SLOTS,

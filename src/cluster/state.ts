@@ -23,6 +23,7 @@ import {
   type Forgotten,
   type LinkId,
   type Header,
+  type IndexBuildState,
   type NodeId,
 } from "./bus/message.ts";
 import {
@@ -71,6 +72,8 @@ export interface ReplicationFacts {
   readonly writesPaused: boolean;
   /** Replica: true while a full sync is being loaded, replacing the previous data. */
   readonly isLoadingFullSync?: true;
+  /** Replica: set if it has search indexes. */
+  readonly indexes?: IndexBuildState;
   /** Replica: set if the master uses cluster-write-acks. */
   readonly acked?: AckedWrites;
 }

@@ -56,7 +56,7 @@ export function createLayers(
   const replication = createReplication(core);
   const migration = createMigration({ ...core, replication });
   const cluster = createCluster({ ...core, replication, migration });
-  const search = createSearch({ ...core, migration, cluster });
+  const search = createSearch({ ...core, replication, migration, cluster });
   const settings = createSettings({ ...core, cluster });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });
 

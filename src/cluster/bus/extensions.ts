@@ -7,7 +7,7 @@ import { readCount, readId, readText, writeCount, writeText } from "./fields.ts"
 import { EXTENSION, EXTENSION_TYPES, FORGOTTEN, HOSTNAME_MAX, ID_BYTES } from "./layout.ts";
 import type { Attributes, Extensions, Forgotten } from "./message.ts";
 
-const TEXTS = ["clientIpv4", "clientIpv6", "availabilityZone", "settingsVersion"] as const;
+const TEXTS = ["clientIpv4", "clientIpv6", "availabilityZone", "settingsVersion", "indexes"] as const;
 const PORTS = ["clientPort", "clientTlsPort"] as const;
 
 /** Returns one encoded extension per element. */
@@ -112,6 +112,8 @@ function decodeAttribute(type: number, payload: Uint8Array): Attributes | undefi
       return text === "" ? undefined : { availabilityZone: text };
     case EXTENSION_TYPES.settingsVersion:
       return /^\d{1,20}:[0-9a-f]+$/.test(text) ? { settingsVersion: text } : undefined;
+    case EXTENSION_TYPES.indexes:
+      return text === "built" || text === "building" ? { indexes: text } : undefined;
     default:
       return undefined;
   }

@@ -112,11 +112,16 @@ export interface ClientAttributes {
   readonly clientTlsPort?: number;
 }
 
+/** Whether a node's search indexes can answer for all of its keys. */
+export type IndexBuildState = "built" | "building";
+
 /** The extensions that only some peers are sent (see ../gossip/attributes.ts). */
 export interface Attributes extends ClientAttributes {
   readonly shardId?: string;
   /** Identifies the users and settings that the sender has (server/settings/sync.ts). It reveals none of them. */
   readonly settingsVersion?: string;
+  /** Sent by a replica that has search indexes. Elections prefer a replica whose indexes are built. */
+  readonly indexes?: IndexBuildState;
 }
 
 /**

@@ -33,29 +33,49 @@ const STAGGER_TIMEOUT_DIVISOR = 30;
  *    is 0, and so is the offset of a sibling that has synced with a master that only loaded keys from disk.
  *
  * 2. One stagger interval for each other sibling that might request votes at the same time. Such a sibling
- *    has a greater offset but is unreachable, or has the same offset and a smaller id, or has not reported
- *    its offset since the master went silent.
+ *    has a greater offset but is unreachable, or has the same offset and wins the tie (`tieBreaker`), or has
+ *    not reported its offset since the master went silent.
  *
  * 3. One stagger interval for each other failed master with a smaller id. The replicas of that master need
  *    votes too, and each voter has only one vote per epoch.
  */
 export function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
-  const { myself, options, replication } = state;
+  const { options, replication } = state;
+  const siblings = state.peers().filter((node) => node.masterId === master.id && !isBarredFromFailover(node));
+  const goesFirst = tieBreaker(state, siblings);
   const lacksData = hasNeverSynced(state);
   let rank = 0;
   let staggerSteps = mastersAhead(state, master);
-  for (const node of state.peers()) {
-    if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
+  for (const node of siblings) {
     const leadBytes = node.replicationOffset - replication.offset;
     const isOffsetStale = node.replicationOffsetAtMs < master.pingSentAtMs;
     // This replica has no data, but its offset may look greater than the sibling's. The sibling then waits
     // one RANK_DELAY_MS for this replica. Count the sibling twice, so that the sibling still goes first.
     if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
     else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
-    else if (leadBytes > 0 || isOffsetStale || (leadBytes === 0 && node.id < myself.id)) staggerSteps++;
+    else if (leadBytes > 0 || isOffsetStale || (leadBytes === 0 && goesFirst(node))) staggerSteps++;
   }
   const staggerMs = Math.min(STAGGER_MAX_MS, options.nodeTimeoutMs / STAGGER_TIMEOUT_DIVISOR);
   return staggerSteps * staggerMs + (rank === 0 ? 0 : FIXED_DELAY_MS + rank * RANK_DELAY_MS);
+}
+
+/**
+ * Returns a function that is true if a sibling with this replica's offset goes first. Built search indexes win, and
+ * then the smaller id. Redis and earlier releases know only the id. All candidates must agree on the order, so the
+ * indexes count only if each of them reports their state.
+ */
+function tieBreaker(
+  { myself, replication }: ClusterState,
+  siblings: readonly ClusterNode[],
+): (sibling: ClusterNode) => boolean {
+  const rivals = siblings.filter(
+    (node) => node.replicationOffset === replication.offset && !isSuspectedOrFailed(node),
+  );
+  const doAllReport = [replication, ...rivals].every(({ indexes }) => indexes !== undefined);
+  return (node) =>
+    doAllReport && rivals.includes(node) && node.indexes !== replication.indexes
+      ? node.indexes === "built"
+      : node.id < myself.id;
 }
 
 export function mastersAhead(state: ClusterState, master: ClusterNode): number {

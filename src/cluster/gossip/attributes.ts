@@ -23,6 +23,8 @@ export function attributesFor(state: ClusterState, { dialect }: ClusterNode): At
   let attributes: Attributes | undefined = dialect === "redis" ? undefined : myself.clientAttributes;
   if (dialect === "slotmesh" && settingsVersion !== undefined)
     attributes = { ...attributes, settingsVersion };
+  const { indexes } = state.replication;
+  if (dialect === "slotmesh" && indexes !== undefined) attributes = { ...attributes, indexes };
   // A slotmesh peer derives a replica's shard ID and a default shard ID itself.
   if (dialect === "slotmesh" && (!isMaster(myself) || myself.shardId === undefined)) return attributes;
   return { ...attributes, shardId: state.shardIdOf(myself) };
@@ -50,6 +52,7 @@ export function applyAttributes(
   sender.clientAttributes = sender.dialect === "redis" ? undefined : attributes;
   if (sender.settingsVersion !== attributes?.settingsVersion) step.pending.routes = true;
   sender.settingsVersion = attributes?.settingsVersion;
+  sender.indexes = attributes?.indexes;
   const shardId = attributes?.shardId;
   if (shardId === undefined) return;
   if (shardId !== sender.shardId && sender.id === step.state.myself.masterId) step.saveSoon();

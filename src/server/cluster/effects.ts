@@ -81,6 +81,7 @@ export class ClusterEffects {
   replicationFacts(): ReplicationFacts {
     const { migration, pauses, role, scripting } = this.parts;
     const { replica, state } = this.parts.replication;
+    const indexes = role.isReplica ? state.indexes.buildState : undefined;
     const facts = {
       offset: replica.electionOffset,
       masterLinkUp: replica.machine.isOnline,
@@ -88,6 +89,7 @@ export class ClusterEffects {
       // MIGRATE may still delete the keys in flight, and a running script may still write.
       writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
       ...(replica.isLoading && { isLoadingFullSync: true as const }),
+      ...(indexes && { indexes }),
     };
     if (!role.isReplica || state.inSyncReplicas === undefined) return facts;
     const { requiredAcks, epoch, sessions } = state.inSyncReplicas;

@@ -22,7 +22,7 @@ const INVITATION_TIMEOUT_MS = 500;
 /**
  * Returns the replicas that may take over, or none if this master has no slots. Sorts by bus link, then by
  * replication link, then by offset: a disconnected replica's offset may belong to another history. Among the
- * connected replicas, those that may lack a type of the data come last.
+ * connected replicas, those that may lack a type of the data come last. Built search indexes break a tie.
  */
 function failoverCandidates(
   state: Readonly<ClusterState>,
@@ -44,7 +44,8 @@ function failoverCandidates(
         Number(b.linkUp) - Number(a.linkUp) ||
         Number(isOnline(b)) - Number(isOnline(a)) ||
         Number(isOnline(b, confirmed)) - Number(isOnline(a, confirmed)) ||
-        b.replicationOffset - a.replicationOffset,
+        b.replicationOffset - a.replicationOffset ||
+        Number(a.indexes === "building") - Number(b.indexes === "building"),
     );
 }
 

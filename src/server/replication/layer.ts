@@ -163,6 +163,6 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   links.connect(persistence, "currentHistory", () => position.forRdb());
   links.connect(pauses, "mayBeReplaced", () => position.mayBeReplaced);
-  links.declare(state, "exports", "cluster");
+  links.declare(state, "exports", "cluster", "indexes");
   return { replication };
 }

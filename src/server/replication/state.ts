@@ -1,5 +1,5 @@
 // The state that the master side and the replica side share, and the interfaces to the higher layers.
-import type { NodeId } from "../../cluster/bus/message.ts";
+import type { IndexBuildState, NodeId } from "../../cluster/bus/message.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import type { Client } from "../../commands/context.ts";
 import { randomHex } from "../../io/random.ts";
@@ -18,6 +18,12 @@ export interface ClusterMembership {
   isEligibleCandidate(id: NodeId): boolean;
 }
 
+/** The progress of the search indexes. See IndexMaintenance. */
+export interface IndexProgress {
+  readonly buildState: IndexBuildState | undefined;
+  countImportWork(): number | undefined;
+}
+
 /** The slots that are being exported. A full sync transfers this list with the data. */
 export interface SlotExports {
   readonly controlRecords: readonly string[];
@@ -32,6 +38,8 @@ export class ReplicationState {
   cluster: ClusterMembership | undefined;
   /** Upward link. */
   exports!: SlotExports;
+  /** Upward link. */
+  indexes!: IndexProgress;
   /** Emitted when the role, the master link or the loading state may have changed. */
   readonly changed = new Emitter();
   /** Emitted for each control record in the master's stream that is not about replication. */

@@ -5,6 +5,7 @@ import type { WritesLayer } from "../writes/layer.ts";
 import type { PubSubLayer } from "../pubsub/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
 import type { PersistenceLayer } from "../persistence/layer.ts";
+import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import { keyPatternsOf, SearchAccess } from "./access.ts";
@@ -23,6 +24,7 @@ interface LowerLayers {
   readonly pubsub: PubSubLayer;
   readonly execution: ExecutionLayer;
   readonly persistence: PersistenceLayer;
+  readonly replication: ReplicationLayer;
   readonly migration: MigrationLayer;
   readonly cluster: ClusterLayer;
 }
@@ -100,6 +102,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
 
   links.connect(frame, "indexes", maintenance);
   links.connect(eviction, "indexes", maintenance);
+  links.connect(lower.replication.replication.state, "indexes", maintenance);
   links.declare(search, "cluster");
   links.connect(search, "cluster", clusterSearch?.commands);
   return { ...local, clusterSearch };
