@@ -354,8 +354,8 @@ export interface Replication {
     applySetting(client: Client, setting: ReplicaSetting): void;
     /** Starts the client's sync. `request` is undefined for SYNC, which gets no status line before the RDB. */
     attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
-    /** Handles REPLCONF ACK. `syncedOffset` is the offset that the replica has fsynced, if it sent one. */
-    handleAck(client: Client, offset: number, syncedOffset: number | undefined): void;
+    /** Handles REPLCONF ACK. A replica may add the offset that it has fsynced, and the keys that it has yet to index. */
+    handleAck(client: Client, offset: number, syncedOffset?: number, importWork?: number): void;
   };
   /** REPLCONF WRITE-HOLD. */
   readonly writeHold: {

@@ -29,6 +29,7 @@
 // After TAKE, only the target knows whether it took ownership. If TAKE gets no reply, the source repeats an
 // OUTCOME request until the target replies or the cluster state shows the result.
 import type { TransferStatus } from "../cluster/requests/ownership-transfer.ts";
+import { INDEXING } from "./slot-import.ts";
 
 export type ExportPhase =
   | "connecting"
@@ -252,6 +253,8 @@ export class SlotExport {
         this.phase = "snapshot";
         return this.#emit({ type: "copy" });
       case "streaming": {
+        // The first wait for the target's indexes must not raise the tolerated lag, which lengthens the pause.
+        if (line === INDEXING && this.#marks === 1) this.#streamingStartedAtMs = this.#nowMs;
         const [mark, reserved] = line.split(" ");
         if (mark !== `:${this.#marks}`) return;
         this.#epoch = Number(reserved);

@@ -12,10 +12,11 @@
 //   streaming     later writes are being applied
 //   transferring  the source has paused the slots and sent TAKE
 //
-// Before the target replies to a MARK, it waits for two things. First, its own replicas must catch up, so
-// that a promoted replica has the imported keys, and so must its AOF. Second, the masters must vote for the
-// epoch of the ownership transfer. Voting at this point keeps the vote out of the time during which the source
-// pauses the slots.
+// Before the target replies to a MARK, it waits for three things. First, its own replicas must catch up, so
+// that a promoted replica has the imported keys, and so must its AOF. Second, the target and a replica must index
+// the keys for search. Third, the masters must vote for the epoch of the ownership transfer. The source pauses the
+// slots only after the reply, so none of these waits delays a client.
+import { IndexWait } from "./index-wait.ts";
 
 export type ImportPhase = "snapshot" | "streaming" | "transferring" | "taken" | "dropped" | "cancelled";
 
@@ -27,6 +28,8 @@ export type ImportEvent =
   | { readonly type: "takeRequested"; readonly epoch: number }
   /** The replicas have reached the offset of the `waitForReplicas` effect, or the wait has timed out. */
   | { readonly type: "replicasCaughtUp" }
+  /** The response to `measureIndexing`. See `IndexWait.poll`. */
+  | { readonly type: "indexingMeasured"; readonly work: number }
   /**
    * The cluster state machine's response to `reserve`. `epoch` is undefined if the masters have not voted
    * yet.
@@ -60,6 +63,8 @@ export type ImportEffect =
   | { readonly type: "send"; readonly line: string }
   /** Wait until the replicas have reached the current replication offset. */
   | { readonly type: "waitForReplicas"; readonly withinMs: number }
+  /** Find out how many imported keys the search indexes lack. */
+  | { readonly type: "measureIndexing" }
   /** Ask the cluster state machine to reserve an epoch for the ownership transfer. */
   | { readonly type: "reserve" }
   /** Ask the cluster state machine to take ownership of the slots. */
@@ -81,6 +86,8 @@ const TIMEOUT_MS = 10_000;
 /** Timeout for the masters' votes. It expires shortly before the source would time out. */
 const VOTE_TIMEOUT_MS = 8000;
 
+/** The keepalive while the target waits for its indexes. A source of an earlier release ignores its text. */
+export const INDEXING = "+INDEXING";
 export const FLUSHED = "ERR the target was flushed during the migration";
 
 export class SlotImport {
@@ -90,6 +97,9 @@ export class SlotImport {
   #answeredAtMs = 0;
   /** The MARK or TAKE request that is waiting for the replicas. */
   #awaitingReplicas: { readonly mark: number } | { readonly epoch: number } | undefined;
+  /** The MARK request that is waiting for the search indexes. */
+  #awaitingIndexes: number | undefined;
+  readonly #indexWait = new IndexWait();
   /** The MARK request that is waiting for an epoch, and the start of that wait. */
   #awaitingEpoch: { readonly mark: number; readonly sinceMs: number } | undefined;
   /** The epoch in the source's TAKE request. */
@@ -137,6 +147,8 @@ export class SlotImport {
         return this.#waitForReplicas({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
       case "replicasCaughtUp":
         return this.#onReplicasCaughtUp(nowMs);
+      case "indexingMeasured":
+        return this.#onIndexingMeasured(event.work, nowMs);
       case "reserved":
         return this.#onReserved(event.epoch, nowMs);
       case "lagging":
@@ -157,6 +169,7 @@ export class SlotImport {
         return this.#drop(event.reason);
       case "tick":
         if (nowMs - this.#receivedAtMs > TIMEOUT_MS) this.#drop("timed out waiting for data from the source");
+        else if (this.#awaitingIndexes !== undefined) this.#effects.push({ type: "measureIndexing" });
         else if (this.#awaitingEpoch !== undefined) this.#effects.push({ type: "reserve" });
         return;
       default:
@@ -177,7 +190,20 @@ export class SlotImport {
       if (!this.#rejectIfLate(nowMs)) this.#effects.push({ type: "take", epoch: awaited.epoch });
       return;
     }
-    this.#awaitingEpoch = { mark: awaited.mark, sinceMs: nowMs };
+    this.#awaitingIndexes = awaited.mark;
+    this.#effects.push({ type: "measureIndexing" });
+  }
+
+  #onIndexingMeasured(work: number, nowMs: number): void {
+    const mark = this.#awaitingIndexes;
+    if (mark === undefined) return;
+    if (this.#indexWait.poll(work, nowMs)) {
+      this.#receivedAtMs = nowMs; // the source has nothing to send until it gets the reply
+      this.#effects.push({ type: "send", line: INDEXING });
+      return;
+    }
+    this.#awaitingIndexes = undefined;
+    this.#awaitingEpoch = { mark, sinceMs: nowMs };
     this.#effects.push({ type: "reserve" });
   }
 

@@ -11,6 +11,8 @@ export interface ReplicaContext {
   readonly offset: number;
   /** Replication offset up to which the AOF is fsynced; undefined if the AOF is off. */
   readonly syncedOffset: number | undefined;
+  /** During an atomic slot import: about the number of keys that the search indexes lack. */
+  readonly importWork?: number | undefined;
   /** Port and IP address that this replica announces to the master. */
   readonly port: number;
   readonly announceIp: Part | undefined;

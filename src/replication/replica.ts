@@ -424,11 +424,12 @@ export class ReplicaMachine {
 
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
-    const { offset, syncedOffset, isFenced } = this.context;
+    const { offset, syncedOffset, importWork, isFenced } = this.context;
     if (isFenced) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
-    // Masters older than Redis 7.2 ignore the arguments after the offset.
-    if (syncedOffset === undefined) this.#send("REPLCONF", "ACK", offset);
-    else this.#send("REPLCONF", "ACK", offset, "FACK", syncedOffset);
+    // A master ignores the arguments after the offset that it does not know. Redis expects FACK to be the first.
+    const synced = syncedOffset === undefined ? [] : ["FACK", syncedOffset];
+    const indexing = importWork === undefined ? [] : ["INDEXING", importWork];
+    this.#send("REPLCONF", "ACK", offset, ...synced, ...indexing);
   }
 
   #fail(reason: string, level: "notice" | "warning", delayMs = this.#retryMs): void {

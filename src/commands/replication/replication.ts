@@ -50,7 +50,8 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
     if (args.is(i, "ACK")) {
       const offset = args.number(i + 1);
       const syncedOffset = i + 3 < args.count && args.is(i + 2, "FACK") ? args.number(i + 3) : undefined;
-      if (offset !== undefined) replication.master.handleAck(ctx.client, offset, syncedOffset);
+      const importWork = args.is(args.count - 2, "INDEXING") ? args.number(args.count - 1) : undefined;
+      if (offset !== undefined) replication.master.handleAck(ctx.client, offset, syncedOffset, importWork);
       return; // REPLCONF ACK has no reply
     }
     if (args.is(i, "GETACK")) return replication.replica.handleGetAck(ctx.client);

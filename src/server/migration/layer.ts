@@ -33,7 +33,7 @@ export interface MigrationLayer {
 }
 
 export function createMigration(lower: LowerLayers): MigrationLayer {
-  const { config, databaseScope, gates, keys, links, log, memory, role, table } = lower.base;
+  const { backlog, config, databaseScope, gates, keys, links, log, memory, role, table } = lower.base;
   const { clients, tls } = lower.connections;
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
@@ -79,7 +79,17 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     table,
     tls,
     source: { changes, config, exportTracker, keys, pauses, scripting, snapshots, tls },
-    target: { clients, databaseScope, importStaging, pauses, pinned: keys.pinned, waiters },
+    target: {
+      backlog,
+      clients,
+      databaseScope,
+      importStaging,
+      master,
+      pauses,
+      pinned: keys.pinned,
+      state,
+      waiters,
+    },
   });
 
   for (const event of [controlRecord, state.controlRecordReceived])

@@ -72,7 +72,7 @@ export class AckWaiters {
     const timer = after(withinMs, () => {
       if (stop()) notify();
     });
-    if (!isDone()) this.#scheduleGetAck();
+    if (!isDone()) this.scheduleGetAck();
   }
 
   /**
@@ -127,14 +127,14 @@ export class AckWaiters {
       timedOut: waiter.notify,
       ended: () => this.#clients.delete(client),
     });
-    this.#scheduleGetAck();
+    this.scheduleGetAck();
   }
 
   /**
    * Sends one GETACK for all new waiters, after the current batch. The offset that a client waits for must
    * end before the GETACK, as the offset in a replica's ACK does.
    */
-  #scheduleGetAck(): void {
+  scheduleGetAck(): void {
     if (this.#isGetAckScheduled) return;
     this.#isGetAckScheduled = true;
     soon(() => {

@@ -272,10 +272,11 @@ export class ReplicationMaster {
     this.flush();
   }
 
-  handleAck(client: Client, offset: number, syncedOffset = 0): void {
+  handleAck(client: Client, offset: number, syncedOffset = 0, importWork?: number): void {
     const link = this.#links.get(client.id);
     if (link === undefined || link.phase === "handshake") return;
     link.ackAtMs = steadyMs();
+    link.importWork = importWork;
     this.parts.fullSyncs.formats.onAcknowledged(link);
     // Ignore an offset beyond the end of the stream: WAIT must not count data that a replica cannot have.
     const { end } = this.parts.backlog;

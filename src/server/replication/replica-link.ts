@@ -62,6 +62,8 @@ export class ReplicaLink implements ConnectedReplica {
   /** The replication offset that the replica has fsynced to its AOF. */
   syncedOffset = 0;
   ackAtMs = 0;
+  /** From the last acknowledgement. See `IndexMaintenance.countImportWork`. */
+  importWork: number | undefined;
   readonly silence = new LinkSilence();
   /** When the output exceeded the soft limit; 0 while it is below the limit. */
   overSoftSinceMs = 0;

@@ -93,6 +93,9 @@ export class ReplicationReplica {
       get syncedOffset() {
         return synced.value;
       },
+      get importWork() {
+        return state.indexes.countImportWork();
+      },
       get isLoading() {
         return persistence.isLoading;
       },

@@ -4,7 +4,8 @@
 //   CLUSTER SYNCSLOTS BEGIN id source start end ...     +OK [highest pinned database] or an error; empty lines until then
 //   the keys as an RDB, then their changes as commands, and among these:
 //     ECHO slotmesh:select n                            the following commands belong to database n
-//     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up
+//     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up;
+//                                                       +INDEXING lines while they index the keys for search
 //     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch, -EPOCH (needs another one) or an error
 //
 // On separate connections:

@@ -12,8 +12,8 @@ import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
 import type { Pauses } from "../../writes/pauses.ts";
-import type { AckWaiters } from "../../replication/ack-waiters.ts";
 import { createStreamClient } from "../../execution/stream-client.ts";
+import { type ImportIndexingParts, measureImportWork } from "./import-indexing.ts";
 import { JobTimes } from "./job-times.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
 import { importingDatabase, isImporting } from "../../../engine/keyspace/staging.ts";
@@ -26,13 +26,13 @@ const KEEPALIVE_BYTES = 1 << 18;
 
 const encoder = new TextEncoder();
 
-export interface SlotTargetParts {
+export interface SlotTargetParts extends ImportIndexingParts {
+  readonly backlog: { readonly end: number };
   readonly importStaging: ImportStaging;
   readonly clients: Clients;
   readonly databaseScope: DatabaseScope;
   readonly pauses: Pauses;
   readonly pinned: PinnedDatabases;
-  readonly waiters: AckWaiters;
 }
 
 export interface ImportSpec {
@@ -53,6 +53,8 @@ export class SlotTarget {
   /** True during the ownership transfer. */
   #isTaking = false;
   #bytesSinceKeepalive = 0;
+  /** The replication offset at the last MARK. */
+  #markOffset = 0;
   /** True once the AOF has what the last MARK or TAKE requires. */
   #isOnDisk = (): boolean => true;
 
@@ -170,6 +172,7 @@ export class SlotTarget {
     // writes follow, and `appendfsync` decides whether TAKE waits for them.
     if (event.type === "marked" || event.type === "takeRequested")
       this.#isOnDisk = this.parts.waiters.syncAof(event.type === "marked");
+    if (event.type === "marked") this.#markOffset = this.parts.backlog.end;
     this.#applyEffects(this.machine.step(event, monotonicMs()));
     if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
     this.onPhaseChanged();
@@ -187,6 +190,12 @@ export class SlotTarget {
           waiters.whenAcknowledged(effect.withinMs, this.#isOnDisk, (isAcknowledged) =>
             this.handleEvent({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
           );
+          break;
+        case "measureIndexing":
+          this.handleEvent({
+            type: "indexingMeasured",
+            work: measureImportWork(this.parts, this.#markOffset),
+          });
           break;
         case "reserve": {
           const result = this.cluster.ask({ type: "reserveEpoch", slots, from: source });
