@@ -1,5 +1,6 @@
 // Benchmark: vector search against Redis's vector sets, selective queries at two sizes, and the cost of indexes to HSET.
 import { type Findings, type Options, selectRows } from "./report.ts";
+import { measureDrain } from "./search/drain.ts";
 import { measureGroups } from "./search/groups.ts";
 import { measureSelective } from "./search/selective.ts";
 import { measureVectors } from "./search/vectors.ts";
@@ -10,6 +11,7 @@ const PARTS = [
   { name: "selective", measure: measureSelective },
   { name: "HSET", measure: measureWrites },
   { name: "GROUPBY", measure: measureGroups },
+  { name: "drain", measure: measureDrain },
 ];
 
 export async function run(options: Options): Promise<Findings> {
