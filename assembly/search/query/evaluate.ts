@@ -26,7 +26,7 @@ import { hasTermAt, scoreTerms, termOf } from "./terms";
 export function isVisible(run: Run, document: Document): bool {
   const request = run.request;
   if (request.slotsAt != 0 && !document.isInSlots(request.part(request.slotsAt))) return false;
-  return request.keyPatternsAt == 0 || isPermitted(run, document);
+  return !request.isRestricted() || isPermitted(run, document);
 }
 
 /**

@@ -1,14 +1,16 @@
-// Applies a query's key patterns. No result, score or limit may depend on a document whose key matches none of them.
+// Applies a query's key patterns and hidden slots. No result, score or limit may depend on a document that they exclude.
 import { matchesGlob } from "../../base/glob";
 import { Item } from "../../table/item";
 import { Gap } from "../store/block";
 import { Document } from "../store/index";
 import { Run } from "./run";
 
-/** The query must have key patterns. */
 export function isPermitted(run: Run, document: Document): bool {
+  const request = run.request;
+  if (request.hiddenSlotsAt != 0 && document.isInSlots(request.part(request.hiddenSlotsAt))) return false;
+  if (request.keyPatternsAt == 0) return true;
   const item = document.item;
-  const list = run.request.part(run.request.keyPatternsAt);
+  const list = request.part(request.keyPatternsAt);
   let at = list + 4;
   for (let left = load<u32>(list); left != 0 && run.spend(1 + (Item.keyLength(item) >> 4)); left--) {
     const length = load<u32>(at);

@@ -26,10 +26,18 @@ export class Request {
   slotsAt: u32;
   /** | count u32 |, then for each glob pattern: | length u32 | pattern, padded to a multiple of 4 bytes | */
   keyPatternsAt: u32;
+  /** A bitmap of the slots whose documents are not permitted, whatever their keys. */
+  hiddenSlotsAt: u32;
   filterAt: u32;
-  /** With key patterns: the number and the total length of the permitted documents. 0 if no score is needed. */
+  /** If restricted: the number and the total length of the permitted documents. 0 if no score is needed. */
   documents: u32;
+  private padding: u32;
   totalLength: f64;
+
+  /** True if some documents may not be permitted. */
+  @inline isRestricted(): bool {
+    return (this.keyPatternsAt | this.hiddenSlotsAt) != 0;
+  }
 
   @inline part(offset: u32): usize {
     return changetype<usize>(this) + offset;
@@ -63,7 +71,7 @@ export class Run {
     this.index = index;
     this.request = request;
     this.stepsLeft = STEPS_PER_POLL;
-    const isRestricted = request.keyPatternsAt != 0;
+    const isRestricted = request.isRestricted();
     const totalLength = isRestricted ? request.totalLength : index.totalLength;
     this.documents = isRestricted ? request.documents : index.searchable;
     this.averageLength = totalLength / <f64>max<u32>(this.documents, 1);

@@ -42,9 +42,16 @@ export const COUNT_ALL: Query = {
 
 const u32 = (value: number): number => Math.min(value, MAX_U32);
 
+/** Slots whose documents affect no result and no score. */
+export interface Hidden {
+  readonly bitmap: Uint8Array;
+  hasKey(key: string): boolean;
+}
+
 export class EngineIndex {
   #handle: number;
   readonly #corpora = new Corpora();
+  #hidden: Hidden | undefined;
 
   /** Throws OUT_OF_MEMORY. */
   constructor(
@@ -90,7 +97,7 @@ export class EngineIndex {
       return false;
     }
     const isSearchable = document === NO_CONTENT ? 0 : 1;
-    const before = this.#trackedCorpus();
+    const before = this.#trackedCorpus(key);
     const isStored = memory.wasm.searchPut(
       this.#handle,
       recordBytes,
@@ -102,7 +109,7 @@ export class EngineIndex {
       document.score,
       revision.usage,
     );
-    if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus()!);
+    if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus(key)!);
     return isStored !== 0;
   }
 
@@ -128,14 +135,20 @@ export class EngineIndex {
     const { wasm } = this.memory;
     const doc = this.#find(key);
     if (doc === NO_ID) return;
-    const before = this.#trackedCorpus();
+    const before = this.#trackedCorpus(key);
     wasm.searchRemove(this.#handle, doc);
-    if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus()!);
+    if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus(key)!);
   }
 
-  /** Returns the figures of the whole index, or undefined if no change needs to be recorded. */
-  #trackedCorpus(): Corpus | undefined {
-    if (this.#corpora.isEmpty) return undefined;
+  /** Call whenever the hidden slots change. */
+  hide(hidden: Hidden | undefined): void {
+    this.#hidden = hidden;
+    this.#corpora.clear();
+  }
+
+  /** Returns the figures of the whole index, or undefined if no change of the key needs to be recorded. */
+  #trackedCorpus(key: string): Corpus | undefined {
+    if (this.#corpora.isEmpty || this.#hidden?.hasKey(key) === true) return undefined;
     const { wasm } = this.memory;
     return {
       documents: wasm.searchDocumentCount(this.#handle),
@@ -163,7 +176,8 @@ export class EngineIndex {
     const input = new Input();
     input.bytes(slots);
     input.send(this.memory); // a bitmap fits in the engine's static memory
-    this.#corpora.clear();
+    const hidden = this.#hidden?.bitmap;
+    if (hidden === undefined || slots.some((bits, i) => (bits & ~hidden[i]!) !== 0)) this.#corpora.clear();
     return this.memory.wasm.searchRemoveSlots(this.#handle, cursor, u32(budget));
   }
 
@@ -185,7 +199,7 @@ export class EngineIndex {
     const { memory } = this;
     const permitted = this.#permittedCorpus(query, visibility, isOverdue);
     const input = new Input();
-    encodeQuery(input, this.layouts, query, visibility, permitted);
+    encodeQuery(input, this.layouts, query, visibility, permitted, this.#hidden?.bitmap);
     if (!input.send(memory)) throw OUT_OF_MEMORY;
     memory.isSearchOverdue = isOverdue;
     try {
@@ -200,11 +214,11 @@ export class EngineIndex {
     }
   }
 
-  /** Like the statistics of the whole index, those of the permitted keys include all slots. */
+  /** Like the statistics of the whole index, those of the permitted keys include all slots that are not hidden. */
   #permittedCorpus(query: Scan, { keyPatterns }: Visibility, isOverdue: () => boolean): Corpus {
     const hasScores = query.limit > 0 && (query.needsScores || query.order.by === "score");
-    if (keyPatterns === undefined || !hasScores) return EMPTY_CORPUS;
-    return this.#corpora.of(keyPatterns, () => ({
+    if (!hasScores || (keyPatterns ?? this.#hidden) === undefined) return EMPTY_CORPUS;
+    return this.#corpora.of(keyPatterns ?? ["*"], () => ({
       documents: this.search(COUNT_ALL, { slots: undefined, keyPatterns }, isOverdue).total,
       length: this.memory.wasm.searchResultLength(),
     }));

@@ -39,6 +39,7 @@ export function encodeQuery(
   query: Scan,
   { slots, keyPatterns }: Visibility,
   permitted: Corpus,
+  hiddenSlots: Uint8Array | undefined,
 ): void {
   const { order, nearest } = query;
   input.u32(ORDERS[order.by]);
@@ -50,8 +51,9 @@ export function encodeQuery(
   input.u32(nearest?.field ?? 0);
   input.u32(count(nearest?.count ?? 0));
   input.u32(count(nearest?.efRuntime ?? 0));
-  const offsets = input.skip(16);
+  const offsets = input.skip(20);
   input.u32(permitted.documents);
+  input.skip(4);
   input.f64(permitted.length);
   input.setU32(offsets, nearest === undefined ? 0 : input.length);
   if (nearest !== undefined) input.vector(nearest.vector, dimensionsOf(layouts[nearest.field]));
@@ -59,7 +61,9 @@ export function encodeQuery(
   if (slots !== undefined) input.bytes(slots);
   input.setU32(offsets + 8, keyPatterns === undefined ? 0 : input.length);
   if (keyPatterns !== undefined) writeKeyPatterns(input, keyPatterns);
-  input.setU32(offsets + 12, input.length);
+  input.setU32(offsets + 12, hiddenSlots === undefined ? 0 : input.length);
+  if (hiddenSlots !== undefined) input.bytes(hiddenSlots);
+  input.setU32(offsets + 16, input.length);
   new FilterWriter(input, layouts).write(query.filter);
 }
 

@@ -3,9 +3,10 @@
 // import. This work runs only in the background, so it delays neither a search nor the stream of an import.
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import { slotOf } from "../../client/slots.ts";
+import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { emptyBitmap } from "../../cluster/bus/slot-bitmap.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
-import type { IndexEntries } from "../../engine/search/entries.ts";
+import type { EngineIndex } from "../../engine/search/index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { scanKeys, type Keyspace } from "./key-scan.ts";
 import { UnreadySlots } from "./unready-slots.ts";
@@ -27,11 +28,15 @@ export class HiddenSlots {
   /** @param entries must be empty */
   constructor(
     private readonly keyspace: Keyspace,
-    private readonly entries: IndexEntries,
+    private readonly entries: EngineIndex,
   ) {
     if (!this.#isImporting) return;
     const all = Array.from({ length: SLOT_COUNT }, (_, slot) => slot);
     this.hide(all.filter((slot) => this.#hasOnlyImportedKeys(slot)));
+  }
+
+  get bitmap(): SlotBitmap {
+    return this.#slots.bits;
   }
 
   get isEmpty(): boolean {
@@ -153,6 +158,6 @@ export class HiddenSlots {
   }
 
   #publish(): void {
-    this.entries.hide(this.isEmpty ? undefined : this.#slots.bits);
+    this.entries.hide(this.isEmpty ? undefined : this);
   }
 }

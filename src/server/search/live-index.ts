@@ -2,8 +2,7 @@
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
-import { IndexEntries } from "../../engine/search/entries.ts";
-import type { EngineIndex } from "../../engine/search/index.ts";
+import { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { nameText } from "../../rdb/indexes/stored-index.ts";
@@ -47,7 +46,7 @@ export class LiveIndex {
   readonly reader: DocumentReader;
   readonly counters: IndexCounters;
   /** Undefined until the first step, which may fail to allocate them. */
-  entries: IndexEntries | undefined;
+  entries: EngineIndex | undefined;
   unready = new UnreadySlots(fullBitmap());
   /** The start of the idle time, on the monotonic clock. If undefined, the next cron run starts it. */
   usedAtMs: number | undefined;
@@ -255,7 +254,7 @@ export class LiveIndex {
 
   /** Returns false if out of memory. The next call then repeats the same keys. */
   #scan(): boolean {
-    const entries = (this.entries ??= new IndexEntries(this.parts.memory, this.definition.fields));
+    const entries = (this.entries ??= new EngineIndex(this.parts.memory, this.definition.fields));
     this.#hidden ??= new HiddenSlots(this.parts, entries);
     const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS);
     const maxWork = this.reader.work + STEP_WORK;

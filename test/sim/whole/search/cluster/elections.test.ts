@@ -16,7 +16,10 @@ async function prepare(sim: Simulation): Promise<{ master: Server; building: Ser
   await writeDocuments(cluster);
   slowDownIndexing(sim, building);
   await run(master, CREATE);
-  for (const [replica, count] of [[building, "1"], [built, "0"]] as const) {
+  for (const [replica, count] of [
+    [building, "1"],
+    [built, "0"],
+  ] as const) {
     await untilCaughtUp(sim, replica, master);
     await untilInfo(sim, replica, "search", "search_number_of_active_indexes_indexing", count);
   }
