@@ -90,7 +90,10 @@ export class Coordinator {
         codec: TABLE,
         timeoutMs: timeoutFor(indexes.timeLimitMs(request.plan, request.visibility)),
         done: (answers) => {
-          const parts = answers.map(({ value }) => value);
+          // Answers come in the order of their rounds. Pages without SORTBY need the same order in every request.
+          const parts = answers
+            .toSorted((a, b) => Number(a.from > b.from) - Number(a.from < b.from))
+            .map(({ value }) => value);
           operation.end((reply) => aggregations.reply(reply, request, parts, startedAtMs));
         },
       };
