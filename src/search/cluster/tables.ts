@@ -9,9 +9,13 @@ import { type Codec, MALFORMED, numberOf, readCount, type WordReader } from "./w
 /** A clause adds at most one level of arrays to a value, and a reducer's state adds two. */
 const MAX_DEPTH = MAX_CLAUSES + 2;
 
+/** `String` drops the sign, on which the result of a later division depends. */
+const NEGATIVE_ZERO = "#-0";
+
 function writeCell(words: string[], cell: Cell): void {
   if (cell === undefined) words.push("");
   else if (cell === null) words.push("_");
+  else if (Object.is(cell, -0)) words.push(NEGATIVE_ZERO);
   else if (typeof cell !== "object") words.push(`${typeof cell === "number" ? "#" : "$"}${cell}`);
   else {
     words.push(`*${cell.length}`);
@@ -25,7 +29,7 @@ function readCell(words: WordReader, depth: number): Cell {
   if (type === undefined) return undefined;
   if (type === "_") return null;
   if (type === "$") return text;
-  if (type === "#") return numberOf(text);
+  if (type === "#") return word === NEGATIVE_ZERO ? -0 : numberOf(text);
   if (type !== "*" || depth === MAX_DEPTH) throw MALFORMED;
   const items: Value[] = [];
   for (let left = numberOf(text); left > 0; left--) items.push(readCell(words, depth + 1) ?? null);

@@ -123,6 +123,7 @@ function countOccurrences(text: string, part: string): number {
 /** Each byte of `separators` splits, and each byte of `padding` is trimmed. Empty parts are dropped. */
 function split([text = "", separators = ",", padding = " "]: readonly string[], meter: Meter): string[] {
   const [splitting, trimmed] = [new Set(separators), new Set(padding)];
+  const bytes = bytesOf(text); // a slice would keep the whole text in memory
   const parts: string[] = [];
   for (let start = 0, next = 0; start < text.length; start = ++next) {
     while (next < text.length && !splitting.has(text[next]!)) next++;
@@ -130,7 +131,7 @@ function split([text = "", separators = ",", padding = " "]: readonly string[], 
     while (start < end && trimmed.has(text[start]!)) start++;
     while (start < end && trimmed.has(text[end - 1]!)) end--;
     if (start === end) continue;
-    parts.push(text.slice(start, end));
+    parts.push(byteText(bytes, start, end));
     meter.create(sizeOf(parts.at(-1)));
   }
   return parts;

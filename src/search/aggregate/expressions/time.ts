@@ -87,6 +87,9 @@ const NUMBERS: Readonly<Record<string, readonly [position: number, min: number, 
   "%S": [5, 0, 61],
 };
 
+/** A full name, or its first three letters. */
+const MONTH_NAME = new RegExp([...MONTHS, ...MONTHS.map((month) => month.slice(0, 3))].join("|"), "iy");
+
 /** Returns the Unix time in seconds, or null if the start of the text does not match the pattern. */
 export function parseTime(text: string, pattern: string, meter: Meter): number | null {
   const fields: [number, number, number, number, number, number] = [1900, 1, 0, 0, 0, 0]; // as in C
@@ -105,7 +108,7 @@ export function parseTime(text: string, pattern: string, meter: Meter): number |
       if (!(value >= min && value <= max)) return null;
       fields[position] = part === "%y" ? value + (value < 69 ? 2000 : 1900) : value;
     } else if (part === "%b" || part === "%B") {
-      const name = read(/[a-z]{3,9}/iy)?.toLowerCase();
+      const name = read(MONTH_NAME)?.toLowerCase();
       fields[1] = MONTHS.findIndex((month) => name !== undefined && month.toLowerCase().startsWith(name)) + 1;
       if (fields[1] === 0) return null;
     } else if (part === " ") read(/[\t-\r ]*/y);
