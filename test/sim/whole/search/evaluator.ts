@@ -36,9 +36,13 @@ export function evaluate(search: Search, documents: readonly Document[]): Result
   });
 }
 
-const compare = (a: string | number, b: string | number): number => Number(a > b) - Number(a < b);
+export const compare = (a: string | number, b: string | number): number => Number(a > b) - Number(a < b);
 
-function sortValue({ keyType }: Schema, field: Field, document: Document): string | number | undefined {
+export function sortValue(
+  { keyType }: Schema,
+  field: Field,
+  document: Document,
+): string | number | undefined {
   if (field.type === "NUMERIC") return document.values.get(field)![0] as number | undefined;
   const text = document.originals.get(field);
   if (typeof text !== "string") return undefined;

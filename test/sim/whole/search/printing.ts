@@ -7,16 +7,9 @@ import { encodeVector } from "./vectors.ts";
 
 /** Returns the FT.SEARCH request. Each result has its score, its `note`, and its `distance` if it is a neighbour. */
 export function requestOf(search: Search, random: Random): Argument[] {
-  const { schema, dialect, condition, nearest, order, offset, limit } = search;
+  const { schema, dialect, nearest, order, offset, limit } = search;
   const printer = new Printer(search, random);
-  let query = printer.print(condition);
-  if (nearest !== undefined) {
-    const { field, vector, count } = nearest;
-    // This number of candidates makes HNSW exact.
-    const effort = field.algorithm === "HNSW" && !search.isApproximate ? ` EF_RUNTIME ${ALL_RESULTS}` : "";
-    const filter = condition.kind === "all" ? query : `(${query})`;
-    query = `${filter}=>[KNN ${count} @${field.name} ${printer.vector(vector)}${effort} AS distance]`;
-  }
+  const query = printer.query();
   const returned = [
     schema.keyType === "HASH" ? "note" : "$.note",
     "AS",
@@ -42,7 +35,7 @@ export function requestOf(search: Search, random: Random): Argument[] {
   return [...words, "LIMIT", offset, limit, "DIALECT", dialect];
 }
 
-class Printer {
+export class Printer {
   /** Names and values. */
   readonly parameters: Argument[] = [];
 
@@ -50,6 +43,18 @@ class Printer {
     private readonly search: Search,
     private readonly random: Random,
   ) {}
+
+  /** Returns the query string of the search. */
+  query(): string {
+    const { condition, nearest, isApproximate } = this.search;
+    const text = this.print(condition);
+    if (nearest === undefined) return text;
+    const { field, vector, count } = nearest;
+    // This number of candidates makes HNSW exact.
+    const effort = field.algorithm === "HNSW" && !isApproximate ? ` EF_RUNTIME ${ALL_RESULTS}` : "";
+    const filter = condition.kind === "all" ? text : `(${text})`;
+    return `${filter}=>[KNN ${count} @${field.name} ${this.vector(vector)}${effort} AS distance]`;
+  }
 
   print(condition: Condition): string {
     switch (condition.kind) {

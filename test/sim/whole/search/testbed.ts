@@ -12,6 +12,7 @@ import { CLOCK_STEP_SECONDS } from "./writes.ts";
 /** This user may read only the keys that match `RESTRICTED_KEYS`. */
 export const RESTRICTED_USER = "restricted";
 export const RESTRICTED_KEYS = /^a:b:|[13]$/;
+export const RESTRICTED_RULES = `${RESTRICTED_USER} on nopass +@all ~a:b:* ~*[13]`;
 
 export class Testbed {
   readonly schemas: Schema[] = [];
@@ -24,7 +25,7 @@ export class Testbed {
   ) {}
 
   static async start(sim: Simulation, format: VectorFormat, hasReplica: boolean): Promise<Testbed> {
-    const user = `${RESTRICTED_USER} on nopass +@all ~a:b:* ~*[13]`;
+    const user = RESTRICTED_RULES;
     // A solo node has both databases and slots.
     const master = await startStandalone(sim, 1, { user, "cluster-enabled": "yes" });
     const replicas = hasReplica
