@@ -148,3 +148,17 @@ test("after TAKEN, the source keeps asking until the cluster state confirms the 
   source.step({ type: "tick", fate: "given" });
   expect(source.machine).toMatchObject({ phase: "done", message: "" });
 });
+
+test("a long wait for the target's indexes does not raise the lag at which the source pauses the slots", () => {
+  const source = new Source();
+  source.step({ type: "connected" });
+  source.receive("+OK");
+  source.step({ type: "copied" });
+  for (let second = 0; second < 30; second++) {
+    source.wait(1000);
+    expect(source.receive("+INDEXING")).toEqual([]);
+  }
+  const reply = { type: "answered", line: ":1 7", lagBytes: 100_000 } as const;
+  expect(source.step(reply)).toEqual([{ type: "send", words: ["MARK", 2] }]);
+  expect(source.receive(":2 7")).toEqual([{ type: "hold", epoch: 7 }]);
+});
