@@ -26,8 +26,9 @@ export class Testbed {
 
   static async start(sim: Simulation, format: VectorFormat, hasReplica: boolean): Promise<Testbed> {
     const user = RESTRICTED_RULES;
-    // A solo node has both databases and slots.
-    const master = await startStandalone(sim, 1, { user, "cluster-enabled": "yes" });
+    // A solo node has both databases and slots. A clock step must not expire the backlog, which would change the
+    // replication ID that `untilReplicated` waits for.
+    const master = await startStandalone(sim, 1, { user, "cluster-enabled": "yes", "repl-backlog-ttl": 0 });
     const replicas = hasReplica
       ? [await attachReplica(sim, await startStandalone(sim, 2, { user }), master)]
       : [];
