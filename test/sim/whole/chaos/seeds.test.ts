@@ -23,6 +23,8 @@ testSeeds("the cluster keeps its guarantees under random faults", PROFILE_COUNT,
   if (++runCount !== PROFILE_COUNT) return;
   // A server that fails every search while the cluster changes would satisfy the checker.
   for (const change of ["Failover", "AtomicMigration", "KeyMigration", "Join"])
-    expect(counts[`searchesDuring${change}`], change).toBeGreaterThan(0);
-  for (const name of ["pinnedWrites", "pinnedMoves"]) expect(counts[name], name).toBeGreaterThan(0);
+    for (const name of [`searchesDuring${change}`, `aggregationsDuring${change}`])
+      expect(counts[name], name).toBeGreaterThan(0);
+  for (const name of ["cursors", "pinnedWrites", "pinnedMoves"])
+    expect(counts[name], name).toBeGreaterThan(0);
 });

@@ -1,11 +1,20 @@
-// The clients that search. They ask any node, and more often while the cluster changes.
-import type { Argument } from "../../../../support/resp.ts";
+// The clients that search and aggregate. They ask any node, and more often while the cluster changes.
+import type { Argument, Plain } from "../../../../support/resp.ts";
 import type { Cluster } from "../../cluster.ts";
 import { Connections } from "../../connection.ts";
 import type { TagHistory } from "../history.ts";
 import type { Period } from "../operator.ts";
 import type { Profile } from "../profiles.ts";
 import { replacedMasters } from "../sync-monitor.ts";
+import {
+  CURSOR_LOSSES,
+  CURSOR_REFUSALS,
+  foundInGroups,
+  foundInRows,
+  GROUPING,
+  LOAD_KEY,
+  type Table,
+} from "./aggregations.ts";
 import type { Question, Search } from "./checker.ts";
 import {
   DOCUMENT_PREFIX,
@@ -17,7 +26,7 @@ import {
   vectorOf,
 } from "./indexes.ts";
 
-const CLIENT_COUNT = 3;
+const [SEARCHING_CLIENTS, AGGREGATING_CLIENTS] = [3, 2];
 const CLIENT_TIMEOUT_MS = 2000;
 /** More than any ID, and so more than the number of documents. */
 const MAX_ID = 10_000;
@@ -26,12 +35,32 @@ const HURRY_MS = 150;
 /** A failover's period extends this far to each side of the promotion. */
 const PROMOTION_MARGIN_MS = 250;
 
+/** A client abandons a cursor after this many refused reads. */
+const MAX_REFUSALS = 10;
+
+type Kind = "Searches" | "Aggregations" | "Cursors";
+
+interface Interval {
+  readonly sentAtMs: number;
+  readonly repliedAtMs: number;
+}
+
+interface RandomQuestion {
+  readonly question: Question;
+  readonly query: string;
+  readonly options: readonly Argument[];
+  /** Undefined: the results have no order. */
+  readonly order?: { readonly field: string; readonly direction: "ASC" | "DESC" };
+}
+
 const idOf = (key: string): number => Number(key.split(":").at(-1));
+const byId = (a: string, b: string): number => idOf(a) - idOf(b);
 
 export class Searchers {
-  /** The successful searches. */
+  /** The successful searches and aggregations, and the cursors that were read to their end. */
   readonly searches: Search[] = [];
-  readonly #failures: { readonly sentAtMs: number; readonly repliedAtMs: number }[] = [];
+  /** `name` is the count to which a request adds. */
+  readonly #requests: (Interval & { readonly name: string })[] = [];
   readonly #failovers: Period[] = [];
   #isStopped = false;
   #tasks: Promise<void>[] = [];
@@ -45,7 +74,11 @@ export class Searchers {
   ) {}
 
   start(): void {
-    const tasks = [this.#watchPromotions(), ...Array.from({ length: CLIENT_COUNT }, () => this.#runClient())];
+    const tasks = [
+      this.#watchPromotions(),
+      ...Array.from({ length: SEARCHING_CLIENTS }, () => this.#runClient(this.#search.bind(this))),
+      ...Array.from({ length: AGGREGATING_CLIENTS }, () => this.#runClient(this.#aggregate.bind(this))),
+    ];
     this.#tasks = tasks.map((task) => this.cluster.sim.spawn(task));
   }
 
@@ -54,19 +87,16 @@ export class Searchers {
     await Promise.all(this.#tasks);
   }
 
-  /** Returns the numbers of successful and of failed searches: overall, and those that overlap each kind of change. */
+  /** Returns the numbers of successful and of failed requests: overall, and those that overlap each kind of change. */
   counts(): Record<string, number> {
     const counts: Record<string, number> = {};
-    for (const [name, searches] of Object.entries({
-      searches: this.searches,
-      failedSearches: this.#failures,
-    })) {
-      counts[name] = searches.length;
+    for (const [name, requests] of Map.groupBy(this.#requests, (request) => request.name)) {
+      counts[name] = requests.length;
       for (const [change, periods] of Map.groupBy(
         [...this.periods, ...this.#failovers],
         (period) => period.change,
       ))
-        counts[`${name}During${change}`] = searches.filter(({ sentAtMs, repliedAtMs }) =>
+        counts[`${name}During${change}`] = requests.filter(({ sentAtMs, repliedAtMs }) =>
           periods.some(({ fromMs, toMs }) => sentAtMs <= toMs && repliedAtMs >= fromMs),
         ).length;
     }
@@ -78,7 +108,7 @@ export class Searchers {
     const { servers } = this.cluster;
     const masters = servers.filter(({ isMaster }) => isMaster);
     const stored = await Promise.all(masters.map((master) => master.must("KEYS", `${DOCUMENT_PREFIX}*`)));
-    const keys = (stored as string[][]).flat().toSorted((a, b) => idOf(a) - idOf(b));
+    const keys = (stored as string[][]).flat().toSorted(byId);
     for (const server of servers)
       for (const name of indexNames) {
         const reply = await server.call(
@@ -115,14 +145,14 @@ export class Searchers {
       }
   }
 
-  async #runClient(): Promise<void> {
+  async #runClient(ask: (connections: Connections) => Promise<void>): Promise<void> {
     const { sim } = this.cluster;
     const connections = new Connections(sim);
     const isHurried = (): boolean =>
       this.periods.some(({ fromMs, toMs }) => sim.nowMs < Math.min(toMs, fromMs + HURRY_MS)) ||
       this.#failovers.some(({ toMs }) => sim.nowMs < toMs - PROMOTION_MARGIN_MS + HURRY_MS);
     while (!this.#isStopped) {
-      await this.#search(connections);
+      await ask(connections);
       await sim.sleep(sim.random.below(30));
       await sim.poll(isHurried, sim.random.below(600), 10);
     }
@@ -130,42 +160,111 @@ export class Searchers {
   }
 
   async #search(connections: Connections): Promise<void> {
+    const { question, query, options, order } = this.#randomQuestion();
+    const sorting = order === undefined ? [] : ["SORTBY", order.field, order.direction];
+    const words = [query, ...sorting, ...options, "NOCONTENT", "LIMIT", question.offset, question.limit];
+    const answer = await this.#ask(connections, "Searches", words);
+    if (answer === undefined) return;
+    const [total, ...keys] = answer.reply as [number, ...string[]];
+    this.searches.push({ ...question, ...answer.facts, total, keys: order ? keys : keys.toSorted(byId) });
+    this.#count("searches", answer.facts.sentAtMs);
+  }
+
+  async #aggregate(connections: Connections): Promise<void> {
+    const { random } = this.cluster.sim;
+    const { question, query, options, order } = this.#randomQuestion();
+    const isGrouped = order === undefined && random.chance(0.5);
+    const hasCursor = random.chance(0.5);
+    const words = [query, ...LOAD_KEY, ...(isGrouped ? GROUPING : []), ...options];
+    if (order !== undefined)
+      words.push("SORTBY", 2, `@${order.field}`, order.direction, "LIMIT", question.offset, question.limit);
+    if (hasCursor) words.push("WITHCURSOR", "COUNT", isGrouped ? 1 : random.between(5, 60));
+    const answer = await this.#ask(connections, hasCursor ? "Cursors" : "Aggregations", words);
+    if (answer === undefined) return;
+    const { name, reply, facts } = answer;
+    const table = hasCursor ? await this.#readCursor(connections, name, reply) : (reply as Table);
+    if (table === undefined) return this.#count("failedCursors", facts.sentAtMs);
+    const { total, keys } = (isGrouped ? foundInGroups : foundInRows)(table);
+    // A cursor has the finished result, so its rows must be right as of the first reply.
+    this.searches.push({ ...question, ...facts, total, keys: order ? keys : keys.toSorted(byId) });
+    this.#count(hasCursor ? "cursors" : "aggregations", facts.sentAtMs);
+  }
+
+  /** Reads each further chunk through a random node. Returns undefined if a fault prevents that. */
+  async #readCursor(connections: Connections, name: string, first: Plain): Promise<Table | undefined> {
+    const { cluster } = this;
+    const { sim } = cluster;
+    let [table, id] = first as [Table, number];
+    for (let refusals = 0; id !== 0;) {
+      await sim.sleep(sim.random.below(100));
+      const running = cluster.servers.filter(({ isRunning }) => isRunning);
+      if (running.length === 0) return undefined;
+      const server = sim.random.pick(running);
+      const [reply] = await connections
+        .to(server.host)
+        .pipeline([["FT.CURSOR", "READ", name, id]], CLIENT_TIMEOUT_MS);
+      if (typeof reply !== "string") {
+        const [[, ...rows], nextId] = reply as [Table, number];
+        [table, id] = [[...table, ...rows], nextId];
+      } else if (!CURSOR_REFUSALS.test(reply) || ++refusals > MAX_REFUSALS) {
+        if (CURSOR_LOSSES.test(reply) || FAULT_ERRORS.test(reply)) return undefined;
+        throw new Error(`unexpected reply to FT.CURSOR READ on ${server.name}: ${reply}`);
+      }
+    }
+    return table;
+  }
+
+  /** Sends a request to a random node, for a random index. Returns undefined after an error that a fault explains. */
+  async #ask(connections: Connections, kind: Kind, words: readonly Argument[]) {
     const { sim, servers } = this.cluster;
     const server = sim.random.pick(servers);
     const name = sim.random.chance(0.8) ? PERMANENT : TRANSIENT;
-    const [question, words] = this.#randomQuestion();
     const [sentAtMs, replacedOwners] = [sim.nowMs, this.#replacedOwners()];
-    const request = ["FT.SEARCH", name, ...words, "NOCONTENT", "LIMIT", question.offset, question.limit];
+    const request = [kind === "Searches" ? "FT.SEARCH" : "FT.AGGREGATE", name, ...words];
     const [reply] = await connections.to(server.host).pipeline([request], CLIENT_TIMEOUT_MS);
-    const times = { sentAtMs, repliedAtMs: sim.nowMs };
     const description = `${request.filter((word) => typeof word !== "object").join(" ")} on ${server.name}`;
-    if (typeof reply === "string") {
-      if (NO_SUCH_INDEX.test(reply) && (name === TRANSIENT || !this.profile.isDurable)) return;
-      if (!FAULT_ERRORS.test(reply) && !(this.profile.fillsMemory && reply.startsWith("-OOM")))
-        throw new Error(`unexpected reply to ${description}: ${reply}`);
-      return void this.#failures.push(times);
-    }
-    const [total, ...keys] = reply as [number, ...string[]];
-    if (words.length === 1) keys.sort((a, b) => idOf(a) - idOf(b));
-    this.searches.push({ ...question, ...times, description, replacedOwners, total, keys });
+    if (typeof reply !== "string")
+      return {
+        name,
+        reply: reply!,
+        facts: { sentAtMs, repliedAtMs: sim.nowMs, description, replacedOwners },
+      };
+    if (NO_SUCH_INDEX.test(reply) && (name === TRANSIENT || !this.profile.isDurable)) return undefined;
+    if (!FAULT_ERRORS.test(reply) && !(this.profile.fillsMemory && reply.startsWith("-OOM")))
+      throw new Error(`unexpected reply to ${description}: ${reply}`);
+    this.#count(`failed${kind}`, sentAtMs);
+    return undefined;
   }
 
-  /** Returns a question, and its query with the options. A query without options has no order. */
-  #randomQuestion(): [Question, Argument[]] {
+  /** Counts a request that has just ended. */
+  #count(name: string, sentAtMs: number): void {
+    this.#requests.push({ name, sentAtMs, repliedAtMs: this.cluster.sim.nowMs });
+  }
+
+  #randomQuestion(): RandomQuestion {
     const { random } = this.cluster.sim;
     const group = random.chance(0.6) ? undefined : random.below(GROUP_COUNT);
-    const filter = group === undefined ? "*" : `(@group:{g${group}})`;
+    const query = group === undefined ? "*" : `(@group:{g${group}})`;
     const whole = { group, origin: 0, nearest: Infinity, offset: 0, limit: MAX_ID };
     const page = { ...whole, offset: random.below(20), limit: random.between(1, 20) };
     const lastId = Math.max(...this.histories.flatMap(({ indexed }) => [...indexed.keys()]));
     const knn = { ...whole, origin: random.below(lastId) + 0.25, nearest: random.between(1, 30) };
-    const knnOptions = ["SORTBY", "distance", "PARAMS", 2, "origin", vectorOf(knn.origin), "DIALECT", 2];
-    return random.pick<[Question, Argument[]]>([
-      [whole, [filter]],
-      [whole, [filter]],
-      [page, [filter, "SORTBY", "id"]],
-      [{ ...page, origin: MAX_ID }, [filter, "SORTBY", "id", "DESC"]],
-      [knn, [`${filter}=>[KNN ${knn.nearest} @vector $origin AS distance]`, ...knnOptions]],
+    return random.pick<RandomQuestion>([
+      { question: whole, query, options: [] },
+      { question: whole, query, options: [] },
+      { question: page, query, options: [], order: { field: "id", direction: "ASC" } },
+      {
+        question: { ...page, origin: MAX_ID },
+        query,
+        options: [],
+        order: { field: "id", direction: "DESC" },
+      },
+      {
+        question: knn,
+        query: `${query}=>[KNN ${knn.nearest} @vector $origin AS distance]`,
+        options: ["PARAMS", 2, "origin", vectorOf(knn.origin), "DIALECT", 2],
+        order: { field: "distance", direction: "ASC" },
+      },
     ]);
   }
 
