@@ -2,31 +2,20 @@
 import { expect } from "bun:test";
 import { emptyBitmap } from "../../../../../src/cluster/bus/slot-bitmap.ts";
 import { keysOf } from "../../../../support/search/bare-node.ts";
-import type { Cluster } from "../../cluster.ts";
-import type { Connection } from "../../connection.ts";
-import type { Server } from "../../server.ts";
 import { scenario, startCluster } from "../../steps.ts";
 import {
   ALL,
   attempt,
   CREATE,
   KEYS,
+  logIn,
   mastersOf,
   run,
+  runOnAll,
   SEARCH,
   startWithIndex,
   writeDocuments,
 } from "./steps.ts";
-
-async function runOnAll(cluster: Cluster, line: string): Promise<void> {
-  for (const server of cluster.servers) await run(server, line);
-}
-
-async function logIn(server: Server, ...credentials: string[]): Promise<Connection> {
-  const connection = server.connect();
-  await connection.must("AUTH", ...credentials);
-  return connection;
-}
 
 scenario("each shard applies its own rules for the calling user", async (sim) => {
   const cluster = await startWithIndex(sim);

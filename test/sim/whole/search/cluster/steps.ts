@@ -4,7 +4,7 @@ import type { Plain } from "../../../../support/resp.ts";
 import { keysOf } from "../../../../support/search/bare-node.ts";
 import type { Simulation } from "../../../io/simulation.ts";
 import type { Cluster, ClusterOptions } from "../../cluster.ts";
-import { PORT } from "../../connection.ts";
+import { type Connection, PORT } from "../../connection.ts";
 import { keyIn } from "../../scenarios/support/testbed.ts";
 import type { Server } from "../../server.ts";
 import { startCluster } from "../../steps.ts";
@@ -18,6 +18,16 @@ export const CREATE = "FT.CREATE i SCHEMA n NUMERIC";
 export const SEARCH = "FT.SEARCH i * NOCONTENT LIMIT 0 100";
 
 export const run = (server: Server, line: string): Promise<Plain> => server.must(...line.split(" "));
+
+export async function runOnAll(cluster: Cluster, line: string): Promise<void> {
+  for (const server of cluster.servers) await run(server, line);
+}
+
+export async function logIn(server: Server, ...credentials: string[]): Promise<Connection> {
+  const connection = server.connect();
+  await connection.must("AUTH", ...credentials);
+  return connection;
+}
 
 /** Sends a request on a new connection, and returns its reply or error however long it takes. */
 export async function attempt(server: Server, line: string): Promise<Plain> {
