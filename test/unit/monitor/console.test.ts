@@ -12,7 +12,8 @@ import { displayNameOf } from "../../../src/commands/table.ts";
 const EXAMPLES: Readonly<Record<Effect, string>> = {
   read: `get k, KEYS *, INFO, PING, SORT_RO k, XREAD STREAMS s 0, CONFIG GET maxmemory hz, CLIENT LIST,
     CLUSTER NODES, ACL HELP, CONFIG, SENTINEL MASTERS, MEMORY USAGE k, SRANDMEMBER k -1000, ZRANDMEMBER k 5000,
-    JSON.GET k, JSON.MGET a b $, JSON.DEBUG MEMORY k, JSON.DEBUG HELP, BF.EXISTS k a, BF.DEBUG`,
+    JSON.GET k, JSON.MGET a b $, JSON.DEBUG MEMORY k, JSON.DEBUG HELP, BF.EXISTS k a, BF.DEBUG,
+    FT.AGGREGATE i * WITHCURSOR, FT.CURSOR READ i 1, FT.CURSOR DEL i 1, FT.HYBRID i SEARCH a VSIM @v $v`,
   secret: String.raw`CONFIG GET *, CONFIG GET hz RequirePass, CONFIG GET primaryauth, CONFIG GET module.token,
     CONFIG GET "requirepass\x00", ACL LIST, ACL GETUSER default, ACL LOG, SLOWLOG GET, FUNCTION LIST`,
   write: `SET k v, LPOP k, BLPOP k 0, PFCOUNT k, PUBLISH c m, SPUBLISH c m, TOUCH k, SORT k, EVAL_RO s 0,
