@@ -21,6 +21,8 @@ const MAX_REDIRECTS = 5;
 const REFUSAL = /^-(MOVED|ASK|TRYAGAIN|CLUSTERDOWN|NOREPLICAS|LOADING) /;
 /** The proxy has no usable connection to a shard, or has lost it. */
 const PROXY_FAILURE = /^-ERR (shard |too many redirections)/;
+/** The node that has a cursor is unreachable, or has restarted. */
+const CURSOR_LOSS = /^-(ERR the cursor is lost|Cursor not found)/;
 
 /** Rejects if the promise takes longer than `timeoutMs`. */
 export function within<T>(timeoutMs: number, promise: Promise<T>): Promise<T> {
@@ -85,7 +87,7 @@ export class RoutedClient {
     }
     if (typeof reply !== "string" || !reply.startsWith("-")) return { kind: "acknowledged", reply };
     if (REFUSAL.test(reply)) return { kind: "refused", reason: reply };
-    if (PROXY_FAILURE.test(reply)) return { kind: "uncertain", reason: reply };
+    if (PROXY_FAILURE.test(reply) || CURSOR_LOSS.test(reply)) return { kind: "uncertain", reason: reply };
     throw new Error(`${name} replied to ${request.join(" ")}: ${reply}`);
   }
 

@@ -1,12 +1,13 @@
 // JSON documents with a search index. Each document has its last acknowledged version, or that of an uncertain
-// write, and each search returns exactly the matching documents. A document is written at most once per period,
-// so that no later write hides a loss.
+// write, and each search or cursor returns exactly the matching documents. A document is written at most once per
+// period, so that no later write hides a loss.
 import { eventually } from "../../eventually.ts";
 import { SETTLE_MS } from "../../hosts/host-group.ts";
 import type { Plain } from "../../resp.ts";
+import { valueIn } from "../../search/bare-node.ts";
 import { assertNone, untilNoProblems } from "../checks.ts";
 import type { Period } from "../period.ts";
-import { RoutedClient } from "../routed-client.ts";
+import { type Outcome, RoutedClient } from "../routed-client.ts";
 import type { Workload, WorkloadContext, WorkloadKind } from "../workload.ts";
 
 const PREFIX = "app:document:";
@@ -17,6 +18,10 @@ const WORDS = ["table", "chair", "lamp", "shelf", "sofa"];
 /** Above this number of documents, a step deletes a document instead of updating it. */
 const TARGET_COUNT = 200;
 const STEPS_PER_SEARCH = 3;
+/** The share of the searches that are aggregations with a cursor. */
+const CURSOR_SHARE = 0.3;
+const CURSOR_OPTIONS = "LOAD 2 @__key @version WITHCURSOR COUNT 25 MAXIDLE 30000";
+const GROUPING = "GROUPBY 1 @color REDUCE COUNT 0 AS count REDUCE SUM 1 @version AS sum";
 
 /** A version determines the whole document. Null stands for a missing document. */
 type Version = number | null;
@@ -74,6 +79,19 @@ function compareAnswer(query: Query, answer: Plain, possible: Versions): Map<str
   return wrong;
 }
 
+/** Compares the count and the sum of the versions of each color with the stored documents. */
+async function compareGroups(client: RoutedClient, stored: Versions): Promise<string[]> {
+  const [, ...rows] = await client.must<Plain[]>("FT.AGGREGATE", INDEX, "*", ...GROUPING.split(" "));
+  const found = rows.map((row) => ["color", "count", "sum"].map((name) => valueIn(row, name)).join(" "));
+  const versions = [...stored.values()].flat().filter((version) => version !== null);
+  const expected = [...Map.groupBy(versions, (version) => documentOf(version).color)].map(
+    ([color, group]) => `${color} ${group.length} ${group.reduce((sum, version) => sum + version)}`,
+  );
+  return Bun.deepEquals(found.toSorted(), expected.toSorted())
+    ? []
+    : [`the groups are ${found.join(", ")}, but must be ${expected.join(", ")}`];
+}
+
 /** Reads the documents, and compares them with the possible versions and with the answers to all queries. */
 async function inspect(client: RoutedClient, possible: Versions) {
   const problems: string[] = [];
@@ -92,6 +110,7 @@ async function inspect(client: RoutedClient, possible: Versions) {
   await Promise.all([...possible].map(read));
   for (const query of QUERIES)
     problems.push(...compareAnswer(query, await client.must(...searchRequest(query)), stored).values());
+  problems.push(...(await compareGroups(client, stored)));
   return { problems, stored };
 }
 
@@ -100,10 +119,13 @@ class DocumentWorkload implements Workload {
     writes: 0,
     "uncertain writes": 0,
     searches: 0,
+    cursors: 0,
     "stale results": 0,
     "restored documents": 0,
   };
   readonly #client: RoutedClient;
+  /** Starts at another host than `#client`, so that nodes forward its reads. */
+  readonly #cursorReader: RoutedClient;
   readonly #possible = new Map<string, readonly Version[]>();
   /** The documents that this period may still write. */
   #writable: string[] = [];
@@ -114,7 +136,8 @@ class DocumentWorkload implements Workload {
 
   constructor(private readonly context: WorkloadContext) {
     this.#client = new RoutedClient(context.entries, context.access);
-    context.scope.defer(() => this.#client.close());
+    this.#cursorReader = new RoutedClient(context.entries.toReversed(), context.access);
+    for (const client of [this.#client, this.#cursorReader]) context.scope.defer(() => client.close());
   }
 
   async begin(): Promise<void> {
@@ -148,13 +171,29 @@ class DocumentWorkload implements Workload {
   }
 
   async #search(): Promise<boolean> {
-    const query = this.context.random.pick(QUERIES);
-    const outcome = await this.#client.send(...searchRequest(query));
+    const { random } = this.context;
+    const query = random.pick(QUERIES);
+    const usesCursor = random.chance(CURSOR_SHARE);
+    const outcome = await (usesCursor ? this.#readCursor(query) : this.#client.send(...searchRequest(query)));
     if (outcome.kind !== "acknowledged") return false;
     for (const [key, text] of compareAnswer(query, outcome.reply, this.#possible))
       this.#wrongResults.set(key, text);
-    this.counts.searches++;
+    this.counts[usesCursor ? "cursors" : "searches"]++;
     return true;
+  }
+
+  /** Reads an aggregation's cursor to its end, and returns the rows in the form of a search's reply. */
+  async #readCursor({ text }: Query): Promise<Outcome> {
+    const answer: Plain[] = [];
+    let outcome = await this.#client.send("FT.AGGREGATE", INDEX, text, ...CURSOR_OPTIONS.split(" "));
+    while (outcome.kind === "acknowledged") {
+      const [[total, ...rows], id] = outcome.reply as [[number, ...Plain[]], number];
+      if (answer.length === 0) answer.push(total);
+      for (const row of rows) answer.push(valueIn(row, "__key"), ["version", valueIn(row, "version")]);
+      if (id === 0) return { kind: "acknowledged", reply: answer };
+      outcome = await this.#cursorReader.send("FT.CURSOR", "READ", INDEX, id);
+    }
+    return outcome;
   }
 
   async verify(period: Period): Promise<void> {
@@ -192,8 +231,8 @@ class DocumentWorkload implements Workload {
 
 export const documents: WorkloadKind = {
   name: "documents",
-  rules: `~${PREFIX}* +json.set +json.merge +json.del +ft.search`,
-  minimums: { writes: 200, searches: 50, "restored documents": 10 },
+  rules: `~${PREFIX}* +json.set +json.merge +json.del +ft.search +ft.aggregate +ft.cursor`,
+  minimums: { writes: 200, searches: 50, cursors: 20, "restored documents": 10 },
   async start(context) {
     const { admin } = context;
     const create = async (): Promise<unknown> =>
