@@ -89,7 +89,7 @@ export function searchPut(
 }
 
 /**
- * Returns the `usage` of a document, or -1 if it cannot be patched. The result is its fingerprints, and
+ * Returns the `usage` of a document, or u32.MAX_VALUE if it cannot be patched. The result is its fingerprints, and
  * STATE_RESULT_NUMBER is its recheck time, or 0.
  */
 export function searchRevision(handle: u32, doc: u32): f64 {
@@ -100,7 +100,7 @@ export function searchRevision(handle: u32, doc: u32): f64 {
   store<u32>(STATE_RESULT_LENGTH, index.fingerprintBytes());
   store<f64>(STATE_RESULT_NUMBER, recheck.count == 0 ? 0 : recheck.at(0));
   // Nothing can be subtracted from a length that has been cut.
-  return document.isSearchable && document.length != u32.MAX_VALUE ? <f64>document.usage : -1;
+  return document.length == u32.MAX_VALUE ? u32.MAX_VALUE : document.usage;
 }
 
 /** Returns the id of the document whose key is the input. */

@@ -6,12 +6,20 @@ import { plainBytes } from "./copies.ts";
 
 export const bytesOf = (text: string): Uint8Array => plainBytes(Buffer.from(text, "latin1"));
 
+/** Copying a short text here is faster than creating a view, above all of an array whose `buffer` was never read. */
+const SHORT = Buffer.alloc(48);
+
 /**
  * Returns bytes[from, to) as a byte string. `TextDecoder("latin1")` is unsuitable: it decodes windows-1252,
  * which remaps 0x80 to 0x9f.
  */
-export const byteText = (bytes: Uint8Array, from = 0, to = bytes.length): string =>
-  Buffer.from(bytes.buffer, bytes.byteOffset + from, to - from).toString("latin1");
+export function byteText(bytes: Uint8Array, from = 0, to = bytes.length): string {
+  const length = to - from;
+  if (length > SHORT.length)
+    return Buffer.from(bytes.buffer, bytes.byteOffset + from, length).toString("latin1");
+  for (let i = 0; i < length; i++) SHORT[i] = bytes[from + i]!;
+  return SHORT.toString("latin1", 0, length);
+}
 
 /** Encodes a Unicode string as UTF-8 and returns the result as a byte string. */
 export const fromUnicode = (text: string): string => Buffer.from(text, "utf8").toString("latin1");

@@ -57,7 +57,7 @@ export function setRecord(index: SearchIndex, doc: u32, draft: usize, bytes: u32
   }
   mergeSort<Entry>(changetype<usize>(record.entry(0)), draft, record.terms);
   if (patch != 0) {
-    const merged = MERGER.merge(index, changetype<Patch>(patch), old, record, bytes);
+    const merged = MERGER.merge(index, changetype<Patch>(patch), old, record);
     if (merged == 0) pruneTerms(index, record, record.terms);
     index.meter().free(address);
     if (merged == 0) return false;

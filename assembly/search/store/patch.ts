@@ -1,5 +1,5 @@
 // Builds a document's record (record.ts) from its old record and a record of only the fields that have changed. The
-// result equals the record of the whole document.
+// result has the same content as the record of the whole document.
 import {
   SEARCH_GROUPS,
   SEARCH_NUMBERS_ID,
@@ -15,7 +15,7 @@ import { sizeOf } from "../../heap/heap";
 import { Scratch } from "../../heap/scratch";
 import { Item } from "../../table/item";
 import { SearchIndex } from "./index";
-import { DocumentRecord, Entry, Numbers, inlineData, isInline, ownerOf } from "./record";
+import { DocumentRecord, Entry, Numbers, isInline, ownerOf } from "./record";
 
 /** The host writes this layout. If `textFields` is not 0, | word f32 | stem f32 | follows for each TEXT field. */
 @unmanaged
@@ -59,15 +59,10 @@ export class Merger {
   private end: u32;
 
   /** Returns the address of the new record, or 0 if out of memory. */
-  merge(
-    index: SearchIndex,
-    patch: Patch,
-    old: DocumentRecord,
-    changed: DocumentRecord,
-    changedBytes: u32,
-  ): usize {
+  merge(index: SearchIndex, patch: Patch, old: DocumentRecord, changed: DocumentRecord): usize {
     const count = old.count + changed.count;
-    const address = DRAFT.extend(sizeOf(changetype<usize>(old)) + changedBytes + count * MAX_GROWTH_BYTES);
+    const bytes = sizeOf(changetype<usize>(old)) + sizeOf(changetype<usize>(changed));
+    const address = DRAFT.extend(bytes + count * MAX_GROWTH_BYTES);
     if (address == 0) return 0;
     const draft = changetype<DocumentRecord>(address);
     const detailsAt = headBytesOf(count);
@@ -135,8 +130,6 @@ export class Merger {
       store<u32>(details + (count++ << 2), position, TERM_HEAD_BYTES);
     }
     if (count == 0) return;
-    const data = count == 1 ? inlineData(load<u32>(details, TERM_HEAD_BYTES), frequency) : 0;
-    if (data != 0) return this.add(id, data);
     store<u32>(details, fields);
     store<f32>(details, <f32>frequency, 4);
     store<u32>(details, count, 8);

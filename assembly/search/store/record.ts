@@ -127,14 +127,6 @@ export class DocumentRecord {
 /** A record without entries. */
 export const EMPTY_RECORD: usize = memory.data(8, 4);
 
-/** Returns the `data` of a term with one position, or 0 if the term needs details. */
-export function inlineData(position: u32, frequency: f64): u32 {
-  const word = position & ((1 << SEARCH_WORD_BITS) - 1);
-  if (word >= <u32>SEARCH_FIRST_OWNER_WORD || frequency >= f64(1 << SEARCH_INLINE_FREQUENCY_BITS)) return 0;
-  const head = (1 << SEARCH_INLINE_FREQUENCY_BITS) | (<u32>frequency);
-  return (((head << INLINE_FIELD_BITS) | (position >> SEARCH_WORD_BITS)) << SEARCH_INLINE_WORD_BITS) | word;
-}
-
 /** Returns the field of a term that has no position, or a negative number for a term of the TEXT fields. */
 export function ownerOf(data: u32): i32 {
   return isInline(data) ? <i32>(data & ((1 << SEARCH_INLINE_WORD_BITS) - 1)) - SEARCH_FIRST_OWNER_WORD : -1;

@@ -3,15 +3,8 @@
 import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../memory.ts";
 import { type Input, rangeOfTags, rangeOfTerm } from "./input.ts";
-import {
-  type FieldLayout,
-  groupOf,
-  type IndexedDocument,
-  type Occurrences,
-  type Patch,
-  type Point,
-  type SortValue,
-} from "./model.ts";
+import type { FieldLayout, IndexedDocument, Occurrences, Patch, Point, SortValue } from "./model.ts";
+import { hasField } from "./model.ts";
 
 const HEADER_BYTES = 8;
 const ENTRY_BYTES = 8;
@@ -31,59 +24,66 @@ export interface DocumentParts {
 }
 
 /** The distinct values of a field. */
-type Values<T> = readonly [field: number, values: readonly T[]];
+interface Values<T> {
+  readonly field: number;
+  readonly values: readonly T[];
+}
+
+const isNumber = (value: number): boolean => !Number.isNaN(value);
 
 const distinct = <T>(values: readonly T[]): readonly T[] =>
   values.length > 1 ? [...new Set(values)] : values;
 
-/** Writes everything but the fingerprints and the key. */
+/** Writes everything but the key. */
 export function encodeDocument(
   input: Input,
   memory: Memory,
   layouts: readonly FieldLayout[],
   document: IndexedDocument,
   recheckAtMs: number,
-  patch: Patch | undefined,
 ): DocumentParts {
   const tags: Values<string>[] = [];
   const numbers: Values<number>[] = [];
-  const sortValues: [field: number, value: SortValue][] = [];
+  let terms = document.terms.size;
+  let sortValues = 0;
   for (let field = 0; field < layouts.length; field++) {
     const { type } = layouts[field]!;
     const values = document.values[field];
-    const sortValue = document.sortValues[field];
-    if (sortValue !== undefined) sortValues.push([field, sortValue]);
+    if (document.sortValues[field] !== undefined) sortValues++;
     if (values === undefined) continue;
     if (type === "TAG") {
-      tags.push([field, distinct(values as string[])]);
+      tags.push({ field, values: distinct(values as string[]) });
+      terms += tags.at(-1)!.values.length;
     } else if (type === "NUMERIC") {
-      numbers.push([field, distinct((values as number[]).filter((value) => !Number.isNaN(value)))]);
+      numbers.push({ field, values: distinct((values as number[]).filter(isNumber)) });
     } else if (type === "GEO") {
       const hashes = (values as Point[]).map((point) =>
         memory.wasm.searchGeohash(point.longitude, point.latitude),
       );
-      numbers.push([field, distinct(hashes)]);
+      numbers.push({ field, values: distinct(hashes) });
     }
   }
-  if (recheckAtMs > 0) numbers.push([layouts.length, [recheckAtMs]]);
+  if (recheckAtMs > 0) numbers.push({ field: layouts.length, values: [recheckAtMs] });
 
-  const terms = tags.reduce((sum, [, values]) => sum + values.length, document.terms.size);
-  const entries = terms + numbers.length + sortValues.length;
+  const entries = terms + numbers.length + sortValues;
   input.u32(entries);
   input.u32(terms);
   input.skip(entries * ENTRY_BYTES);
   let entry = 0;
   for (const occurrences of document.terms.values())
     setData(input, entry++, inlineData(occurrences) ?? writeOccurrences(input, occurrences));
-  for (const [field, values] of tags)
+  for (const { field, values } of tags)
     for (let i = 0; i < values.length; i++) setData(input, entry++, ownedData(field));
-  writeValues(input, entry, numbers, sortValues);
+  writeValues(input, entry, numbers, document.sortValues);
 
   const recordBytes = input.length;
   writeTerms(input, document, tags);
   const vectorsAt = input.length;
-  writeVectors(input, layouts, document, patch);
-  return { recordBytes, vectorsAt, patchAt: patch === undefined ? 0 : writePatch(input, patch) };
+  writeVectors(input, layouts, document);
+  const patchAt = document.patch === undefined ? 0 : writePatch(input, document.patch);
+  const groups = Math.min(layouts.length, abi.SEARCH_GROUPS);
+  for (let group = 0; group < groups; group++) input.f64(document.revision?.fingerprints[group] ?? NaN);
+  return { recordBytes, vectorsAt, patchAt };
 }
 
 /** Returns the offset of the patch. */
@@ -91,7 +91,7 @@ function writePatch(input: Input, { groups, textFields, weights }: Patch): numbe
   const at = input.length;
   input.u32(groups);
   input.u32(textFields);
-  if (textFields !== 0) for (const pair of weights) for (const weight of pair) input.f32(weight);
+  if (textFields !== 0) for (const weight of weights) input.f32(weight);
   return at;
 }
 
@@ -131,19 +131,21 @@ function writeValues(
   input: Input,
   firstEntry: number,
   numbers: readonly Values<number>[],
-  sortValues: readonly [field: number, value: SortValue][],
+  sortValues: readonly (SortValue | undefined)[],
 ): void {
   let entry = firstEntry;
   // A number that is also a sort value is stored once.
-  const offsets = new Map<SortValue | undefined, number>();
-  for (const [field, values] of numbers) {
-    if (values[0] !== 0) offsets.set(values[0], input.length); // a Map takes -0 for 0
+  const offsets: number[] = [];
+  for (const { field, values } of numbers) {
+    if (values.length > 0 && Object.is(values[0], sortValues[field])) offsets[field] = input.length;
     setId(input, entry, abi.SEARCH_NUMBERS_ID + field);
     setData(input, entry++, input.length);
     writeNumbers(input, values);
   }
-  for (const [field, value] of sortValues) {
-    const shared = offsets.get(value);
+  for (let field = 0; field < sortValues.length; field++) {
+    const value = sortValues[field];
+    if (value === undefined) continue;
+    const shared = offsets[field];
     setId(input, entry, abi.SEARCH_SORT_VALUE_ID + field);
     setData(input, entry++, shared ?? input.length);
     if (typeof value === "string") {
@@ -168,19 +170,13 @@ function writeTerms(input: Input, document: IndexedDocument, tags: readonly Valu
     input.term(range, text);
   };
   for (const term of document.terms.keys()) write(rangeOfTerm(term), term);
-  for (const [field, values] of tags) for (const tag of values) write(rangeOfTags(field), tag);
+  for (const { field, values } of tags) for (const tag of values) write(rangeOfTags(field), tag);
 }
 
-function writeVectors(
-  input: Input,
-  layouts: readonly FieldLayout[],
-  document: IndexedDocument,
-  patch: Patch | undefined,
-): void {
+function writeVectors(input: Input, layouts: readonly FieldLayout[], document: IndexedDocument): void {
   for (let field = 0; field < layouts.length; field++) {
     const layout = layouts[field]!;
-    if (layout.type !== "VECTOR" || (patch !== undefined && (patch.groups & (1 << groupOf(field))) === 0))
-      continue;
+    if (layout.type !== "VECTOR" || !hasField(document.patch, field)) continue;
     const vectors = (document.values[field] ?? []) as readonly Float32Array[];
     input.u32(vectors.length);
     for (const vector of vectors) input.vector(vector, layout.dimensions);

@@ -13,10 +13,8 @@ import type {
   FieldLayout,
   Hits,
   IndexedDocument,
-  Patch,
   Query,
   Revision,
-  Scan,
   Visibility,
 } from "./model.ts";
 import { encodeQuery } from "./query.ts";
@@ -28,8 +26,6 @@ const ALGORITHMS = { FLAT: abi.VECTOR_FLAT, HNSW: abi.VECTOR_HNSW };
 const METRICS = { L2: abi.VECTOR_L2, IP: abi.VECTOR_IP, COSINE: abi.VECTOR_COSINE };
 
 const NO_CONTENT: IndexedDocument = { terms: new Map(), length: 0, score: 0, values: [], sortValues: [] };
-
-const NO_REVISION: Revision = { fingerprints: [], usage: MAX_U32 };
 
 export const COUNT_ALL: Query = {
   filter: { kind: "all" },
@@ -68,28 +64,12 @@ export class EngineIndex {
   /**
    * Adds or replaces a document. Only the parts that have changed are indexed again.
    * @param recheckAtMs the time after which `dueKeys` returns the key, or 0 for never
-   * @param patch requires that `revisionOf` has just returned a revision for the key
    * @returns false if out of memory. The index then lacks the key.
    */
-  put(
-    key: string,
-    document: IndexedDocument,
-    recheckAtMs: number,
-    revision = NO_REVISION,
-    patch?: Patch,
-  ): boolean {
+  put(key: string, document: IndexedDocument, recheckAtMs: number): boolean {
     const { memory, layouts } = this;
     const input = new Input();
-    const { recordBytes, vectorsAt, patchAt } = encodeDocument(
-      input,
-      memory,
-      layouts,
-      document,
-      recheckAtMs,
-      patch,
-    );
-    const groups = Math.min(layouts.length, abi.SEARCH_GROUPS);
-    for (let group = 0; group < groups; group++) input.f64(revision.fingerprints[group] ?? NaN);
+    const { recordBytes, vectorsAt, patchAt } = encodeDocument(input, memory, layouts, document, recheckAtMs);
     const keyAt = input.length;
     input.text(key);
     if (!input.send(memory)) {
@@ -107,7 +87,7 @@ export class EngineIndex {
       isSearchable,
       document.length,
       document.score,
-      revision.usage,
+      document.revision?.usage ?? MAX_U32,
     );
     if (before !== undefined) this.#corpora.record(key, before, this.#trackedCorpus(key)!);
     return isStored !== 0;
@@ -117,8 +97,8 @@ export class EngineIndex {
   revisionOf(key: string): (Revision & { readonly recheckAtMs: number }) | undefined {
     const { memory } = this;
     const doc = this.#find(key);
-    const usage = doc === NO_ID ? -1 : memory.wasm.searchRevision(this.#handle, doc);
-    if (usage < 0 || usage === NO_REVISION.usage) return undefined;
+    const usage = doc === NO_ID ? MAX_U32 : memory.wasm.searchRevision(this.#handle, doc);
+    if (usage === MAX_U32) return undefined;
     const { ptr, length } = memory.result();
     const fingerprints: number[] = [];
     for (let at = ptr; at < ptr + length; at += 8) fingerprints.push(memory.unaligned.getFloat64(at, true));

@@ -11,8 +11,22 @@ const SHORT_TEXT = 32;
 /** Follows all tags, so that the count of terms omits empty and missing values. */
 const ABSENCE_RANGE = 0xffff;
 
+/** Below this length, a loop copies an input faster than a call of the runtime. */
+const SHORT_INPUT = 256;
+
+/** Two views of one buffer. Creating a view takes longer than encoding a small input. */
+interface Views {
+  readonly view: DataView;
+  readonly bytes: Buffer;
+}
+
+function allocate(size: number): Views {
+  const buffer = new ArrayBuffer(size);
+  return { view: new DataView(buffer), bytes: Buffer.from(buffer) };
+}
+
 /** The buffer of the last input, for the next one. */
-let spare: DataView | undefined;
+let spare: Views | undefined;
 
 /** Returns the range of the dictionary that contains a term of the TEXT fields. */
 export function rangeOfTerm(term: string): number {
@@ -25,10 +39,10 @@ export const rangeOfTags = (field: number): number => abi.SEARCH_FIRST_TAG_RANGE
 /** Each method appends, unless it takes an offset. */
 export class Input {
   length = 0;
-  #view: DataView = spare ?? new DataView(new ArrayBuffer(FIRST_BYTES));
-  #bytes = new Uint8Array(this.#view.buffer);
+  #views: Views;
 
   constructor() {
+    this.#views = spare ?? allocate(FIRST_BYTES);
     spare = undefined;
   }
 
@@ -36,17 +50,16 @@ export class Input {
   skip(bytes: number): number {
     const at = this.length;
     this.length += bytes;
-    if (this.length > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(this.length, 2 * at));
-      larger.set(this.#bytes);
-      this.#bytes = larger;
-      this.#view = new DataView(larger.buffer);
+    if (this.length > this.#views.bytes.length) {
+      const larger = allocate(Math.max(this.length, 2 * at));
+      larger.bytes.set(this.#views.bytes);
+      this.#views = larger;
     }
     return at;
   }
 
   setU32(at: number, value: number): void {
-    this.#view.setUint32(at, value, true);
+    this.#views.view.setUint32(at, value, true);
   }
 
   u32(value: number): void {
@@ -55,17 +68,17 @@ export class Input {
 
   f32(value: number): void {
     const at = this.skip(4);
-    this.#view.setFloat32(at, value, true);
+    this.#views.view.setFloat32(at, value, true);
   }
 
   f64(value: number): void {
     const at = this.skip(8);
-    this.#view.setFloat64(at, value, true);
+    this.#views.view.setFloat64(at, value, true);
   }
 
   bytes(source: ArrayBufferView): void {
     const at = this.skip(source.byteLength);
-    this.#bytes.set(new Uint8Array(source.buffer, source.byteOffset, source.byteLength), at);
+    this.#views.bytes.set(new Uint8Array(source.buffer, source.byteOffset, source.byteLength), at);
   }
 
   /** Appends a vector. The engine reads `dimensions` values, so any other length is a bug. */
@@ -76,8 +89,8 @@ export class Input {
 
   text(text: string): void {
     const at = this.skip(text.length);
-    const bytes = this.#bytes;
-    if (text.length >= SHORT_TEXT) Buffer.from(bytes.buffer).write(text, at, text.length, "latin1");
+    const bytes = this.#views.bytes;
+    if (text.length >= SHORT_TEXT) bytes.write(text, at, text.length, "latin1");
     else for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   }
 
@@ -91,15 +104,22 @@ export class Input {
   term(range: number, text: string): void {
     this.u32(abi.SEARCH_RANGE_BYTES + text.length);
     const at = this.skip(abi.SEARCH_RANGE_BYTES);
-    this.#view.setUint16(at, range);
+    this.#views.view.setUint16(at, range);
     this.paddedText(text);
   }
 
   /** Copies the input to the engine, and ends its use. Returns false if out of memory. */
   send(memory: Memory): boolean {
     const address = this.length < 2 ** 31 ? memory.wasm.searchInput(this.length) >>> 0 : 0;
-    if (address !== 0) memory.bytes.set(this.#bytes.subarray(0, this.length), address);
-    if (this.#bytes.length <= KEPT_BYTES) spare = this.#view;
-    return address !== 0;
+    const { bytes, view } = this.#views;
+    if (bytes.length <= KEPT_BYTES) spare = this.#views;
+    if (address === 0) return false;
+    const { length } = this;
+    // A short input is in static memory, which has room for whole words.
+    if (length >= SHORT_INPUT) memory.bytes.set(bytes.subarray(0, length), address);
+    else
+      for (let at = 0; at < length; at += 4)
+        memory.unaligned.setInt32(address + at, view.getInt32(at, true), true);
+    return true;
   }
 }

@@ -67,6 +67,10 @@ export interface IndexedDocument {
   readonly values: readonly (FieldValues | undefined)[];
   /** By field. Defined for the NUMERIC and SORTABLE fields that the document has. */
   readonly sortValues: readonly (SortValue | undefined)[];
+  /** Without it, the next change cannot be a patch. */
+  readonly revision?: Revision | undefined;
+  /** Requires that the index has a revision of the key. */
+  readonly patch?: Patch | undefined;
 }
 
 /** Returns the group of a field. The fields of a group share a fingerprint, and are analysed together. */
@@ -86,9 +90,12 @@ export interface Patch {
   readonly groups: number;
   /** The TEXT fields in those groups. */
   readonly textFields: FieldMask;
-  /** By TEXT field: what an occurrence adds to the frequency of a word, and of a stem. */
-  readonly weights: readonly (readonly [word: number, stem: number])[];
+  /** Two for each TEXT field: what an occurrence adds to the frequency of a word, and of a stem. */
+  readonly weights: readonly number[];
 }
+
+export const hasField = (patch: Patch | undefined, field: number): boolean =>
+  patch === undefined || (patch.groups & (1 << groupOf(field))) !== 0;
 
 /**
  * The first byte of a stem, of a phonetic code, and of a term that stands for an empty or a missing value. No word

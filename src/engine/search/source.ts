@@ -208,7 +208,7 @@ export function fingerprintsOf(
   memory: Memory,
   source: Source,
   fields: readonly { readonly identifier: string }[],
-  { onWork }: ReadBudget,
+  onWork: ReadBudget["onWork"],
 ): number[] | undefined {
   const fingerprints: number[] = [];
   let last = 0;

@@ -9,6 +9,7 @@ export const parseDecimal = (text: string): number => (DECIMAL.test(text) ? Numb
 
 /** Parses the value of a NUMERIC field, which may be infinite. Returns NaN if the text is not a number. */
 export function parseNumeric(text: string): number {
+  if (/^-?\d{1,20}$/.test(text)) return Number(text);
   if (/^[+-]?inf(?:inity)?$/i.test(text)) return text.startsWith("-") ? -Infinity : Infinity;
   const value = /^0x[\da-f]+$/i.test(text) ? Number(text) : parseDecimal(text);
   const hasUnderflowed = value === 0 && /^[+-]?[0.]*[1-9]/.test(text);

@@ -127,7 +127,4 @@ export class TermCollector {
 const frequencyOf = (weight: number): number => Math.max(1, Math.trunc(Math.fround(weight)));
 
 /** Returns what an occurrence in a field adds to the frequency of a word, and of a stem. */
-export const weightsOf = ({ weight }: TextField): [word: number, stem: number] => [
-  frequencyOf(weight),
-  frequencyOf(weight * STEM_FACTOR),
-];
+export const weightsOf = ({ weight }: TextField): number[] => [weight, weight * STEM_FACTOR].map(frequencyOf);

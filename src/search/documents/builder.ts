@@ -1,5 +1,5 @@
 // Builds what an index stores about one document, field by field.
-import type { FieldValues, IndexedDocument, SortValue } from "../../engine/search/model.ts";
+import type { FieldValues, IndexedDocument, Patch, Revision, SortValue } from "../../engine/search/model.ts";
 import type { Source } from "../../engine/search/source.ts";
 import type { DocumentQuotas } from "../analysis/quotas.ts";
 import { tagsOf } from "../analysis/tags.ts";
@@ -22,21 +22,16 @@ export class DocumentBuilder {
   }
 
   /** Call it for each field, in the order of the schema. Throws a ReplyError if a value does not fit the field. */
-  add(source: Source, field: Field): void {
-    const position = this.#values.length;
+  add(source: Source, field: Field, position: number): void {
+    while (this.#values.length < position) this.#push(field, [], undefined); // a patch omits these fields
     const count = this.#addValues(source, field);
     if (count === 0 && field.indexesMissing && isMissing(source, field)) this.#collector.addMissing(position);
   }
 
-  /** Call it instead of `add` for a field that a patch leaves unchanged. */
-  skip(): void {
-    this.#values.push(undefined);
-    this.#sortValues.push(undefined);
-  }
-
-  finish(): IndexedDocument {
+  finish(revision: Revision | undefined, patch: Patch | undefined): IndexedDocument {
     const { terms, length } = this.#collector;
-    return { terms, length, score: this.#score, values: this.#values, sortValues: this.#sortValues };
+    const [values, sortValues] = [this.#values, this.#sortValues];
+    return { terms, length, score: this.#score, values, sortValues, revision, patch };
   }
 
   /** Returns the number of values. */

@@ -24,6 +24,12 @@ export class ContentBuilder {
 
   build(source: Source, request: SearchRequest, hit: Hit): Content {
     if (request.content === "none") return [];
+    const hasOwnValues = request.distanceName !== undefined || request.order.by === "field";
+    if (request.content === "all" && source.type === "HASH" && !hasOwnValues) {
+      const pairs: [string, string][] = [];
+      source.forEach((name, value) => pairs.push([name, value]));
+      return pairs;
+    }
     const values =
       request.content === "all"
         ? this.#whole(source, request, hit)

@@ -1,14 +1,8 @@
 // Reads the keys of database 0 as the documents of one index. It hides expired keys and fields, and has no side
 // effects, so it may run at any point between two engine calls.
 import type { Memory } from "../../engine/memory.ts";
-import {
-  groupOf,
-  type Hit,
-  type IndexedDocument,
-  type Patch,
-  type Revision,
-  type SortValue,
-} from "../../engine/search/model.ts";
+import type { Hit, IndexedDocument, Patch, Revision, SortValue } from "../../engine/search/model.ts";
+import { groupOf, hasField } from "../../engine/search/model.ts";
 import {
   DocumentLimitError,
   fingerprintsOf,
@@ -41,14 +35,7 @@ export type ReadResult =
     }
   /** The index already has the document and its recheck time. */
   | { readonly kind: "unchanged" }
-  | {
-      readonly kind: "document";
-      readonly document: IndexedDocument;
-      readonly recheckAtMs: number;
-      readonly revision: Revision | undefined;
-      /** Defined if `document` has only the fields that have changed. */
-      readonly patch: Patch | undefined;
-    };
+  | { readonly kind: "document"; readonly document: IndexedDocument; readonly recheckAtMs: number };
 
 type Indexed = Revision & { readonly recheckAtMs: number };
 
@@ -76,10 +63,7 @@ export class DocumentReader {
     this.#memory = memory;
     this.#definition = definition;
     this.#content = new ContentBuilder(definition);
-    const weights: [word: number, stem: number][] = [];
-    for (const field of definition.fields)
-      if (field.type === "TEXT" && field.isIndexed) weights[field.textNumber] = weightsOf(field);
-    this.#weights = Array.from(weights, (pair) => pair ?? [0, 0]);
+    this.#weights = definition.fields.flatMap((field) => (field.type === "TEXT" ? weightsOf(field) : []));
   }
 
   /** Returns true if the key has one of the index's prefixes. */
@@ -93,10 +77,7 @@ export class DocumentReader {
     const budget = { bytes: quotas.bytes, onWork: this.#addWork };
     let result: ReadResult | undefined;
     try {
-      result = this.#with(key, budget, (source) => {
-        const fingerprints = fingerprintsOf(this.#memory, source, this.#definition.fields, budget);
-        return this.#analyze(source, quotas, fingerprints, indexed);
-      });
+      result = this.#with(key, budget, (source) => this.#analyze(source, quotas, indexed));
     } catch (error) {
       if (error === OUT_OF_MEMORY) return { kind: "outOfMemory" };
       throw error;
@@ -104,8 +85,8 @@ export class DocumentReader {
       this.work += quotas.work;
     }
     // The usage of a patched document still includes the replaced values. Only the whole document can exceed a limit.
-    if (result?.kind === "document" && (result.revision?.usage ?? 0) > FULL_USAGE) return this.read(key);
-    return result ?? { kind: "absent" };
+    const usage = result?.kind === "document" ? result.document.revision?.usage : undefined;
+    return (usage ?? 0) > FULL_USAGE ? this.read(key) : (result ?? { kind: "absent" });
   }
 
   readonly #addWork = (amount: number): void => void (this.work += amount);
@@ -130,38 +111,24 @@ export class DocumentReader {
     return withSource(this.#memory, key, this.#definition.keyType, budget, use);
   }
 
-  #analyze(
-    source: Source,
-    quotas: DocumentQuotas,
-    fingerprints: number[] | undefined,
-    indexed: Indexed | undefined,
-  ): ReadResult {
+  #analyze(source: Source, quotas: DocumentQuotas, indexed: Indexed | undefined): ReadResult {
     const { fields } = this.#definition;
+    const fingerprints = fingerprintsOf(this.#memory, source, fields, this.#addWork);
     const patch = fingerprints && indexed && this.#patch(indexed.fingerprints, fingerprints);
     if (patch?.groups === 0 && indexed!.recheckAtMs === recheckTime(source)) return { kind: "unchanged" };
     const builder = new DocumentBuilder(this.#definition, quotas);
     let field = 0;
     try {
       for (; field < fields.length; field++)
-        if (patch === undefined || (patch.groups & (1 << groupOf(field))) !== 0)
-          builder.add(source, fields[field]!);
-        else builder.skip();
+        if (hasField(patch, field)) builder.add(source, fields[field]!, field);
     } catch (error) {
       if (error === OUT_OF_MEMORY || !(error instanceof ReplyError)) throw error;
       const isOverLimit = error instanceof DocumentLimitError;
       return { kind: "failed", field, message: error.message, isOverLimit, recheckAtMs: recheckTime(source) };
     }
-    const revision = fingerprints && {
-      fingerprints,
-      usage: quotas.usage + (patch === undefined ? 0 : indexed!.usage),
-    };
-    return {
-      kind: "document",
-      document: builder.finish(),
-      recheckAtMs: recheckTime(source),
-      revision,
-      patch,
-    };
+    const usage = quotas.usage + (patch === undefined ? 0 : indexed!.usage);
+    const document = builder.finish(fingerprints && { fingerprints, usage }, patch);
+    return { kind: "document", document, recheckAtMs: recheckTime(source) };
   }
 
   /** Returns undefined if every field has changed. */
@@ -169,18 +136,16 @@ export class DocumentReader {
     const { fields } = this.#definition;
     let groups = 0;
     let textFields = 0;
-    let keepsField = false;
     for (let position = 0; position < fields.length; position++) {
       const field = fields[position]!;
       const group = groupOf(position);
-      if (before[group] === after[group]) {
-        keepsField = true;
-      } else {
-        groups |= 1 << group;
-        if (field.type === "TEXT" && field.isIndexed) textFields |= 1 << field.textNumber;
-      }
+      if (before[group] === after[group]) continue;
+      groups |= 1 << group;
+      if (field.type === "TEXT") textFields |= 1 << field.textNumber;
     }
-    return keepsField ? { groups, textFields, weights: this.#weights } : undefined;
+    return groups >>> 0 === 2 ** after.length - 1
+      ? undefined
+      : { groups, textFields, weights: this.#weights };
   }
 }
 

@@ -283,8 +283,7 @@ export class LiveIndex {
   #index(entries: EngineIndex, key: string): boolean {
     const read = this.reader.read(key, entries.revisionOf(key));
     if (read.kind === "unchanged") return true;
-    if (read.kind === "document")
-      return entries.put(key, read.document, read.recheckAtMs, read.revision, read.patch);
+    if (read.kind === "document") return entries.put(key, read.document, read.recheckAtMs);
     if (read.kind === "failed") {
       this.counters.recordFailure(read.field, { key, message: read.message });
       if (read.isOverLimit) this.#warnOfLimit(read.message);

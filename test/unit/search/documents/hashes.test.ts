@@ -99,6 +99,7 @@ test("a NOINDEX field has only a sort value", () => {
   );
   documents.engine.must("HSET", "k", "t", "Pear", "g", "ripe", "n", 3);
   expect(documents.document("k")).toEqual({
+    revision: expect.anything(),
     terms: new Map(),
     length: 0,
     score: 0.5,

@@ -196,9 +196,9 @@ test("a patch without memory leaves the key absent, and the index consistent", (
     must(`DEL k; HSET k body '${text}' title old size 1`);
     memory.withoutEvents(() => must("HSET k title 'new w1' size 2"));
     const read = reader.read("k", entries!.revisionOf("k"));
-    if (read.kind !== "document" || read.patch === undefined) throw new Error("expected a patch");
+    if (read.kind !== "document" || read.document.patch === undefined) throw new Error("expected a patch");
     checks.failAllocationsAfter(allowed);
-    isStored = entries!.put("k", read.document, 0, read.revision, read.patch);
+    isStored = entries!.put("k", read.document, 0);
     checks.failAllocationsAfter(-1);
     checks.checkAll();
     expect(entries!.stats().documents).toBe(Number(isStored));
