@@ -1,5 +1,7 @@
 // WebAssembly exports that read the fields of a hash for a search index. They skip expired fields. A field is
 // identified by its position (hash/value.ts), which is 0 if there is no such field.
+import { SOURCE_BUFFER_BYTES } from "../../abi";
+import { Bytes } from "../../base/bytes";
 import { NEVER } from "../../base/fieldtime";
 import { Listpack, skipElements } from "../../formats/listpack";
 import { Live } from "../../hash/live";
@@ -15,7 +17,7 @@ import {
 import { Entry } from "../../table/entry";
 import { ItemExpiry } from "../../table/itemexpiry";
 import { MemberIterator } from "../../table/memberiterator";
-import { setResult } from "./document";
+import { setResult, sourceBuffer } from "./document";
 import { FINGERPRINT } from "./fingerprint";
 
 /** The state of the iteration over a hashtable, which is not the position of a field. */
@@ -37,6 +39,21 @@ export function sourceNextField(entry: usize, previous: usize): usize {
     at = MemberIterator.next(record, at);
   store<u64>(ITERATOR, at);
   return at == 0 ? 0 : MemberIterator.item(at);
+}
+
+/** Sets the result to all names and values, each after a byte with its length. Returns false if they do not fit. */
+export function sourcePackFields(entry: usize): bool {
+  let used: u32 = 0;
+  for (let at = sourceNextField(entry, 0); at != 0; at = sourceNextField(entry, at))
+    for (let part = 0; part < 2; part++, used += 1 + textLength) {
+      if (part == 0) readField(entry, at);
+      else readValue(entry, at);
+      if (textLength > 255 || used + textLength >= <u32>SOURCE_BUFFER_BYTES) return false;
+      store<u8>(sourceBuffer() + used, textLength);
+      Bytes.copy(sourceBuffer() + used + 1, textPtr, textLength);
+    }
+  setResult(sourceBuffer(), used);
+  return true;
 }
 
 export function sourceFieldName(entry: usize, position: usize): void {

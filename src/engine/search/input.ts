@@ -11,18 +11,15 @@ const SHORT_TEXT = 32;
 /** Follows all tags, so that the count of terms omits empty and missing values. */
 const ABSENCE_RANGE = 0xffff;
 
-/** Below this length, a loop copies an input faster than a call of the runtime. */
-const SHORT_INPUT = 256;
-
 /** Two views of one buffer. Creating a view takes longer than encoding a small input. */
 interface Views {
   readonly view: DataView;
-  readonly bytes: Buffer;
+  readonly bytes: Uint8Array;
 }
 
 function allocate(size: number): Views {
   const buffer = new ArrayBuffer(size);
-  return { view: new DataView(buffer), bytes: Buffer.from(buffer) };
+  return { view: new DataView(buffer), bytes: new Uint8Array(buffer) };
 }
 
 /** The buffer of the last input, for the next one. */
@@ -90,7 +87,7 @@ export class Input {
   text(text: string): void {
     const at = this.skip(text.length);
     const bytes = this.#views.bytes;
-    if (text.length >= SHORT_TEXT) bytes.write(text, at, text.length, "latin1");
+    if (text.length >= SHORT_TEXT) Buffer.from(bytes.buffer).write(text, at, text.length, "latin1");
     else for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   }
 
@@ -111,15 +108,9 @@ export class Input {
   /** Copies the input to the engine, and ends its use. Returns false if out of memory. */
   send(memory: Memory): boolean {
     const address = this.length < 2 ** 31 ? memory.wasm.searchInput(this.length) >>> 0 : 0;
-    const { bytes, view } = this.#views;
+    const { bytes } = this.#views;
+    if (address !== 0) memory.bytes.set(bytes.subarray(0, this.length), address);
     if (bytes.length <= KEPT_BYTES) spare = this.#views;
-    if (address === 0) return false;
-    const { length } = this;
-    // A short input is in static memory, which has room for whole words.
-    if (length >= SHORT_INPUT) memory.bytes.set(bytes.subarray(0, length), address);
-    else
-      for (let at = 0; at < length; at += 4)
-        memory.unaligned.setInt32(address + at, view.getInt32(at, true), true);
-    return true;
+    return address !== 0;
   }
 }

@@ -67,6 +67,14 @@ export class HashSource {
   forEach(visit: (name: string, value: string) => void): void {
     const { memory, entry, budget } = this;
     const { wasm } = memory;
+    // Each conversion to a string is costly, so a small hash is converted at once.
+    if (wasm.sourcePackFields(entry) !== 0) {
+      const text = readResult(memory, budget);
+      let end = 0;
+      const next = (): string => text.slice(end + 1, (end += 1 + text.charCodeAt(end)));
+      while (end < text.length) visit(next(), next());
+      return;
+    }
     for (let at = wasm.sourceNextField(entry, 0); at !== 0; at = wasm.sourceNextField(entry, at)) {
       wasm.sourceFieldName(entry, at);
       const name = readResult(memory, budget);

@@ -1,5 +1,7 @@
 // Tests that a write analyses only the fields that it changes, and that the result equals a fresh build.
 import { afterAll, afterEach, beforeEach, expect, spyOn, test } from "bun:test";
+import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
+import { clock } from "../../../../src/io/clock.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
 import { DocumentBuilder } from "../../../../src/search/documents/builder.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -13,7 +15,7 @@ const checks = memory.wasm as typeof memory.wasm & Checks;
 const add = spyOn(DocumentBuilder.prototype, "add");
 
 beforeEach(() => void must("FLUSHALL; UNWATCH"));
-afterEach(() => add.mockClear());
+afterEach(() => clock.reset());
 afterAll(() => add.mockRestore());
 
 /** Returns the names of the fields that the requests cause to be analysed. */
@@ -90,6 +92,37 @@ test("an unindexed field and a later expiry make the index read nothing", () => 
     return reader.work === before;
   });
   expect(skipped.length).toBeGreaterThan(0);
+});
+
+test("a key whose expiry was postponed stays until the later time, and is not analysed at the earlier one", () => {
+  create("i", "HASH");
+  must("HSET a size 1; HSET b size 1; EXPIRE a 1000; EXPIRE b 1000; EXPIRE a 3000; PERSIST b");
+  clock.advance(2_000_000);
+  expect(analyzedBy("FT.SEARCH i *")).toEqual([]);
+  expect(find()).toEqual(["a", "b"]);
+  clock.advance(2_000_000);
+  expect(find()).toEqual(["b"]);
+});
+
+test.each(["PERSIST k", "EXPIRE k 1000"])(
+  "a master's %s revives a key that has expired on a replica",
+  (request) => {
+    create("i", "HASH");
+    must("HSET k size 1; EXPIRE k 1000");
+    clock.advance(2_000_000);
+    expect(find()).toEqual([]);
+    memory.withExpired(EXPIRED_ALIVE, () => must(request));
+    expect(find()).toEqual(["k"]);
+  },
+);
+
+test.each([255, 256, 2000])("a result has all fields of a hash with values of %d bytes", (length) => {
+  create("i", "HASH");
+  for (const count of [1, 15, 16, 17]) {
+    const pairs = Array.from({ length: count }, (_, i) => [`f${i}`, "x".repeat(length)]);
+    must(`DEL k; HSET k ${pairs.flat().join(" ")} '' ''`);
+    expect((must("FT.SEARCH i *") as Plain[])[2]).toEqual(must("HGETALL k"));
+  }
 });
 
 test("a hash without indexed fields is a document from its first field to its last", () => {
