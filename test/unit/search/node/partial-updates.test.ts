@@ -1,7 +1,6 @@
 // Tests that a write analyses only the fields that it changes, and that the result equals a fresh build.
-import { afterAll, afterEach, beforeEach, expect, spyOn, test } from "bun:test";
+import { afterAll, beforeEach, expect, spyOn, test } from "bun:test";
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
-import { clock } from "../../../../src/io/clock.ts";
 import type { Checks } from "../../../../src/engine/checked.ts";
 import { DocumentBuilder } from "../../../../src/search/documents/builder.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -15,7 +14,6 @@ const checks = memory.wasm as typeof memory.wasm & Checks;
 const add = spyOn(DocumentBuilder.prototype, "add");
 
 beforeEach(() => void must("FLUSHALL; UNWATCH"));
-afterEach(() => clock.reset());
 afterAll(() => add.mockRestore());
 
 /** Returns the names of the fields that the requests cause to be analysed. */
@@ -23,6 +21,14 @@ function analyzedBy(requests: string): string[] {
   add.mockClear();
   must(requests);
   return add.mock.calls.map(([, field]) => field.name);
+}
+
+/** Runs `work` with the engine's clock ahead. */
+function after(seconds: number, work: () => void): void {
+  node.layers.writes.frame.run(() => {
+    memory.nowMs += seconds * 1000;
+    work();
+  });
 }
 
 const VECTOR = "VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2";
@@ -97,11 +103,11 @@ test("an unindexed field and a later expiry make the index read nothing", () => 
 test("a key whose expiry was postponed stays until the later time, and is not analysed at the earlier one", () => {
   create("i", "HASH");
   must("HSET a size 1; HSET b size 1; EXPIRE a 1000; EXPIRE b 1000; EXPIRE a 3000; PERSIST b");
-  clock.advance(2_000_000);
-  expect(analyzedBy("FT.SEARCH i *")).toEqual([]);
-  expect(find()).toEqual(["a", "b"]);
-  clock.advance(2_000_000);
-  expect(find()).toEqual(["b"]);
+  after(2000, () => {
+    expect(analyzedBy("FT.SEARCH i *")).toEqual([]);
+    expect(find()).toEqual(["a", "b"]);
+  });
+  after(4000, () => expect(find()).toEqual(["b"]));
 });
 
 test.each(["PERSIST k", "EXPIRE k 1000"])(
@@ -109,10 +115,11 @@ test.each(["PERSIST k", "EXPIRE k 1000"])(
   (request) => {
     create("i", "HASH");
     must("HSET k size 1; EXPIRE k 1000");
-    clock.advance(2_000_000);
-    expect(find()).toEqual([]);
-    memory.withExpired(EXPIRED_ALIVE, () => must(request));
-    expect(find()).toEqual(["k"]);
+    after(2000, () => {
+      expect(find()).toEqual([]);
+      memory.withExpired(EXPIRED_ALIVE, () => must(request));
+      expect(find()).toEqual(["k"]);
+    });
   },
 );
 
