@@ -15,6 +15,7 @@ import type {
   IndexedDocument,
   Query,
   Revision,
+  Scan,
   Visibility,
 } from "./model.ts";
 import { encodeQuery } from "./query.ts";
