@@ -52,9 +52,12 @@ each("%s has a summary, a version and consistent flags", (_, { command }) => {
 const LOOSE_ARITY: ReadonlySet<string> = new Set([
   "bf.debug",
   "cluster|migrateslots",
+  "ft.aggregate",
   "ft.alter",
   "ft.create",
+  "ft.cursor",
   "ft.dropindex",
+  "ft.hybrid",
   "ft.info",
   "ft.search",
   "geohash",
