@@ -7,7 +7,7 @@ import { createRequire, isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { deflateRawSync } from "node:zlib";
-import { decode, encode } from "@jridgewell/sourcemap-codec";
+import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec";
 import { moduleFile } from "../engine/wasm-files.ts";
 import { readPageFiles } from "../http/page-files.ts";
 import { STEMMER_MODULES } from "../search/analysis/languages.ts";
@@ -280,8 +280,13 @@ function makeExecutable(file: string): void {
 function shrinkSourceMap(mapFile: string): void {
   const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; mappings: string };
   // A segment is [column, source file, source line, source column]. Keep the first segment of each source line.
+  // Its source column would be only the line's indentation, and zeros take less space.
   const lines = decode(map.mappings).map((segments) =>
-    segments.filter(([, file, line], i) => file !== segments[i - 1]?.[1] || line !== segments[i - 1]?.[2]),
+    segments
+      .filter(([, file, line], i) => file !== segments[i - 1]?.[1] || line !== segments[i - 1]?.[2])
+      .map(([column, file, line], i): SourceMapSegment =>
+        file === undefined ? [column] : [i === 0 ? 0 : column, file, line!, 0],
+      ),
   );
   const sourcesContent = map.sources.map(() => "");
   writeFileSync(mapFile, JSON.stringify({ ...map, sourcesContent, mappings: encode(lines) }));
