@@ -23,8 +23,10 @@ testSeeds("the cluster keeps its guarantees under random faults", PROFILE_COUNT,
   if (++runCount !== PROFILE_COUNT) return;
   // A server that fails every search while the cluster changes would satisfy the checker.
   for (const change of ["Failover", "AtomicMigration", "KeyMigration", "Join"])
-    for (const name of [`searchesDuring${change}`, `aggregationsDuring${change}`])
+    expect(counts[`searchesDuring${change}`], change).toBeGreaterThan(0);
+  // These seeds have too few key-by-key migrations to expect an aggregation during one. A scenario covers that.
+  for (const change of ["Failover", "AtomicMigration"])
+    for (const name of [`aggregationsDuring${change}`, `cursorsDuring${change}`])
       expect(counts[name], name).toBeGreaterThan(0);
-  for (const name of ["cursors", "pinnedWrites", "pinnedMoves"])
-    expect(counts[name], name).toBeGreaterThan(0);
+  for (const name of ["pinnedWrites", "pinnedMoves"]) expect(counts[name], name).toBeGreaterThan(0);
 });
