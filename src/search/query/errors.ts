@@ -12,9 +12,17 @@ export const echo = (text: string): string =>
 export const errorAt = (problem: string, { offset, text }: { offset: number; text: string }): ReplyError =>
   new ReplyError(`${problem} at offset ${offset} near ${echo(text)}`);
 
+const IN_SEARCH = " is not supported in FT.SEARCH";
+
 /** Refuses a feature that RediSearch has. */
 export const unsupported = (feature: string): ReplyError =>
-  new ReplyError(`ERR ${echo(feature)} is not supported in FT.SEARCH`);
+  new ReplyError(`ERR ${echo(feature)}${IN_SEARCH}`);
+
+/** Makes a refusal name another command that uses the parser of FT.SEARCH. */
+export const forCommand = (command: string, error: unknown): unknown =>
+  error instanceof ReplyError && error.message.endsWith(IN_SEARCH)
+    ? new ReplyError(error.message.replace(/FT\.SEARCH$/, command))
+    : error;
 
 export const overLimit = (limit: number, what: string): ReplyError =>
   new ReplyError(`ERR the query exceeds the limit of ${limit} ${what}`);

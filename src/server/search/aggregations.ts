@@ -15,6 +15,7 @@ import { mergeParts, shardPhase, type Table } from "../../search/aggregate/run/e
 import { IDENTITY, type Row, sizeOf } from "../../search/aggregate/values.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { contentBudget } from "../../search/documents/reader.ts";
+import { forCommand } from "../../search/query/errors.ts";
 import { Budget } from "../../search/results/budget.ts";
 import type { SearchAccess } from "./access.ts";
 import type { Cursors } from "./cursors.ts";
@@ -37,11 +38,17 @@ interface AggregationsParts {
   readonly memory: Memory;
 }
 
-export const parsePlan = (
+export function parsePlan(
   kind: AggregationKind,
   definition: IndexDefinition,
   words: readonly string[],
-): Aggregation => (kind === "hybrid" ? parseHybrid : parseAggregate)(definition, words);
+): Aggregation {
+  try {
+    return (kind === "hybrid" ? parseHybrid : parseAggregate)(definition, words);
+  } catch (error) {
+    throw forCommand(`FT.${kind.toUpperCase()}`, error);
+  }
+}
 
 /** Every method may throw a ReplyError. */
 export class Aggregations {

@@ -54,6 +54,7 @@ test.each([
   ["FT.ALTER i SCHEMA ADD SORTABLE TAG", /^-ERR SORTABLE would be read as an option/],
   ["FT.SEARCH i", /^-ERR wrong number of arguments for 'FT.SEARCH'/],
   ["SELECT 1; FT.CREATE j SCHEMA a TAG", /^-Cannot create index on db != 0$/],
+  ["FT.AGGREGATE i * ADDSCORES SCORER TFIDF", /^-ERR SCORER TFIDF is not supported in FT.AGGREGATE$/],
   ["ft.explain i *", /^-ERR FT.EXPLAIN is not supported/],
   ["FT.NOTHING", /^-ERR unknown command/],
 ])("%s is refused", (request, error) => {
