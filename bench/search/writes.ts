@@ -1,16 +1,19 @@
 // The cost of HSET and EXPIRE without an index, next to the peers, and with one.
+import { feed, numbered } from "../feed.ts";
+import { padded } from "../json/documents.ts";
 import { withScope } from "../load.ts";
 import { RANDOM } from "../peers/driver.ts";
 import { deploy } from "../peers/index.ts";
 import { installedProducts, OURS } from "../peers/products.ts";
 import { redisBenchmark } from "../peers/redis-benchmark.ts";
-import { measureWorkload } from "../peers/rounds.ts";
+import { type BenchedServer, measureWorkload } from "../peers/rounds.ts";
 import { singleNode } from "../peers/topologies.ts";
 import { EXECUTED, workload } from "../peers/workloads.ts";
 import { type Findings, median, type Options, pairedRatio, times } from "../report.ts";
-import { deployOurs, DOCUMENT_SCHEMA, feedDocuments, PREFIX } from "./shared.ts";
+import { deployOurs, DOCUMENT_SCHEMA, feedDocuments, PREFIX, serverUs } from "./shared.ts";
 
 const PIPELINE = 16;
+const TTL_SECONDS = "3600";
 const KEY = PREFIX + RANDOM;
 
 const WRITES = [
@@ -20,8 +23,27 @@ const WRITES = [
     request: ["HSET", KEY, "views", RANDOM],
     effect: "changes a fourth field",
   },
-  { name: "EXPIRE", request: ["EXPIRE", KEY, "3600"], effect: "postpones the expiry" },
+  { name: "EXPIRE", request: ["EXPIRE", KEY, TTL_SECONDS], effect: "postpones the expiry" },
 ];
+
+/** Gives every document its first expiry, which an index must record. That can be measured only once. */
+async function setExpiries(
+  servers: readonly BenchedServer[],
+  count: number,
+): Promise<Findings["tables"][number]> {
+  const rows: string[][] = [];
+  for (const server of servers) {
+    const requests = numbered(count, (i) => ["EXPIRE", PREFIX + padded(i), TTL_SECONDS]);
+    const totalUs = await serverUs(server, () => feed([server.port], requests));
+    rows.push([server.name, (totalUs / count).toFixed(2)]);
+  }
+  return {
+    title: "server CPU time per EXPIRE of a key without an expiry, microseconds",
+    note: `one pass over ${count} hashes in a long pipeline, without a warm-up`,
+    columns: ["server", "CPU time"],
+    rows,
+  };
+}
 
 export function measureWrites(options: Options): Promise<Findings> {
   return withScope(async (scope) => {
@@ -38,6 +60,7 @@ export function measureWrites(options: Options): Promise<Findings> {
     const tables: Findings["tables"][number][] = [];
     const figures: Record<string, number> = {};
     for (const { name: write, request, effect } of WRITES) {
+      if (write === "EXPIRE") tables.push(await setExpiries(servers, count));
       const driver = redisBenchmark(...request);
       const load = workload({
         name: write,
