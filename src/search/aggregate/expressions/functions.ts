@@ -120,16 +120,23 @@ function countOccurrences(text: string, part: string): number {
   return count;
 }
 
+/** Returns 1 for each byte that the text has. Filling a Set from a long text takes seconds, which no timeout ends. */
+function byteSet(text: string): Uint8Array {
+  const set = new Uint8Array(256);
+  for (let i = 0; i < text.length; i++) set[text.charCodeAt(i)] = 1;
+  return set;
+}
+
 /** Each byte of `separators` splits, and each byte of `padding` is trimmed. Empty parts are dropped. */
 function split([text = "", separators = ",", padding = " "]: readonly string[], meter: Meter): string[] {
-  const [splitting, trimmed] = [new Set(separators), new Set(padding)];
+  const [splitting, trimmed] = [byteSet(separators), byteSet(padding)];
   const bytes = bytesOf(text); // a slice would keep the whole text in memory
   const parts: string[] = [];
   for (let start = 0, next = 0; start < text.length; start = ++next) {
-    while (next < text.length && !splitting.has(text[next]!)) next++;
+    while (next < text.length && splitting[bytes[next]!] === 0) next++;
     let end = next;
-    while (start < end && trimmed.has(text[start]!)) start++;
-    while (start < end && trimmed.has(text[end - 1]!)) end--;
+    while (start < end && trimmed[bytes[start]!] === 1) start++;
+    while (start < end && trimmed[bytes[end - 1]!] === 1) end--;
     if (start === end) continue;
     parts.push(byteText(bytes, start, end));
     meter.create(sizeOf(parts.at(-1)));
