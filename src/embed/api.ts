@@ -635,7 +635,7 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
   /**
    * Migrates slots and their keys to another master while the cluster keeps serving clients. Resolves when
    * all running nodes know the new owner. Rejects with an Error if the migration is refused, fails, or takes
-   * longer than 30 seconds.
+   * longer than 30 seconds. That limit starts again while the target indexes the keys for search.
    */
   reshard(move: SlotMove): Promise<void>;
   /**

@@ -193,7 +193,20 @@ export class Cluster {
         ? this.#conditions.checkResharded()
         : `port ${node.port} does not own the slots yet`;
     };
-    await this.#wait(check, "the slot migration timed out");
+    // The target first indexes the keys for search, which can take minutes. The time limit starts again meanwhile.
+    for (let lastWork = 0; ;)
+      try {
+        return await this.#wait(check, "the slot migration timed out");
+      } catch (error) {
+        const work = this.#countImportWork();
+        if (work === lastWork) throw error;
+        lastWork = work;
+      }
+  }
+
+  #countImportWork(): number {
+    const nodes = this.members.flatMap(({ node }) => (node.isRunning ? node.running : []));
+    return nodes.reduce((sum, { layers }) => sum + (layers.search.maintenance.countImportWork() ?? 0), 0);
   }
 
   /** The network fault injector. Throws an Error if the cluster has been stopped. */

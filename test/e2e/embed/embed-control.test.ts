@@ -1,6 +1,6 @@
 // Tests the methods that inspect and control an embedded (in-process) cluster: ownerOf, replicaOf, until,
 // fill, failover, reshard, addNode, reset and events.
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import {
@@ -10,6 +10,8 @@ import {
   type SlotRange,
   startCluster,
 } from "../../../src/embed/index.ts";
+import * as readiness from "../../../src/embed/nodes/readiness.ts";
+import { IndexMaintenance } from "../../../src/server/search/maintenance.ts";
 import { testUnderOtherRuntimes } from "../../support/embed/other-runtimes.ts";
 import { IS_LONG_RUN, repetitions } from "../../support/repetitions.ts";
 import { redisCli } from "../../support/servers.ts";
@@ -129,6 +131,23 @@ describe("a cluster of three masters with a replica each", () => {
     const silent = (): Promise<boolean> => new Promise(() => {});
     await expect(cluster.until(silent, 20)).rejects.toThrow(/the first check did not finish/);
   });
+});
+
+test("the time limit of reshard starts again while the target indexes the keys", async () => {
+  await using cluster = await startCluster({ masters: 2, replicas: 0 });
+  await cluster.command("FT.CREATE", "i", "SCHEMA", "n", "NUMERIC");
+  for (let n = 0; n < 200; n++) await cluster.command("HSET", `{b}${n}`, "n", n);
+  const [from, to] = cluster.nodes as [ClusterMember, ClusterMember];
+  using step = spyOn(IndexMaintenance.prototype, "step").mockReturnValue(false);
+  using work = spyOn(IndexMaintenance.prototype, "countImportWork");
+  using wait = spyOn(readiness, "untilMet").mockImplementationOnce(async () => {
+    while (!work.mock.results.some(({ value }) => Number(value) >= 200)) await Bun.sleep(1);
+    setImmediate(() => step.mockRestore());
+    throw new Error("the time limit has passed");
+  });
+  await cluster.reshard({ slots: from.slots.map(({ start, end }) => ({ start, end: end - 1 })), to });
+  expect(wait).toHaveBeenCalledTimes(2);
+  expect(cluster.ownerOf("b")).toBe(to);
 });
 
 test("replicaOf returns undefined without replicas, and ownerOf throws after the owner shuts down", async () => {
