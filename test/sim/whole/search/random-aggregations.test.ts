@@ -64,12 +64,11 @@ async function run(sim: Simulation, size: Size): Promise<void> {
   const trials = Array.from({ length: size.trials }, () => random.pick(generators).next());
   const nodeOf = new Map(trials.map((trial) => [trial, random.below(servers.length)]));
   const lateSchemas = schemas.filter(() => random.chance(0.3));
-  // A user that may read all keys with an index's prefixes gets unsorted rows in the order of indexing. For the keys
-  // that are older than the index, that is the order of SCAN, which depends on the size of the keyspace.
-  const hasScanOrder = (schema: Schema): boolean =>
-    lateSchemas.includes(schema) && String(schema.prefixes) === "a:b:";
+  // A user that may read all keys with an index's prefixes gets unsorted rows in the index's own order, which depends
+  // on when the node indexed each key. The comparison with the plain computation still applies.
+  const isFullyReadable = ({ prefixes }: Schema): boolean => String(prefixes) === "a:b:";
   const repeatable = trials.filter(
-    ({ request, schema }) => !request.includes("RANDOM_SAMPLE") && !hasScanOrder(schema),
+    ({ request, schema }) => !request.includes("RANDOM_SAMPLE") && !isFullyReadable(schema),
   );
 
   const permittedWrites = writes.filter((write) => RESTRICTED_KEYS.test(keyOf(write)));

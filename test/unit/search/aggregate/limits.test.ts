@@ -13,6 +13,7 @@ import {
 } from "../../../../src/search/query/limits.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { longTest } from "../../../support/repetitions.ts";
+import type { Plain } from "../../../support/resp.ts";
 import { attempt, printTable, untimedResources } from "../../../support/search/aggregations.ts";
 import { searchNode } from "../../../support/search/bare-node.ts";
 
@@ -26,7 +27,7 @@ beforeAll(() => {
   must(
     "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC SORTABLE t TEXT; FT.CREATE one PREFIX 1 one SCHEMA n NUMERIC",
   );
-  repeat(DOCUMENTS, "redis.call('HSET', 'd:' .. n, 'n', n, 't', 'fig')");
+  repeat(DOCUMENTS, "redis.call('HSET', 'd:' .. n, 'n', n, 't', 'fig' .. n)");
   must("HSET one n 1");
 });
 
@@ -81,9 +82,17 @@ test("only the rows that may be on the page count towards the bytes of a result"
   expect(keep(100)).toBeInstanceOf(ReplyError);
 });
 
+/** Each row has this text 200 times, without a copy. */
+const wide = `APPLY "'${"a".repeat(4000)}'" AS a ${times(200, (i) => `APPLY @a AS a${i}`)}`;
+
 describe("a failure in the middle of a scan", () => {
-  /** Each row has this text 200 times, without a copy. */
-  const wide = `APPLY "'${"a".repeat(4000)}'" AS a ${times(200, (i) => `APPLY @a AS a${i}`)}`;
+  // Before the first large scan, because a later one would reuse what an earlier one has not freed.
+  let usedBytes = 0;
+  beforeAll(() => {
+    must(`FT.INFO i; ECHO ${"a".repeat(2 * wide.length)}`); // the buffers for requests grow too
+    usedBytes = node.memory.usedBytes;
+  });
+
   /** Puts each row 100 ** 6 times into one group. */
   const endless = `${times(6, (i) => `APPLY "split('${"a,".repeat(100)}')" AS a${i}`)} GROUPBY 6 ${times(6, (i) => `@a${i}`)}`;
 
@@ -94,11 +103,7 @@ describe("a failure in the middle of a scan", () => {
     ["for the size of the rows", wide, `-ERR the results exceed ${MAX_RESULT_BYTES} bytes`],
     ["for TIMEOUT", `${endless} TIMEOUT 1`, "-Timeout limit was reached"],
   ])("%s frees the engine's memory", (_, clauses, error) => {
-    const fail = (): void => expect(ask(`FT.AGGREGATE i fi* ${clauses}`)).toStartWith(error);
-    must(COUNT);
-    const usedBytes = node.memory.usedBytes;
-    fail();
-    fail();
+    expect(ask(`FT.AGGREGATE i fi* ${clauses}`)).toStartWith(error);
     expect(node.memory.usedBytes).toBe(usedBytes);
     expect(printTable(must(COUNT))).toBe(`1 | c ${DOCUMENTS}`);
   });
@@ -108,6 +113,22 @@ describe("a failure in the middle of a scan", () => {
     must("CONFIG SET search-timeout 0");
     expect(reply).toBe("-Timeout limit was reached");
   });
+});
+
+test("the cursors of a node can have 512 MiB of unread rows", () => {
+  // 200 MiB each.
+  const open = (): Plain => ask(`FT.AGGREGATE i "@n:[1 250]" ${wide} WITHCURSOR COUNT 1`);
+  const ids = [open(), open()].map((reply) => (reply as number[])[1]);
+  expect(open()).toStartWith("-OOM the open cursors of this node would exceed 536870912 bytes");
+  must(`FT.CURSOR DEL i ${ids[0]}`);
+  ids[0] = (open() as number[])[1];
+  for (const id of ids) expect(ask(`FT.CURSOR DEL i ${id}`)).toBe("OK");
+});
+
+longTest("a read ends early at 32 MiB", () => {
+  const [table, id] = must(`FT.AGGREGATE i "@n:[1 50]" ${wide} WITHCURSOR`) as [Plain[], number];
+  const [rest, lastId] = must(`FT.CURSOR READ i ${id}`) as [Plain[], number];
+  expect([table.length - 1, rest.length - 1, lastId]).toEqual([40, 10, 0]);
 });
 
 test.each([
