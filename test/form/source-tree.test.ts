@@ -9,9 +9,8 @@ import { sourcesBelow } from "../support/sources.ts";
 /** Folders that must not use clocks, randomness, sockets or the disk. */
 const PURE =
   /^src\/(resp|rdb|log|cluster|replication|migration|acl|scripting|catalog|search|commands|sentinel|proxy\/routing)\//;
-/** A Date reads the clock only if it gets no argument. */
 const IMPURE_API =
-  /\b(Date\.now|new Date(?!\([^)])|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
+  /\b(Date\.now|new Date|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
 
 interface Import {
   readonly from: string;

@@ -9,7 +9,7 @@ export type Cell = Value | undefined;
 /** The plan assigns a column to each property. */
 export type Row = Cell[];
 
-/** The column that tells rows apart and breaks ties: a document's key, or the array of a group's values. */
+/** The column that identifies a row and breaks ties: a document's key, or the array of a group's values. */
 export const IDENTITY = 0;
 
 /** Estimates of the JavaScript heap. */

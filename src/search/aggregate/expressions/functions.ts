@@ -5,7 +5,7 @@ import { parsePoint } from "../../analysis/numbers.ts";
 import { echo } from "../../query/errors.ts";
 import { numberOf, sizeOf, textOf, type Value } from "../values.ts";
 import type { Meter } from "./meter.ts";
-import { dateOf, dayOfYear, formatTime, parseTime } from "./time.ts";
+import { DAY_SECONDS, formatTime, parseTime, type Time, timeOf } from "./time.ts";
 
 interface Definition {
   /** The least and the greatest number of operands. One number is both. */
@@ -43,15 +43,15 @@ const math = (compute: (x: number) => number): Definition =>
   unary((operand) => compute(numberOf(operand) ?? NaN));
 
 /** The operand is a Unix time in seconds. */
-const calendar = (compute: (date: Date, seconds: number) => number): Definition =>
+const calendar = (compute: (time: Time) => number): Definition =>
   unary((operand) => {
     const seconds = numberOf(operand) ?? NaN;
-    const date = seconds >= 0 ? dateOf(seconds) : undefined;
-    return date === undefined ? null : compute(date, Math.floor(seconds));
+    const time = seconds >= 0 ? timeOf(seconds) : undefined;
+    return time === undefined ? null : compute(time);
   });
 
 const startOf = (unitSeconds: number): Definition =>
-  calendar((_, seconds) => seconds - (seconds % unitSeconds));
+  calendar(({ unixSeconds }) => unixSeconds - (unixSeconds % unitSeconds));
 
 /** Moves the ASCII letters that start at `from` to those that start at `to`. */
 const caseChange = (from: number, to: number): Definition =>
@@ -85,13 +85,13 @@ export const FUNCTIONS: ReadonlyMap<string, Definition> = new Map<string, Defini
 
   ["minute", startOf(60)],
   ["hour", startOf(3600)],
-  ["day", startOf(86_400)],
-  ["month", calendar((date) => Date.UTC(date.getUTCFullYear(), date.getUTCMonth()) / 1000)],
-  ["year", calendar((date) => date.getUTCFullYear())],
-  ["dayofmonth", calendar((date) => date.getUTCDate())],
-  ["dayofweek", calendar((date) => date.getUTCDay())],
-  ["dayofyear", calendar(dayOfYear)],
-  ["monthofyear", calendar((date) => date.getUTCMonth())],
+  ["day", startOf(DAY_SECONDS)],
+  ["month", calendar(({ year, month }) => Date.UTC(year, month) / 1000)],
+  ["year", calendar(({ year }) => year)],
+  ["dayofmonth", calendar(({ day }) => day)],
+  ["dayofweek", calendar(({ weekday }) => weekday)],
+  ["dayofyear", calendar(({ yearDay }) => yearDay)],
+  ["monthofyear", calendar(({ month }) => month)],
   onStrings("parsetime", [2], ([text, pattern], meter) => parseTime(text!, pattern!, meter)),
   ["timefmt", { arity: [1, 2], call: timeText }],
 
@@ -173,10 +173,10 @@ function format([pattern, ...operands]: readonly Value[], meter: Meter): string 
   });
 }
 
-function timeText([time, pattern = "%FT%TZ"]: readonly Value[], meter: Meter): Value {
+function timeText([seconds, pattern = "%FT%TZ"]: readonly Value[], meter: Meter): Value {
   if (typeof pattern !== "string") throw invalidType("timefmt", 1, "string");
-  const date = dateOf(numberOf(time) ?? NaN);
-  return date === undefined ? null : formatTime(date, pattern, meter) || null;
+  const time = timeOf(numberOf(seconds) ?? NaN);
+  return time === undefined ? null : formatTime(time, pattern, meter) || null;
 }
 
 /** Each of the two points is a text, or a longitude and a latitude. Returns NaN for anything else. */

@@ -12,7 +12,7 @@ export class TopRows {
   /** The last of `limit` rows. No row after it can be among the first. */
   #bound: Row | undefined;
 
-  /** @param order if empty, the rows keep the order of their arrival */
+  /** @param order if empty, the rows stay in the order in which they were added */
   constructor(
     private readonly order: readonly SortKey[],
     private readonly limit: number,
