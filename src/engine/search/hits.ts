@@ -13,8 +13,9 @@ const DISTANCE = 24;
 const RECORD = 28;
 const HITS_PER_POLL = 4096;
 /** The size of the cache of sorted texts, and of the longest text in it. */
-const CACHED_TEXTS = 4096;
+const CACHE_BITS = 12;
 const MAX_CACHED_BYTES = 64;
+const HASH_FACTOR = 0x9e3779b1;
 
 /** Returns the engine's result as a byte string. */
 export function resultText(memory: Memory): string {
@@ -57,7 +58,7 @@ function readSortValue({ unaligned: view, bytes }: Memory, hit: number): SortVal
 export class HitView {
   at = 0;
   /** By their hash. A field often has few distinct values, and a comparison costs far less than a new string. */
-  readonly #texts: (string | undefined)[] = [];
+  readonly #texts: ({ text: string; start: number; tail: number } | undefined)[] = [];
 
   constructor(private readonly memory: Memory) {}
 
@@ -84,17 +85,25 @@ export class HitView {
   }
 
   #text(start: number, length: number): string {
-    const { bytes } = this.memory;
+    const { bytes, unaligned: view } = this.memory;
     if (length > MAX_CACHED_BYTES) return byteText(bytes, start, start + length);
-    let hash = 0;
-    for (let i = 0; i < length; i++) hash = (hash * 31 + bytes[start + i]!) & (CACHED_TEXTS - 1);
-    const cached = this.#texts[hash];
+    // A record pads a text to whole words.
+    const whole = length & ~3;
+    const tail = whole === length ? 0 : view.getInt32(start + whole, true) << (8 * (whole + 4 - length));
+    let hash = tail;
+    for (let i = 0; i < whole; i += 4) hash = Math.imul(hash, HASH_FACTOR) ^ view.getInt32(start + i, true);
+    const place = Math.imul(hash, HASH_FACTOR) >>> (32 - CACHE_BITS);
+    const cached = this.#texts[place];
     let equal = 0;
-    if (cached?.length === length) {
-      while (equal < length && cached.charCodeAt(equal) === bytes[start + equal]) equal++;
-      if (equal === length) return cached;
+    if (cached !== undefined && cached.tail === tail && cached.text.length === length) {
+      while (
+        equal < whole &&
+        view.getInt32(cached.start + equal, true) === view.getInt32(start + equal, true)
+      )
+        equal += 4;
+      if (equal === whole) return cached.text;
     }
-    return (this.#texts[hash] = byteText(bytes, start, start + length));
+    return (this.#texts[place] = { text: byteText(bytes, start, start + length), start, tail }).text;
   }
 }
 

@@ -22,10 +22,12 @@ export class Budget {
     this.#bytes -= bytes;
   }
 
-  readonly work = (bytes: number): void => {
+  work(bytes: number): void {
     this.#unpolledBytes += bytes;
     if (this.#unpolledBytes < BYTES_PER_POLL) return;
     this.#unpolledBytes = 0;
     if (this.isOverdue()) throw SEARCH_TIMED_OUT;
-  };
+  }
+
+  readonly onWork = (bytes: number): void => this.work(bytes);
 }

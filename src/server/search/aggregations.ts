@@ -86,7 +86,7 @@ export class Aggregations {
           memory,
           row[IDENTITY] as string,
           definition.keyType,
-          contentBudget(budget.work),
+          contentBudget(budget.onWork),
           (source) => loadInputs(definition, inputs, source, row),
         );
         for (const { column } of inputs) budget.work(sizeOf(row[column]));

@@ -31,7 +31,7 @@ export function runQuery(
   const budget = new Budget(isOverdue);
   const { total, hits } = findHits(index, request, visibility, budget);
   const rows = hits.map((hit): Row => {
-    const content = index.reader.content(hit.key, request, hit, budget.work);
+    const content = index.reader.content(hit.key, request, hit, budget.onWork);
     budget.keep(BYTES_PER_HIT + hit.key.length);
     for (const [label, value] of content) budget.keep(BYTES_PER_FIELD + label.length + (value?.length ?? 0));
     return { key: hit.key, score: hit.score, distance: hit.distance, sortValue: hit.sortValue, content };
@@ -52,7 +52,7 @@ function findHits(index: ReadyIndex, request: SearchRequest, visibility: Visibil
   if (total > MAX_SORTED_MATCHES)
     throw new ReplyError(`ERR SORTBY needs a SORTABLE field for more than ${MAX_SORTED_MATCHES} matches`);
   const valued = hits.map((hit): Hit => {
-    const sortValue = reader.sortValue(hit.key, order.field, budget.work);
+    const sortValue = reader.sortValue(hit.key, order.field, budget.onWork);
     budget.keep(BYTES_PER_HIT + (typeof sortValue === "string" ? sortValue.length : 0));
     return Object.assign(hit, { sortValue });
   });
