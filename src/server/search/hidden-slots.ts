@@ -71,7 +71,8 @@ export class HiddenSlots {
   hide(slots: readonly number[]): void {
     if (slots.length === 0) return;
     for (const slot of slots) this.#slots.add(slot);
-    this.unready.addStale(slots);
+    const areImported = slots.every((slot) => this.#hasOnlyImportedKeys(slot));
+    this.unready.addStale(slots, !areImported);
     this.#publish();
   }
 

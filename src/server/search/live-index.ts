@@ -178,9 +178,13 @@ export class LiveIndex {
     unready.addIncomplete(this.parts.keys.slotOf(bytesOf(key)));
   }
 
-  /** Removes some stale entries. Returns false if there are none. */
+  /**
+   * Removes some stale entries. Returns false if there are none. Skips the purge of imported slots: each chunk of a
+   * snapshot starts another one, so an eviction would never get past them.
+   */
   purge(): boolean {
-    return this.#purge(this.unready) || (this.#hidden !== undefined && this.#purge(this.#hidden.unready));
+    const hidden = this.#hidden?.unready;
+    return this.#purge(this.unready) || (hidden?.canFreeMemory === true && this.#purge(hidden));
   }
 
   #purge(unready: UnreadySlots): boolean {
@@ -194,7 +198,7 @@ export class LiveIndex {
   stepHidden(mayGrow: boolean): boolean {
     const hidden = this.#hidden;
     if (hidden === undefined) return false;
-    if (this.purge()) return true;
+    if (this.#purge(hidden.unready)) return true;
     hidden.settle();
     if (!hidden.hasWork) return false;
     const canGrow = (): boolean => mayGrow && !this.isOutOfMemory && monotonicMs() >= this.#importRetryAtMs;

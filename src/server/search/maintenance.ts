@@ -179,8 +179,8 @@ export class IndexMaintenance {
   #advanceHidden(index: LiveIndex): boolean {
     const { conditions, eviction, importStaging } = this.parts;
     if (conditions.isLoading || !index.hasHiddenSlots) return false;
-    const mayGrow = !importStaging.isLoading && !eviction.isOverLimit;
-    return this.#work(index, () => index.stepHidden(mayGrow));
+    if (importStaging.isLoading) return index.purge();
+    return this.#work(index, () => index.stepHidden(!eviction.isOverLimit));
   }
 
   /** Frees some entries that no query needs. Returns false if there are none. */

@@ -17,6 +17,8 @@ import type { ScanStep } from "./key-scan.ts";
 interface Purge {
   readonly slots: SlotBitmap;
   cursor: number;
+  /** False if the slots are unlikely to have entries. */
+  freesMemory: boolean;
 }
 
 export class UnreadySlots {
@@ -34,6 +36,10 @@ export class UnreadySlots {
 
   get isEmpty(): boolean {
     return this.#count === 0;
+  }
+
+  get canFreeMemory(): boolean {
+    return this.#purges.some(({ freesMemory }) => freesMemory);
   }
 
   /** @param slots undefined for all slots */
@@ -89,9 +95,11 @@ export class UnreadySlots {
   }
 
   /** Notes that the index may also have entries of keys that are gone. */
-  addStale(slots: readonly number[]): void {
-    if (this.#purges.at(-1)?.cursor !== 0) this.#purges.push({ slots: emptyBitmap(), cursor: 0 });
+  addStale(slots: readonly number[], freesMemory = true): void {
+    if (this.#purges.at(-1)?.cursor !== 0)
+      this.#purges.push({ slots: emptyBitmap(), cursor: 0, freesMemory });
     const purge = this.#purges.at(-1)!;
+    purge.freesMemory ||= freesMemory;
     for (const slot of slots) {
       this.addIncomplete(slot);
       addSlot(purge.slots, slot);

@@ -1,6 +1,6 @@
 // Tests that an index follows every change to database 0, and that no query sees an incomplete index.
 import { beforeEach, expect, test } from "bun:test";
-import { EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
+import { EXPORTED_DATABASE, IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
 import { bitmapOf, countSlots } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { lineClient } from "../../../support/line-client.ts";
@@ -60,6 +60,20 @@ test("a slot that leaves database 0 and returns takes its documents along", () =
   expect(find()).toEqual(["d:1", "d:2"]);
   frame.run(() => node.keys.slots.flushSlot(slotOf("d:2")));
   expect(find()).toEqual(["d:1"]);
+});
+
+test("eviction waits for the entries of an exported slot, but not for the slots of an import", () => {
+  const move = (from: number, to: number): void =>
+    frame.run(() => node.keys.slots.moveSlot(slotOf("d:1"), from, to));
+  move(0, EXPORTED_DATABASE);
+  expect(maintenance.reclaim()).toBeTrue();
+  settle();
+  move(EXPORTED_DATABASE, IMPORTING_DATABASE);
+  expect(maintenance.reclaim()).toBeFalse();
+  settle();
+  expect(find()).toEqual(["d:2"]);
+  move(IMPORTING_DATABASE, 0);
+  expect(find()).toEqual(["d:1", "d:2"]);
 });
 
 test("a script's writes are indexed in batches, without making a slot unready", () => {
