@@ -2,8 +2,8 @@
 // indexed at the end of the frame. All other changes make slots unready, which background steps then complete.
 //
 // Data takes precedence over indexes: nothing is indexed while a file loads, and an index is discarded when data
-// from a master or a file needs its memory. The entries of imported keys (hidden-slots.ts) evict nothing, and wait
-// for the import's snapshot.
+// from a master or a file needs its memory. The entries of imported keys (hidden-slots.ts) wait for the import's
+// snapshot, and stop growing above `maxmemory`.
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
 import { slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -25,6 +25,9 @@ import { ModifiedKeys } from "./modified-keys.ts";
 const RELEASE_BUDGET = 1024;
 /** The share of the reserve that data may take before an index is discarded. Indexes can take half themselves. */
 const TOLERATED_OVERFLOW_SHARE = 5 / 8;
+/** A count visits every unready slot, and each REPLCONF ACK asks for one. A large count is therefore reused. */
+const LARGE_IMPORT_WORK = 256;
+const RECOUNT_MS = 50;
 
 interface MaintenanceParts {
   readonly catalog: Catalog;
@@ -51,6 +54,7 @@ export class IndexMaintenance {
   readonly #modified: ModifiedKeys;
   /** The entries of dropped and discarded indexes. */
   readonly #retired: EngineIndex[] = [];
+  #largeImport = { work: 0, untilMs: -Infinity };
 
   constructor(private readonly parts: MaintenanceParts) {
     this.#modified = new ModifiedKeys(parts.keys, this);
@@ -87,8 +91,11 @@ export class IndexMaintenance {
     const { eviction, keys } = this.parts;
     if (!this.isActive || keys.databases.size(IMPORTING_DATABASE) === 0 || eviction.isOverLimit)
       return undefined;
+    if (monotonicMs() < this.#largeImport.untilMs) return this.#largeImport.work;
     const counts = [...this.all()].flatMap((index) => index.countImportWork() ?? []);
-    return counts.length === 0 ? undefined : counts.reduce((sum, count) => sum + count);
+    const work = counts.reduce((sum, count) => sum + count, 0);
+    if (work >= LARGE_IMPORT_WORK) this.#largeImport = { work, untilMs: monotonicMs() + RECOUNT_MS };
+    return counts.length === 0 ? undefined : work;
   }
 
   covers(key: string): boolean {
