@@ -99,7 +99,16 @@ export function parseHybrid(definition: IndexDefinition, words: readonly string[
     clauses.push({ kind: "page", order: undefined, offset: 0, limit: DEFAULT_LIMIT });
   return {
     ...resolvePipeline(definition, providedBy(clauses, textAlias, vector.alias, combination.alias), clauses),
-    queries: [{ ...text, order: { by: "score" }, limit: window, needsScores: true }, query],
+    queries: [
+      {
+        ...text,
+        filter: withoutTagScores(text.filter),
+        order: { by: "score" },
+        limit: window,
+        needsScores: true,
+      },
+      query,
+    ],
     select: (rows) => fuse(rows, { window, vectorWindow: query.limit, metric, method }),
     cursor: undefined,
     dialect: 2,
@@ -147,6 +156,13 @@ function readCombination(
 function hasVectorRange(filter: Filter): boolean {
   if ("children" in filter) return filter.children.some(hasVectorRange);
   return "child" in filter ? hasVectorRange(filter.child) : filter.kind === "within";
+}
+
+/** A tag adds to the score of FT.SEARCH, as in RediSearch 8.0. In the releases that have FT.HYBRID, it does not. */
+function withoutTagScores(filter: Filter): Filter {
+  if ("children" in filter) return { ...filter, children: filter.children.map(withoutTagScores) };
+  if ("child" in filter) return { ...filter, child: withoutTagScores(filter.child) };
+  return filter.kind === "tag" ? { ...filter, weight: 0 } : filter;
 }
 
 function parseSubquery(definition: IndexDefinition, clause: string, words: readonly string[]): SearchRequest {

@@ -6,9 +6,9 @@ import type { Field } from "./schemas.ts";
 import { encodeVector } from "./vectors.ts";
 
 /** Returns the FT.SEARCH request. Each result has its score, its `note`, and its `distance` if it is a neighbour. */
-export function requestOf(search: Search, random: Random): Argument[] {
+export function requestOf(search: Search, random: Random, scoresTags = true): Argument[] {
   const { schema, dialect, nearest, order, offset, limit } = search;
-  const printer = new Printer(search, random);
+  const printer = new Printer(search, random, scoresTags);
   const query = printer.query();
   const returned = [
     schema.keyType === "HASH" ? "note" : "$.note",
@@ -42,6 +42,7 @@ export class Printer {
   constructor(
     private readonly search: Search,
     private readonly random: Random,
+    private readonly scoresTags = true,
   ) {}
 
   /** Returns the query string of the search. */
@@ -57,6 +58,12 @@ export class Printer {
   }
 
   print(condition: Condition): string {
+    const text = this.#condition(condition);
+    const isTag = condition.kind === "tags" || (condition.kind === "empty" && condition.field.type === "TAG");
+    return isTag && !this.scoresTags ? `(${text})=>{$weight: 0}` : text;
+  }
+
+  #condition(condition: Condition): string {
     switch (condition.kind) {
       case "all":
         return "*";

@@ -98,3 +98,10 @@ test("the replies in RESP2 and RESP3", () => {
     /^%4 \+total_results :4 \+results \*1 %1 \$1 n \$1 1 \+warnings \*0 \+execution_time ,[\d.e-]+ $/,
   );
 });
+
+test("a tag adds nothing to the text score", () => {
+  must("FT.CREATE tagged PREFIX 1 z SCHEMA c TAG v VECTOR FLAT 6 TYPE UINT8 DIM 1 DISTANCE_METRIC L2");
+  must("HSET z c red v b");
+  const words = "SEARCH @c:{red} VSIM @v $q COMBINE LINEAR 4 ALPHA 1 BETA 1";
+  expect(hybrid(words, "tagged")).toBe("1 | __key z __score 0.5");
+});

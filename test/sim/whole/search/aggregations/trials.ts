@@ -171,7 +171,7 @@ export class Trials {
       );
       return pipeline.run({ total: rows.length, rows, isOrdered: true });
     };
-    return { schema, request, scoring: requestOf(text, random), expected };
+    return { schema, request, scoring: requestOf(text, random, false), expected };
   }
 }
 
