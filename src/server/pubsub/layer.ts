@@ -28,14 +28,14 @@ export interface PubSubLayer {
 }
 
 export function createPubSub(lower: LowerLayers): PubSubLayer {
-  const { args, config, gates, keys, links, memory, replies, reply, stats, table } = lower.base;
+  const { args, conditions, config, gates, keys, links, memory, replies, reply, stats, table } = lower.base;
   const { clients, logs, replyBarrier } = lower.connections;
   const { acl } = lower.access;
   const { changes, feed, frame } = lower.writes;
 
   const pushes = new Pushes(replies);
   const pubsub = new NodePubSub({ keys, pushes, replyBarrier });
-  const notifications = new Notifications(memory, pubsub, pushes, config);
+  const notifications = new Notifications(memory, pubsub, pushes, conditions, config);
   const tracking = new KeyTracking({ args, clients, config, feed, gates, pushes, table });
   const blockedClients = new BlockedClients({ logs, pushes, replies, reply, stats });
   const blocking = new BlockedKeys({

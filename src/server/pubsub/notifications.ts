@@ -6,6 +6,7 @@ import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import type { Config } from "../../config/config.ts";
+import type { Conditions } from "../base/conditions.ts";
 import type { NodePubSub } from "./pubsub.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
@@ -32,6 +33,7 @@ export class Notifications {
     private readonly memory: Memory,
     private readonly pubsub: NodePubSub,
     private readonly pushes: Pushes,
+    private readonly conditions: Conditions,
     config: Config,
   ) {
     config.watch("notify-keyspace-events", (classes) => this.#setClasses(classes));
@@ -49,6 +51,7 @@ export class Notifications {
   notify({ kind, database, key, replyOffset }: EngineEvent): void {
     const event = EVENT_NAMES.get(kind);
     if (event === undefined || !this.#wanted.has(kind & CLASS_MASK)) return;
+    if (this.conditions.isLoading) return; // the writes in an AOF were notified when they first ran
     const position = this.#positionOf(kind, replyOffset);
     const name = bytesOf(event);
     if (this.#classes.includes("K")) {
