@@ -119,7 +119,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   search: {
     run: search,
     seconds: 360,
-    topic: "vector search against VSIM, selective queries, and HSET with an index",
+    topic: "vector search against VSIM, small queries, indexed writes, GROUPBY and drain",
     needs: [BENCHMARK_PROGRAM],
     rounds: 5,
   },

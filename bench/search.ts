@@ -1,4 +1,4 @@
-// Benchmark: vector search against Redis's vector sets, selective queries at two sizes, and the cost of indexes to HSET.
+// Benchmark: vector search against Redis's vector sets, small queries, indexed writes, GROUPBY, and searches during drain.
 import { type Findings, type Options, selectRows } from "./report.ts";
 import { measureDrain } from "./search/drain.ts";
 import { measureGroups } from "./search/groups.ts";
