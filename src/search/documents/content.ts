@@ -10,8 +10,8 @@ import { sortText } from "./builder.ts";
 /** Null is a JSON null, and undefined is a missing value. */
 type Value = string | null | undefined;
 
-/** In RETURN, this name stands for the key. */
-const KEY_NAME = "__key";
+/** In RETURN and LOAD, this name stands for the key. */
+export const KEY_NAME = "__key";
 
 export class ContentBuilder {
   readonly #fields: readonly Field[];

@@ -74,9 +74,14 @@ export function parseOptions(words: readonly string[]): SearchOptions {
 function refuse(cursor: Cursor): never {
   const feature = cursor.accept(...UNSUPPORTED);
   if (feature !== undefined) throw unsupported(feature);
+  throw unknownArgument(cursor, "FT.SEARCH");
+}
+
+/** Consumes the next word, and returns the error for it. */
+export function unknownArgument(cursor: Cursor, command: string): ReplyError {
   const { position } = cursor;
-  throw new ReplyError(
-    `Unknown argument \`${echo(cursor.word("FT.SEARCH"))}\` at position ${position} for <main>`,
+  return new ReplyError(
+    `Unknown argument \`${echo(cursor.word(command))}\` at position ${position} for <main>`,
   );
 }
 
@@ -109,7 +114,7 @@ function readSortBy(cursor: Cursor, options: SearchOptions): void {
   if (cursor.accept("MAX")) throw new ReplyError("SORTBY MAX is not supported by FT.SEARCH");
 }
 
-function checkedName(name: string): string {
+export function checkedName(name: string): string {
   if (name.length > MAX_NAME_BYTES) throw overLimit(MAX_NAME_BYTES, "bytes in a name");
   return name;
 }

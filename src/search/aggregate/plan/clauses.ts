@@ -2,7 +2,8 @@
 import { ReplyError } from "../../../resp/errors.ts";
 import { Cursor, isKeyword } from "../../definition/cursor.ts";
 import { echo, overLimit } from "../../query/errors.ts";
-import { MAX_ARGUMENTS, MAX_LISTED_FIELDS, MAX_NAME_BYTES, MAX_RESULTS } from "../../query/limits.ts";
+import { MAX_ARGUMENTS, MAX_LISTED_FIELDS, MAX_RESULTS } from "../../query/limits.ts";
+import { checkedName, unknownArgument } from "../../query/options.ts";
 import { MAX_CLAUSES, MAX_EXPRESSION_BYTES, MAX_KEYS } from "../limits.ts";
 
 export interface ReduceClause {
@@ -44,11 +45,6 @@ export type QueryOption = keyof typeof QUERY_OPTIONS;
 export const ALL_QUERY_OPTIONS = Object.keys(QUERY_OPTIONS) as QueryOption[];
 
 export const withoutAt = (name: string): string => (name.startsWith("@") ? name.slice(1) : name);
-
-export function checkedName(name: string): string {
-  if (name.length > MAX_NAME_BYTES) throw overLimit(MAX_NAME_BYTES, "bytes in a name");
-  return name;
-}
 
 export class ClauseReader {
   readonly cursor: Cursor;
@@ -98,9 +94,7 @@ export class ClauseReader {
     const { cursor } = this;
     const feature = cursor.accept(...unsupported);
     if (feature !== undefined) throw new ReplyError(`ERR ${feature} is not supported in ${this.command}`);
-    const { position } = cursor;
-    const word = echo(cursor.word(this.command));
-    throw new ReplyError(`Unknown argument \`${word}\` at position ${position} for <main>`);
+    throw unknownArgument(cursor, this.command);
   }
 
   #countClause(): void {

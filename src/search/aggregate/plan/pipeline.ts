@@ -1,6 +1,7 @@
 // Resolves clauses into a pipeline: assigns a column to each property, and finds the inputs that the steps need.
 import { ReplyError } from "../../../resp/errors.ts";
 import type { IndexDefinition } from "../../definition/model.ts";
+import { KEY_NAME } from "../../documents/content.ts";
 import { echo } from "../../query/errors.ts";
 import { fieldTableOf, type NumberedField } from "../../query/resolve/fields.ts";
 import { compileExpression } from "../expressions/parser.ts";
@@ -11,8 +12,6 @@ import { needsKeys, resolveReducer, resultName } from "./reducers.ts";
 
 /** The rows that a SORTBY returns without MAX or LIMIT. */
 export const DEFAULT_LIMIT = 10;
-
-export const KEY_NAME = "__key";
 
 /** The properties that the queries provide, and their columns. */
 export interface Provided {

@@ -59,7 +59,7 @@ export class Coordinator {
       this.parts.access.patterns(user, "ft.search", definition);
       const request = parseSearch(definition, words);
       return {
-        question: { operation: "search", user: this.#nameOf(user), words },
+        question: { operation: "search", user: nameOf(this.parts.users, user), words },
         codec: RESULTS,
         timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs(request)),
         done: (answers) => {
@@ -86,7 +86,7 @@ export class Coordinator {
     this.#read<Table>(operation, name, (definition) => {
       const request = aggregations.parse(user, kind, definition, words);
       return {
-        question: { operation: kind, user: this.#nameOf(user), words },
+        question: { operation: kind, user: nameOf(this.parts.users, user), words },
         codec: TABLE,
         timeoutMs: timeoutFor(indexes.timeLimitMs(request.plan, request.visibility)),
         done: (answers) => {
@@ -104,7 +104,7 @@ export class Coordinator {
     this.#read<IndexStats>(operation, name, (definition) => {
       this.parts.access.patterns(user, "ft.info", definition);
       return {
-        question: { operation: "info", user: this.#nameOf(user), words: [] },
+        question: { operation: "info", user: nameOf(this.parts.users, user), words: [] },
         codec: STATS,
         timeoutMs: timeoutFor(this.parts.indexes.timeLimitMs()),
         done: (answers) => operation.end((reply) => writeInfo(reply, definition, totalOf(answers))),
@@ -189,7 +189,7 @@ export class Coordinator {
         start(newer);
       };
       const gather = (step: Question["operation"], timeoutMs: number, done: () => void): void => {
-        const question = { operation: step, user: this.#nameOf(user), words: [] };
+        const question = { operation: step, user: nameOf(this.parts.users, user), words: [] };
         const inquiry = { entry, question, codec: NOTHING, timeoutMs, done, superseded };
         new Gathering(this.parts, operation, inquiry).beginRound();
       };
@@ -203,10 +203,6 @@ export class Coordinator {
   /** A node that is still joining has asked no master with slots, so it cannot know that an index does not exist. */
   #absenceError(tombstone: CatalogEntry | undefined, error: ReplyError): ReplyError {
     return tombstone === undefined && countShardsWithSlots(this.parts.state) === 0 ? NO_SLOT_OWNER : error;
-  }
-
-  #nameOf(user: User): string {
-    return nameOf(this.parts.users, user);
   }
 }
 
