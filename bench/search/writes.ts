@@ -39,7 +39,7 @@ async function setExpiries(
   }
   return {
     title: "server CPU time per EXPIRE of a key without an expiry, microseconds",
-    note: `one pass over ${count} hashes in a long pipeline, without a warm-up`,
+    note: `one request for each of ${count} hashes, in a long pipeline, without a warm-up`,
     columns: ["server", "CPU time"],
     rows,
   };

@@ -60,8 +60,8 @@ function snowballSection(): string {
     /^[^]*?(?=Redistribution)/,
     "",
   );
-  const holders = "Dr Martin Porter, Richard Boulton, Olly Betts, Yoshiki Shibukawa, et al.";
-  return section("Snowball (BSD-3-Clause)", `Copyright (c) ${holders}\n\n${terms}`);
+  const authors = "Dr Martin Porter, Richard Boulton, Olly Betts, Yoshiki Shibukawa, et al.";
+  return section("Snowball (BSD-3-Clause)", `Copyright (c) ${authors}\n\n${terms}`);
 }
 
 /** Returns Bun's own list of the libraries that it links, from the documentation in bun-types. */

@@ -66,7 +66,7 @@ export class Trials {
       ...(search.nearest ? [numeric("distance", isExact)] : []),
       ...(hasScores ? [numeric("__score")] : []),
     ]);
-    // Without the key, rows with inexact values could not be told apart.
+    // Without the key, rows with inexact values could not be distinguished.
     if (!isExact || random.chance(0.7)) pipeline.addLoad();
     pipeline.addSteps(false);
     const printer = new Printer(search, random);
