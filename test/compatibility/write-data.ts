@@ -10,6 +10,7 @@ import { eventually } from "../support/eventually.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { tempDir } from "../support/temp.ts";
 import { apply, INCREMENT_COMMANDS, JOURNAL_COMMANDS, keyCommands, serverCommands } from "./dataset.ts";
+import { writeDeployment, writeFlushedAof, writeSettings } from "./c039e5f9/writers.ts";
 import { writeHost, writeSoloNode } from "./d4308903/writers.ts";
 import { writeDialects, writeTlsCluster, writeUsers } from "./e0e89448/writers.ts";
 import { store, storedPath } from "./stored.ts";
@@ -188,6 +189,7 @@ const writers: ((release: Release, scope: Scope) => Promise<void>)[] = [
 if (release !== "6c12dee") writers.push(retried(writeAof), retried(writeNodesJournal), writeSentinel);
 if (release === "e0e89448") writers.push(writeDialects, writeUsers, writeTlsCluster);
 if (release === "d4308903") writers.push(writeSoloNode, writeHost);
+if (release === "c039e5f9") writers.push(writeSettings, writeDeployment, writeFlushedAof);
 try {
   for (const write of writers) await write(release, scope);
 } finally {

@@ -22,9 +22,11 @@ export async function startHost(
   dir: string,
   { nodes, proxy, http }: HostPorts,
   args: readonly string[] = [],
+  configFile?: string,
 ): Promise<Child> {
   const own = ["--dir", dir, "--port", nodes[0], "--proxy-port", proxy, "--http-port", http];
-  const host = spawnSlotmesh(scope, ["host", ...HOST_FLAGS, ...own, ...args]);
+  const file = configFile === undefined ? [] : [configFile];
+  const host = spawnSlotmesh(scope, ["host", ...file, ...HOST_FLAGS, ...own, ...args]);
   const isReady = async (): Promise<boolean> => (await fetch(`http://127.0.0.1:${http}/ready`)).ok;
   await eventually(isReady, START_MS).catch(() => {
     throw new Error(`the host is not ready:\n${host.output}`);
