@@ -71,7 +71,8 @@ export function store(release: Release, name: string, dir: string, ports: readon
       put(target, text.replaceAll(new RegExp(`(?<=port=)${ports[0]}\\b`, "gi"), "{port0}"));
     } else if (isSettings(file)) {
       let text = bytes.toString();
-      for (const [name, digest] of variableDigests(dir, ports)) text = text.replaceAll(digest, name);
+      for (const [placeholder, digest] of variableDigests(dir, ports))
+        text = text.replaceAll(digest, placeholder);
       put(target, text);
     } else if (bytes.length > COMPRESS_ABOVE_BYTES) put(`${target}.gz`, gzipSync(bytes));
     else put(target, bytes);
@@ -102,7 +103,8 @@ export function restore(scope: Scope, release: Release, name: string, ports: rea
   }
   for (const file of filesIn(dir).filter(isSettings)) {
     let text = readFileSync(join(dir, file), "utf8");
-    for (const [name, digest] of variableDigests(dir, ports)) text = text.replaceAll(name, digest);
+    for (const [placeholder, digest] of variableDigests(dir, ports))
+      text = text.replaceAll(placeholder, digest);
     put(join(dir, file), text);
   }
   return dir;
