@@ -53,7 +53,7 @@ class StagingSource implements SocketSource {
 }
 
 export class MasterStream {
-  /** The client that runs the stream. It is created when the first bytes arrive. */
+  /** The client that runs the stream. It exists while the link is online. */
   client: ClientConnection | undefined;
   /** True while commands of the stream are running. */
   isApplying = false;
@@ -69,9 +69,14 @@ export class MasterStream {
     return this.#source.wasFull;
   }
 
+  /** Returns the master's client, which CLIENT LIST and CLIENT KILL must find before the first command arrives. */
+  open(connection: Connection): ClientConnection {
+    return (this.client ??= this.#createClient(connection));
+  }
+
   /** Runs the commands in `bytes`. Returns the event that ends the link if the stream cannot be parsed or run. */
   apply(connection: Connection, bytes: Uint8Array): ReplicaEvent | undefined {
-    const client = (this.client ??= this.#createClient(connection));
+    const client = this.open(connection);
     this.parts.backlog.stage(bytes, 0, bytes.length);
     this.#begin();
     client.received(bytes);

@@ -212,6 +212,7 @@ export class ReplicationReplica {
         role.isReplica = this.machine.master !== undefined;
         conditions.isMasterLinkDown.value = role.isReplica && !this.machine.isOnline;
         for (const effect of effects) this.#execute(effect);
+        if (this.machine.isOnline && this.#connection !== undefined) this.parts.stream.open(this.#connection);
         if (role.isReplica !== wasReplica) role.changed.emit(role.isReplica);
         if (next.type !== "tick" && next.type !== "acknowledge") state.changed.emit();
       }

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
 import { luaComputingFor, simulate } from "../../io/simulation.ts";
 import { Cluster } from "../cluster.ts";
+import { attachReplica, scenario, startStandalone, untilInfo } from "../steps.ts";
 
 test("a master closes the half-open link of a replica that has connected again", () => {
   simulate(pickSeed(), async (sim) => {
@@ -72,4 +73,14 @@ test("a replica notices that its master's machine restarted during the handshake
     await cluster.untilHealthy(5000);
     expect((await replica!.info("replication")).master_link_status).toBe("up");
   });
+});
+
+scenario("CLIENT KILL finds the master before the first command of its stream", async (sim) => {
+  const master = await startStandalone(sim, 1);
+  const replica = await attachReplica(sim, await startStandalone(sim, 2), master);
+  for (const sync of ["full", "partial"]) {
+    await untilInfo(sim, replica, "replication", "master_link_status", "up");
+    expect(await replica.must("CLIENT", "LIST", "TYPE", "master"), sync).toContain("flags=M");
+    expect(await replica.must("CLIENT", "KILL", "TYPE", "master"), sync).toBe(1);
+  }
 });
