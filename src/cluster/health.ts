@@ -1,5 +1,6 @@
 // Computes cluster_state (ok or fail), which decides whether this node serves requests.
 import { driveReinstatement } from "./failover/reinstatement.ts";
+import { RestartCheck } from "./failover/restart.ts";
 import { isAwaitingCandidates } from "./failover/write-acks/fencing.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
@@ -18,6 +19,7 @@ const REJOIN_MAX_MS = 5000;
 export class Health {
   #minorityAtMs = -REJOIN_MAX_MS;
   #isWaitingForPeers: boolean;
+  readonly #restartCheck = new RestartCheck();
 
   /**
    * @param restarted true if this node restarted as a master with slots, so its saved state may be outdated
@@ -57,7 +59,9 @@ export class Health {
   update(step: StepContext): boolean {
     const { state, nowMs } = step;
     const reachable = countMasters(step);
-    if (this.#waitForPeers(step) || state.recovery !== undefined || isAwaitingCandidates(state)) {
+    const isWaiting = this.#waitForPeers(step);
+    if (!isWaiting) this.#restartCheck.advance(step, nowMs - this.startedAtMs);
+    if (isWaiting || state.recovery !== undefined || isAwaitingCandidates(state)) {
       state.isCurrent = false;
       if (state.ok) {
         state.ok = false;

@@ -187,7 +187,7 @@ class Machine implements ClusterMachine {
         else connectOrWait(this.#step, node);
       }
       replicateFromMaster(this.#step);
-      if (this.state.recovery !== undefined)
+      if (this.state.recovery !== undefined && this.state.options.writeAcks > 0)
         this.#step.log(
           "notice",
           "Replicas may have acknowledged writes that were lost in this restart. Waiting for every replica to reply before serving.",
@@ -245,12 +245,10 @@ class Machine implements ClusterMachine {
         return onResolved(step, event.name, event.ips);
       case "configured": {
         const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
+        if (state.options.writeAcks > 0 && event.options.writeAcks === 0) endRecovery(step);
         state.configure(event.options);
         if (changesMasterPort) replicateFromMaster(step);
-        if (event.options.writeAcks === 0) {
-          endRecovery(step);
-          unfence(step);
-        }
+        if (event.options.writeAcks === 0) unfence(step);
         step.saveSoon();
         step.markTopologyChanged();
         step.pending.announce = true;

@@ -1,5 +1,6 @@
 // Configuration of the cluster state machine, and the interface through which it queries the keyspace.
 
+import type { DataPosition } from "./state/failover.ts";
 import type { NodeAddress } from "./node.ts";
 import type { Interest } from "./bus/interest.ts";
 import type { ClientAttributes } from "./bus/message.ts";
@@ -116,6 +117,7 @@ export interface KeyspaceView {
    * periodic update would be too old.
    */
   replicationOffset?(): number;
+  dataPosition?(): DataPosition;
   /**
    * Returns the local Pub/Sub subscriptions. The same object is returned until the subscriptions change.
    * Undefined means that this node wants every Pub/Sub message.

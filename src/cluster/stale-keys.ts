@@ -24,7 +24,7 @@
 // announces such slots as stale in the replication stream, and a promoted replica treats them as unverified.
 import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
 import { hasSlot } from "./bus/slot-bitmap.ts";
-import { hasNeverSynced } from "./failover/manual-failover.ts";
+import { hasNeverSynced } from "./failover/validity.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";

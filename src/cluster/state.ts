@@ -193,7 +193,7 @@ export class PersistedState {
   fence: Fence | undefined = undefined;
   /**
    * Set while a restarted master collects its replicas' statuses before it serves (see
-   * failover/write-acks/recovery.ts).
+   * failover/restart.ts and failover/write-acks/recovery.ts).
    */
   recovery: ReplicaStatuses | undefined = undefined;
 }

@@ -2,6 +2,7 @@
 // Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
 // be cut after its last complete command. A transaction is complete only after its EXEC.
 import { byteText } from "../resp/byte-text.ts";
+import { parsePosition, type StreamPosition } from "./aof-position.ts";
 import { EXEC, MULTI } from "./record-stream.ts";
 
 /** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
@@ -53,6 +54,9 @@ export class AofScanner {
    */
   #commandName: string | undefined;
   #isInTransaction = false;
+  #annotation = "";
+  /** The replication position of the file's byte 0, according to the last annotation. */
+  #origin: StreamPosition | undefined;
   /** The words for `onRecord` so far. */
   #words = [""];
   /**
@@ -99,13 +103,13 @@ export class AofScanner {
       if (this.#state === "request" && byte === HASH) {
         emit(i);
         taken = i + 1;
-        this.#words = ["#", ""];
+        this.#annotation = "";
         this.#enter("annotation");
       } else if (this.#state === "annotation") {
         taken = i + 1;
-        if (byte === LF) this.#endRequest();
+        if (byte === LF) this.#endAnnotation();
         else if (++this.#lineLength > LINE_LIMIT) throw this.#error("annotation line is too long");
-        else this.#collect(bytes, i, 1);
+        else this.#annotation += String.fromCharCode(byte);
       } else {
         this.#structure(byte);
       }
@@ -117,6 +121,12 @@ export class AofScanner {
   /** True if the input so far ends with a complete command or transaction. */
   get isComplete(): boolean {
     return this.completeOffset === this.#at;
+  }
+
+  /** The replication position at `completeOffset`, if the file has such an annotation. */
+  get position(): StreamPosition | undefined {
+    const origin = this.#origin;
+    return origin && { replId: origin.replId, offset: Math.max(0, origin.offset + this.completeOffset) };
   }
 
   get isInTransaction(): boolean {
@@ -211,6 +221,13 @@ export class AofScanner {
     this.#state = state;
     this.#lineLength = 0;
     this.#number = -1;
+  }
+
+  #endAnnotation(): void {
+    const position = parsePosition(this.#annotation);
+    if (position !== undefined) this.#origin = { ...position, offset: position.offset - (this.#at + 1) };
+    this.#words = ["#", this.#annotation.slice(0, WORD_LIMIT)];
+    this.#endRequest();
   }
 
   /** Finishes the command or annotation that ends with the current byte. */

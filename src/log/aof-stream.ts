@@ -1,5 +1,6 @@
 // The AOF buffer: records (RESP write commands) that have not been written to the append-only file yet. With
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
+import { positionLine, type StreamPosition } from "./aof-position.ts";
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
 import type { LogReader } from "./shared-bytes.ts";
@@ -15,6 +16,10 @@ export class AofStream extends RecordStream {
   hasTimestamps = false;
   /** Called after each record is appended. */
   onAppend: () => void = () => {};
+  /** Returns the replication position of the last record, or undefined if the file needs none. */
+  currentPosition: () => StreamPosition | undefined = () => undefined;
+  /** The position of this stream's byte 0, according to the file's last annotation. */
+  #origin: StreamPosition | undefined;
   #file: LogReader | undefined;
   #stampedSecond = 0;
 
@@ -37,6 +42,19 @@ export class AofStream extends RecordStream {
     this.#file ??= this.open("append-only file");
     this.forgetDatabase();
     this.#stampedSecond = 0; // `restore --until` needs a time for the first record of each file
+    this.#origin = undefined;
+    this.markPosition(); // a rewrite deletes the earlier annotations
+    if (this.length > 0) this.onAppend();
+  }
+
+  /** Appends the replication position, unless it follows from the last one (see aof-position.ts). */
+  markPosition(): void {
+    const position = this.currentPosition();
+    if (position === undefined) return;
+    const { replId, offset } = position;
+    if (replId === this.#origin?.replId && offset === this.#origin.offset + this.end) return;
+    this.write(positionLine(position));
+    this.#origin = { replId, offset: offset - this.end };
   }
 
   /** Stops buffering and discards the buffered records. */

@@ -4,6 +4,12 @@
 // master's stream, so offsets match on both nodes.
 import { RecordStream } from "../log/record-stream.ts";
 import { joinBytes } from "../resp/copies.ts";
+import { encodeRequest } from "../resp/encode.ts";
+
+/** The commands that advance the offset without changing data. */
+const CONTROL_COMMANDS = [encodeRequest(["PING"]), encodeRequest(["REPLCONF", "GETACK", "*"])];
+/** Half a day of PINGs at the default period. */
+const MAX_SEARCHED_BYTES = 65_536;
 
 export class Backlog extends RecordStream {
   readonly audience = "replicas";
@@ -26,5 +32,16 @@ export class Backlog extends RecordStream {
   tail(maxBytes: number): Uint8Array {
     const position = Math.max(this.start, this.resumableFrom, this.end - maxBytes);
     return joinBytes(this.peekAll({ name: "tail", position }));
+  }
+
+  /** Returns the offset before the PING and GETACK commands at the end of the stream. */
+  findLastWrite(): number {
+    const tail = this.tail(MAX_SEARCHED_BYTES);
+    let length = tail.length;
+    const isLast = (command: Uint8Array): boolean =>
+      command.every((byte, i) => byte === tail[length - command.length + i]);
+    for (let last = CONTROL_COMMANDS.find(isLast); last !== undefined; last = CONTROL_COMMANDS.find(isLast))
+      length -= last.length;
+    return this.end - tail.length + length;
   }
 }

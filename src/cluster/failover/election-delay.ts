@@ -1,7 +1,7 @@
 // Computes how long a candidate waits before it requests votes, so that candidates do not split the vote.
 // A "sibling" is another replica of the same master. A replica's "rank" is its place in the order in which
 // siblings request votes: the replica with the greatest replication offset goes first.
-import { hasNeverSynced } from "./manual-failover.ts";
+import { hasNeverSynced } from "./validity.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";

@@ -15,6 +15,7 @@ import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs, distinctEpoch } from "./majority.ts";
+import { hasRecentData } from "./validity.ts";
 import { electionDelayMs, mastersAhead, retryDelayMs } from "./election-delay.ts";
 
 /**
@@ -133,18 +134,14 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  *    never up (automatic failover only).
  */
 function reasonNotToRun(step: StepContext, manual: boolean): string | undefined {
-  const { options, replication, saveError } = step.state;
+  const { options, saveError } = step.state;
   const dataLossRisk = hasAllData(step) ? undefined : missingWritesReason(step);
   if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
   if (dataLossRisk !== undefined) return dataLossRisk;
   if (manual) return undefined;
   if (options.noFailover) return "cluster-replica-no-failover is enabled";
-  if (options.validityFactor === 0) return undefined;
-  const sinceMs = replication.masterLinkUp ? step.nowMs : replication.masterLastSeenAtMs;
-  const ageMs = Math.max(0, step.nowMs - sinceMs - options.nodeTimeoutMs);
-  const limitMs = options.replicationPingPeriodSec * 1000 + options.nodeTimeoutMs * options.validityFactor;
-  if (ageMs <= limitMs) return undefined;
+  if (options.validityFactor === 0 || hasRecentData(step, options.validityFactor)) return undefined;
   return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
 }
 

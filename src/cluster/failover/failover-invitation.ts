@@ -4,7 +4,8 @@
 import type { Header, NodeId } from "../bus/message.ts";
 import type { ClusterNode } from "../node.ts";
 import type { StepContext } from "../step-context.ts";
-import { hasNeverSynced, startManual } from "./manual-failover.ts";
+import { startManual } from "./manual-failover.ts";
+import { hasNeverSynced } from "./validity.ts";
 
 export function inviteReplica(step: StepContext, id: NodeId): void {
   const link = step.state.nodes.get(id)?.link;

@@ -22,14 +22,6 @@ export function mayElectManually(state: ClusterState): boolean {
   return state.manual.phase === "ready";
 }
 
-/**
- * Replica: returns true if the link to the master has not been up since this process started or joined the
- * shard.
- */
-export function hasNeverSynced({ replication }: ClusterState): boolean {
-  return !replication.masterLinkUp && replication.masterLastSeenAtMs === 0;
-}
-
 /** Replica: starts a failover that is coordinated with the master. */
 export function startManual(step: StepContext): void {
   endManual(step);

@@ -8,7 +8,8 @@ import { inviteReplica } from "../failover/failover-invitation.ts";
 import { hasNextEpoch } from "../packet-validation.ts";
 import { giveSlots, freezeSlots, releaseSlots, takeSlots } from "./ownership-transfer.ts";
 import { startMeet } from "../gossip/handshake.ts";
-import { endManual, hasNeverSynced, startForced, startManual } from "../failover/manual-failover.ts";
+import { endManual, startForced, startManual } from "../failover/manual-failover.ts";
+import { hasNeverSynced } from "../failover/validity.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
 import {
   duplicateSlot,

@@ -1,5 +1,6 @@
 // The state of elections, manual failovers and epoch reservations. A "candidate" is a replica that tries to
 // replace its master. Its "siblings" are that master's other replicas.
+import type { StreamPosition } from "../../log/aof-position.ts";
 import type { NodeId, SlotBitmap } from "../bus/message.ts";
 
 /** State of this replica's attempt to replace its master. */
@@ -90,6 +91,16 @@ export interface ReplicaStatus {
   readonly isInSync: boolean;
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
+  /**
+   * Undefined if the replica has not been linked to the requester since it started, or runs a release before 0.4.0.
+   * `isRecent` is true within the default limit of cluster-replica-validity-factor.
+   */
+  readonly lastWrite?: StreamPosition & { readonly isRecent: boolean };
+}
+
+/** The position of the files that a master has loaded, or of a replica's last write. See ../failover/restart.ts. */
+export interface DataPosition extends StreamPosition {
+  readonly hasKeys: boolean;
 }
 
 export type ReplicaStatuses = Map<NodeId, ReplicaStatus>;

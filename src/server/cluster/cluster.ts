@@ -101,6 +101,7 @@ export class Cluster implements ClusterApi {
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
+      dataPosition: () => parts.effects.dataPosition(),
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();

@@ -2,6 +2,7 @@
 // facts that the machine needs. The bus executes its own effects.
 import type { NodeEffect } from "../../cluster/bus/bus.ts";
 import type { ReplicationFacts } from "../../cluster/state.ts";
+import type { DataPosition } from "../../cluster/state/failover.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Cron } from "../base/cron.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -76,6 +77,10 @@ export class ClusterEffects {
       default:
         effect satisfies never;
     }
+  }
+
+  dataPosition(): DataPosition {
+    return this.parts.replication.position.forComparison();
   }
 
   replicationFacts(): ReplicationFacts {

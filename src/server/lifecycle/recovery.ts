@@ -36,6 +36,7 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
     parts.stats.totals.replayErrors = replayErrors;
   }
   if (!isMaster) return true;
+  if (cluster !== undefined) replication.position.continueFrom(persistence.annotatedPosition);
   // Delete the keys that this node must not have before the cluster sees them.
   replication.transitions.becomeMaster();
   parts.frame.run(() => parts.slotDeletions.finish());

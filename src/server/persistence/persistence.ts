@@ -1,4 +1,5 @@
 // RDB persistence: SAVE, BGSAVE, save points and the final save, and loading the RDB file or AOF at startup.
+import type { StreamPosition } from "../../log/aof-position.ts";
 import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
@@ -50,6 +51,8 @@ export class NodePersistence implements Persistence {
   consecutiveFailures = 0;
   /** RDB files started for any reason. */
   filesStarted = 0;
+  /** The replication position that the annotations of the loaded AOF give. */
+  annotatedPosition: StreamPosition | undefined;
   #loaded: Loaded = { keys: 0, expired: 0 };
   #load: DataLoad | undefined;
   #triedAtMs = -Infinity;
@@ -293,7 +296,10 @@ export class NodePersistence implements Persistence {
     if (!load.step(budgetUs)) return false;
     this.#loaded = load.loaded;
     this.#load = undefined;
-    if (load instanceof AofLoad) return true;
+    if (load instanceof AofLoad) {
+      this.annotatedPosition = load.position;
+      return true;
+    }
     if (this.parts.snapshotFile.keyspace.keys.databases.total() !== this.#loaded.keys)
       throw cannotLoad(this.path, "the file contains a duplicated key");
     this.parts.changes.sinceSave = 0;

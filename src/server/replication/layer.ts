@@ -161,6 +161,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     replica.onAofSynced();
     waiters.check();
   });
+  links.connect(aof, "currentPosition", () => position.forAnnotation());
   links.connect(persistence, "currentHistory", () => position.forRdb());
   links.connect(pauses, "mayBeReplaced", () => position.mayBeReplaced);
   links.declare(state, "exports", "cluster", "indexes");

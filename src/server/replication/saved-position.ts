@@ -1,14 +1,17 @@
 // Carries a node's place in the replication history across a restart: decides whether the data on disk has
 // such a place, and restores it after loading.
+import type { DataPosition } from "../../cluster/state/failover.ts";
 import type { DatabaseScope } from "../../commands/databases.ts";
 import type { Config } from "../../config/config.ts";
 import { randomHex } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
+import type { StreamPosition } from "../../log/aof-position.ts";
 import type { MutationLog } from "../../log/mutation-log.ts";
 import { isDatabase, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import { stagingName } from "../../rdb/staging-databases.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import type { Backlog } from "../../replication/backlog.ts";
+import { NO_ID } from "../../replication/history.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Stats } from "../base/stats.ts";
 import { MAX_SAVED_BACKLOG_BYTES, type ReplicationPosition } from "../persistence/aof/position-file.ts";
@@ -34,6 +37,8 @@ interface SavedPositionParts {
 export class SavedPosition {
   /** True from loading a replica's data until `confirmRole`. */
   #isRestoredAsReplica = false;
+  /** The position of the files that this process has loaded. */
+  #loaded: StreamPosition | undefined;
 
   constructor(private readonly parts: SavedPositionParts) {}
 
@@ -62,6 +67,23 @@ export class SavedPosition {
       keyCount: keyspace.keys.databases.total(),
       backlog: backlog.tail(hasPinnedWrites ? 0 : MAX_SAVED_BACKLOG_BYTES),
     };
+  }
+
+  /** Returns the position for an annotation in the AOF. Only a cluster master with replicas needs one. */
+  forAnnotation(): StreamPosition | undefined {
+    const { backlog, state } = this.parts;
+    if (state.cluster?.state.solo !== false || !backlog.wantsRecords) return undefined;
+    return { replId: state.history.replId, offset: backlog.end };
+  }
+
+  /** Returns what a restarted master and its replicas compare. */
+  forComparison(): DataPosition {
+    const { backlog, keyspace, role, state } = this.parts;
+    const hasKeys = keyspace.keys.databases.total() > 0;
+    if (!role.isReplica) return { replId: NO_ID, offset: 0, ...this.#loaded, hasKeys };
+    // The keys of a master's first full sync have offset 0, but are more than an empty master has.
+    const offset = Math.max(backlog.findLastWrite(), hasKeys ? 1 : 0);
+    return { replId: state.history.replId, offset, hasKeys };
   }
 
   /** Returns why a replay of the AOF may not give the state that the stream has at the current offset. */
@@ -101,11 +123,22 @@ export class SavedPosition {
   }
 
   /**
+   * Call when a cluster master has loaded its data. After a crash, the offset continues from the AOF's annotations,
+   * so that it stays comparable with the replicas' offsets. The replicas still need a full sync.
+   */
+  continueFrom(annotated: StreamPosition | undefined): void {
+    if (annotated === undefined || this.#loaded !== undefined) return;
+    this.#restore({ ...annotated, database: 0 }, new Uint8Array(0), true);
+    this.parts.state.renewHistory();
+  }
+
+  /**
    * A master switches to a new ID, because it may have sent further writes under the old one. Its replicas can
    * still resync partially up to the file's offset.
    */
-  #restore({ offset, database }: RdbPosition, stream: Uint8Array, isMaster: boolean): void {
+  #restore({ replId, offset, database }: RdbPosition, stream: Uint8Array, isMaster: boolean): void {
     const { backlog, config, master, state } = this.parts;
+    this.#loaded = { replId, offset };
     backlog.restart(offset - stream.length);
     backlog.window = config.number("repl-backlog-size");
     backlog.write(stream);
@@ -131,6 +164,7 @@ export class SavedPosition {
   get mayBeReplaced(): boolean {
     const { backlog, state } = this.parts;
     const view = state.cluster?.state;
+    if (view?.recovery !== undefined) return true;
     return state.restored?.offset === backlog.end && view?.isCurrent === false && view.nodes.size > 1;
   }
 }

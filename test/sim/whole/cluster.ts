@@ -170,7 +170,7 @@ export class Cluster {
         )
         .toSorted()
         .join("\n");
-      if (/fail|handshake|noaddr/.test(text)) return `${server.name} reports unhealthy nodes:\n${text}`;
+      if (/\bfail|handshake|noaddr/.test(text)) return `${server.name} reports unhealthy nodes:\n${text}`;
       if (text !== (expected ??= text))
         return `${server.name} disagrees with ${servers[0]!.name}:\n${text}\n\n${expected}`;
     }

@@ -30,6 +30,7 @@
 // returns or an operator runs CLUSTER FORGET.
 import type { NodeId } from "../../bus/message.ts";
 import { startForced } from "../manual-failover.ts";
+import { hasNeverSynced } from "../validity.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { AckedWrites, ClusterState } from "../../state.ts";
@@ -188,11 +189,11 @@ export function handleStatusReply(step: StepContext, sender: ClusterNode, text: 
   recordRecoveryStatus(step, sender, status);
 }
 
-/** Handles a restarted master's request that this replica take over (see recovery.ts). */
+/** Handles a restarted master's request that this replica take over (see recovery.ts and ../restart.ts). */
 export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
-  if (state.replication.acked?.isInSync === true)
+  if (state.replication.acked?.isInSync ?? !hasNeverSynced(state))
     startForced(step, text === "" ? undefined : text.split(" "));
 }
 

@@ -5,13 +5,14 @@
 //   "candidate" is a replica that tries to replace its master.
 // - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
 //   asks the masters to vote for that epoch, so that no election can use the same one.
-// - The return of a master that is flagged FAIL (../reinstatement.ts).
+// - The return of a master that is flagged FAIL (../reinstatement.ts) or has restarted (../restart.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { AckedWrites } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
 import type { ReplicaStatus } from "../../state/failover.ts";
+import { hasNeverSynced, hasRecentData } from "../validity.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 
@@ -20,10 +21,16 @@ const MODULE_ID = bytesOf("slotmesh");
 /** Retry interval for status requests and vote requests, which are lost if a link is down at either end. */
 export const ASK_EVERY_MS = 500;
 
+/** The default cluster-replica-validity-factor. The configured one may accept data of any age. */
+const RECENT_TIMEOUTS = 10;
+
 export const KINDS = {
   /** Asks a replica for its replication status. Payload: `askedAtMs`, a token that the reply echoes. */
   statusRequest: 1,
-  /** Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. */
+  /**
+   * Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. A reply to the sender's master can
+   * continue with the last write: `replId offset isRecent`.
+   */
   statusReply: 2,
   /** The sender is no longer a candidate. */
   withdraw: 3,
@@ -88,16 +95,23 @@ export function sendStatus(
     offset,
     acked?.isInSync === true ? 1 : 0,
   ];
+  const hasItsData = step.state.myself.masterId === node.id && !hasNeverSynced(step.state);
+  const lastWrite = hasItsData ? step.keyspace.dataPosition?.() : undefined;
+  if (lastWrite !== undefined)
+    words.push(lastWrite.replId, lastWrite.offset, hasRecentData(step, RECENT_TIMEOUTS) ? 1 : 0);
   sendToPeer(step, node, "statusReply", words.join(" "));
 }
 
 export function parseReplicaStatus(text: string): ReplicaStatus {
-  const [askedAtMs, replId = "", epoch, offset, isInSync] = text.split(" ");
+  const [askedAtMs, replId = "", epoch, offset, isInSync, writeId, writeOffset, isRecent] = text.split(" ");
   return {
     askedAtMs: Number(askedAtMs),
     replId,
     epoch: Number(epoch),
     offset: Number(offset),
     isInSync: isInSync === "1",
+    ...(writeId !== undefined && {
+      lastWrite: { replId: writeId, offset: Number(writeOffset), isRecent: isRecent === "1" },
+    }),
   };
 }

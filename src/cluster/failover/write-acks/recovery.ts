@@ -19,9 +19,9 @@ import type { ReplicaStatus } from "../../state/failover.ts";
 /** Returns true if this node, at startup, may have lost writes that it acknowledged. */
 export function mustRecover(state: ClusterState): boolean {
   const { myself, options } = state;
-  return (
-    options.writeAcks > 0 && isMaster(myself) && myself.slotCount > 0 && possibleCandidates(state).length > 0
-  );
+  if (!isMaster(myself) || myself.slotCount === 0) return false;
+  // Without cluster-write-acks, a replica can attach before nodes.conf lists it as one (see ../restart.ts).
+  return options.writeAcks > 0 ? possibleCandidates(state).length > 0 : state.nodes.size > 1;
 }
 
 const possibleCandidates = (state: ClusterState): ClusterNode[] =>
@@ -31,7 +31,7 @@ const possibleCandidates = (state: ClusterState): ClusterNode[] =>
 export function recover(step: StepContext): void {
   const { state } = step;
   const { recovery } = state;
-  if (recovery === undefined) return;
+  if (recovery === undefined || state.options.writeAcks === 0) return;
   const replicas = possibleCandidates(state);
   for (const replica of replicas) requestStatus(step, replica); // ask every replica again, because a replica may have restarted since its reply
   const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isRedisServer(state, replica));

@@ -3,6 +3,7 @@
 import { sizeWithoutZeroTail } from "../../../io/append-file/repair.ts";
 import { nowMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
+import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
 import { partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
@@ -57,6 +58,11 @@ export class AofLoad implements DataLoad {
 
   get loaded(): Loaded {
     return { keys: this.#files.reduce((sum, { keys }) => sum + keys, 0), expired: 0 };
+  }
+
+  /** The replication position of the loaded data, according to the annotations. */
+  get position(): StreamPosition | undefined {
+    return this.#files.findLast(({ position }) => position !== undefined)?.position;
   }
 
   step(budgetUs?: number): boolean {

@@ -2,6 +2,7 @@
 // run like those of a master's stream.
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
 import { unconnected } from "../../../io/sockets.ts";
+import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
 import type { Changes } from "../../writes/changes.ts";
 import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
@@ -62,6 +63,10 @@ export abstract class AofReplay implements DataReader {
   /** Keys loaded from the RDB so far. */
   get keys(): number {
     return this.#sink?.keys ?? 0;
+  }
+
+  get position(): StreamPosition | undefined {
+    return this.#scanner?.position;
   }
 
   expect(bytes: number): void {

@@ -247,6 +247,7 @@ export class AofWriter {
     const { stream } = this;
     const before = file.sizeBytes;
     if (stream.length === 0) return;
+    stream.markPosition();
     if (this.writeDelayMs > 0) blockMs(this.writeDelayMs);
     const beganAtMs = this.host.nowMs();
     try {

@@ -10,6 +10,7 @@ import { DiskError, problemOf } from "../../../io/disk.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
 import { nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
+import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import { LOADING } from "../../../resp/errors.ts";
@@ -53,6 +54,8 @@ export class NodeAof implements AppendOnly {
   /** Upward links, called when an fsync starts, and when more of the log is durable. */
   onSyncStart!: () => void;
   onSynced!: () => void;
+  /** Upward link. See AofStream. */
+  currentPosition!: () => StreamPosition | undefined;
   /** Upward link to the cluster bus. Undefined if cluster mode is off. */
   bus: { readonly connectionCount: number } | undefined;
   readonly files: AofFiles;
@@ -72,6 +75,7 @@ export class NodeAof implements AppendOnly {
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
     const hasPeers = (): boolean => (this.bus?.connectionCount ?? 0) > 0;
     this.#stream = new AofStream(() => memory.nowMs);
+    this.#stream.currentPosition = () => this.currentPosition();
     this.#barrier = new WriteBarrier(parts);
     this.#positionFile = new PositionFile(files, log);
     this.writer = new AofWriter(this.#stream, {

@@ -1,0 +1,74 @@
+// A master that restarts before it is replaced can have less data than a replica that kept running: its AOF has
+// lost an unsynced tail, its snapshot is old, or it keeps no files. A full sync would destroy the replica's newer
+// writes. So the master serves no client and no replica until it has compared their data with its own:
+//
+// 1. The heartbeats show which replicas have a greater offset than the loaded files. Usually none has.
+// 2. The master asks those replicas for the position of their last write, because PINGs also advance an offset.
+// 3. The master asks the replica with the latest write to take over, and votes for it.
+//
+// With cluster-write-acks, write-acks/recovery.ts applies instead.
+import { type ClusterNode, isBarredFromFailover, isSuspectedOrFailed } from "../node.ts";
+import { isRedisServer } from "../state.ts";
+import type { DataPosition, ReplicaStatus } from "../state/failover.ts";
+import type { StepContext } from "../step-context.ts";
+import { isVoter } from "./majority.ts";
+import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
+import { endRecovery } from "./write-acks/recovery.ts";
+
+export class RestartCheck {
+  #successor: ClusterNode | undefined;
+
+  /**
+   * Advances the comparison. Call at every tick, once the peers have had time to reply.
+   * @param waitedMs the time since the master has loaded its data
+   */
+  advance(step: StepContext, waitedMs: number): void {
+    const { state } = step;
+    const { myself, options, recovery } = state;
+    if (recovery === undefined || options.writeAcks > 0 || state.isLoading) return;
+    const loaded = step.keyspace.dataPosition?.();
+    if (loaded === undefined || !isVoter(myself)) return endRecovery(step);
+
+    const mayBeAhead = (node: ClusterNode): boolean =>
+      node.replicationOffset > loaded.offset || node.dataReceivedAtMs === 0;
+    const replicas = state.replicasOf(myself).filter(mayBeAhead);
+    const candidates = replicas.filter((node) => !isBarredFromFailover(node) && !isRedisServer(state, node));
+    // The requests are repeated, because a replica may have restarted since its reply.
+    for (const node of candidates) requestStatus(step, node);
+    const isReplyDue = candidates.some(({ id, linkUp }) => linkUp && !recovery.has(id));
+    if (isReplyDue && waitedMs < options.nodeTimeoutMs) return;
+
+    const [best] = candidates
+      .filter((node) => !isSuspectedOrFailed(node) && isAhead(recovery.get(node.id), loaded))
+      .toSorted((a, b) => b.replicationOffset - a.replicationOffset);
+    if (best !== undefined) return this.#yieldTo(step, best);
+    for (const { id, replicationOffset } of replicas) {
+      if ((recovery.get(id)?.lastWrite?.offset ?? replicationOffset) <= loaded.offset) continue;
+      step.log(
+        "warning",
+        `Replica ${id} may have writes that this master lost in its restart, but cannot be promoted. It will resynchronize to this master's data.`,
+      );
+    }
+    endRecovery(step);
+  }
+
+  #yieldTo(step: StepContext, replica: ClusterNode): void {
+    if (replica !== this.#successor)
+      step.log(
+        "warning",
+        `Replica ${replica.id} has writes that this master lost in its restart. Serving no clients until a majority of the masters has elected that replica.`,
+      );
+    this.#successor = replica;
+    sendToPeer(step, replica, "takeOver");
+  }
+}
+
+/**
+ * Offsets of different replication IDs prove nothing, because a master that has restarted without a position counts
+ * from 0 again. Such a replica counts only if an automatic failover would accept it, or if the master has no data.
+ */
+function isAhead(status: ReplicaStatus | undefined, loaded: DataPosition): boolean {
+  const lastWrite = status?.lastWrite;
+  if (lastWrite === undefined || lastWrite.offset <= loaded.offset) return false;
+  return lastWrite.replId === loaded.replId || lastWrite.isRecent || (loaded.offset === 0 && !loaded.hasKeys);
+}

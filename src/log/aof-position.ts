@@ -1,0 +1,22 @@
+// The AOF annotation `#REPL:replId:offset`, with which a cluster master that has crashed can compare its files with
+// its replicas. It gives the replication offset at the end of its own line. A command has the same length in the
+// AOF and in the replication stream, so the bytes after the annotation continue the count. The master writes another
+// annotation only when that count is wrong, as after a PING to the replicas.
+//
+// After a torn write, the count can be off by a few bytes, so it must not be used for a partial resync.
+import { bytesOf } from "../resp/byte-text.ts";
+
+/** A place in a replication history. */
+export interface StreamPosition {
+  readonly replId: string;
+  readonly offset: number;
+}
+
+export const positionLine = ({ replId, offset }: StreamPosition): Uint8Array =>
+  bytesOf(`#REPL:${replId}:${offset}\r\n`);
+
+/** @param annotation the text between `#` and the line feed */
+export function parsePosition(annotation: string): StreamPosition | undefined {
+  const match = /^REPL:([0-9a-f]{40}):(\d{1,15})\r$/.exec(annotation);
+  return match === null ? undefined : { replId: match[1]!, offset: Number(match[2]) };
+}
