@@ -28,6 +28,7 @@ import { enablePoller, listenToGroups } from "../io/poller/process-poller.ts";
 import { writeBatch } from "../io/output/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
+import { isLoopbackBind } from "../io/serving/addresses.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { titleOf } from "../config/title.ts";
 import { CRASH_EXIT_CODE } from "../server/introspection/crash-report.ts";
@@ -122,8 +123,14 @@ async function makeNode(config: Config, engine: EngineBuild): Promise<Node> {
   chooseEngine(engine);
   const role = config.isSentinel ? await import("../server/sentinel/role.ts") : undefined;
   const node = new Node(config, true, role);
+  node.cluster?.enableAddressCheck(acceptsRemoteClients(node));
   onUncaught((cause) => node.domain.fail(cause));
   return node;
+}
+
+function acceptsRemoteClients({ clients, config }: Node): boolean {
+  const isProtected = config.flag("protected-mode") && clients.users.default.rules.isPasswordless;
+  return !isProtected && !config.value("bind").every(isLoopbackBind);
 }
 
 function exitCodeAfter(cause: unknown): number {

@@ -43,6 +43,8 @@ export type ClusterEvent =
   | { readonly type: "saveFailed"; readonly reason: string; readonly ofStep: boolean }
   /** nodes.conf was saved after an earlier failure. */
   | { readonly type: "saved" }
+  /** A new solo node serves its first request for keys (see address-check.ts). */
+  | { readonly type: "used" }
   /** A channel or pattern got its first local subscriber. */
   | { readonly type: "subscribed"; readonly key: SubscriptionKey }
   /** The replication status changed. Changes to the offset alone are sent at most every 100 ms. */

@@ -75,14 +75,18 @@ import { ageShardChange, restoreShardChange } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
 import { UNFILLED } from "./slot-table.ts";
 import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./step-context.ts";
+import { noteRejectedLink, startAddressCheck } from "./address-check.ts";
 
 export interface ClusterMachine {
   /** The current state, read by CLUSTER replies and by routing. */
   readonly state: Readonly<ClusterState>;
   /** One entry per slot: 1 = serve any request locally, 0 = call `route`. The array is updated in place. */
   readonly serveHere: Uint8Array;
-  /** Connects to the nodes from nodes.conf. Call it before the first tick. */
-  start(nowMs: number): readonly ClusterEffect[];
+  /**
+   * Connects to the nodes from nodes.conf. Call it before the first tick.
+   * @param addressWaitMs how long a new solo node postpones keys (see address-check.ts). Default: 0, for no check.
+   */
+  start(nowMs: number, addressWaitMs?: number): readonly ClusterEffect[];
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[];
   ask(
     request: ClusterRequest,
@@ -131,6 +135,8 @@ class Machine implements ClusterMachine {
   readonly #routes = new RouteTable();
   readonly #clock: SteadyClock;
   readonly #health: Health;
+  /** True if the node has started without nodes.conf. */
+  readonly #isNew: boolean;
   #ticks = 0;
   #healthPending = false;
   /**
@@ -167,6 +173,9 @@ class Machine implements ClusterMachine {
     this.#health = new Health(nowMs, wasServing && this.state.nodes.size > 1);
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
+    this.#isNew = self === undefined;
+    if (this.state.solo && saved.conflictPort === options.port)
+      this.state.addressCheck = { phase: "conflict" };
     if (mustRecover(this.state)) this.state.recovery = new Map();
     if (saved.competingCandidates !== undefined && options.writeAcks > 0)
       restoreFence(this.#step, saved.competingCandidates);
@@ -178,9 +187,10 @@ class Machine implements ClusterMachine {
     return this.#routes.serveHere;
   }
 
-  start(nowMs: number): readonly ClusterEffect[] {
+  start(nowMs: number, addressWaitMs = 0): readonly ClusterEffect[] {
     return this.#run(nowMs, () => {
       this.#step.isStarting = true;
+      startAddressCheck(this.#step, this.#isNew, addressWaitMs);
       for (const node of this.state.peers()) {
         const hadReplied = node.pongReceivedAtMs !== 0;
         if (hadReplied) openLink(this.#step, node);
@@ -260,6 +270,9 @@ class Machine implements ClusterMachine {
         if (state.saveError === undefined) return;
         state.saveError = undefined;
         return step.log("notice", "The cluster configuration file can be saved again.");
+      case "used":
+        state.addressCheck = undefined;
+        return;
       case "subscribed":
         return addSubscription(step, event.key);
       case "replication":
@@ -353,6 +366,7 @@ class Machine implements ClusterMachine {
     const { node, remoteIp } = link;
     const peer = node === undefined ? remoteIp : `${node.ip}:${node.port}`;
     this.#warnOnce(`Closing cluster bus link with ${peer}: ${reason}`);
+    noteRejectedLink(this.#step, link, reason);
     onLinkLost(this.#step, id);
     this.#step.do({ type: "disconnect", link: id });
   }

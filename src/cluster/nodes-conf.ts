@@ -22,6 +22,7 @@
 //   earlier releases skip an unknown variable only if its value is a number.
 // - `shard-<id> 1`: the ID of this node's shard, unless it is the default. Redis 7.0 would take a `shard-id` field
 //   for part of the hostname.
+// - `conflictPort`: the port at which a cluster expects another node than this solo node (see address-check.ts).
 //
 // Of the fields that newer servers write after the hostname, only `shard-id` is read.
 import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
@@ -133,7 +134,11 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}${shardIdText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}${shardIdText(state)}${conflictText(state)}\n`;
+}
+
+function conflictText({ addressCheck, options }: ClusterState): string {
+  return addressCheck?.phase === "conflict" ? ` conflictPort ${options.port}` : "";
 }
 
 function shardIdText(state: ClusterState): string {
@@ -201,6 +206,7 @@ export interface NodesConf {
   readonly shardChange?: SavedShardChange;
   /** The ID of this node's shard. */
   readonly shardId?: string;
+  readonly conflictPort?: number;
 }
 
 /** nodes.conf is corrupt. The node must not start, because it would forget its votes and slots. */
@@ -247,7 +253,7 @@ function readVariable(vars: Variables, line: number, name: string, text: string)
   else if (name === "rivals") vars.competingCandidates = text.split(",").map((id) => readId(line, id));
   else {
     const value = readNumber(line, text, `variable ${name}`);
-    if (name === "currentEpoch" || name === "lastVoteEpoch") vars[name] = value;
+    if (name === "currentEpoch" || name === "lastVoteEpoch" || name === "conflictPort") vars[name] = value;
     else if (name === "rejoining") change().isRejoining = true;
     else if (name.startsWith(SHARD)) vars.shardId = readId(line, name.slice(SHARD.length));
     else if (name.startsWith(TAKER)) change().takers.set(readId(line, name.slice(TAKER.length)), value);

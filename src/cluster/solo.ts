@@ -49,6 +49,7 @@ export function endSolo(step: StepContext): void {
   const { state } = step;
   if (!state.solo) return;
   state.solo = false;
+  state.addressCheck = undefined;
   step.markTopologyChanged();
   step.saveSoon();
   state.unsettledSinceMs = step.nowMs;

@@ -143,6 +143,14 @@ export class PersistedState {
   /** True in solo mode, in which a node without peers serves every key (see solo.ts). */
   solo = false;
   /**
+   * Set while a solo node's address may belong to a cluster (see address-check.ts). Requests for keys are postponed
+   * while `waiting`, end the check while `unused`, and are refused in a `conflict`.
+   */
+  addressCheck:
+    | { readonly phase: "waiting" | "unused"; readonly untilMs: number }
+    | { readonly phase: "conflict" }
+    | undefined = undefined;
+  /**
    * Time at which solo mode ended. Reset to undefined once this node has dealt with the keys that it stored in solo
    * mode, by claiming their slots or setting those slots to importing (see solo.ts).
    */

@@ -20,6 +20,7 @@ import { replicateFromMaster } from "./roles.ts";
 import { replicateFromGrandmaster } from "./failover/successor.ts";
 import { type ClusterState, isRedisServer } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
+import { advanceAddressCheck } from "./address-check.ts";
 
 const SILENCE_MIN_MS = 10_000;
 /** Work that scans all nodes and is not urgent runs once per second. */
@@ -31,6 +32,7 @@ export function tick(step: StepContext, tickNumber: number): void {
   const isSecondOver = tickNumber % TICKS_PER_SECOND === 0;
   if (isSecondOver || step.nowMs >= step.state.peersDueAtMs) checkPeers(step, isSecondOver);
   sendDelayedFails(step);
+  advanceAddressCheck(step);
   expireLeases(step);
   if (step.state.isLoading) return;
   pingSuccessor(step);

@@ -8,7 +8,10 @@ import { FAIL, GOSSIP, LAYOUT, SIGNATURE, TYPES, UPDATE } from "./layout.ts";
 import type { BusMessage } from "./message.ts";
 import { PendingBytes } from "./pending-bytes.ts";
 import { SIGNED_MARK } from "./signed/connection.ts";
+import { FOREIGN_BUS } from "./transport.ts";
 
+/** The first two bytes of a TLS connection. */
+const TLS_HANDSHAKE = 0x1603;
 /** Maximum frame size from a known node: enough for a 512 MB Pub/Sub message with its channel and header. */
 export const FRAME_LIMIT = 1 << 30;
 /**
@@ -100,8 +103,8 @@ function frameLength(bytes: Uint8Array, limit: number): number | Malformed | und
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < LAYOUT.length) return undefined;
   const signature = view.getUint32(LAYOUT.signature);
-  if (signature === SIGNED_MARK)
-    return { malformed: "the peer uses a cluster-bus-secret, but none is configured on this node" };
+  if (signature === SIGNED_MARK) return { malformed: FOREIGN_BUS.signed };
+  if (signature >>> 16 === TLS_HANDSHAKE) return { malformed: FOREIGN_BUS.tls };
   if (signature !== SIGNATURE)
     return { malformed: "Bad message length or signature received from Cluster bus: bad signature" };
   if (bytes.length < LAYOUT.currentEpoch) return undefined;

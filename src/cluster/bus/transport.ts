@@ -47,3 +47,10 @@ export interface Transport {
   /** Maximum number of inbound connections from unknown peers. */
   readonly maxUnknownPeers: number;
 }
+
+/** The reasons for rejecting a link whose peer is a cluster node with other security settings. */
+export const FOREIGN_BUS = {
+  signed: "the peer uses a cluster-bus-secret, but none is configured on this node",
+  otherSecret: "the peer does not know this node's cluster-bus-secret",
+  tls: "the peer uses TLS, but tls-cluster is off on this node",
+};

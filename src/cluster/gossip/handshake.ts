@@ -17,6 +17,7 @@ import {
   FLAG_REPLICA,
   type Header,
 } from "../bus/message.ts";
+import { admitUnknownPing } from "../address-check.ts";
 import { applyHeader } from "../claims.ts";
 import { senderAddress, openLink } from "../links.ts";
 import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
@@ -53,7 +54,7 @@ export function startMeet(step: StepContext, ip: string, port: number, busPort: 
 /**
  * Handles a PING or MEET from an unknown peer.
  * @returns false when the packet must stay unanswered: too many handshakes are in progress, or this solo node
- * cannot join a cluster now
+ * cannot join a cluster now or has the address of another node
  */
 export function admitPeer(step: StepContext, link: Link, header: Header, type: "ping" | "meet"): boolean {
   const { state } = step;
@@ -63,7 +64,7 @@ export function admitPeer(step: StepContext, link: Link, header: Header, type: "
   // stored when this node's own MEET has timed out. The first PING from that address replaces the address
   // with the sender's id.
   if (type === "meet" || state.expectedPeers.delete(addressKey(address))) expectPeer(step, header.sender);
-  else if (!state.expectedPeers.has(header.sender)) return true;
+  else if (!state.expectedPeers.has(header.sender)) return admitUnknownPing(step, link, header);
   if (state.handshakeCount >= MAX_HANDSHAKES) return false;
   endSolo(step);
   startHandshake(step, address, 0);

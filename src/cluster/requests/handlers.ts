@@ -204,6 +204,7 @@ function reset(step: StepContext, hard: boolean): Answer {
   state.election = { phase: "idle" };
   state.unsettledSinceMs = undefined;
   state.expectedPeers.clear();
+  state.addressCheck = undefined;
   state.claimedForKeys.clear();
   state.lostSlots.clear();
   state.replacedTicks = 0;

@@ -40,7 +40,7 @@ export function clusterInfoFields(state: State, linksOverLimit: number): readonl
   const shardMaster = state.shardMasterOf(state.myself) ?? state.myself;
   const counts = countSlots(state);
   return [
-    ["cluster_state", state.ok || state.solo ? "ok" : "fail"],
+    ["cluster_state", state.ok || (state.solo && state.addressCheck?.phase !== "conflict") ? "ok" : "fail"],
     ["cluster_slots_assigned", state.slots.assigned],
     ["cluster_slots_ok", counts.ok],
     ["cluster_slots_pfail", counts.suspected],

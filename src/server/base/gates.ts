@@ -50,6 +50,8 @@ export const NEEDS_PREPARATION = 32768;
 export const NEEDS_UNLOCKED_KEYS = 8388608;
 /** Closed while the node may lack the newest users and settings of its cluster. */
 export const NEEDS_SETTINGS = 33554432;
+/** Closed while the address of a new solo node may belong to a cluster. */
+export const NEEDS_OWN_ADDRESS = 67108864;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
@@ -146,6 +148,7 @@ function needsOf(flags: number): number {
     NEEDS_UNPAUSED |
     NEEDS_NO_FAULT |
     NEEDS_SETTINGS |
+    NEEDS_OWN_ADDRESS |
     NEEDS_TRACKING
   );
 }

@@ -58,6 +58,10 @@ interface ClusterParts extends SlotRoutingParts {
 
 /** Retry interval after a failed save of nodes.conf. */
 const RETRY_MS = 1000;
+/** Peers repeat a refused connection at every tick. */
+const LOCAL_ADDRESS_WAIT_MS = 500;
+/** A machine that is down refuses nothing, so its peers notice the new node only when they retransmit a SYN. */
+const REMOTE_ADDRESS_WAIT_MS = 2000;
 
 export class Cluster implements ClusterApi {
   readonly routing: SlotRouting;
@@ -81,6 +85,7 @@ export class Cluster implements ClusterApi {
   #saveError: string | undefined;
   #triedAtMs = 0;
   #hasStarted = false;
+  #addressWaitMs = 0;
   #settingsVersion: string | undefined;
 
   /** Throws StartError if nodes.conf is in use or invalid. */
@@ -168,11 +173,16 @@ export class Cluster implements ClusterApi {
     return this.#busPort.listen(hosts, this.#busPortNumber, config.flag("tls-cluster") ? tls : undefined);
   }
 
+  /** Makes a new solo node check whether its address belongs to a cluster. Call it before `start`. */
+  enableAddressCheck(hasRemoteClients: boolean): void {
+    this.#addressWaitMs = hasRemoteClients ? REMOTE_ADDRESS_WAIT_MS : LOCAL_ADDRESS_WAIT_MS;
+  }
+
   /** Throws StartError if nodes.conf cannot be written. If `isLoading`, `loaded` must follow. */
   start(isLoading: boolean): void {
     this.#hasStarted = true;
     if (isLoading) this.bus.feed({ type: "loading" });
-    const error = this.bus.perform(this.#machine.start(steadyMs()));
+    const error = this.bus.perform(this.#machine.start(steadyMs(), this.#addressWaitMs));
     if (error !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${error}`);
     this.#busPort.start(() => this.#beforeTick());
   }

@@ -10,6 +10,7 @@ import { SlotTimer } from "../execution/slot-timer.ts";
 import type { PersistenceLayer } from "../persistence/layer.ts";
 import type { ReplicationLayer } from "../replication/layer.ts";
 import type { MigrationLayer } from "../migration/layer.ts";
+import { AddressGate } from "./address-gate.ts";
 import { Cluster } from "./cluster.ts";
 import { ClusterEffects } from "./effects.ts";
 import { SlotEffects } from "./slot-effects.ts";
@@ -39,11 +40,11 @@ export interface ClusterLayer {
 /** Throws a StartError if nodes.conf is in use or invalid. */
 export function createCluster(lower: LowerLayers): ClusterLayer {
   const { backlog, config, directory, domain, isDurable, keys, links, log } = lower.base;
-  const { conditions, databaseScope, memory, reply, role, stats, table } = lower.base;
+  const { conditions, databaseScope, gates, memory, reply, role, stats, table } = lower.base;
   const { clients, tls } = lower.connections;
   const { changes, cron, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, pubsub } = lower.pubsub;
-  const { dispatcher, observer, router, scripting, transactions } = lower.execution;
+  const { admission, dispatcher, observer, router, scripting, transactions } = lower.execution;
   const { aof, databases, persistence } = lower.persistence;
   const { replication } = lower.replication;
   const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
@@ -133,6 +134,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     );
   });
 
+  links.connect(admission, "address", cluster && new AddressGate(cluster, gates, table));
   links.connect(clients, "bus", cluster?.bus);
   links.connect(pubsub, "cluster", cluster);
   links.connect(pubsub, "slotStats", slotStats);

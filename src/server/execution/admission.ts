@@ -17,6 +17,7 @@ import {
   NEEDS_NO_FAILOVER,
   NEEDS_NO_FAULT,
   NEEDS_NORMAL_CLIENT,
+  NEEDS_OWN_ADDRESS,
   NEEDS_PEER,
   NEEDS_PERMISSION,
   NEEDS_PREPARATION,
@@ -83,6 +84,7 @@ export class Admission {
   snapshots!: SnapshotGuard;
   keysInFlight!: InFlightGuard;
   redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };
+  address: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
   settings: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
 
   constructor(private readonly parts: AdmissionParts) {}
@@ -132,6 +134,8 @@ export class Admission {
       return errors.subscribedModeError(table.rows[id]!.fullName);
     if (this.wouldReadStale(closed)) return errors.MASTER_DOWN;
     if ((closed & NEEDS_LOADED) !== 0 && conditions.isLoading) return errors.LOADING;
+    const conflict = (closed & NEEDS_OWN_ADDRESS) === 0 ? undefined : this.address?.check(id, client);
+    if (conflict !== undefined) return conflict;
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
     // The element may have arrived after the close, and would be lost. The EOF ends the postponed client.
     if ((closed & NEEDS_PEER) !== 0 && client.transaction === undefined) return POSTPONE;

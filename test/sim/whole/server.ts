@@ -75,6 +75,7 @@ export class Server {
     process.within(() => {
       try {
         const node = (this.node = new Node(this.#config()));
+        if (this.starts > 1) node.cluster?.enableAddressCheck(true); // no node had the address before the first start
         node.onCrash = onFailure;
         node.onShutdown = () => {
           node.stop();

@@ -16,7 +16,7 @@
 // the secret and the whole handshake. A record's signature also covers its sequence number.
 import { readUint } from "../compact/frame.ts";
 import { PendingBytes } from "../pending-bytes.ts";
-import type { BusConnection, BusConnectionUser } from "../transport.ts";
+import { type BusConnection, type BusConnectionUser, FOREIGN_BUS } from "../transport.ts";
 
 /** The cryptographic primitives that a signed connection needs. */
 export interface Signer {
@@ -203,7 +203,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
         if (this.signer.isSame(proofs.subarray(at, at + SIGNATURE_BYTES), expected)) return true;
       return false;
     });
-    if (secret === undefined) return this.#refuse("the peer does not know this node's cluster-bus-secret");
+    if (secret === undefined) return this.#refuse(FOREIGN_BUS.otherSecret);
     this.#transcript.push(proofs.slice());
     if (!this.isInitiator) this.#prove([secret]);
     this.#out.key = this.#derive(secret, KEY, this.isInitiator);

@@ -49,7 +49,12 @@ scenario(
   async (sim) => {
     const { master, replica, voters } = await setUp(sim, { "cluster-node-timeout": 5000 });
     master.kill();
-    master.directives = { ...master.directives, "cluster-config-file": "new.conf", dbfilename: "new.rdb" };
+    master.directives = {
+      ...master.directives,
+      "cluster-config-file": "new.conf",
+      dbfilename: "new.rdb",
+      "cluster-solo": "no",
+    };
     master.start();
     await untilLogged(sim, replica, "the replica of another node");
     for (const server of [replica, ...voters]) {

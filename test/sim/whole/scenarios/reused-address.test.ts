@@ -1,0 +1,103 @@
+// A node starts without files at the address of a dead cluster member, like a recreated container.
+import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
+import type { Cluster } from "../cluster.ts";
+import { PORT } from "../connection.ts";
+import { type Directives, fieldsOf, type Server } from "../server.ts";
+import { addReplica, cut, scenario, startCluster, untilPromoted, untilState } from "../steps.ts";
+import { keyIn } from "./support/testbed.ts";
+
+const KEY = keyIn(0, "key");
+const SIGNED = { "cluster-bus-secret": "a-secret-of-sufficient-length" };
+
+interface Setup {
+  readonly cluster: Cluster;
+  readonly master: Server;
+  readonly replica: Server;
+  readonly others: readonly Server[];
+}
+
+async function setUp(sim: Simulation, directives: Directives = {}): Promise<Setup> {
+  const cluster = await startCluster(sim, { directives });
+  const master = cluster.servers[0]!;
+  await master.must("SET", KEY, "old");
+  const replica = await addReplica(cluster, master);
+  return { cluster, master, replica, others: cluster.servers.filter((server) => server !== master) };
+}
+
+async function recreate(cluster: Cluster, server: Server, directives: Directives = {}): Promise<void> {
+  server.kill();
+  await cluster.sim.sleep(10);
+  const files = { "cluster-config-file": `${server.starts}.conf`, dbfilename: `${server.starts}.rdb` };
+  server.directives = { ...server.directives, ...files, ...directives };
+  await cluster.retry(server.start(), "PING");
+}
+
+async function expectRefusals(server: Server): Promise<void> {
+  for (const request of [`SET ${KEY} new`, `GET ${KEY}`, "EVAL return 0", "PUBLISH c m", "CLUSTER SLOTS"])
+    expect(await server.call(...request.split(" "))).toContain("CLUSTERDOWN This node has the address");
+  expect(await server.call("PSYNC", "?", -1)).toContain("NOMASTERLINK");
+  expect(fieldsOf(await server.call("CLUSTER", "INFO"))["cluster_state"]).toBe("fail");
+}
+
+for (const [variant, before, after] of [
+  ["on a plain bus", {}, {}],
+  ["on a signed bus", SIGNED, {}],
+  ["without the bus's secret", SIGNED, { "cluster-bus-secret": "" }],
+  ["with an outdated secret", SIGNED, { "cluster-bus-secret": "an-earlier-secret-of-that-length" }],
+] as const)
+  scenario(`an empty node at a dead master's address takes no write, ${variant}`, async (sim) => {
+    const { cluster, master, replica, others } = await setUp(sim, before);
+    await recreate(cluster, master, after);
+    await expectRefusals(master);
+    await untilPromoted(sim, replica);
+    await untilState(sim, others, "ok");
+    await expectRefusals(master);
+    await recreate(cluster, master);
+    await expectRefusals(master);
+    expect(await replica.call("GET", KEY)).toBe("old");
+  });
+
+scenario("the conflict outlasts a restart, and ends when the node joins the cluster", async (sim) => {
+  const { cluster, master, replica, others } = await setUp(sim);
+  await recreate(cluster, master);
+  await untilPromoted(sim, replica);
+  for (const server of others) await server.must("CLUSTER", "FORGET", master.id);
+  master.kill();
+  await cluster.retry(master.start(), "PING");
+  await expectRefusals(master);
+  await replica.must("CLUSTER", "MEET", master.host, PORT);
+  await cluster.retry(master, "CLUSTER", "REPLICATE", replica.id);
+  await cluster.untilHealthy();
+  await master.must("READONLY");
+  expect(await master.call("GET", KEY)).toBe("old");
+});
+
+scenario("CLUSTER RESET makes a node in conflict a separate server", async (sim) => {
+  const { cluster, master } = await setUp(sim);
+  await recreate(cluster, master);
+  await expectRefusals(master);
+  await master.must("CLUSTER", "RESET");
+  await sim.sleep(2000);
+  expect(await master.call("INCR", KEY)).toBe(1);
+});
+
+scenario("no PING stops a solo node that has served a key", async (sim) => {
+  const { cluster, master, others } = await setUp(sim);
+  const heal = cut(sim, others, [master]);
+  await recreate(cluster, master, { "cluster-node-timeout": 60_000 });
+  expect(await master.call("INCR", KEY)).toBe(1);
+  heal();
+  await sim.until("a PING has arrived", () => master.node!.cluster!.state.received.has("ping"));
+  expect(await master.call("INCR", KEY)).toBe(2);
+});
+
+scenario("a late PING stops a new node that no client has used", async (sim) => {
+  const { cluster, master, others } = await setUp(sim);
+  const heal = cut(sim, others, [master]);
+  await recreate(cluster, master, { "cluster-node-timeout": 60_000 });
+  await sim.sleep(4000);
+  heal();
+  await sim.until("a PING has arrived", () => master.node!.cluster!.state.received.has("ping"));
+  await expectRefusals(master);
+});
