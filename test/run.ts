@@ -7,8 +7,10 @@
 //   bun run test e2e -t "mixed"    the first option and all later arguments are passed to `bun test`
 //   bun run test long              an alias of `bun run soak all`
 import { spawnSync } from "node:child_process";
+import { availableParallelism } from "node:os";
 import { isSelected } from "./selection.ts";
 import { MANY_ENGINES, type Outcome, type TestRun, TestRunner } from "./support/runner/bun-test.ts";
+import { hasShortTimeout } from "./support/runner/short-timeouts.ts";
 import { printSummary } from "./support/runner/summary.ts";
 import { copyTimings, saveTimings } from "./support/runner/timings.ts";
 import { ROOT } from "./support/servers.ts";
@@ -23,33 +25,39 @@ interface Group extends Pick<TestRun, "name" | "workers" | "engine" | "env"> {
   readonly isOutsideSelection?: boolean;
   /** Every test compares slotmesh with redis-server. */
   readonly needsRedis?: boolean;
+  /** The tests control the time, so a busy machine causes no timeout in a node. */
+  readonly hasVirtualTime?: boolean;
 }
+
+/** Each of the two lanes gets half of the cores. support/ports.ts has port ranges for two to four workers per lane. */
+const WORKERS = Math.min(4, Math.max(2, Math.floor(availableParallelism() / 2)));
 
 /**
  * Two lanes run concurrently, and each takes the next group when it is free. The longest group comes first. It mostly
- * waits for servers while the next groups mostly compute, so together they keep two CPUs busy.
+ * waits for servers while the next groups mostly compute, so together they keep the CPUs busy. The files with short
+ * node timeouts run afterwards, in a single lane.
  */
 const GROUPS: readonly Group[] = [
-  { name: "e2e", workers: 4, engine: "release" },
-  { name: "unit", workers: 2, engine: "debug", env: MANY_ENGINES },
-  { name: "sim", workers: 2, engine: "debug", env: MANY_ENGINES },
-  { name: "conformance", workers: 3, engine: "debug", needsRedis: true },
+  { name: "e2e", workers: Math.min(4, WORKERS + 1), engine: "release" },
+  { name: "unit", workers: WORKERS, engine: "debug", env: MANY_ENGINES, hasVirtualTime: true },
+  { name: "sim", workers: WORKERS, engine: "debug", env: MANY_ENGINES, hasVirtualTime: true },
+  { name: "conformance", workers: WORKERS, engine: "debug", needsRedis: true },
   {
     name: "no-tricks",
     folder: "e2e/story",
     isOutsideSelection: true,
-    workers: 3,
+    workers: WORKERS,
     engine: "release",
     env: { SLOTMESH_RUNTIME_TRICKS: "off" },
   },
-  { name: "compatibility", workers: 2, engine: "release" },
+  { name: "compatibility", workers: WORKERS, engine: "release" },
 ];
 const LANES = [0, 1];
 
 /** The seed is fixed, so that the result depends only on the code. */
 const FIXED_SEED = { SLOTMESH_USUAL_SEED: "2026" };
-/** With these options, `bun test` loads the files and reports all their tests as skipped. */
-const SKIP_ALL = ["--test-name-pattern=^$", "--pass-with-no-tests"];
+/** With this option, `bun test` loads the files and reports all their tests as skipped. */
+const SKIP_ALL = "--test-name-pattern=^$";
 
 type Suite = "fast" | "rest" | "all";
 const SUITES: readonly Suite[] = ["fast", "rest", "all"];
@@ -90,6 +98,22 @@ function filesOf(group: Group, suite: Suite): string[] {
   return files.filter((file) => isInSelection(file) === (suite === "fast"));
 }
 
+interface Batch extends Pick<TestRun, "name" | "paths" | "workers"> {
+  readonly group: Group;
+}
+
+/** Splits a group into the files that run beside other groups, and those with short timeouts. */
+function batchesOf(group: Group, suite: Suite): { shared: Batch; alone: Batch } {
+  const { name, workers, hasVirtualTime } = group;
+  const { shared = [], alone = [] } = Object.groupBy(filesOf(group, suite), (file) =>
+    hasVirtualTime !== true && hasShortTimeout(file) ? "alone" : "shared",
+  );
+  return {
+    shared: { group, name, workers, paths: shared },
+    alone: { group, name: `${name} alone`, workers: WORKERS, paths: alone },
+  };
+}
+
 /** Runs `bun run test long`. There, `fast` stands for the selection's unit tests and simulations. */
 function runSoaks(args: readonly string[]): never {
   const { words, options } = splitArguments(args);
@@ -109,25 +133,29 @@ async function runGroups(
   options: readonly string[],
 ): Promise<Outcome[]> {
   const runner = await TestRunner.start();
-  const queue = groups.filter((group) => filesOf(group, suite).length > 0);
   const outcomes: Outcome[] = [];
-  const runLane = async (lane: number): Promise<void> => {
-    for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
+  const runLane = async (queue: Batch[], lane: number): Promise<void> => {
+    for (let batch = queue.shift(); batch !== undefined; batch = queue.shift()) {
+      const { group, ...run } = batch;
+      if (run.paths.length === 0) continue;
       const timings = copyTimings(runner.scratch, group.name);
       const isSkipped = suite === "fast" && group.needsRedis === true && !hasReferenceServer();
       const outcome = await runner.run({
         ...group,
+        ...run,
         lane,
-        paths: filesOf(group, suite),
         timeoutMs: DEFAULT_RUN_TIMEOUT_MS,
         env: { ...FIXED_SEED, ...group.env },
-        options: [`--timings=${timings}`, ...(isSkipped ? SKIP_ALL : options)],
+        options: [`--timings=${timings}`, ...(isSkipped ? [SKIP_ALL] : options), "--pass-with-no-tests"],
       });
       outcomes.push(outcome);
       if (options.includes("--update-timings")) saveTimings(timings, group.name);
     }
   };
-  await Promise.all(LANES.map(runLane));
+  const batches = groups.map((group) => batchesOf(group, suite));
+  const [shared, alone] = [batches.map((each) => each.shared), batches.map((each) => each.alone)];
+  await Promise.all(LANES.map((lane) => runLane(shared, lane)));
+  await runLane(alone, 0);
   return outcomes;
 }
 

@@ -22,7 +22,7 @@ jobs:
     container:
       image: node:20-bookworm
       options: --init --privileged
-    timeout-minutes: 60
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
         with:

@@ -24,7 +24,7 @@ export async function printSummary(
   for (const { failures } of outcomes) for (const failure of failures) console.log(`\n${failure}`);
   console.log();
   for (const outcome of outcomes)
-    console.log(`${outcome.name.padEnd(13)} ${formatCounts(outcome)} in ${outcome.seconds.toFixed(1)} s`);
+    console.log(`${outcome.name.padEnd(19)} ${formatCounts(outcome)} in ${outcome.seconds.toFixed(1)} s`);
   const sum = (field: keyof Counts): number => outcomes.reduce((total, outcome) => total + outcome[field], 0);
   console.log(formatCounts({ passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") }));
   return sum("failed") === 0 && sum("passed") > 0 ? 0 : 1;

@@ -80,21 +80,31 @@ test(".ci/run fails if micromamba cannot install a peer", async () => {
 });
 
 test.each([
-  ["echo '5 passed, 0 failed'", "9 passed, 0 failed, 1 skipped", 0],
-  ["echo '4 passed, 2 failed, 3 skipped'; exit 1", "8 passed, 2 failed, 4 skipped", 1],
-  ["echo '5 passed, 0 failed'; exit 1", "9 passed, 1 failed, 1 skipped", 1],
-  ["exit 0", "4 passed, 1 failed, 1 skipped", 1],
-])(".ci/run adds up the check, the selection and a rest that runs `%s`", async (rest, summary, exitCode) => {
-  const dir = tempDir(scope);
-  const fake = (program: string, script = "") =>
-    Bun.write(join(dir, program), `#!/bin/sh\n${script}\n`).then(() => chmodSync(join(dir, program), 0o755));
-  for (const program of ["apt-get", "sudo", "redis/bin/redis-server", "valkey/bin/valkey-server"])
-    await fake(program);
-  await fake(
-    "npx",
-    `case "$*" in *"run test") echo '3 passed, 0 failed, 1 skipped' ;; *"run test rest") ${rest} ;; esac`,
-  );
-  const env = { PATH: `${dir}:${process.env["PATH"]}`, SLOTMESH_PEERS: dir };
-  const { code, stdout } = await run(["bash", `${ROOT}.ci/run`], { env });
-  expect([stdout.trimEnd().split("\n").at(-1), code]).toEqual([summary, exitCode]);
-});
+  ["echo '5 passed, 0 failed'", "", "9 passed, 1 failed, 1 skipped", 1],
+  ["echo '5 passed, 0 failed'", "yes", "9 passed, 0 failed, 1 skipped", 0],
+  ["echo '4 passed, 2 failed, 3 skipped'; exit 1", "yes", "8 passed, 2 failed, 4 skipped", 1],
+  ["echo '5 passed, 0 failed'; exit 1", "yes", "9 passed, 1 failed, 1 skipped", 1],
+  ["exit 0", "yes", "4 passed, 1 failed, 1 skipped", 1],
+])(
+  ".ci/run adds up the check, the selection and a rest that runs `%s`, with SLOTMESH_ALLOW_SKIPS=%s",
+  async (rest, allowsSkips, summary, exitCode) => {
+    const dir = tempDir(scope);
+    const fake = (program: string, script = "") =>
+      Bun.write(join(dir, program), `#!/bin/sh\n${script}\n`).then(() =>
+        chmodSync(join(dir, program), 0o755),
+      );
+    for (const program of ["apt-get", "sudo", "redis/bin/redis-server", "valkey/bin/valkey-server"])
+      await fake(program);
+    await fake(
+      "npx",
+      `case "$*" in *"run test") echo '3 passed, 0 failed, 1 skipped' ;; *"run test rest") ${rest} ;; esac`,
+    );
+    const env = {
+      PATH: `${dir}:${process.env["PATH"]}`,
+      SLOTMESH_PEERS: dir,
+      SLOTMESH_ALLOW_SKIPS: allowsSkips,
+    };
+    const { code, stdout } = await run(["bash", `${ROOT}.ci/run`], { env });
+    expect([stdout.trimEnd().split("\n").at(-1), code]).toEqual([summary, exitCode]);
+  },
+);
