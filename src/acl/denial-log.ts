@@ -10,6 +10,8 @@ export interface DenialEvent {
   readonly object: string;
   readonly username: string;
   readonly atMs: number;
+  /** The same time on the monotonic clock. */
+  readonly steadyAtMs: number;
   /** The client's line of CLIENT LIST. */
   readonly clientInfo: string;
 }
@@ -70,5 +72,5 @@ function isRepetition(a: DenialEvent, b: DenialEvent): boolean {
   const isSame = (["reason", "context", "object", "username"] as const).every(
     (field) => a[field] === b[field],
   );
-  return isSame && Math.abs(a.atMs - b.atMs) <= MERGE_WITHIN_MS;
+  return isSame && Math.abs(a.steadyAtMs - b.steadyAtMs) <= MERGE_WITHIN_MS;
 }

@@ -7,7 +7,7 @@ import { addressText } from "../client/address.ts";
 import { identify } from "../client/identify.ts";
 import { isErrorReply, isRefused, OperatorError } from "../client/errors.ts";
 import { resolveHost } from "../io/dns.ts";
-import { monotonicMs, nowMs, pause } from "../io/clock.ts";
+import { monotonicMs, pause } from "../io/clock.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { CommandLink, withLink } from "../client/command-link.ts";
@@ -150,7 +150,7 @@ export class LiveCluster {
   async untilAgreed(due: AgreementOptions = {}): Promise<NodeView> {
     // A node that fails may be starting, or may have just stopped.
     const isTransient = (error: unknown): boolean => error instanceof OperatorError && !this.#isClosed;
-    const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: AGREEMENT_TIMEOUT_MS, clock: nowMs };
+    const timing = { intervalMs: POLL_INTERVAL_MS, timeoutMs: AGREEMENT_TIMEOUT_MS };
     return await retryWhile(isTransient, () => this.#checkAgreement(due), timing).catch((error: unknown) => {
       this.#requireOpen();
       // Callers must not mistake the timeout for the error reply to one of their own requests.

@@ -2,7 +2,7 @@
 // readiness notifications to systemd or upstart.
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
 import { onParentExit, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
-import { after, every, nowMs, processMs } from "../io/clock.ts";
+import { after, every, processMs, steadyMs } from "../io/clock.ts";
 import { absolute, DiskError, readText, remove, replaceFile } from "../io/disk.ts";
 import { bunHeap, NodeGarbageLimiter } from "../io/memory/garbage.ts";
 import {
@@ -146,13 +146,13 @@ function installSignalHandlers(node: Node, removePidFile: () => void): void {
   let signalledAtMs = 0;
   const onShutdownSignal = (signal: "SIGTERM" | "SIGINT"): void => {
     const { isInProgress } = node.shutdown;
-    if (signal === "SIGINT" && isInProgress && nowMs() - signalledAtMs > SAME_SIGNAL_MS) {
+    if (signal === "SIGINT" && isInProgress && steadyMs() - signalledAtMs > SAME_SIGNAL_MS) {
       node.log.write("warning", "Received SIGINT again, exiting now.");
       node.domain.abort();
       removePidFile();
       exit(1);
     }
-    if (!isInProgress) signalledAtMs = nowMs();
+    if (!isInProgress) signalledAtMs = steadyMs();
     node.log.write("warning", `Received ${signal} scheduling shutdown...`);
     node.shutdown.request(signalRequest(node.config, signal), () => {});
   };

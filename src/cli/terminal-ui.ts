@@ -1,7 +1,7 @@
 // Terminal interaction for commands that change a cluster: the plan and its confirmation prompt, the progress bar,
 // and Ctrl-C handling.
 import { OperatorError } from "../client/errors.ts";
-import { after, nowMs } from "../io/clock.ts";
+import { after, steadyMs } from "../io/clock.ts";
 import { exit, isIgnored, onSignal, print, printError } from "../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../io/terminal.ts";
 import { INTERRUPTED } from "./command-line/commands.ts";
@@ -39,7 +39,7 @@ export class TerminalUi implements OperatorUi {
   /** Receives the message of an interruption, before the process exits. */
   onInterrupt: (message: string) => void = () => {};
   #hasBar = false;
-  #printedAtMs = nowMs();
+  #printedAtMs = steadyMs();
   readonly #print: (text: string) => void;
 
   /** @param stream "stderr" leaves standard output to the caller, and shows no progress bar */
@@ -91,8 +91,8 @@ export class TerminalUi implements OperatorUi {
   /** On a terminal, overwrites the previous line. Otherwise prints at most every `PROGRESS_INTERVAL_MS`. */
   showProgress(progress: Progress): void {
     const text = progressLine(progress);
-    if (this.showOnTerminal(text) || nowMs() - this.#printedAtMs < PROGRESS_INTERVAL_MS) return;
-    this.#printedAtMs = nowMs();
+    if (this.showOnTerminal(text) || steadyMs() - this.#printedAtMs < PROGRESS_INTERVAL_MS) return;
+    this.#printedAtMs = steadyMs();
     this.#print(`${text}\n`);
   }
 

@@ -1,7 +1,7 @@
 // The promise interface to RespClient, for the code that starts, administers, watches or copies a deployment.
 // Requests reject with a NodeReplyError or a ConnectionError (see errors.ts).
 import { retryWhile } from "../io/time/polling.ts";
-import { nowMs } from "../io/clock.ts";
+import { steadyMs } from "../io/clock.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { joinBytes } from "../resp/copies.ts";
 import type { Part } from "../resp/encode.ts";
@@ -200,8 +200,8 @@ export const tryQuery = <T>(
 ): Promise<T | undefined> =>
   withLink(CommandLink.open(target, QUERY_TIMEOUT_MS, QUERY_TIMEOUT_MS), query).catch(() => undefined);
 
-/** Repeats a request while the error reply starts with `prefix`, such as "LOADING ", until the deadline. */
+/** Repeats a request while the error reply starts with `prefix`, such as "LOADING ", until a time of `steadyMs`. */
 export function retryOn<T>(prefix: string, deadlineMs: number, ask: () => Promise<T>): Promise<T> {
-  const timing = { intervalMs: RETRY_MS, timeoutMs: deadlineMs - nowMs(), clock: nowMs };
+  const timing = { intervalMs: RETRY_MS, timeoutMs: deadlineMs - steadyMs() };
   return retryWhile((error) => isErrorReply(error, prefix), ask, timing);
 }

@@ -5,7 +5,7 @@
 // Contract for the server that drives the state machine:
 // - Startup: create the state machine from nodes.conf (`parseNodesConf`; no nodes = a new node) and call
 //   `start` once. Then call `step` with a `tick` every 100 ms, and with every other event as it happens.
-//   `nowMs` is Unix time in milliseconds.
+//   `nowMs` is steady time (see clock.ts).
 // - Loading: send `loaded` once the data set is in memory. If the node starts before that, send `loading`
 //   before `start`.
 // - Effects: execute all effects of a step, in order, before the next event.
@@ -32,7 +32,7 @@
 //   paused after `pauseWrites` (with the final offset and `writesPaused`), and whenever a replica's offset
 //   changes during a manual failover.
 import { answerRequest } from "./requests/handlers.ts";
-import { SteadyClock } from "./clock.ts";
+import { RunningClock } from "./clock.ts";
 import { validatePacket } from "./packet-validation.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
@@ -98,7 +98,7 @@ export interface ClusterMachine {
  * Creates the state machine.
  * @param saved the contents of nodes.conf; without nodes, a new node with a random id is created
  * @param random the state machine's only source of randomness
- * @param nowMs Unix time in milliseconds
+ * @param wallOffsetMs returns how far the wall clock is ahead of `nowMs`. Default: 0.
  */
 export function createMachine(
   saved: NodesConf,
@@ -106,8 +106,9 @@ export function createMachine(
   options: ClusterOptions,
   keyspace: KeyspaceView,
   nowMs: number,
+  wallOffsetMs?: () => number,
 ): ClusterMachine {
-  return new Machine(saved, random, options, keyspace, nowMs);
+  return new Machine(saved, random, options, keyspace, nowMs, new RunningClock(nowMs, wallOffsetMs));
 }
 
 /**
@@ -133,7 +134,7 @@ class Machine implements ClusterMachine {
   readonly state: ClusterState;
   readonly #step: StepContext;
   readonly #routes = new RouteTable();
-  readonly #clock: SteadyClock;
+  readonly #clock: RunningClock;
   readonly #health: Health;
   /** True if the node has started without nodes.conf. */
   readonly #isNew: boolean;
@@ -164,11 +165,12 @@ class Machine implements ClusterMachine {
     options: ClusterOptions,
     keyspace: KeyspaceView,
     nowMs: number,
+    clock: RunningClock,
   ) {
     const self = saved.nodes.find((node) => (node.flags & FLAG_MYSELF) !== 0);
-    this.state = restoreState(saved, self, random, options, nowMs);
-    this.#clock = new SteadyClock(nowMs);
-    this.#step = new StepContext(this.state, keyspace, this.#clock);
+    this.state = restoreState(saved, self, random, options, nowMs, clock);
+    this.#clock = clock;
+    this.#step = new StepContext(this.state, keyspace);
     const wasServing = isMaster(this.state.myself) && this.state.myself.slotCount > 0;
     this.#health = new Health(nowMs, wasServing && this.state.nodes.size > 1);
     this.state.configure(options);
@@ -299,7 +301,7 @@ class Machine implements ClusterMachine {
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     const masterLastSeenAtMs =
-      facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromWall(facts.masterLastSeenAtMs);
+      facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromSteady(facts.masterLastSeenAtMs);
     const haveIndexesChanged = facts.indexes !== state.replication.indexes;
     state.replication = { ...facts, masterLastSeenAtMs };
     // Siblings that disagree about their order would split the vote.
@@ -381,9 +383,9 @@ class Machine implements ClusterMachine {
 
   // --- End of a step: pending work becomes effects ---
 
-  #run(wallMs: number, work: () => void): readonly ClusterEffect[] {
+  #run(steadyMs: number, work: () => void): readonly ClusterEffect[] {
     const step = this.#step;
-    step.nowMs = this.#clock.advance(wallMs, this.state.options.nodeTimeoutMs);
+    step.nowMs = this.#clock.advance(steadyMs, this.state.options.nodeTimeoutMs);
     step.effects = [];
     step.rollback = undefined;
     if (this.#clock.stalledMs > this.state.options.nodeTimeoutMs) this.#health.onResume(step);
@@ -485,9 +487,10 @@ function restoreState(
   random: Random,
   options: ClusterOptions,
   nowMs: number,
+  clock: RunningClock,
 ): ClusterState {
   const id = self?.id ?? randomId(random);
-  const state = new ClusterState(id, options, random, nowMs);
+  const state = new ClusterState(id, options, random, nowMs, clock);
   for (const node of saved.nodes) restoreNode(state, node, node === self, nowMs);
   for (const node of saved.nodes) {
     const master = node.masterId === null ? undefined : state.nodes.get(node.masterId);
@@ -525,7 +528,7 @@ function restoreNode(state: ClusterState, saved: SavedNode, isSelf: boolean, now
   node.knownSinceMs = 0;
   node.masterId = isReplica(node) && saved.masterId !== null ? intern(saved.masterId) : null;
   node.configEpoch = saved.configEpoch;
-  node.pongReceivedAtMs = Math.min(saved.pongReceivedAtMs, nowMs - 1);
+  node.pongReceivedAtMs = Math.min(state.clock.fromWall(saved.pongReceivedAtMs), nowMs - 1);
   if (hasFailed(node)) node.failedAtMs = nowMs;
   for (const range of saved.slots) state.slots.assignRun(range, node);
 }

@@ -73,10 +73,11 @@ export function describeNode(state: ClusterState, node: ClusterNode, client?: Cl
   const flags = flagsText(node.flags);
   const master = isReplica(node) ? state.masterOf(node) : undefined;
   const masterId = (isReplica(node) ? node.masterId : null) ?? "-";
-  const pingSentAtMs = isMyself ? 0 : node.pingSentAtMs;
+  const pingSentAtMs = isMyself ? 0 : state.clock.toWall(node.pingSentAtMs);
+  const pongReceivedAtMs = state.clock.toWall(node.pongReceivedAtMs);
   const { configEpoch } = master ?? node;
   const link = isMyself || node.linkUp ? "connected" : "disconnected";
-  const about = `${node.id} ${address} ${flags} ${masterId} ${pingSentAtMs} ${node.pongReceivedAtMs} ${configEpoch} ${link}`;
+  const about = `${node.id} ${address} ${flags} ${masterId} ${pingSentAtMs} ${pongReceivedAtMs} ${configEpoch} ${link}`;
   return about + slotsText(node) + (isMyself ? openSlots(state) : "");
 }
 

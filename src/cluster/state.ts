@@ -26,6 +26,7 @@ import {
   type IndexBuildState,
   type NodeId,
 } from "./bus/message.ts";
+import { RunningClock } from "./clock.ts";
 import {
   addFlags,
   addressKey,
@@ -262,6 +263,7 @@ export class ClusterState extends PersistedState {
     public options: ClusterOptions,
     readonly random: Random,
     nowMs: number,
+    readonly clock = new RunningClock(nowMs),
   ) {
     super();
     this.myself = this.addNode(myId, FLAG_MYSELF | FLAG_MASTER, nowMs);

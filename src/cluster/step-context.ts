@@ -5,7 +5,6 @@
 //
 // A "tick" is the timer event that occurs every 100 ms. A "link" is one cluster bus connection. A
 // "checkpoint" is a copy of the state, to which the step is rolled back if nodes.conf cannot be saved.
-import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
 import { removeSlot } from "./bus/slot-bitmap.ts";
@@ -78,7 +77,6 @@ export class StepContext {
   constructor(
     readonly state: ClusterState,
     readonly keyspace: KeyspaceView,
-    readonly clock: SteadyClock,
   ) {}
 
   do(effect: ClusterEffect): void {

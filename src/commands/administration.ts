@@ -266,7 +266,7 @@ export interface Administration {
    * message on failure.
    */
   rewriteConfig(isWhole?: boolean): string | undefined;
-  /** Pauses all requests, or only writes, until `untilMs` or until `resumeClients` is called. */
+  /** Pauses all requests, or only writes, until `ctx.steadyMs` reaches `untilMs` or `resumeClients` is called. */
   pauseClients(what: "all" | "write", untilMs: number): void;
   resumeClients(): void;
   /** Unblocks a blocked client. Returns false if the client was not blocked. */

@@ -29,6 +29,8 @@ import type { TrackingState, Tracking } from "./tracking.ts";
 export interface Context {
   /** Unix time in milliseconds. It does not advance while a request runs. */
   readonly nowMs: number;
+  /** The same instant on the monotonic clock, for timeouts and ages. */
+  readonly steadyMs: number;
   /** The keyspace of the selected database. */
   readonly keys: Keys;
   /** RDB serialization of values (as in DUMP and RESTORE) for the selected database. */
@@ -135,6 +137,7 @@ export interface Client {
   readonly isUnixSocket: boolean;
   readonly isTls: boolean;
   readonly kind: ClientKind;
+  /** Times of `Context.steadyMs`. */
   readonly createdAtMs: number;
   readonly lastActiveAtMs: number;
   /**
@@ -267,7 +270,7 @@ export interface AccessControl {
 /** Access to the cluster state and to the operations that change it. */
 export interface ClusterApi {
   readonly state: Readonly<ClusterState>;
-  /** The current time on the clock of `state`. */
+  /** The current steady time (see cluster/clock.ts). */
   readonly nowMs: number;
   /** Passes a request to the cluster state machine, and executes the resulting effects before returning. */
   ask(request: ClusterRequest): Answer;

@@ -4,7 +4,7 @@ import { readInfo } from "../client/info.ts";
 import { pollUntil } from "../io/time/polling.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { replaceFile } from "../io/disk.ts";
-import { nowMs } from "../io/clock.ts";
+import { steadyMs } from "../io/clock.ts";
 import { CommandLink, withLink, withLinks } from "../client/command-link.ts";
 import { healthOf, isInSync } from "../admin/health/health.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
@@ -90,7 +90,7 @@ async function startSentinelDeployment(
   options: SentinelsOptions & SharedOptions & ResolvedOptions,
 ): Promise<SentinelSet> {
   const { masters, replicas, sentinels: count, timeoutMs, config, port } = options;
-  const deadlineMs = nowMs() + timeoutMs;
+  const deadlineMs = steadyMs() + timeoutMs;
   const start = async (i: number, master?: EmbeddedNode): Promise<EmbeddedNode> => {
     const replicaof = master === undefined ? {} : { replicaof: [master.host, master.port] };
     const directives = { ...config, "cluster-enabled": false, ...replicaof };
@@ -131,7 +131,7 @@ async function startSentinelDeployment(
   }
   const names = watched.map(({ name }) => name);
   const openings = sentinels.map(({ target }) => CommandLink.open(target, timeoutMs));
-  await withLinks(openings, (links) => untilSentinelsReady(links, names, replicas, deadlineMs - nowMs()));
+  await withLinks(openings, (links) => untilSentinelsReady(links, names, replicas, deadlineMs - steadyMs()));
   const replicasOf = (master: number): EmbeddedNode[] =>
     replicaNodes.filter((_, i) => i % masters === master);
   const shards = masterNodes.map((node, i) => ({ name: masterName(i), nodes: [node, ...replicasOf(i)] }));
@@ -170,9 +170,9 @@ function createSentinelsHandle(
 }
 
 async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void> {
-  await withLink(CommandLink.open(node.target, deadlineMs - nowMs()), async (link) => {
+  await withLink(CommandLink.open(node.target, deadlineMs - steadyMs()), async (link) => {
     const hasSynced = async (): Promise<boolean> => isInSync(healthOf(await readInfo(link, "replication")));
-    if (!(await pollUntil(hasSynced, { intervalMs: POLL_INTERVAL_MS, timeoutMs: deadlineMs - nowMs() })))
+    if (!(await pollUntil(hasSynced, { intervalMs: POLL_INTERVAL_MS, timeoutMs: deadlineMs - steadyMs() })))
       throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
   });
 }

@@ -236,6 +236,9 @@ export class Memory {
     return { ptr: this.getU32(abi.STATE_RESULT_PTR), length: this.getU32(abi.STATE_RESULT_LENGTH) };
   }
 
+  /** The monotonic time at which `nowMs` was read. Timeouts and idle times use it. */
+  steadyMs = 0;
+
   /** The engine's current time, in Unix milliseconds. */
   set nowMs(value: number) {
     this.setF64(abi.STATE_NOW_MS, value);

@@ -16,22 +16,25 @@ import {
 let aheadMs = 0;
 /** Milliseconds that `advance` has added to the wall clock since `restoreWallClock`. */
 let wallAheadMs = 0;
-/** Milliseconds by which `steadyMs` is ahead of the wall clock. */
+/** Milliseconds that `restoreWallClock` has taken from the wall clock, but not from `steadyMs`. */
 let setBackMs = 0;
 
-/** Returns the wall-clock time in Unix milliseconds. */
+/** Returns the wall-clock time in Unix milliseconds. It can step, so use it only for expiry and timestamps. */
 export function nowMs(): number {
   return wallMs() + wallAheadMs;
 }
 
 /**
- * Like `nowMs`, but unaffected by `restoreWallClock`. Use it for the timeouts of a running node, and `nowMs` for
- * expiry and for times that clients compare with their own clock. The two differ only in a test's process.
+ * Returns monotonic time in whole milliseconds. It starts at the wall-clock time of the process's start, so 0 can
+ * mean "never" or "long ago". Neither a step of the system's clock nor `restoreWallClock` affects it.
  */
-export const steadyMs = (): number => nowMs() + setBackMs;
+export const steadyMs = (): number => Math.floor(originMs + elapsedMs() + wallAheadMs + setBackMs);
 
-/** Converts a time of `nowMs` to a time of `steadyMs`. */
-export const toSteadyMs = (atMs: number): number => atMs + setBackMs;
+/** Returns how far the wall clock is ahead of `steadyMs`. */
+export const wallOffsetMs = (): number => nowMs() - steadyMs();
+
+/** Converts a time of `steadyMs` to a timestamp. */
+export const toWallMs = (atMs: number): number => atMs + wallOffsetMs();
 
 const MAX_DRIFT_MS = 100;
 
@@ -223,7 +226,7 @@ export function restoreWallClock(): number {
   return ms;
 }
 
-/** Makes `steadyMs` equal to the wall clock again. No node may be running. */
+/** Undoes `advance` for `steadyMs` too, after `restoreWallClock`. No node may be running. */
 export function restoreSteadyClock(): void {
   setBackMs = 0;
 }

@@ -14,7 +14,7 @@ import {
   slotRequests,
 } from "../admin/formation/plan.ts";
 import { readInfo, readClusterInfo } from "../client/info.ts";
-import { nowMs } from "../io/clock.ts";
+import { steadyMs } from "../io/clock.ts";
 import { backoff, pollUntil } from "../io/time/polling.ts";
 import { type Info, isClusterOk } from "../resp/info-fields.ts";
 import { countOnline, healthOf, isInSync } from "../admin/health/health.ts";
@@ -67,7 +67,7 @@ const EXTERNAL_NODE_WAIT_MS = 2000;
  * @param links one connection per node, the intended masters first
  */
 export async function join(links: readonly CommandLink[], options: JoinOptions): Promise<JoinedCluster> {
-  const deadlineMs = nowMs() + options.timeoutMs;
+  const deadlineMs = steadyMs() + options.timeoutMs;
   const nodes = await readNodes(links, deadlineMs);
   const members = nodes.filter((node) => isMember(node, nodes));
   const created = !isFormed(members);
@@ -78,7 +78,7 @@ export async function join(links: readonly CommandLink[], options: JoinOptions):
 
 /** Waits until the nodes of an existing cluster agree again. Rejects like `join`. */
 export async function untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
-  const deadlineMs = nowMs() + timeoutMs;
+  const deadlineMs = steadyMs() + timeoutMs;
   const nodes = await readNodes(links, deadlineMs);
   const members = nodes.filter((node) => isMember(node, nodes));
   await untilAgreed(members, deadlineMs);
@@ -176,10 +176,10 @@ async function untilAgreed(nodes: readonly LinkedNode[], deadlineMs: number): Pr
   const check = async (): Promise<Agreement | false> => {
     const found = await checkAgreement(nodes);
     if (typeof found !== "string") {
-      externalDeadlineMs = Math.min(externalDeadlineMs, nowMs() + EXTERNAL_NODE_WAIT_MS);
-      return (!found.externalNodes.some(isUnreachable) || nowMs() > externalDeadlineMs) && found;
+      externalDeadlineMs = Math.min(externalDeadlineMs, steadyMs() + EXTERNAL_NODE_WAIT_MS);
+      return (!found.externalNodes.some(isUnreachable) || steadyMs() > externalDeadlineMs) && found;
     }
-    if (nowMs() > deadlineMs) throw new Error(`the cluster is not ready: ${found}`);
+    if (steadyMs() > deadlineMs) throw new Error(`the cluster is not ready: ${found}`);
     return false;
   };
   return (await pollUntil(check, { intervalMs: POLL_INTERVAL_MS }))!;

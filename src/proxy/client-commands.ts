@@ -3,7 +3,7 @@ import { type FilterableClients, killClients, listedClients } from "../commands/
 import { libraryFields } from "../commands/connection/client-line.ts";
 import { setClientName, setLibraryInfo } from "../commands/connection/clients.ts";
 import type { Args } from "../engine/args.ts";
-import { nowMs } from "../io/clock.ts";
+import { steadyMs } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
@@ -15,7 +15,7 @@ function describe(client: ProxyClient): string {
     ["addr", client.address],
     ["laddr", client.localAddress],
     ["name", client.name],
-    ["age", Math.floor((nowMs() - client.createdAtMs) / 1000)],
+    ["age", Math.floor((steadyMs() - client.createdAtMs) / 1000)],
     ["flags", flagsOf(client)],
     ["db", profile.database],
     ["sub", subscriptions.channel.size],
@@ -41,7 +41,7 @@ function flagsOf(client: ProxyClient): string {
 const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> => ({
   all: [...caller.pool.clients],
   caller,
-  nowMs: nowMs(),
+  nowMs: steadyMs(),
   users: caller.pool.users,
   compatVersion: caller.pool.settings.compatVersion,
   flagsOf,

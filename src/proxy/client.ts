@@ -4,7 +4,7 @@ import { flagBit } from "../commands/flags.ts";
 import type { ClientKind } from "../commands/context.ts";
 import { notFound, wrongArity } from "../commands/refusal.ts";
 import { UNKNOWN } from "../commands/table.ts";
-import { nowMs } from "../io/clock.ts";
+import { steadyMs } from "../io/clock.ts";
 import { type ConnectionHandler, openSockets } from "../io/sockets.ts";
 import { Decoder, MALFORMED, REQUEST } from "../resp/decoder.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -40,7 +40,7 @@ const PUBSUB_OUTPUT_LIMIT_BYTES = 33_554_432;
 const ENTRY_BYTES = 64;
 
 export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
-  readonly createdAtMs = nowMs();
+  readonly createdAtMs = steadyMs();
   user!: User;
   name = "";
   libraryName = "";

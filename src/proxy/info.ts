@@ -2,7 +2,7 @@
 import { moduleFields } from "../commands/server/built-in-modules.ts";
 import { lowerAscii } from "../resp/ascii.ts";
 import type { Args } from "../engine/args.ts";
-import { nowMs } from "../io/clock.ts";
+import { steadyMs } from "../io/clock.ts";
 import { processId } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
@@ -42,8 +42,8 @@ const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos)
       ["runtime", runtime],
       ["process_id", processId],
       ["tcp_port", pool.port],
-      ["uptime_in_seconds", Math.floor((nowMs() - pool.startedAtMs) / 1000)],
-      ["uptime_in_days", Math.floor((nowMs() - pool.startedAtMs) / DAY_MS)],
+      ["uptime_in_seconds", Math.floor((steadyMs() - pool.startedAtMs) / 1000)],
+      ["uptime_in_days", Math.floor((steadyMs() - pool.startedAtMs) / DAY_MS)],
       ...poolExpiryFields(pool.settings),
     ],
   ],

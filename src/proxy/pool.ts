@@ -3,7 +3,7 @@ import { pollUntil } from "../io/time/polling.ts";
 import { Users } from "../acl/users.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
-import { after, nowMs, waitAtMost } from "../io/clock.ts";
+import { after, steadyMs, waitAtMost } from "../io/clock.ts";
 import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
 import type { StatsTree } from "./stats-tree.ts";
 import { encodeRequest } from "../resp/encode.ts";
@@ -43,7 +43,7 @@ const KEEP_ALIVE_S = 300;
 const COMMAND = encodeRequest(["COMMAND"]);
 
 export class Pool {
-  readonly startedAtMs = nowMs();
+  readonly startedAtMs = steadyMs();
   commands: ProxyCommands = knownCommands;
   set: ShardSet;
   readonly hub: PubSubHub;
@@ -244,7 +244,7 @@ export class Pool {
         this.commands = commandsWith(reply);
         onDiscovered();
       } catch {
-        const areClientsWaiting = nowMs() - this.startedAtMs < COMMAND_DISCOVERY_WAIT_MS;
+        const areClientsWaiting = steadyMs() - this.startedAtMs < COMMAND_DISCOVERY_WAIT_MS;
         after(areClientsWaiting ? STARTUP_DISCOVERY_RETRY_MS : DISCOVERY_RETRY_MS, () =>
           this.#discoverCommands(onDiscovered, index + 1),
         );

@@ -2,7 +2,7 @@
 // cursor formats, and why no key is missed.
 import { cursorAt, readOptions } from "../commands/generic/scan.ts";
 import type { Args } from "../engine/args.ts";
-import { pause, steadyMs } from "../io/clock.ts";
+import { nowMs, pause } from "../io/clock.ts";
 import { ShardOrder } from "./routing/shard-scan.ts";
 import {
   cursorAfter,
@@ -45,7 +45,7 @@ export function scan(client: ProxyClient, args: Args): void {
   const cursor = cursorAt(args, 1, client.pool.settings.compatVersion);
   const { slots, shards } = client.shardSet;
   if (slots !== undefined) {
-    const stop = slotPositionAt(cursor, slots, steadyMs());
+    const stop = slotPositionAt(cursor, slots, nowMs());
     if (stop.isListing) return listMoved(client, args, slots, stop);
     const link = client.links.writes[stop.slot]!;
     return step(client, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));

@@ -1,6 +1,6 @@
 // Serves a pool's `stats_port`. `GET /health` is a health check for failover between proxies. Any other
 // request, or a connection that sends nothing, receives the statistics in Twemproxy's format.
-import { after, nowMs, pause } from "../io/clock.ts";
+import { after, nowMs, pause, steadyMs } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
 import { ConnectionLimit } from "../io/serving/connection-limit.ts";
 import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
@@ -92,7 +92,7 @@ export class StatsServer {
       service: "slotmesh",
       source: machineName(),
       version: VERSION,
-      uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
+      uptime: Math.floor((steadyMs() - pool.startedAtMs) / 1000),
       timestamp: Math.floor(nowMs() / 1000),
       ...Object.fromEntries(poolExpiryFields(pool.settings)),
       ...aggregateStats([pool.counters(), ...(await this.workerCounters())]),

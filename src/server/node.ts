@@ -95,11 +95,10 @@ export class Node {
     this.layers.lifecycle.stop();
   }
 
-  /** Adjusts the stored wall-clock times after `restoreWallClock`. Most timeouts use `steadyMs`, and need nothing. */
+  /** Adjusts the stored wall-clock times after `restoreWallClock`. */
   onClockSetBack(ms: number): void {
     this.memory.nowMs -= ms;
     this.persistence.savedAtMs -= ms;
-    this.clients.onClockSetBack(ms);
     this.layers.search.maintenance.onClockSetBack();
   }
 

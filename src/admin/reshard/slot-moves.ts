@@ -3,7 +3,7 @@
 // is finished before the command ends, and the next run plans from the resulting state.
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
-import { nowMs, waitAtMost } from "../../io/clock.ts";
+import { steadyMs, waitAtMost } from "../../io/clock.ts";
 import { MODULE_TYPES } from "../../rdb/module-types.ts";
 import { copyFunctions } from "../functions.ts";
 import { rangesText } from "../node-view.ts";
@@ -158,7 +158,7 @@ export class SlotMoves {
   async run(beforeBatch?: () => Promise<unknown>): Promise<void> {
     if (this.isEmpty) return;
     const { ui } = this;
-    const startedAtMs = nowMs();
+    const startedAtMs = steadyMs();
     ui.interruptMessage = () => this.#interruptMessage();
     const { cleanUp } = ui;
     ui.cleanUp = () => this.#interrupt().then(cleanUp);
@@ -172,7 +172,7 @@ export class SlotMoves {
     } finally {
       ui.cleanUp = cleanUp;
     }
-    ui.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+    ui.printLine(`Moved ${this.size} in ${duration((steadyMs() - startedAtMs) / 1000)}.`);
   }
 
   #pairOf({ source, target }: SlotMove): Pair {
@@ -266,7 +266,7 @@ export class SlotMoves {
   }
 
   #showProgress(keysSent: number, startedAtMs: number): void {
-    const elapsedMs = nowMs() - startedAtMs;
+    const elapsedMs = steadyMs() - startedAtMs;
     const progress =
       this.#keys === 0
         ? progressOf(this.#movedSlots, this.#slots, "slot", elapsedMs)

@@ -1,6 +1,6 @@
 // Implements `slotmesh chaos`. Asks the supervisor (a running `slotmesh cluster` process) either to inject
 // one fault, or to inject random faults for a given time.
-import { nowMs, pause } from "../../io/clock.ts";
+import { pause, steadyMs } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
 import { exit, onSignal, print, printError } from "../../io/process.ts";
 import { randomFraction, seededFractions } from "../../io/random.ts";
@@ -70,15 +70,15 @@ type Ask = (...request: readonly string[]) => Promise<string>;
 async function injectRandomFaults(ask: Ask, lengthMs: number, seed: number): Promise<void> {
   const random = seededFractions(seed);
   const { ports, nodeTimeoutMs } = JSON.parse(await ask("shape")) as ClusterShape;
-  const endAtMs = nowMs() + lengthMs;
+  const endAtMs = steadyMs() + lengthMs;
   const stopRequested = new Promise<true>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => resolve(true));
     onOutputClosed(() => resolve(true));
   });
   print(`use --seed ${seed} to repeat these faults\n`);
-  while (nowMs() < endAtMs && !(await Promise.race([stopRequested, false]))) {
+  while (steadyMs() < endAtMs && !(await Promise.race([stopRequested, false]))) {
     const fault = randomFault(random, ports);
-    const durationMs = Math.min(random() * MAX_FAULT_NODE_TIMEOUTS * nodeTimeoutMs, endAtMs - nowMs());
+    const durationMs = Math.min(random() * MAX_FAULT_NODE_TIMEOUTS * nodeTimeoutMs, endAtMs - steadyMs());
     print(`${fault.join(" ")}, for ${(durationMs / 1000).toFixed(1)} s\n`);
     await ask(...fault);
     await Promise.race([stopRequested, pause(durationMs)]);

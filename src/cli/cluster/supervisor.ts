@@ -6,7 +6,7 @@
 // number of times. The supervisor also listens on a control socket, through which `slotmesh chaos` injects
 // faults.
 import { startChild, type ExitStatus } from "../../io/children.ts";
-import { after, nowMs } from "../../io/clock.ts";
+import { after, steadyMs } from "../../io/clock.ts";
 import {
   absolute,
   bytesInDirectory,
@@ -120,7 +120,7 @@ class Supervisor implements Supervised {
     // Stop when the terminal closes, unless started with `nohup`.
     if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#requestStop());
     ignoreSignals("SIGALRM");
-    const startedAtMs = nowMs();
+    const startedAtMs = steadyMs();
     try {
       for (const warning of this.plan.warnings) printWarning(warning);
       const ports = [...this.#formation.ports, ...this.plan.metricsPorts];
@@ -137,7 +137,7 @@ class Supervisor implements Supervised {
         const dashboard = await this.#startDashboard();
         const rest = await this.#startRest();
         const control = await this.#openControlSocket();
-        this.#announce(ready, nowMs() - startedAtMs, {
+        this.#announce(ready, steadyMs() - startedAtMs, {
           dashboard: dashboard?.url,
           rest: rest?.endpoint,
           proxy: this.#proxy?.endpoint,
@@ -185,7 +185,7 @@ class Supervisor implements Supervised {
   #requestStop(): void {
     if (this.#isStopRequested) return this.#forceStop();
     this.#isStopRequested = true;
-    this.#stopRequestedAtMs = nowMs();
+    this.#stopRequestedAtMs = steadyMs();
     this.#isStopping = true;
     if (!this.plan.isJson) print("stopping all nodes\n");
     for (const link of this.#links) link.close();
@@ -194,7 +194,7 @@ class Supervisor implements Supervised {
 
   /** Handles a second stop signal: kills all nodes, even those that are still saving. */
   #forceStop(): void {
-    if (nowMs() - this.#stopRequestedAtMs < SAME_SIGNAL_MS) return;
+    if (steadyMs() - this.#stopRequestedAtMs < SAME_SIGNAL_MS) return;
     for (const { child } of this.nodes) child.signal("SIGKILL");
   }
 
@@ -223,8 +223,8 @@ class Supervisor implements Supervised {
     node.state = "ended";
     if (this.#isStopping || !this.#isReady) return;
     const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
-    if (isCrash && node.restarts.tryRestart(nowMs())) return void this.#restartAfterCrash(node);
-    if (!isCrash && wasStarting && nowMs() < node.retryUntilMs) {
+    if (isCrash && node.restarts.tryRestart(steadyMs())) return void this.#restartAfterCrash(node);
+    if (!isCrash && wasStarting && steadyMs() < node.retryUntilMs) {
       node.state = "crashed";
       after(RETRY_EVERY_MS, () => void this.start(node));
       return;
@@ -253,7 +253,7 @@ class Supervisor implements Supervised {
       node.state = "ended";
       return printError(`node ${port} is not restarted, because ${reason}. ${this.#reportRemaining()}\n`);
     }
-    node.retryUntilMs = nowMs() + RETRY_MS;
+    node.retryUntilMs = steadyMs() + RETRY_MS;
     await this.start(node);
   }
 
@@ -282,7 +282,7 @@ class Supervisor implements Supervised {
     const { child } = node;
     const answered = async (): Promise<void> => {
       await withLink(this.connectTo(node), (link) =>
-        retryOn("LOADING ", nowMs() + this.#readyTimeoutMs(), () => link.ask("PING")),
+        retryOn("LOADING ", steadyMs() + this.#readyTimeoutMs(), () => link.ask("PING")),
       );
       if (node.child !== child || node.state !== "starting") return;
       node.state = "running";

@@ -52,7 +52,7 @@ export function publish(step: StepContext, { shard, channel, payload }: PubSubMe
   const { state } = step;
   const shardMaster = state.shardMasterOf(state.myself);
   const hash = channelKey(channel, shard);
-  const nowMs = step.clock.toWall(step.nowMs); // the state machine's clock stops while the process is suspended, but a lease must expire in real time
+  const nowMs = state.clock.leaseMs;
   let message: BusMessage | undefined;
   for (const node of state.peers()) {
     const link = node.linkUp ? state.links.get(node.link!) : undefined;

@@ -62,7 +62,7 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
   endManual(step);
   const timeoutMs = state.options.manualFailoverTimeoutMs;
   state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + timeoutMs };
-  step.do({ type: "pauseWrites", untilMs: step.clock.toWall(nowMs + PAUSE_TIMEOUTS * timeoutMs) });
+  step.do({ type: "pauseWrites", untilMs: state.clock.toSteady(nowMs + PAUSE_TIMEOUTS * timeoutMs) });
   step.log("notice", `Manual failover requested by replica ${sender.id}.`);
 }
 

@@ -74,7 +74,7 @@ function updateKnownNode(
   // A replica keeps pinging its master, because the offset in the reply reveals a silent replication link.
   const isTrusted = !reportsFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
   if (isTrusted && node.id !== step.state.myself.masterId && countFailureReports(step, node) === 0) {
-    const pongAtMs = entry.pongReceivedAtSec * 1000;
+    const pongAtMs = step.state.clock.fromWall(entry.pongReceivedAtSec * 1000);
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
       node.pongReceivedAtMs = pongAtMs;
   }

@@ -17,6 +17,7 @@ import {
   type Header,
   type NodeId,
 } from "../bus/message.ts";
+import type { RunningClock } from "../clock.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import type { Link } from "../state/link.ts";
@@ -120,8 +121,8 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   step.suspects ??= all.filter((node) => isSuspected(node) && isGossipable(node));
   for (const node of step.suspects) chosen.add(node);
   const warning = to && failoverWarning(state, to);
-  if (warning === undefined) return Array.from(chosen, toEntry);
-  return [...[...chosen].filter((node) => node !== to).map(toEntry), warning];
+  if (warning === undefined) return Array.from(chosen, (node) => toEntry(node, state.clock));
+  return [...[...chosen].filter((node) => node !== to).map((node) => toEntry(node, state.clock)), warning];
 }
 
 /**
@@ -129,12 +130,12 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
  * (see ../failover/reinstatement.ts). A manual failover is reported as PFAIL, because a master that has
  * restarted no longer pauses writes for it.
  */
-function failoverWarning({ myself, manual }: ClusterState, to: ClusterNode): GossipEntry | undefined {
+function failoverWarning({ myself, manual, clock }: ClusterState, to: ClusterNode): GossipEntry | undefined {
   if (to.slotCount === 0) return undefined;
-  if (isSuspectedOrFailed(to)) return toEntry(to);
+  if (isSuspectedOrFailed(to)) return toEntry(to, clock);
   const isTakingOver =
     myself.masterId === to.id && (manual.phase === "catchingUp" || manual.phase === "ready");
-  return isTakingOver ? { ...toEntry(to), flags: toEntry(to).flags | FLAG_PFAIL } : undefined;
+  return isTakingOver ? { ...toEntry(to, clock), flags: toEntry(to, clock).flags | FLAG_PFAIL } : undefined;
 }
 
 const usualEntries = ({ nodes }: ClusterState): number =>
@@ -156,11 +157,11 @@ function isGossipable(node: ClusterNode): boolean {
  * Returns a node's gossip entry. The object is cached while its values are unchanged, because a node that
  * joins a large cluster sends dozens of entries to each of hundreds of peers.
  */
-function toEntry(node: ClusterNode): GossipEntry {
+function toEntry(node: ClusterNode, clock: RunningClock): GossipEntry {
   const { id, ip, port, otherPort, busPort, cachedGossip: last } = node;
   const flags = node.flags & ~FLAG_MEET;
-  const pingSentAtSec = Math.floor(node.pingSentAtMs / 1000);
-  const pongReceivedAtSec = Math.floor(node.pongReceivedAtMs / 1000);
+  const pingSentAtSec = Math.floor(clock.toWall(node.pingSentAtMs) / 1000);
+  const pongReceivedAtSec = Math.floor(clock.toWall(node.pongReceivedAtMs) / 1000);
   if (
     last !== undefined &&
     last.pongReceivedAtSec === pongReceivedAtSec &&

@@ -229,7 +229,12 @@ export function listLinks(state: State): LinkEntry[] {
     for (const [direction, id] of ends) {
       const link = id === undefined ? undefined : state.links.get(id);
       if (link === undefined) continue;
-      entries.push({ link: link.id, direction, node: node.id, createdAtMs: link.createdAtMs });
+      entries.push({
+        link: link.id,
+        direction,
+        node: node.id,
+        createdAtMs: state.clock.toWall(link.createdAtMs),
+      });
     }
   }
   return entries;
@@ -246,5 +251,5 @@ export function listReplicas(state: State, id: string, client?: ClientOrigin): s
 export function countReports(state: State, id: string, nowMs: number): number | Refusal {
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
-  return countFailureReportsOf(node, state.options.nodeTimeoutMs, nowMs);
+  return countFailureReportsOf(node, state.options.nodeTimeoutMs, state.clock.fromSteady(nowMs));
 }

@@ -151,7 +151,7 @@ export function log(ctx: Context, args: Args, reply: Reply): void {
     for (const name of ["reason", "context", "object", "username"] as const)
       writeField(name, entry[name], reply);
     reply.bulk("age-seconds");
-    reply.double(String((ctx.nowMs - entry.atMs) / 1000));
+    reply.double(String((ctx.steadyMs - entry.steadyAtMs) / 1000));
     writeField("client-info", entry.clientInfo, reply);
     for (const [name, value] of integers) {
       reply.bulk(name);

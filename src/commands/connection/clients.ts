@@ -69,13 +69,13 @@ export function info(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 const describe = (ctx: Context, client: Client): string =>
-  `${describeClient(client, ctx.server.table, ctx.nowMs, ctx.server.compatVersion)}\n`;
+  `${describeClient(client, ctx.server.table, ctx.steadyMs, ctx.server.compatVersion)}\n`;
 
-function clientsOf({ server, client: caller, nowMs }: Context): FilterableClients<Client> {
+function clientsOf({ server, client: caller, steadyMs }: Context): FilterableClients<Client> {
   return {
     all: [...server.admin.clients.all()],
     caller,
-    nowMs,
+    nowMs: steadyMs,
     users: server.acl.users,
     compatVersion: server.compatVersion,
     flagsOf,
@@ -130,7 +130,7 @@ export function pause(ctx: Context, args: Args, reply: Reply): void {
     throw INVALID_PAUSE_MODE;
   }
   const timeoutMs = timeoutAt(ctx, args, 2);
-  ctx.server.admin.pauseClients(args.is(3, "WRITE") ? "write" : "all", ctx.nowMs + timeoutMs);
+  ctx.server.admin.pauseClients(args.is(3, "WRITE") ? "write" : "all", ctx.steadyMs + timeoutMs);
   reply.ok();
 }
 

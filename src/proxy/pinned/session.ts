@@ -126,7 +126,7 @@ export class PinnedSession<Client extends PinnedClient = PinnedClient> {
     const { shardSet, profile, id } = this.client;
     const slot = pinnedSlotOf(profile.database)!;
     const owner = shardSet.shardAt(slot);
-    const movedAtMs = shardSet.slots!.movedAtMs[slot]!;
+    const movedAtMs = shardSet.slots!.movedAtSteadyMs[slot]!;
     const scriptUser = formatScriptUser(this.client.user);
     const isSameClient = profile === this.#profile && scriptUser === this.#scriptUser;
     if (owner === this.owner && movedAtMs === this.#movedAtMs && isSameClient) return;

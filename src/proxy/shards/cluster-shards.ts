@@ -1,9 +1,8 @@
 // The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
+import { after, monotonicMs, nowMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { readSlots, type SlotOwners, slotOf } from "../../client/slots.ts";
-import type { SlotHistory } from "../routing/slot-scan.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { PoolSettings } from "../config/settings.ts";
@@ -14,7 +13,7 @@ import { RETIRED_MS } from "./fixed-shards.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "./link.ts";
 import { Pinning } from "./pinning.ts";
 import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
-import type { Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
+import type { ClusterSlots, Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { keyOf, ProxyShard } from "./shard.ts";
 import { ReplyCollector, replyWithin } from "./reply-collector.ts";
@@ -39,12 +38,13 @@ export class ClusterShards implements ShardSet, Redirects {
   shards: readonly ProxyShard[] = [];
   revision = 0;
   readonly redirects = this;
-  readonly slots: SlotHistory<ProxyShard> = {
+  readonly slots: ClusterSlots = {
     masterOf: (slot) => {
       const master = this.shardAt(slot);
       return master === this.#unassigned ? undefined : master;
     },
     movedAtMs: new Float64Array(SLOT_COUNT),
+    movedAtSteadyMs: new Float64Array(SLOT_COUNT),
   };
   readonly pinning = new Pinning(
     () => this.shards,
@@ -132,7 +132,7 @@ export class ClusterShards implements ShardSet, Redirects {
     const nodes = this.#owners[slot]!;
     // A redirect to a replica means a failover. The former master then repeats the new master's notifications.
     if (nodes[0] === shard) return !nodes.some((node) => node !== shard && this.#newMasters.has(node));
-    const hasJustMoved = steadyMs() - this.slots.movedAtMs[slot]! < FORMER_MASTER_MS;
+    const hasJustMoved = steadyMs() - this.slots.movedAtSteadyMs[slot]! < FORMER_MASTER_MS;
     return hasJustMoved && this.#formerMasters[slot] === shard;
   }
 
@@ -355,10 +355,11 @@ export class ClusterShards implements ShardSet, Redirects {
       return nodes.length === before.length && nodes.every((node, i) => node === before[i]);
     });
     if (isSame || masters.size === 0) return;
-    const movedAtMs = steadyMs();
+    const [movedAtMs, movedAtSteadyMs] = [nowMs(), steadyMs()];
     for (const [slot, [master]] of owners.entries()) {
       if (master === this.shardAt(slot)) continue;
       this.slots.movedAtMs[slot] = movedAtMs;
+      this.slots.movedAtSteadyMs[slot] = movedAtSteadyMs;
       this.#formerMasters[slot] = this.shardAt(slot);
     }
     const serving = new Set(owners.flat());

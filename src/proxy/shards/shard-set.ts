@@ -37,7 +37,7 @@ export interface ShardSet {
   /** Undefined unless the shards form a cluster. */
   readonly redirects: Redirects | undefined;
   /** Undefined unless the shards form a cluster. */
-  readonly slots: SlotHistory<ProxyShard> | undefined;
+  readonly slots: ClusterSlots | undefined;
   /** Called when another set replaces this one. Pending requests still complete. */
   retire(): void;
   stop(): void;
@@ -76,4 +76,9 @@ export interface Redirects {
   followRedirect(error: string, origin?: RedirectOrigin): RedirectTarget | undefined;
   /** Schedules a refresh of the slot map. */
   refreshTopology(): void;
+}
+
+export interface ClusterSlots extends SlotHistory<ProxyShard> {
+  /** `movedAtMs` for timeouts. SCAN needs the wall-clock times, because another proxy may continue a cursor. */
+  readonly movedAtSteadyMs: Float64Array;
 }

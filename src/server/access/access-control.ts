@@ -26,7 +26,7 @@ interface AccessParts {
   readonly table: CommandTable;
   /** The current request. */
   readonly args: Args;
-  readonly memory: { readonly nowMs: number };
+  readonly memory: { readonly nowMs: number; readonly steadyMs: number };
   readonly config: Config;
   readonly log: Log;
 }
@@ -131,8 +131,9 @@ export class NodeAccessControl implements AccessControl {
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {
     const { table, memory, config } = this.parts;
-    const clientInfo = describeClient(client, table, memory.nowMs, config.compatVersion);
-    this.denials.add({ ...event, context: contextOf(client), atMs: memory.nowMs, clientInfo });
+    const clientInfo = describeClient(client, table, memory.steadyMs, config.compatVersion);
+    const times = { atMs: memory.nowMs, steadyAtMs: memory.steadyMs };
+    this.denials.add({ ...event, ...times, context: contextOf(client), clientInfo });
   }
 
   #updateClients(changed: ReadonlySet<User>): void {

@@ -30,7 +30,7 @@ export class Cron {
   readonly #periodic: PeriodicTask[] = [];
   readonly #background: BackgroundTasks;
   readonly #idleDetector: IdleDetector;
-  /** Time of the last tick, in Unix seconds. */
+  /** Time of the last tick, in seconds of `steadyMs`. */
   #second = 0;
 
   constructor(private readonly parts: CronParts) {

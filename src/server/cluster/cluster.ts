@@ -12,7 +12,7 @@ import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/ro
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { ConfigError } from "../../config/kinds.ts";
-import { monotonicMs, soon, steadyMs } from "../../io/clock.ts";
+import { monotonicMs, soon, steadyMs, wallOffsetMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -110,7 +110,7 @@ export class Cluster implements ClusterApi {
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
-    this.#machine = createMachine(saved, randomFraction, this.#options(), keyspace, steadyMs());
+    this.#machine = createMachine(saved, randomFraction, this.#options(), keyspace, steadyMs(), wallOffsetMs);
     parts.soloDatabases.update(this.state);
     this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };

@@ -1,6 +1,6 @@
 // The figures of INFO that need a scan of all clients. ioredis sends INFO on every new connection, so a scan per
 // request would make the cost of many new connections quadratic.
-import { monotonicMs, nowMs } from "../../io/clock.ts";
+import { monotonicMs, steadyMs } from "../../io/clock.ts";
 import type { ClientConnection } from "./client.ts";
 
 /** The totals are always current with at most this many clients, or with at most this many reads per second. */
@@ -25,7 +25,7 @@ class Totals {
   jsHeapBytes = 0;
 
   constructor(clients: Iterable<ClientConnection>) {
-    const activeSinceMs = nowMs() - ACTIVE_MS;
+    const activeSinceMs = steadyMs() - ACTIVE_MS;
     for (const client of clients) {
       const { kind } = client;
       if (client.isWaiting) this.blocked++;

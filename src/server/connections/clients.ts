@@ -2,7 +2,7 @@
 import type { User, Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import { nowMs } from "../../io/clock.ts";
+import { steadyMs } from "../../io/clock.ts";
 import { TransientMap } from "../../io/memory/transient-map.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -182,9 +182,9 @@ export class Clients implements ClientHost {
     stats.totals.writes++;
     stats.totals.outputBytes += byteCount;
     client.traffic.outputBytes += byteCount;
-    client.lastActiveAtMs = memory.nowMs;
+    client.lastActiveAtMs = memory.steadyMs;
     if (client.outputBytes === 0) return;
-    this.outputLimits.check(client, memory.nowMs);
+    this.outputLimits.check(client, memory.steadyMs);
     this.eviction.checkOutput(client);
   }
 
@@ -193,15 +193,6 @@ export class Clients implements ClientHost {
     if (atMs - this.#peakResetAtMs < (this.peakResetMs ?? PEAK_RESET_MS)) return;
     this.#peakResetAtMs = atMs;
     for (const client of this.#all.values()) client.replyPeakBytes = 0;
-  }
-
-  /** Keeps the ages and idle times of the clients when the wall clock was set back by `ms`. */
-  onClockSetBack(ms: number): void {
-    this.#peakResetAtMs -= ms;
-    for (const client of this.#all.values()) {
-      client.createdAtMs -= ms;
-      client.lastActiveAtMs -= ms;
-    }
   }
 
   retryPostponed(): void {
@@ -232,7 +223,7 @@ export class Clients implements ClientHost {
 
   #add(connection: Connection): ClientConnection {
     const output = new ClientOutput(this.parts.replyBarrier);
-    const client = new ClientConnection(++this.#lastId, connection, output, this, nowMs());
+    const client = new ClientConnection(++this.#lastId, connection, output, this, steadyMs());
     this.#all.set(client.id, client);
     return client;
   }

@@ -96,7 +96,7 @@ export class Dispatcher implements GroupListener {
   #loadSpilled(client: ClientConnection): boolean {
     const { errors, frame, memoryCeiling, replies, requests } = this.parts;
     const { decoder, input } = client;
-    client.lastActiveAtMs = requests.memory.nowMs;
+    client.lastActiveAtMs = requests.memory.steadyMs;
     if (input.bufferedBytes < decoder.wanted) {
       if (client.isOverInputLimit) client.closeOverInputLimit();
       return false;
@@ -120,7 +120,7 @@ export class Dispatcher implements GroupListener {
     const { timer } = runner;
     const { memory } = requests;
     frame.begin();
-    client.lastActiveAtMs = memory.nowMs;
+    client.lastActiveAtMs = memory.steadyMs;
     timer.restart(client);
     client.isRunning = true;
     const { decoder, input, traffic } = client;

@@ -58,6 +58,10 @@ export class RequestContext implements Context {
     return this.parts.memory.commandMs;
   }
 
+  get steadyMs(): number {
+    return this.parts.memory.steadyMs;
+  }
+
   get client(): ClientConnection {
     if (this.#client === undefined) throw new Error("the request context was used outside of a request");
     return this.#client;

@@ -1,7 +1,7 @@
 // Administration of clients and of the process: CLIENT PAUSE, CLIENT UNBLOCK, SHUTDOWN and DNS lookups.
 import type { Administration, ShutdownRequest } from "../../commands/administration.ts";
 import { VERSION } from "../../config/version.ts";
-import { nowUs, toSteadyMs } from "../../io/clock.ts";
+import { nowUs } from "../../io/clock.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -30,7 +30,7 @@ export function controlAdmin(parts: ControlParts): Pick<Administration, ClientCo
     version: VERSION,
     microseconds: nowUs,
     warn: (text) => log.warn(text),
-    pauseClients: (what, untilMs) => pauses.begin("operator", what, toSteadyMs(untilMs)),
+    pauseClients: (what, untilMs) => pauses.begin("operator", what, untilMs),
     resumeClients: () => pauses.end("operator"),
     abortShutdown: () => shutdown.abort(),
     unblock(client, how) {

@@ -125,7 +125,7 @@ function scheduleTasks(lower: LowerLayers): void {
   const { disownedKeys, slotStats } = lower.cluster;
   const { clusterSearch, deletions, indexes, search } = lower.search;
 
-  cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.nowMs) }, tracking);
+  cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.steadyMs) }, tracking);
   cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search);
   if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
   if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);

@@ -1,6 +1,6 @@
 // Loads the RDB file. Corrupt or unsupported data stops the startup, because continuing would lose data.
 import type { Rdb } from "../../engine/rdb.ts";
-import { nowMs } from "../../io/clock.ts";
+import { steadyMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
 import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-formats.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
@@ -48,7 +48,7 @@ export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
 
 class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   readonly mayParkKeys = true;
-  readonly #startedAtMs = nowMs();
+  readonly #startedAtMs = steadyMs();
   readonly #auxFields = new Map<string, string>();
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;
@@ -144,8 +144,8 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   }
 
   #logProgress(): void {
-    if (nowMs() - this.#progressLoggedAtMs < PROGRESS_INTERVAL_MS) return;
-    this.#progressLoggedAtMs = nowMs();
+    if (steadyMs() - this.#progressLoggedAtMs < PROGRESS_INTERVAL_MS) return;
+    this.#progressLoggedAtMs = steadyMs();
     const { loadedBytes, totalBytes } = this.#load;
     this.options.notice(`Loading ${this.path}: ${Math.floor((loadedBytes / totalBytes) * 100)}%`);
   }

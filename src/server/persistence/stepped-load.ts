@@ -1,5 +1,5 @@
 // Loads data in short steps, so that the server can reply -LOADING between them instead of looking dead.
-import { monotonicUs, nowMs } from "../../io/clock.ts";
+import { monotonicUs, steadyMs } from "../../io/clock.ts";
 
 /** Time limit of a step, not counting its last chunk. */
 const STEP_US = 250;
@@ -36,6 +36,7 @@ export interface LoadPart {
 
 /** The loading fields of INFO. */
 export interface LoadProgress {
+  /** A time of `steadyMs`. */
   readonly sinceMs: number;
   readonly loadedBytes: number;
   readonly totalBytes: number | undefined;
@@ -59,7 +60,7 @@ export interface DataLoad {
 
 /** Formats a duration for the log: `0.123`. */
 export function secondsSince(ms: number): string {
-  return ((nowMs() - ms) / 1000).toFixed(3);
+  return ((steadyMs() - ms) / 1000).toFixed(3);
 }
 
 export class SteppedLoad {

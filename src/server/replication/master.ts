@@ -2,7 +2,7 @@
 // the chained replicas of a replica.
 import { RDB_VERSION_NEWEST } from "../../../assembly/rdb/format.ts";
 import type { Client, ReplicaSetting } from "../../commands/context.ts";
-import { soon, steadyMs, toSteadyMs } from "../../io/clock.ts";
+import { soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import {
   MASTER_CAPABILITY,
@@ -432,7 +432,7 @@ export class ReplicationMaster {
     const { config, backlog } = this.parts;
     const timeoutMs = config.number("repl-timeout") * 1000;
     // A replica that is loading its RDB sends newlines instead of ACKs.
-    const lastActivityAtMs = Math.max(link.ackAtMs, toSteadyMs(link.client.lastActiveAtMs));
+    const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
     const expectsAcks = link.phase === "online" || (link.phase === "awaitingAck" && !link.rdbOnly);
     if (expectsAcks && now - lastActivityAtMs > timeoutMs) {
       return link.client.close(

@@ -3,7 +3,7 @@
 // complete on disk and validated: a master that crashes mid-transfer, or sends data that this node cannot
 // load, must not leave the replica empty.
 import { parseControlRecord } from "../../migration/control-records.ts";
-import { nowMs } from "../../io/clock.ts";
+import { steadyMs } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { Spool } from "../../io/disk.ts";
@@ -184,7 +184,7 @@ export class ReplicaLoader {
   /** Deletes the old data. No key is served until the load has ended. */
   #replace(): void {
     const { conditions, databases, frame, master, state } = this.parts;
-    this.#replacedAtMs = nowMs();
+    this.#replacedAtMs = steadyMs();
     state.exports.reset();
     conditions.isLoadingSync.value = true;
     frame.run(() => databases.discard(true));

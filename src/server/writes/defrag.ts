@@ -5,7 +5,7 @@
 // request would otherwise have to wait for a whole pass.
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { monotonicUs, toSteadyMs } from "../../io/clock.ts";
+import { monotonicUs } from "../../io/clock.ts";
 import type { Config } from "../../config/config.ts";
 
 /** Keys and elements scanned per step. A step takes some tens of microseconds. */
@@ -48,7 +48,7 @@ export class Defrag {
   tick(): void {
     const { config, memory } = this.parts;
     if (!config.flag("activedefrag") && !memory.ceiling.isNear) return;
-    if (this.percent === 0 && toSteadyMs(memory.nowMs) >= this.#nextCheckAtMs) this.#startIfNeeded();
+    if (this.percent === 0 && memory.steadyMs >= this.#nextCheckAtMs) this.#startIfNeeded();
     this.#dueUs = (1e6 / config.number("hz")) * (this.percent / 100);
   }
 
@@ -72,7 +72,7 @@ export class Defrag {
   /** Waits until lazy freeing has finished, because blocks that are about to be freed need not move. */
   #startIfNeeded(): void {
     const { config, memory, keys } = this.parts;
-    this.#nextCheckAtMs = toSteadyMs(memory.nowMs) + CHECK_INTERVAL_MS;
+    this.#nextCheckAtMs = memory.steadyMs + CHECK_INTERVAL_MS;
     if (keys.reclaim.lazyFreePendingObjects > 0) return;
     if (this.#isUsingReserve) {
       this.#sparseBytes = memory.sparseBytes;
@@ -107,8 +107,7 @@ export class Defrag {
   #finish(): void {
     const { memory } = this.parts;
     const gained = this.#sparseBytes - memory.sparseBytes;
-    if (gained < this.#sparseBytes * MIN_GAIN_FRACTION)
-      this.#nextCheckAtMs = toSteadyMs(memory.nowMs) + BACKOFF_MS;
+    if (gained < this.#sparseBytes * MIN_GAIN_FRACTION) this.#nextCheckAtMs = memory.steadyMs + BACKOFF_MS;
     this.#end();
   }
 

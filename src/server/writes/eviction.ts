@@ -15,7 +15,7 @@ import {
 } from "../../../assembly/abi.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { monotonicUs, toSteadyMs } from "../../io/clock.ts";
+import { monotonicUs } from "../../io/clock.ts";
 import type { BackgroundTask } from "../base/background-tasks.ts";
 import type { LatencyMonitor } from "../base/latency-monitor.ts";
 import type { Pauses } from "./pauses.ts";
@@ -87,7 +87,7 @@ export class Eviction {
   /** Updates the LRU or LFU clock, with which the engine stamps accessed keys. */
   tick(): void {
     const { memory, keys } = this.parts;
-    const seconds = Math.floor(toSteadyMs(memory.nowMs) / 1000);
+    const seconds = Math.floor(memory.steadyMs / 1000);
     const clock = keys.clocks.isLfu
       ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_INITIAL
       : seconds & 0xffffff;

@@ -6,7 +6,7 @@
 //
 // A nested frame is part of the outermost frame.
 import type { Memory } from "../../engine/memory.ts";
-import { nowMs } from "../../io/clock.ts";
+import { nowMs, steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { Emitter } from "../base/emitter.ts";
@@ -70,8 +70,11 @@ export class ExecutionFrame {
   #readClock(): void {
     const { memory } = this;
     const lastMs = memory.nowMs;
+    const lastSteadyMs = memory.steadyMs;
     memory.nowMs = nowMs();
-    if (memory.nowMs - lastMs > STALL_MS) this.stalled.emit();
+    memory.steadyMs = steadyMs();
+    // Only the wall clock counts the time during which the machine was suspended.
+    if (memory.steadyMs - lastSteadyMs > STALL_MS || memory.nowMs - lastMs > STALL_MS) this.stalled.emit();
   }
 
   /** Call `flushLog` first, so that a client that is notified of a change soon finds it on a replica. */

@@ -46,6 +46,8 @@ export class Process {
   readingMs = READING_MS;
   /** Extra time that each event-loop iteration takes. */
   lagMs = 0;
+  /** Time that the monotonic clock has missed because the machine was suspended. */
+  suspendedMs = 0;
   /** Number of background disk operations, such as fsyncs, whose completion the process has not seen yet. */
   pendingDiskOperations = 0;
   readonly #batch = new WriteBatch();

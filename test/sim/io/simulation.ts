@@ -95,6 +95,17 @@ export class Simulation {
     return this.scheduler.nowMs;
   }
 
+  /** Steps a machine's wall clock, backwards if `byMs` is negative. Its monotonic clock and its timers are unaffected. */
+  stepClock(host: string, byMs: number): void {
+    this.note(`* step the clock of ${nameOf(host)} by ${byMs} ms`);
+    this.clockOffsetsMs.set(host, (this.clockOffsetsMs.get(host) ?? 0) + byMs);
+  }
+
+  /** Returns a machine's wall-clock time in Unix milliseconds. */
+  wallClockOf(host: string): number {
+    return START_AT_MS + this.nowMs + (this.clockOffsetsMs.get(host) ?? 0);
+  }
+
   /** Adds a line to the transcript. */
   note(text: string): void {
     const line = `${this.nowMs.toFixed(1).padStart(9)} ${this.withNames(text)}`;
@@ -181,7 +192,7 @@ export class Simulation {
     const offsetMs = (): number => this.clockOffsetsMs.get(scheduler.current!.host) ?? 0;
     replaceTime({
       wallMs: () => Math.floor(START_AT_MS + read() + offsetMs()) - wallAheadMs,
-      elapsedMs: () => read() - aheadMs,
+      elapsedMs: () => read() - scheduler.current!.suspendedMs - aheadMs,
       originMs: START_AT_MS + aheadMs - wallAheadMs,
       startTimeout: (run, delayMs) => scheduler.current!.startTimeout(run, delayMs),
       setImmediate: (run) => scheduler.current!.setImmediate(run),

@@ -176,6 +176,7 @@ export class InProcess {
   #context(): Context {
     const { options } = this;
     return {
+      steadyMs: 0,
       nowMs: this.memory.nowMs,
       keys: this.keys,
       rdb: this.rdb,

@@ -8,7 +8,7 @@
 // A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
 // unless it has written.
 import type { RunningFunction } from "../../../commands/scripts.ts";
-import { nowMs, soon } from "../../../io/clock.ts";
+import { nowMs, soon, steadyMs } from "../../../io/clock.ts";
 import {
   busyWith,
   NOT_BUSY,
@@ -48,8 +48,10 @@ export class LongScripts {
   #kind: ScriptKind = "SCRIPT";
   #calls = { hasWritten: false };
   #isKilled = false;
-  /** The script's start time. A key that is alive at this time does not expire before the script ends. */
+  /** A time of `steadyMs`. */
   #startMs = 0;
+  /** The wall-clock time of the start. A key that is alive at this time does not expire before the script ends. */
+  #frozenMs = 0;
   #sliceEndMs = Infinity;
   #thresholdMs = 0;
   /** The node was a master when the script was first suspended. */
@@ -64,13 +66,14 @@ export class LongScripts {
     this.#client = client;
     this.#calls = calls;
     this.#kind = kind;
-    this.#startMs = this.parts.memory.nowMs;
+    this.#frozenMs = this.parts.memory.nowMs;
+    this.#startMs = this.parts.memory.steadyMs;
     this.#sliceEndMs = this.#startMs + this.#thresholdMs;
   }
 
   checkProgress(canSuspend: boolean): Verdict {
     if (this.#isKilled) return KILLED;
-    const now = nowMs();
+    const now = steadyMs();
     this.#advanceClocks(now);
     if (now < this.#sliceEndMs) return "continue";
     if (canSuspend && this.#client?.transaction === undefined && this.#client?.isMaster === false)
@@ -86,7 +89,7 @@ export class LongScripts {
   #advanceClocks(now: number): void {
     const { config, memory } = this.parts;
     if (this.#client === undefined) return;
-    if (config.compatVersion === "7.0") memory.commandMs = now;
+    if (config.compatVersion === "7.0") memory.commandMs = nowMs();
     else if (now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS))
       this.#client.scriptTimeUs = undefined;
   }
@@ -96,7 +99,7 @@ export class LongScripts {
     this.#running = running;
     const { log, pauses, role, blockedClients } = this.parts;
     log.warn(
-      `Slow script detected: still in execution after ${nowMs() - this.#startMs} milliseconds. ` +
+      `Slow script detected: still in execution after ${steadyMs() - this.#startMs} milliseconds. ` +
         `You can try killing the script using the ${this.#kind} KILL command.`,
     );
     this.busy = busyWith(this.#kind);
@@ -112,9 +115,9 @@ export class LongScripts {
     if (status.isStopped) return;
     frame.begin();
     const { nowMs: realNowMs } = memory;
-    memory.nowMs = this.#startMs;
-    this.#advanceClocks(realNowMs);
-    this.#sliceEndMs = realNowMs + SLICE_MS;
+    memory.nowMs = this.#frozenMs;
+    this.#advanceClocks(memory.steadyMs);
+    this.#sliceEndMs = memory.steadyMs + SLICE_MS;
     const isFinished = runSlice();
     memory.nowMs = realNowMs;
     if (isFinished) {
@@ -150,7 +153,7 @@ export class LongScripts {
   get runningFunction(): RunningFunction | undefined {
     if (this.busy === undefined) return undefined;
     if (this.#kind === "SCRIPT") throw this.busy;
-    return { ...this.#running!, durationMs: nowMs() - this.#startMs };
+    return { ...this.#running!, durationMs: steadyMs() - this.#startMs };
   }
 
   /** Throws a ReplyError if no script is running, or if it cannot be killed. */

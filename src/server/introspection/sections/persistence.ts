@@ -1,5 +1,5 @@
 // The Persistence section of INFO.
-import { nowUs } from "../../../io/clock.ts";
+import { steadyMs, toWallMs } from "../../../io/clock.ts";
 import type { Field } from "../../../resp/info-fields.ts";
 import type { NodeAof } from "../../persistence/aof/aof.ts";
 import type { LoadProgress } from "../../persistence/stepped-load.ts";
@@ -60,13 +60,13 @@ function aofLines(aof: NodeAof): readonly Field[] {
 }
 
 function loadingLines({ sinceMs, loadedBytes, totalBytes, usedMemory }: LoadProgress): readonly Field[] {
-  const seconds = Math.floor(nowUs() / 1e6) - Math.floor(sinceMs / 1000);
+  const seconds = Math.floor(steadyMs() / 1000) - Math.floor(sinceMs / 1000);
   // If the size is unknown, the recorded memory usage is a rough estimate, so progress stays below 100%.
   const whole = totalBytes ?? usedMemory;
   const share = whole === 0 ? 0 : (loadedBytes / whole) * 100;
   const bytesLeft = whole === 0 ? 1 : Math.max(whole - loadedBytes, totalBytes === undefined ? 1 : 0);
   return [
-    ["loading_start_time", Math.floor(sinceMs / 1000)],
+    ["loading_start_time", Math.floor(toWallMs(sinceMs) / 1000)],
     ["loading_total_bytes", totalBytes ?? 0],
     ["loading_rdb_used_mem", usedMemory],
     ["loading_loaded_bytes", loadedBytes],

@@ -3,7 +3,7 @@ import { BUILT_IN_MODULES, moduleFields } from "../../../commands/server/built-i
 import { poller } from "../../../io/poller/process-poller.ts";
 import type { Config } from "../../../config/config.ts";
 import { VERSION } from "../../../config/version.ts";
-import { nowUs, steadyMs, toSteadyMs } from "../../../io/clock.ts";
+import { nowUs, steadyMs } from "../../../io/clock.ts";
 import {
   cpuSeconds,
   executable,
@@ -35,7 +35,7 @@ export function processSections(
   const supervisor = serviceManager(config.value("supervised")) ?? "no";
   const serverFields = (): readonly Field[] => {
     const us = nowUs();
-    const uptime = Math.floor((toSteadyMs(us / 1000) - startedAtMs) / 1000);
+    const uptime = Math.floor((steadyMs() - startedAtMs) / 1000);
     const { remainingMs } = shutdown;
     const zone = config.text("availability-zone");
     return [

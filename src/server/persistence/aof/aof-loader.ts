@@ -1,7 +1,7 @@
 // Loads the AOF's files in order. Only the last non-empty file may end inside a command or in zeros, as
 // after a crash, and is then truncated. Any other error stops the startup: continuing would lose data.
 import { sizeWithoutZeroTail } from "../../../io/append-file/repair.ts";
-import { nowMs } from "../../../io/clock.ts";
+import { steadyMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
@@ -18,7 +18,7 @@ const UNEXPECTED_END = "Unexpected end of file reading the append only file";
 const UNRECOVERABLE = "Unrecoverable error reading the append only file";
 
 export class AofLoad implements DataLoad {
-  readonly #startedAtMs = nowMs();
+  readonly #startedAtMs = steadyMs();
   readonly #files: readonly FileReader[];
   readonly #load: SteppedLoad;
 
@@ -100,7 +100,7 @@ class FileReader extends AofReplay {
   }
 
   override feed(bytes: Uint8Array): void {
-    this.#startedAtMs ??= nowMs();
+    this.#startedAtMs ??= steadyMs();
     const data = bytes.subarray(0, Math.max(0, this.dataBytes - this.#readBytes));
     this.#readBytes += bytes.length;
     this.#attempt(() => super.feed(data));
@@ -111,7 +111,7 @@ class FileReader extends AofReplay {
       super.finish();
       if (this.#readBytes > this.dataBytes) this.onTruncated(this.dataBytes);
     });
-    const seconds = secondsSince(this.#startedAtMs ?? nowMs());
+    const seconds = secondsSince(this.#startedAtMs ?? steadyMs());
     this.parts.log.notice(`DB loaded from ${this.label}: ${seconds} seconds`);
   }
 

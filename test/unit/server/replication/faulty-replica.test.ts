@@ -1,7 +1,8 @@
 // Fuzzes a master with seeded fake replicas that send invalid REPLCONF, PSYNC and other requests, or stop
 // reading. The master must keep serving other clients, free everything when the replicas disconnect, and then
 // give a correct replica a complete sync.
-import { afterEach, expect, setSystemTime, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
+import { resumeSteadyClock, stopSteadyClock } from "../../../support/steady-clock.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
@@ -12,7 +13,7 @@ import type { Argument } from "../../../support/resp.ts";
 import { expectServes } from "../../../support/connections/serves.ts";
 
 const scope = fileScope();
-afterEach(() => setSystemTime());
+afterEach(resumeSteadyClock);
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -94,7 +95,7 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
     [
       1,
       () => {
-        setSystemTime(Date.now() + random.below(3000));
+        stopSteadyClock(random.below(3000));
         node.replication.master.tick();
       },
     ],
@@ -156,7 +157,7 @@ test("a master survives invalid requests from replicas", async () => {
       expect(node.replication.master.replicas).toEqual([]);
       expect(node.replication.master.fullSyncBytes).toBe(0);
       expect([...node.clients.all()].length).toBe(1);
-      setSystemTime();
+      resumeSteadyClock();
       node.config.set([["repl-diskless-sync-delay", "0"]]);
       await checkFullSync(node);
       // No replica is connected, so the backlog keeps at most repl-backlog-size bytes.

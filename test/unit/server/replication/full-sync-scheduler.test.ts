@@ -2,13 +2,14 @@
 // buffers the snapshot's bytes once for all of them, and pauses the snapshot when the buffer window
 // (FULL_SYNC_WINDOW_BYTES) is full. The work per event-loop iteration is bounded, even if many replicas
 // connect or some stop reading.
-import { afterEach, expect, setSystemTime, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
 import type { Node } from "../../../../src/server/node.ts";
 import { codecOf } from "../../../../src/rdb/keyspace-sink.ts";
 import { FULL_SYNC_WINDOW_BYTES } from "../../../../src/server/replication/full-sync.ts";
 import { BYTES_PER_ITERATION } from "../../../../src/server/replication/master.ts";
+import { resumeSteadyClock, stopSteadyClock } from "../../../support/steady-clock.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
@@ -16,7 +17,7 @@ import { encodeRequest } from "../../../support/resp.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
-afterEach(() => setSystemTime());
+afterEach(resumeSteadyClock);
 
 const VALUE_BYTES = 100_000;
 /** Incompressible bytes. */
@@ -92,9 +93,9 @@ async function runUntilIdle(node: Node, peers: readonly Peer[]): Promise<number>
   return maxBytes;
 }
 
-/** Advances the system clock and runs the master's replication tick. */
+/** Advances the clock and runs the master's replication tick. */
 function advanceClock(node: Node, ms: number): void {
-  setSystemTime(Date.now() + ms);
+  stopSteadyClock(ms);
   node.replication.master.tick();
 }
 

@@ -1,10 +1,11 @@
 // Tests which replicas count for min-replicas-to-write.
-import { afterEach, expect, setSystemTime, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
+import { resumeSteadyClock, stopSteadyClock } from "../../../support/steady-clock.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
-afterEach(() => setSystemTime());
+afterEach(resumeSteadyClock);
 
 /** Returns a master that requires one replica and has one. */
 function withReplica() {
@@ -28,10 +29,9 @@ test.each([
   [2999, 1],
   [3000, 0],
 ])("with min-replicas-max-lag 2, a lag of %d ms leaves %d good replicas", (lagMs, count) => {
-  const startedAtMs = Date.now();
-  setSystemTime(startedAtMs);
+  stopSteadyClock();
   const { client } = withReplica();
   expect(client.ask("CONFIG", "SET", "min-replicas-max-lag", "2")).toStartWith("+OK");
-  setSystemTime(startedAtMs + lagMs);
+  stopSteadyClock(lagMs);
   expect(client.ask("INFO", "replication")).toContain(`min_slaves_good_slaves:${count}\r\n`);
 });
