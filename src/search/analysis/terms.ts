@@ -45,7 +45,8 @@ export const foldCase = (text: string): string =>
 export function stemTerm(word: string, language: Language): string | undefined {
   if (word.length > MAX_DERIVED_BYTES) return undefined;
   const stem = stemmerOf(language);
-  const stemmed = isAscii(word) ? stem(word) : mapUnicode(word, stem);
+  // In other languages, an ASCII word can have a stem that is not ASCII: the Turkish `sonucu` has `sonuç`.
+  const stemmed = language === "english" && isAscii(word) ? stem(word) : mapUnicode(word, stem);
   return stemmed ? DERIVED_MARKS.stem + stemmed : undefined;
 }
 

@@ -3,6 +3,10 @@ import { expect, test } from "bun:test";
 import { fromUnicode } from "../../../../src/resp/byte-text.ts";
 import { findLanguage, type Language } from "../../../../src/search/analysis/languages.ts";
 import { stemTerm } from "../../../../src/search/analysis/terms.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
 
 /** Two forms of one word. */
 const FORMS: Record<Language, string> = {
@@ -49,4 +53,15 @@ test.each(ROWS)("%s accepts fragments, repetitions and invalid UTF-8", (language
       for (const word of [part, part.repeat(64 / part.length)])
         expect(stemTerm(word, language)?.[0] ?? "\x01").toBe("\x01");
     }
+});
+
+test.each([
+  ["turkish", "sonuç sonucu sonuçlar"],
+  ["serbian", "đak djak đaka"],
+])("in %s, ASCII and other forms find each other: %s", (language, forms) => {
+  const peer = new Peer(bareNode(scope));
+  const words = forms.split(" ").map((word) => Buffer.from(word));
+  peer.must("FT.CREATE", "index", "LANGUAGE", language, "SCHEMA", "text", "TEXT");
+  for (const word of words) peer.must("HSET", word, "text", word);
+  for (const word of words) expect(peer.ask("FT.SEARCH", "index", word, "LIMIT", 0, 0)).toBe("*1\r\n:3\r\n");
 });
