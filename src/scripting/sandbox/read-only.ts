@@ -131,6 +131,23 @@ export class ReadOnlyTables {
     lua.register(L, "rawset", this.#rawSet);
     lua.register(L, "getmetatable", this.#getMetatable);
     lua.register(L, "setmetatable", this.#setMetatable);
+    this.#wrapForEach(L);
+  }
+
+  /** The other functions of `table` read only the array part, which is empty in every read-only table. */
+  #wrapForEach(L: Pointer): void {
+    const api = this.#api;
+    const { lua } = this;
+    api.lua_getfield(L, -1, lua.name("table"));
+    this.#unwrapProxy(L, api.lua_gettop(L));
+    api.lua_getfield(L, -1, lua.name("foreach"));
+    const original: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
+    api.lua_settop(L, -2);
+    lua.register(L, "foreach", (thread) => {
+      this.#unwrapProxy(thread, 1);
+      return original(thread, lua);
+    });
+    api.lua_settop(L, -2);
   }
 
   readonly #next: HostFunction = (L) => {
