@@ -38,11 +38,22 @@ export function versionsOf({ protocols }: TlsSettings): SecureVersion[] {
 
 const isSuite = (name: string): boolean => /^!?TLS_/.test(name);
 
+/** The standard names of older ciphers also start with `TLS_`, but contain `_WITH_`. */
+const TLS_13_NAME = /(?:^|[:, ])[!+-]?TLS_(?!\w*_WITH_)\w*(?=$|[:, ])/g;
+
+/** Removes the TLS 1.3 suites from a cipher list. OpenSSL ignores them there, but node:tls would apply them. */
+export const withoutSuites = (ciphers: string): string =>
+  ciphers.replaceAll(TLS_13_NAME, "").replace(/^[:, ]+/, "");
+
 /** node:tls takes the ciphers of all versions in one list. */
-function ciphersOf({ ciphers, ciphersuites }: TlsSettings): SecureContextOptions {
+function ciphersOf({ ciphers: listed = "", ciphersuites }: TlsSettings): SecureContextOptions {
   const tls = builtin("node:tls");
-  if (ciphers?.split(":").some(isSuite))
-    throw new TlsSettingError("ciphers", "TLS 1.3 cipher suites have their own setting");
+  const ciphers = withoutSuites(listed);
+  if (listed && !ciphers)
+    throw new TlsSettingError("ciphers", "lists no TLS 1.2 cipher; TLS 1.3 suites have their own setting");
+  const standardName = ciphers.split(":").find(isSuite);
+  if (standardName !== undefined)
+    throw new TlsSettingError("ciphers", `use OpenSSL's name for '${standardName}'`);
   if (ciphers && !isAccepted({ ciphers }))
     throw new TlsSettingError("ciphers", `'${ciphers}' selects no cipher that ${runtimeName} supports`);
   if (!ciphersuites) return ciphers ? { ciphers } : {};

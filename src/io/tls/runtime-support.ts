@@ -1,7 +1,7 @@
 // The TLS settings that a runtime cannot apply. Such a setting is refused if connections would be less restricted
 // than the operator asked. Otherwise it is dropped with a warning.
 import { isDenoBefore, runtime, runtimeName, type RuntimeName } from "../runtime.ts";
-import { VERSIONS, versionsOf } from "./protocol-options.ts";
+import { VERSIONS, versionsOf, withoutSuites } from "./protocol-options.ts";
 import {
   DEFAULT_SESSION_CACHE_SIZE,
   DEFAULT_SESSION_TIMEOUT_S,
@@ -50,7 +50,7 @@ const SAFE_TO_IGNORE: { readonly [Key in TlsSettingKey]?: (settings: TlsSettings
     sessionCacheTimeout! >= DENO_SESSION_TIMEOUT_S && "sessions expire after 12 hours",
   ciphers: (settings) =>
     versionsOf(settings).includes("TLSv1.2")
-      ? ALL_STRONG_CIPHERS.test(settings.ciphers!) && "the list has all ciphers of the runtime"
+      ? ALL_STRONG_CIPHERS.test(withoutSuites(settings.ciphers!)) && "the list has all ciphers of the runtime"
       : "TLS 1.2 is disabled",
   ciphersuites: (settings) =>
     versionsOf(settings).includes("TLSv1.3")

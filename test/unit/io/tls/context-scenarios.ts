@@ -50,6 +50,8 @@ export const contextScenarios: Scenarios = {
       [{ caCertDir: mkdtempSync(join(f.directory, "empty")) }, /no PEM certificate/],
       [{ protocols: "SSLv3" }, /unknown protocol/],
       [{ ciphers: "NOPE" }, runtimeName === "Deno" ? /not supported/ : /no cipher/],
+      [{ ciphers: "TLS_AES_128_GCM_SHA256" }, /not supported|no TLS 1.2 cipher/],
+      [{ ciphers: "HIGH:!TLS_RSA_WITH_AES_128_CBC_SHA" }, /not supported|OpenSSL's name/],
       [{ ciphersuites: "TLS_NOPE" }, runtimeName === "Node" ? /unknown/ : /not supported/],
       [{ keyFile: f.ca.write(f.server.pem.key.slice(0, 99)) }, /damaged/],
       runtimeName === "Node"
@@ -141,6 +143,7 @@ export const contextScenarios: Scenarios = {
       [{ dhParamsFile }, "Bun Deno"],
       [{ ciphersuites }, "Bun Deno"],
       [{ ciphers: "HIGH:!MD5" }, "Deno"],
+      [{ ciphers: "TLS_AES_128_GCM_SHA256:HIGH:!TLS_AES_256_GCM_SHA384" }, "Deno"],
       [{ ciphers: "DEFAULT:!MEDIUM" }, "Deno"],
       [{ preferServerCiphers: true }, "Deno"],
     ] as const) {

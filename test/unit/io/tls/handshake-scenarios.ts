@@ -164,6 +164,18 @@ export const handshakeScenarios: Scenarios = {
     await f.expectFailure("cipher");
   },
 
+  async "TLS 1.3 suites in the cipher list are ignored"(f) {
+    if (runtimeName === "Deno") return;
+    const ciphers = "TLS_AES_128_CCM_SHA256:ECDHE-ECDSA-AES128-GCM-SHA256,TLS_AES_128_CCM_8_SHA256";
+    f.context.reconfigure({ ...f.server.files, ciphers });
+    await f.listen();
+    for (const protocols of ["TLSv1.2", "TLSv1.3"])
+      await exchange(...(await f.pair({ ...f.client.files, protocols })));
+    const unlisted = { ...f.client.files, protocols: "TLSv1.2", ciphers: "ECDHE-ECDSA-AES256-GCM-SHA384" };
+    await assert.rejects(f.connect(unlisted), { kind: "refused" });
+    await f.expectFailure("cipher");
+  },
+
   async "a security level rejects weak keys and signatures"(f) {
     const issue = (subject: string, options: string, issuer = f.ca.pem, isCa = false) =>
       opensslCertificate(
