@@ -165,6 +165,10 @@ export interface Persistence {
   saveInBackground(): boolean;
   /** Schedules a background save to start after the current request or transaction has finished. */
   scheduleSave(): void;
+  /** Returns false if no save was scheduled. */
+  unscheduleSave(): boolean;
+  /** Aborts the background save. The RDB file and the status of the last save stay as they are. */
+  abandonSave(): void;
 }
 
 /** AOF persistence. */

@@ -490,6 +490,7 @@ export const NOT_PURGED = fixed(
   "ERR this platform cannot return engine memory to the operating system; free memory is reused instead",
 );
 export const SAVE_IN_PROGRESS = fixed("ERR Background save already in progress");
+export const NO_SAVE_TO_CANCEL = fixed("ERR Background saving is currently not in progress or scheduled");
 export const SAVE_FAILED = fixed("ERR");
 export const REWRITE_IN_PROGRESS = fixed("ERR Background append only file rewriting already in progress");
 export const REWRITE_FAILED = fixed(

@@ -1,6 +1,7 @@
 // Handlers for the persistence commands SAVE, BGSAVE, LASTSAVE and BGREWRITEAOF.
 import type { Args } from "../../engine/args.ts";
 import {
+  NO_SAVE_TO_CANCEL,
   REWRITE_FAILED,
   REWRITE_IN_PROGRESS,
   SAVE_FAILED,
@@ -18,10 +19,11 @@ export function save(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 /**
- * BGSAVE [SCHEDULE]. SCHEDULE has no effect, because no other background job prevents a save. Inside EXEC the
+ * BGSAVE [SCHEDULE | CANCEL]. SCHEDULE has no effect, because no other background job prevents a save. Inside EXEC the
  * save is always deferred, so that the snapshot cannot contain half a transaction.
  */
 export function bgsave(ctx: Context, args: Args, reply: Reply): void {
+  if (args.count === 2 && args.is(1, "CANCEL")) return cancelSave(ctx, reply);
   if (args.count > 1 && !(args.count === 2 && args.is(1, "SCHEDULE"))) throw SYNTAX;
   const { persistence } = ctx.server.admin;
   if (persistence.isSaving) throw SAVE_IN_PROGRESS;
@@ -31,6 +33,17 @@ export function bgsave(ctx: Context, args: Args, reply: Reply): void {
   }
   persistence.saveInBackground();
   reply.simple("Background saving started");
+}
+
+/** Valkey's BGSAVE CANCEL. It affects neither an AOF rewrite nor a full sync. */
+function cancelSave(ctx: Context, reply: Reply): void {
+  const { persistence } = ctx.server.admin;
+  if (persistence.isSaving) {
+    persistence.abandonSave();
+    return reply.simple("Background saving cancelled");
+  }
+  if (!persistence.unscheduleSave()) throw NO_SAVE_TO_CANCEL;
+  reply.simple("Scheduled background saving cancelled");
 }
 
 /**

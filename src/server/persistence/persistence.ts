@@ -170,6 +170,12 @@ export class NodePersistence implements Persistence {
     this.#isScheduled = true;
   }
 
+  unscheduleSave(): boolean {
+    const wasScheduled = this.#isScheduled;
+    this.#isScheduled = false;
+    return wasScheduled;
+  }
+
   /**
    * Call after a full sync. Like Redis, keeps an RDB file even without save points, so that a killed replica
    * restarts with data. With `rdb-del-sync-files`, a node without persistence deletes its RDB file instead,

@@ -1,10 +1,13 @@
-// Scenarios for Valkey's redirects and shutdown options.
+// Scenarios for Valkey's redirects, and its options of SHUTDOWN and BGSAVE.
 import { expect } from "bun:test";
+import { listDirectory } from "../../../../src/io/disk.ts";
+import { rootOf } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import type { Server } from "../server.ts";
 import {
   attachReplica,
   connect,
+  killAndRestart,
   scenario,
   startCluster,
   startStandalone,
@@ -44,4 +47,38 @@ scenario("SHUTDOWN SAFE stops a master with slots only after a failover", async 
   void master.connect().call("SHUTDOWN", "SAFE", "FAILOVER");
   await sim.until("the master has exited", () => !master.isRunning);
   expect(await replica.must("GET", "key")).toBe("value");
+});
+
+scenario("BGSAVE CANCEL ends a running or a scheduled save, and keeps the earlier file", async (sim) => {
+  const server = await startStandalone(sim, 1);
+  await server.must("SET", "saved", 1);
+  await server.must("SAVE");
+  const files = listDirectory(rootOf(server.host));
+  await server.must("MSET", "a", 1, "b", 2);
+  await server.must("CONFIG", "SET", "rdb-key-save-delay", 500_000);
+  await server.must("BGSAVE");
+  await sim.sleep(100);
+  expect(await server.call("BGSAVE", "CANCEL", "SCHEDULE")).toBe("-ERR syntax error");
+  expect(await server.call("BGSAVE", "CANCEL")).toBe("Background saving cancelled");
+  const replies = await server.connect().mustAll([["MULTI"], ["BGSAVE"], ["BGSAVE", "CANCEL"], ["EXEC"]]);
+  expect(replies.at(-1)).toEqual(["Background saving scheduled", "Scheduled background saving cancelled"]);
+  expect(await server.call("BGSAVE", "CANCEL")).toBe(
+    "-ERR Background saving is currently not in progress or scheduled",
+  );
+  await sim.sleep(3000);
+  expect(await server.info("persistence")).toMatchObject({
+    rdb_last_bgsave_status: "ok",
+    rdb_changes_since_last_save: "2",
+  });
+  expect(listDirectory(rootOf(server.host))).toEqual(files);
+  await killAndRestart(sim, server);
+  expect(await server.call("KEYS", "*")).toEqual(["saved"]);
+});
+
+scenario("outside a cluster, READONLY and READWRITE need CLIENT CAPA redirect", async (sim) => {
+  const server = await startStandalone(sim, 1);
+  const commands = ["READONLY", "READWRITE"];
+  for (const name of commands) expect(await server.call(name)).toContain("cluster support disabled");
+  await server.must("CLIENT", "CAPA", "redirect");
+  for (const name of commands) expect(await server.call(name)).toBe("OK");
 });
