@@ -1,5 +1,6 @@
 // The table of `slotmesh` subcommands, with their flags and exit statuses. Flag parsing, `--help`, shell
 // completion and docs/operators/command-line.md are all derived from this table.
+import { checkout } from "../../engine/wasm-files.ts";
 import { BACKUP_COMMANDS } from "./table/backups.ts";
 import { CHANGE_COMMANDS } from "./table/changes.ts";
 import { IMPORT_COMMANDS } from "./table/imports.ts";
@@ -63,5 +64,8 @@ export const isConnectionFlag = (flag: Flag): boolean => connectionFlags.has(fla
 
 export const commandEntries = Object.entries<Command>(COMMANDS);
 
+/** Returns the flags that help and completion offer. Only a source checkout has a second engine to choose. */
 export const flagsOf = ({ flags = {}, takesDirectives, isEmbedded }: Command): [name: string, flag: Flag][] =>
-  Object.entries(takesDirectives && !isEmbedded ? { ...flags, ...NODE_FLAGS } : flags);
+  Object.entries(
+    takesDirectives && !isEmbedded && checkout !== undefined ? { ...flags, ...NODE_FLAGS } : flags,
+  );

@@ -170,6 +170,8 @@ test(
     expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], projectDir)).toMatch(
       /^slotmesh .*Node/,
     );
+    const help = await succeeds([...NODE_ONLY, "npx", "slotmesh", "cluster", "--help"], projectDir);
+    expect(help).not.toContain("--engine"); // the package has no debug engine
     // Run the script without npx. npx does not forward signals to the cluster, because it relies on the
     // terminal to signal both processes.
     await servesCluster(scope, [...NODE_ONLY, `${projectDir}/node_modules/.bin/slotmesh`], projectDir);

@@ -7,7 +7,8 @@ export const NODE_FLAGS = {
   engine: {
     value: "build",
     choices: ["release", "debug"],
-    about: "build of the WebAssembly keyspace: release (default), or debug, which checks itself and is slow",
+    about:
+      "keyspace build in a source checkout: release (default), or debug, which checks itself and is slow",
   },
 } as const satisfies Record<string, Flag>;
 
