@@ -7,6 +7,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { fileURLToPath } from "node:url";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { moduleFile, readModule } from "../engine/wasm-files.ts";
 import { commandOf, executable } from "../io/process.ts";
 import { runtimeName } from "../io/runtime.ts";
 
@@ -15,6 +16,9 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 const release = { target: "release", entry: "assembly/index.ts", name: "engine" };
 const routines = { target: "lua", entry: "assembly/lua/index.ts", name: "lua.routines" };
 const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine.debug" };
+
+/** The only build of the Lua interpreter that src/scripting/lua can patch. */
+const LUA_SHA256 = "cba969b97e8a319eba8996b5df488aed5cdd22a56f2de53b42598e474014e610";
 
 /**
  * Arguments that install the packages. Deno cannot read Bun's lock file. It still builds the same engine,
@@ -34,6 +38,16 @@ async function run([program = "", ...args]: readonly string[]): Promise<void> {
     console.error(`setup: ${program} ${args.join(" ")} failed`);
     process.exit(1);
   }
+}
+
+function checkLua(): void {
+  const found = createHash("sha256").update(readModule("lua")).digest("hex");
+  if (found === LUA_SHA256) return;
+  console.error(
+    `setup: ${moduleFile("lua")} has the SHA-256 ${found}, but the patches need ${LUA_SHA256}. ` +
+      "Delete node_modules to reinstall it. To upgrade Lua, see docs/contributors/lua-upgrade.md.",
+  );
+  process.exit(1);
 }
 
 function sourceHash(): string {
@@ -84,6 +98,7 @@ if (existsSync(`${root}bun.lock`)) {
     await run([executable, ...INSTALL]);
     writeFileSync(installed, lock);
   }
+  checkLua();
   const hash = sourceHash();
   const modules = wantsDebug ? [release, routines, debug] : [release, routines];
   await Promise.all(modules.map((module) => build(module, hash)));

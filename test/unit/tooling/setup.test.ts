@@ -1,9 +1,10 @@
-// Tests the parallel compilation of src/tooling/setup.ts in a checkout that has a mock compiler.
+// Tests src/tooling/setup.ts in a checkout that has a mock compiler.
 import { expect, test } from "bun:test";
 import { createHash } from "node:crypto";
 import { cpSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { readModule } from "../../../src/engine/wasm-files.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -24,7 +25,7 @@ else {
   }, 10);
 }`;
 
-test("a failed compilation stops the other compilers, and leaves no file", async () => {
+function startSetup(lua: Uint8Array) {
   const dir = tempDir(scope);
   const files = {
     "assembly/index.ts": "",
@@ -32,14 +33,29 @@ test("a failed compilation stops the other compilers, and leaves no file", async
     "bun.lock": "",
     "node_modules/.slotmesh-lock": createHash("sha256").digest("hex"),
     "node_modules/assemblyscript/bin/asc.js": COMPILER,
+    "node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm": lua,
   };
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(`${dir}/${path}`), { recursive: true });
     writeFileSync(`${dir}/${path}`, text);
   }
-  cpSync(`${source}/tooling/setup.ts`, `${dir}/src/tooling/setup.ts`);
+  for (const path of ["tooling/setup.ts", "engine/wasm-files.ts"])
+    cpSync(`${source}/${path}`, `${dir}/src/${path}`);
   symlinkSync(`${source}/io`, `${dir}/src/io`);
   const setup = Bun.spawn([process.execPath, "src/tooling/setup.ts"], { cwd: dir, stderr: "pipe" });
+  return { dir, setup };
+}
+
+test("a Lua binary with one changed byte fails the setup", async () => {
+  const lua = readModule("lua");
+  lua[lua.length - 1]! ^= 1;
+  const { setup } = startSetup(lua);
+  expect(await new Response(setup.stderr).text()).toContain("liblua5.1.wasm has the SHA-256");
+  expect(await setup.exited).toBe(1);
+});
+
+test("a failed compilation stops the other compilers, and leaves no file", async () => {
+  const { dir, setup } = startSetup(readModule("lua"));
   // The compilers share standard error, so it ends only when all of them have exited.
   expect(await new Response(setup.stderr).text()).toMatch(/^setup: .* --target lua .* failed\n$/);
   expect(await setup.exited).toBe(1);
