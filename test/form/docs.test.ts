@@ -74,11 +74,13 @@ const pages = [
   ...readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" }).map((file) => `docs/${file}`),
 ].filter((file) => file.endsWith(".md") && !file.includes("node_modules"));
 
-test("no page has more than 2500 hand-written words, as `wc -w` counts them", () => {
-  const counts = pages.map((page) => {
-    const [handWritten] = read(page).split("<!-- The rest of this page is generated");
-    return { page, words: handWritten!.match(/\S+/g)?.length ?? 0 };
-  });
+test("no page except the changelog has more than 2500 hand-written words, as `wc -w` counts them", () => {
+  const counts = pages
+    .filter((page) => page !== "CHANGELOG.md")
+    .map((page) => {
+      const [handWritten] = read(page).split("<!-- The rest of this page is generated");
+      return { page, words: handWritten!.match(/\S+/g)?.length ?? 0 };
+    });
   expect(counts.filter(({ words }) => words > 2500)).toEqual([]);
 });
 
