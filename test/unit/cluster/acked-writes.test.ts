@@ -33,9 +33,12 @@ describe("a restarted master", () => {
   });
 });
 
-test("with cluster-write-acks, a restarted master ignores a manual failover request", () => {
+test("a restarted master ignores a manual failover request until it has compared its replicas", () => {
   for (const writeAcks of [0, 1]) {
     const node = new ScriptedNode(withReplicas(THREE_MASTERS, A), { writeAcks });
+    node.receive(D, { type: "mfStart" });
+    expect(node.take("pauseWrites")).toEqual([]);
+    node.runWithPongs(200, []); // with cluster-write-acks, heartbeats are not enough
     node.receive(D, { type: "mfStart" });
     expect(node.take("pauseWrites").length).toBe(1 - writeAcks);
   }

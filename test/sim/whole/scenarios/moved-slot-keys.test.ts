@@ -85,6 +85,7 @@ describe("stale keys are deleted", () => {
       await bed.sim.sleep(500);
       bed.stallReplication("r0a");
       await moveSlot(bed, "m0", "m1");
+      await bed.must("r0a", "CONFIG SET cluster-replica-no-failover yes"); // m0 stays master after its restart
       bed.server("m0").losePower();
       await restart(bed, "m0", 16_000);
       await replace(bed, "m0", "r0a");

@@ -21,6 +21,7 @@ bedScenario(
       for (const to of returning)
         network.route(bed.server(from).host, bed.server(to).host).extraDelayMs = from === "m1" ? 250 : 400;
     bed.restart(...returning);
+    Object.assign(bed.state("m0"), { recovery: undefined }); // like Redis, m0 serves replicas before its peers reply
     await bed.untilSynced("r0b", 400);
     await bed.sim.sleep(5000);
     expect(returning.map((name) => bed.masterOf(name))).toEqual(["r0a", "r0a"]);

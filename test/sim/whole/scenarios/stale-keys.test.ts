@@ -31,6 +31,10 @@ test("a replica that missed a migration deletes the keys when it replaces its re
   });
 });
 
+/** With `yes`, a master that restarts from older files does not promote the replica. */
+const setNoFailover = (replica: Server, value: string): Promise<unknown> =>
+  replica.must("CONFIG", "SET", "cluster-replica-no-failover", value);
+
 // The replica notices the lost link with its next acknowledgement, so the power fails at several points of that second.
 test.each([300, 550, 800, 1050])(
   "a replica whose link outlives a power failure after %d ms deletes the keys of a later migration",
@@ -41,10 +45,12 @@ test.each([300, 550, 800, 1050])(
       await cluster.retry(source, "SET", KEY, 1);
       await source.must("SAVE");
       await source.must("SET", `{${KEY}}unsaved`, "x".repeat(5000));
+      await setNoFailover(replica, "yes");
       await sim.sleep(delayMs);
       source.losePower();
       source.start();
       await cluster.retry(source, "GET", KEY);
+      await setNoFailover(replica, "no");
       await beginAtomicMigration(source, target, SLOT);
       await sim.until("the slot has moved", async () => (await migrationStates(source))?.[0] === "success");
       await sim.sleep(150);
@@ -65,6 +71,7 @@ async function restartFromOldDump(sim: Simulation, nodesConf: "old" | "current")
   const [source, replica, target] = cluster.servers as [Server, Server, Server];
   await cluster.retry(source, "SET", KEY, 1);
   await source.must("SAVE");
+  await setNoFailover(replica, "yes");
   const oldConf = source.volume.read("nodes.conf")!;
   await beginAtomicMigration(source, target, SLOT);
   await sim.until(
