@@ -110,9 +110,9 @@ export class HostAgent {
   }
 
   async #runCheck(): Promise<void> {
-    const { settings, pool } = this.parts;
+    const { settings, pool, targetOf } = this.parts;
     const nodes = addressesOf(settings).filter(({ port }) => !this.#membership.removedPorts.has(port));
-    this.#checks = await Promise.all(nodes.map((node) => checkNode(pool.ask, node)));
+    this.#checks = await Promise.all(nodes.map((node) => checkNode(pool.ask, node, targetOf(node))));
     this.#nodeProblem = this.#checks.find(({ problem }) => problem !== undefined)?.problem;
   }
 

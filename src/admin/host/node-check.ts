@@ -1,30 +1,34 @@
 // Checks a host's nodes. The results are the main conditions of `/ready` and `/serving`.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import type { Address } from "../../client/address.ts";
+import { type Address, connectTo } from "../../client/address.ts";
 import { isErrorReply, shortReasonOf } from "../../client/errors.ts";
 import type { Ask } from "../../client/link-pool.ts";
+import type { Target } from "../../client/resp-client.ts";
 import { infoFields, isClusterOk, numberIn } from "../../resp/info-fields.ts";
 import { healthAt } from "../health/measure.ts";
+
+const HANDSHAKE_TIMEOUT_MS = 2000;
 
 export interface NodeCheck {
   readonly address: Address;
   /** The reason why it is not safe to stop another host. */
   readonly problem: string | undefined;
-  /** True if the node answers, and at most a minority of the slots waits for a failover. */
+  /** True if the node accepts clients, and at most a minority of the slots waits for a failover. */
   readonly isServing: boolean;
   readonly hasDiskError: boolean;
   /** The FAIL messages that the node has sent or received. Undefined if the node does not answer. */
   readonly failMessages?: number;
 }
 
-export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> {
+export async function checkNode(ask: Ask, address: Address, target: Target): Promise<NodeCheck> {
   const name = `node ${address.port}`;
   try {
     const cluster = infoFields(String(await ask(address, "CLUSTER", "INFO")));
     const { problem } = await healthAt(ask, address);
+    const expiry = target.tls && (await findExpiry(ask, target));
     const isUp = isClusterOk(cluster);
     const hasDiskError = problem?.kind === "persistence";
-    const text = isUp || hasDiskError ? problem?.text : "reports that the cluster is down";
+    const text = expiry ?? (isUp || hasDiskError ? problem?.text : "reports that the cluster is down");
     const okSlots = numberIn(cluster, "cluster_slots_ok");
     const isFailingOver = numberIn(cluster, "cluster_slots_fail") > 0 && 2 * okSlots > SLOT_COUNT;
     const failMessages =
@@ -33,7 +37,7 @@ export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> 
     return {
       address,
       problem: text && `${name} ${text}`,
-      isServing: isUp || isFailingOver,
+      isServing: expiry === undefined && (isUp || isFailingOver),
       hasDiskError,
       failMessages,
     };
@@ -43,4 +47,16 @@ export async function checkNode(ask: Ask, address: Address): Promise<NodeCheck> 
       : `does not answer: ${shortReasonOf(error)}`;
     return { address, problem: `${name} ${text}`, isServing: false, hasDiskError: false };
   }
+}
+
+/** The host's open connections outlast a certificate, so their replies do not show that new clients fail. */
+async function findExpiry(ask: Ask, target: Target): Promise<string | undefined> {
+  const info = infoFields(String(await ask(target, "INFO", "server")));
+  const hasExpired = (role: string): boolean => numberIn(info, `tls_${role}_cert_expires_in_days`) < 0;
+  if (hasExpired("server")) return "has an expired certificate: renew tls-cert-file";
+  if (!hasExpired("ca")) return undefined;
+  // A bundle may contain an expired CA that has signed no current certificate.
+  const connection = await connectTo(target, HANDSHAKE_TIMEOUT_MS).catch(() => undefined);
+  connection?.close();
+  return connection ? undefined : "has an expired CA certificate: renew tls-ca-cert-file";
 }
