@@ -32,6 +32,7 @@ export interface RecoveryPlan {
   readonly detached: readonly Survivor[];
   /** The key-by-key migrations that continue between the new masters. */
   readonly migrations: readonly { readonly slot: number; readonly source: string; readonly target: string }[];
+  readonly survivors: readonly Survivor[];
   readonly survivorIds: readonly string[];
   readonly lost: readonly NodeLine[];
   /** The configEpoch of the first master. Each further master takes the next one. */
@@ -84,7 +85,7 @@ export function planRecovery(survey: RecoverySurvey): RecoveryPlan | undefined {
   const greatestEpoch = Math.max(...survivors.map(({ currentEpoch }) => currentEpoch));
   const firstEpoch = Math.min(greatestEpoch + EPOCH_GAP, MAX_RECOVERY_EPOCH);
   const survivorIds = survivors.map(({ myself }) => myself.id);
-  return { masters, detached, migrations, survivorIds, lost, firstEpoch, nameOf };
+  return { masters, detached, migrations, survivors, survivorIds, lost, firstEpoch, nameOf };
 }
 
 /** Throws unless the tool and the survivors agree about which nodes are lost. */

@@ -33,13 +33,15 @@ export interface FillTarget {
 }
 
 export interface Fill {
+  /** The state to which the filled slots go back, such as "the backup of 2026-05-04T13:30:00Z". */
+  readonly point: string;
   readonly planLines: readonly string[];
   /** Writes the keys that the slots lack. */
   run(): Promise<void>;
 }
 
 /** Checks a backup without changing anything. Rejects with an OperatorError or a DiskError. */
-export type PrepareFill = (targets: readonly FillTarget[], survivorIds: readonly string[]) => Promise<Fill>;
+export type PrepareFill = (targets: readonly FillTarget[], plan: RecoveryPlan) => Promise<Fill>;
 
 /**
  * Rejects with an OperatorError or a DiskError.
@@ -66,8 +68,8 @@ export async function recover(
       target: cluster.node(myself.id).target,
       slots: rangesOf(unfilled),
     }));
-  const fill = targets.length > 0 ? await prepareFill?.(targets, plan.survivorIds) : undefined;
-  if (!(await ui.confirm(planLines(plan, fill?.planLines).join("\n"), "Recover the cluster?"))) return;
+  const fill = targets.length > 0 ? await prepareFill?.(targets, plan) : undefined;
+  if (!(await ui.confirm(planLines(plan, fill).join("\n"), "Recover the cluster?"))) return;
   // A lost node may have returned during the check of the backup, or before the confirmation.
   const current = await readPlan();
   if (current === undefined || signatureOf(current) !== signatureOf(plan))
@@ -98,10 +100,17 @@ const signatureOf = ({ masters }: RecoveryPlan): string =>
     .join();
 
 async function requireSupport(cluster: LiveCluster, { masters }: RecoveryPlan): Promise<void> {
+  const replicas = masters.flatMap(({ node, replaces }) =>
+    replaces ? cluster.node(node.myself.id).address : [],
+  );
+  const manualStep =
+    replicas.length > 0
+      ? `run CLUSTER FAILOVER TAKEOVER on the most current replica of each lost master: ${replicas.join(", ")}`
+      : "give the slots without a copy to a master with redis-cli, and fill them with slotmesh restore --keep-existing";
   for (const node of masters.map((master) => cluster.node(master.node.myself.id)))
     if ((await node.ask("CLUSTER", "RECOVER", "FILL").catch(ignoreRefused)) === undefined)
       throw new OperatorError(
-        `${node.address} rejects CLUSTER RECOVER. Use an administrator's login. On Redis, Valkey or an earlier slotmesh, run CLUSTER FAILOVER TAKEOVER on a replica of each lost master.`,
+        `${node.address} rejects CLUSTER RECOVER. Use an administrator's login. On Redis, Valkey or an earlier slotmesh, ${manualStep}.`,
       );
 }
 

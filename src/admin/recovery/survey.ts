@@ -6,10 +6,12 @@ import { slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { infoFields, keyCountsIn, numberIn } from "../../resp/info-fields.ts";
 import type { LiveCluster } from "../live-cluster.ts";
 import { type NodeLine, type NodeView, viewOf } from "../node-view.ts";
-import { pinnedKeysInSlot } from "../pinned/databases.ts";
+import { highestPinnedIn, pinnedKeysInSlot } from "../pinned/databases.ts";
 
 export interface Survivor extends NodeView {
   readonly currentEpoch: number;
+  /** The highest pinned database, or 0. */
+  readonly highestPinned: number;
   /** A replica's replication offset. */
   readonly offset: number;
   /** True for a replica that has no keys because its master had none. */
@@ -81,6 +83,7 @@ async function readSurvivor(
   return {
     ...view,
     currentEpoch: numberIn(clusterInfo, "cluster_current_epoch"),
+    highestPinned: highestPinnedIn(info),
     offset,
     isEmptyCopy: wasLinked && offset > 1 && keyCountsIn(info).size === 0,
     keys: new Map(keys.filter(([slot, count]) => count > 0 || open.has(slot))),

@@ -2,6 +2,7 @@
 import { rangesOf } from "../../cluster/bus/slot-bitmap.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { rangesText } from "../node-view.ts";
+import { databasesIn } from "../pinned/databases.ts";
 import { count, grouped, sum } from "../text/numbers.ts";
 import type { RecoveryPlan } from "./plan.ts";
 
@@ -11,8 +12,12 @@ const FINISH_MIGRATION =
 const slotsText = (slots: readonly number[]): string =>
   `${count(slots.length, "slot")} (${rangesText(rangesOf(slots))})`;
 
-/** @param fillLines describes the backup, if there is one */
-export function planLines({ masters, lost, nameOf }: RecoveryPlan, fillLines?: readonly string[]): string[] {
+/** @param fill describes the backup, if there is one */
+export function planLines(
+  plan: RecoveryPlan,
+  fill?: { readonly point: string; readonly planLines: readonly string[] },
+): string[] {
+  const { masters, lost, nameOf } = plan;
   const lines: string[] = [];
   for (const { node, replaces, kept } of masters.filter((master) => master.kept.length > 0)) {
     const name = nameOf(node.myself.id);
@@ -29,10 +34,11 @@ export function planLines({ masters, lost, nameOf }: RecoveryPlan, fillLines?: r
   if (receivers.length === 0) lines.push("Every slot has a surviving copy, so no backup is needed.");
   else
     lines.push(
-      ...(fillLines ?? [
+      ...(fill?.planLines ?? [
         "Warning: the keys of the slots without a copy are lost. To fill the slots before they take writes, pass --backup.",
       ]),
     );
+  lines.push(...databaseLines(plan, fill?.point), ...leftoverLines(plan));
   if (lost.length > 0)
     lines.push(
       `Remove ${count(lost.length, "lost node")} from the cluster: ${lost.map(({ id }) => nameOf(id)).join(", ")}.`,
@@ -41,11 +47,50 @@ export function planLines({ masters, lost, nameOf }: RecoveryPlan, fillLines?: r
   return lines.map(printableLine);
 }
 
+/** Lists which databases go back to which point. */
+function databaseLines({ masters, survivors, nameOf }: RecoveryPlan, point: string | undefined): string[] {
+  const highest = Math.max(...survivors.map(({ highestPinned }) => highestPinned));
+  const lineOf = (outcome: string, slots: readonly number[]): string[] => {
+    const pinned = databasesIn(rangesOf(slots), highest);
+    const whole =
+      pinned.length === 0
+        ? ""
+        : `, and all of database${pinned.length === 1 ? "" : "s"} ${pinned.join(", ")}`;
+    return slots.length === 0 ? [] : [`${outcome}: ${count(slots.length, "slot")} of database 0${whole}.`];
+  };
+  const unchanged = masters.flatMap(({ replaces, kept }) => (replaces ? [] : kept));
+  const filled = masters.flatMap(({ unfilled }) => unfilled);
+  return [
+    ...lineOf("Unchanged", unchanged),
+    ...masters.flatMap(({ node, replaces, kept }) =>
+      replaces ? lineOf(`Back to the last write that ${nameOf(node.myself.id)} received`, kept) : [],
+    ),
+    ...lineOf(point === undefined ? "Lost" : `Back to ${point}`, filled),
+  ];
+}
+
+/** Lists the keys that survivors have in the slots without a whole copy, as after an interrupted migration. */
+function leftoverLines({ masters, survivors, nameOf }: RecoveryPlan): string[] {
+  const receivers = new Map(masters.flatMap(({ node, unfilled }) => unfilled.map((slot) => [slot, node])));
+  return survivors.flatMap((node) => {
+    const name = nameOf(node.myself.id);
+    const own = [...node.keys].filter(([slot]) => receivers.has(slot));
+    const kept = sum(own.map(([slot, keys]) => (receivers.get(slot) === node ? keys : 0)));
+    const stranded = sum(own.map(([, keys]) => keys)) - kept;
+    const warning = `Warning: ${name} has ${count(stranded, "key")} in slots that another node takes. First run BGSAVE there, and copy the file for slotmesh restore --keep-existing.`;
+    return [
+      ...(kept > 0 ? [`${name} keeps the ${count(kept, "key")} that it already has in those slots.`] : []),
+      ...(stranded > 0 ? [warning] : []),
+    ];
+  });
+}
+
 export function closingLines({ masters, migrations }: RecoveryPlan): string[] {
   const open = migrations.map(({ slot }) => slot);
   return [
     `The cluster serves all slots again, with ${count(masters.length, "master")}.`,
     ...(open.length > 0 ? [`Finish the migration of ${slotsText(open)} ${FINISH_MIGRATION}`] : []),
+    "If a lost host's disk turns up, move its directory aside before the host starts: its nodes would delete their keys.",
     "Restore the replicas: start the lost hosts with empty directories, or add nodes with slotmesh add-node. With cluster-write-acks, a master accepts writes only then.",
   ];
 }

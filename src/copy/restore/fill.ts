@@ -3,6 +3,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { countSlots } from "../../admin/node-view.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
+import type { RecoveryPlan } from "../../admin/recovery/plan.ts";
 import type { Fill, FillTarget } from "../../admin/recovery/recover.ts";
 import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
 import { addressText } from "../../client/address.ts";
@@ -29,6 +30,7 @@ import { copiedWords, indexPlanLines } from "../target/indexes.ts";
 import { KeepingSink } from "../target/keeping-sink.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { TargetWriter } from "../target/writer.ts";
+import { findOrigin } from "./origin.ts";
 import { SourceCheck } from "./source-check.ts";
 
 const MEMORY_REMEDY = "Raise that limit, or first start the lost hosts with empty directories";
@@ -44,12 +46,14 @@ export interface FillOptions {
 export async function prepareFill(
   { path, skipsMemoryCheck }: FillOptions,
   targets: readonly FillTarget[],
-  survivorIds: readonly string[],
+  { survivorIds, lost }: RecoveryPlan,
   ui: OperatorUi,
 ): Promise<Fill> {
   const splitter = new StreamSplitter();
   const decoder = new ValueDecoder(splitter);
-  const source = await openPaths(pathsOfLostNodes(path, survivorIds), undefined, decoder, ui);
+  const paths = pathsOfLostNodes(path, survivorIds);
+  const source = await openPaths(paths, undefined, decoder, ui);
+  const { point, warnings } = findOrigin(source, paths, [...survivorIds, ...lost.map(({ id }) => id)]);
   const deployment = await withClocks({
     entry: targets[0]!.target,
     isCluster: true,
@@ -91,7 +95,7 @@ export async function prepareFill(
       false,
     )),
     ...memoryLines,
-    ...Array.from(check.warnings, warningLine),
+    ...[...check.warnings, ...warnings].map(warningLine),
   ];
 
   const run = async (): Promise<void> => {
@@ -114,7 +118,7 @@ export async function prepareFill(
         });
     });
   };
-  return { planLines, run };
+  return { point, planLines, run };
 }
 
 /** Leaves out the survivors' AOFs. After an interrupted run, they would count as the current ones of the lost shards. */

@@ -72,6 +72,8 @@ test.skipIf(process.platform !== "linux")(
     const current = KEYS.filter((key) => !survives(key) && !isDeleted(key)).length;
     const dryRun = await cli("recover", address, "--backup", aofs, "--dry-run");
     expect(dryRun.output).toContain(`Fill the slots without a copy with ${current} keys`);
+    expect(dryRun.output).toContain("Back to the last write in the AOFs: ");
+    expect(dryRun.output).not.toContain("another cluster");
     expect(await group.nodes()).toHaveLength(6);
     const recovered = await cli("recover", address, "--backup", backup, "--yes");
     expect(recovered.output).toContain(`Restored ${KEYS.filter((key) => !survives(key)).length} keys`);
