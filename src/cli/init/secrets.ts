@@ -1,8 +1,11 @@
 // The passwords, the users and the configuration that all hosts share. The operator edits them after the first run.
+import { guaranteeLines } from "../../admin/text/guarantees.ts";
 import { configuredPeerLogin, isAccepted } from "../../admin/users/login.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
+import { throwConfigError } from "../../config/lines.ts";
+import type { LineListener } from "../../config/parse.ts";
 import { configure } from "../../config/start.ts";
 import { configuredUsers } from "../../config/users.ts";
 import { escapePattern } from "../../io/glob.ts";
@@ -36,6 +39,8 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
       `cluster-bus-secret ${randomHex(SECRET_BYTES)}`,
       "# Each database from 1 up lives whole on one shard. Database 0 is sharded by key.",
       "cluster-pinned-databases yes",
+      "# With timestamps, slotmesh restore --until can go back to any second since the last AOF rewrite.",
+      "aof-timestamp-enabled yes",
       ...(usesNames ? [REDIRECT_TO_NAMES] : []),
       "",
     ].join("\n"),
@@ -55,9 +60,27 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
   );
 }
 
-function readSharedConfig(directory: InitDirectory): Config {
+function readSharedConfig(directory: InitDirectory, listener?: LineListener): Config {
   directory.require("shared.conf");
-  return configure([escapePattern(fromUnicode(directory.pathOf("shared.conf"))), "--tls-port 7000"]);
+  return configure(
+    [escapePattern(fromUnicode(directory.pathOf("shared.conf"))), "--tls-port 7000"],
+    undefined,
+    "server",
+    listener,
+  );
+}
+
+export function readGuarantees(directory: InitDirectory): string[] {
+  const given = new Set<string | undefined>();
+  const config = readSharedConfig(directory, {
+    refuse: throwConfigError,
+    onApplied: (_, name) => void given.add(name),
+  });
+  // A host turns the AOF on, unless its file has the directive.
+  return guaranteeLines(
+    (name) => [name === "appendonly" && !given.has(name) ? "yes" : config.text(name)],
+    true,
+  );
 }
 
 /** Returns undefined if there is no configuration yet. */

@@ -19,6 +19,7 @@ export function nextSteps(
   { path, written }: InitDirectory,
   plan: InitPlan,
   { hosts: starting, hasPods }: Added,
+  guarantees: readonly string[],
 ): string {
   // scp reads a colon before the first slash as the end of a host name.
   const local = (name: string): string => shellWord(join(path, name).replace(/^(?=-|[^/]*:)/, "./"));
@@ -64,6 +65,7 @@ export function nextSteps(
             `${kubectl} exec -i slotmesh-0 -- sh -c '${inPod}' < ${local("admin.password")}`,
           ],
     ),
+    `With the settings in ${local("shared.conf")}:\n${guarantees.map((line) => `- ${line}\n`).join("")}`,
     `Applications connect to rediss://app:PASSWORD@${endpoint}, with the password in ${local("app.password")}, and trust ${local("ca.crt")}.\n`,
   ]
     .filter(Boolean)

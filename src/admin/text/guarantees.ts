@@ -1,0 +1,61 @@
+// Describes what a configuration can lose and how long its failover takes, for `init` and `doctor`.
+import type { Name } from "../../config/directives.ts";
+import { count } from "./numbers.ts";
+
+/** Returns a directive's value on each node that has the directive. */
+export type ValuesOf = (name: Name) => readonly string[];
+
+/** The time that an election adds to the detection of a failure. */
+const ELECTION_MS = 1000;
+
+/** Where the nodes differ, the lines describe the weakest setting. */
+export function guaranteeLines(valuesOf: ValuesOf, isCluster: boolean): string[] {
+  const lacksTimestamps =
+    valuesOf("appendonly").includes("yes") && valuesOf("aof-timestamp-enabled").includes("no");
+  return [
+    ...(isCluster ? [failoverLoss(valuesOf), failoverTime(valuesOf)] : []),
+    diskLoss(valuesOf, isCluster ? "a whole shard" : "the server"),
+    ...(valuesOf("maxmemory-policy").some((policy) => policy !== "noeviction")
+      ? ["A full node evicts keys. With maxmemory-policy noeviction, it refuses writes instead."]
+      : []),
+    ...(lacksTimestamps
+      ? ["restore --until cannot go back to a time without aof-timestamp-enabled yes."]
+      : []),
+  ];
+}
+
+function failoverLoss(valuesOf: ValuesOf): string {
+  const values = valuesOf("cluster-write-acks");
+  const loss = "A failover can lose the latest acknowledged writes.";
+  if (values.length < valuesOf("cluster-node-timeout").length)
+    return `${loss} min-replicas-to-write limits the loss.`;
+  const acks = Math.min(...values.map(Number));
+  return acks > 0
+    ? `With cluster-write-acks ${acks}, acknowledged writes survive the loss of ${count(acks, "node")} per shard.`
+    : `${loss} cluster-write-acks 1, with two replicas per master, prevents that.`;
+}
+
+function failoverTime(valuesOf: ValuesOf): string {
+  const timeoutMs = Math.max(0, ...valuesOf("cluster-node-timeout").map(Number));
+  // A peer that goes silent is pinged up to half a timeout later.
+  const longestSec = Math.ceil((1.5 * timeoutMs + ELECTION_MS) / 1000);
+  const time = `A failover takes about ${timeoutMs / 1000} to ${longestSec} s (cluster-node-timeout ${timeoutMs}).`;
+  const fastFail = valuesOf("cluster-fast-fail");
+  if (fastFail.length === 0) return time;
+  return `${time} cluster-fast-fail yes ${fastFail.includes("no") ? "would skip" : "skips"} the wait when only a process exits.`;
+}
+
+function diskLoss(valuesOf: ValuesOf, unit: string): string {
+  if (valuesOf("appendonly").includes("no")) {
+    const loss = valuesOf("save").includes("") ? "all its keys" : "the writes since its last snapshot";
+    return `A crash of ${unit} can lose ${loss}. appendonly yes prevents that.`;
+  }
+  const event = `A power failure of ${unit}`;
+  if (valuesOf("appendfsync").includes("no"))
+    return `${event} can lose all writes that the kernel has not flushed. appendfsync always prevents that.`;
+  if (valuesOf("no-appendfsync-on-rewrite").includes("yes"))
+    return `${event} can lose all writes since a running save or rewrite began. no-appendfsync-on-rewrite no and appendfsync always prevent that.`;
+  return valuesOf("appendfsync").includes("everysec")
+    ? `${event} can lose about the last second of writes. appendfsync always prevents that.`
+    : `${event} loses no acknowledged write (appendfsync always).`;
+}
