@@ -1,11 +1,13 @@
 // Runs all checks on a survey. The checks are pure functions.
 import { printableLine } from "../../resp/printable.ts";
+import { guaranteeLines } from "../text/guarantees.ts";
 import { byNumber } from "../text/numbers.ts";
 import { groupBy } from "../placement/model.ts";
 import { checkCapacity } from "./checks/capacity.ts";
 import { checkCoverage } from "./checks/coverage.ts";
 import { checkDrift } from "./checks/drift.ts";
 import { checkElections } from "./checks/elections.ts";
+import { withSafeRemedies } from "./checks/last-copies.ts";
 import { withLostHosts } from "./checks/lost-hosts.ts";
 import { checkPersistence } from "./checks/persistence.ts";
 import { checkPlacement } from "./checks/placement.ts";
@@ -39,7 +41,7 @@ export function diagnose(survey: DoctorSurvey): Report {
     nodes: survey.nodes.toSorted((a, b) => byNumber.compare(a.address, b.address)),
   };
   const drafts = CHECKS.flatMap((check) => Array.from(check(sorted))).filter(({ nodes }) => nodes.length > 0);
-  const findings = withLostHosts(sorted, drafts)
+  const findings = withSafeRemedies(withLostHosts(sorted, drafts))
     .map(({ id, severity, message, remedy, nodes }): Finding => ({
       id,
       severity,
@@ -54,6 +56,7 @@ export function diagnose(survey: DoctorSurvey): Report {
   return {
     ok: findings.every(({ severity }) => severity !== "serious"),
     findings,
+    guarantees: guaranteesOf(survey),
     domains: domainsOf(sorted),
     ...(databases && { databases }),
   };
@@ -61,6 +64,11 @@ export function diagnose(survey: DoctorSurvey): Report {
 
 const rankOf = ({ id, severity }: Finding): number =>
   SEVERITIES.indexOf(severity) * FINDING_IDS.length + FINDING_IDS.indexOf(id);
+
+function guaranteesOf({ nodes, isCluster }: DoctorSurvey): string[] {
+  const valuesOf = (name: string): string[] => nodes.flatMap(({ settings }) => settings?.get(name) ?? []);
+  return valuesOf("appendonly").length === 0 ? [] : guaranteeLines(valuesOf, isCluster);
+}
 
 function domainsOf({ nodes }: DoctorSurvey): Domain[] {
   return Array.from(groupBy(nodes, ({ domain }) => domain).values(), (members): Domain => ({

@@ -37,9 +37,14 @@ export interface NodeFacts extends PlacedNode, Readings {
   readonly flags: NodeLine["flags"];
   /** Why the node has no readings. A node that rejects the login is running, so it is not `unreachable`. */
   readonly failure?: { readonly kind: "unreachable" | "denied"; readonly reason: string } | undefined;
-  /** The node's own view: its line, a signature of its topology, and the IDs that it flags PFAIL or FAIL. */
+  /** The node's own view: its line, a signature of its topology, its members, and those that it flags PFAIL or FAIL. */
   readonly view?:
-    | { readonly myself: NodeLine; readonly signature: string; readonly suspects: readonly string[] }
+    | {
+        readonly myself: NodeLine;
+        readonly signature: string;
+        readonly memberIds: readonly string[];
+        readonly suspects: readonly string[];
+      }
     | undefined;
   /** Undefined outside a cluster, and if the node's INFO is unavailable. */
   readonly health?: Health | undefined;

@@ -76,6 +76,8 @@ export interface Report {
   readonly ok: boolean;
   /** Most severe first. */
   readonly findings: readonly Finding[];
+  /** What the settings can lose, and how long a failover takes. Empty if no node allows CONFIG GET. */
+  readonly guarantees: readonly string[];
   readonly domains: readonly Domain[];
   /** Present if the cluster has pinned databases. */
   readonly databases?: readonly DatabaseLocation[];

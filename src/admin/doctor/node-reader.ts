@@ -15,7 +15,12 @@ import type { Fields, OptionalRequest, Readings } from "./facts.ts";
 export const TIMEOUT_MS = 5000;
 
 /** slotmesh returns these directives only if CONFIG GET names them. */
-const HIDDEN_DIRECTIVES = ["memory-ceiling", "cluster-manual-failover-timeout", "set-max-listpack-entries"];
+const HIDDEN_DIRECTIVES = [
+  "memory-ceiling",
+  "cluster-host-state",
+  "cluster-manual-failover-timeout",
+  "set-max-listpack-entries",
+];
 /** ACL rules that give no access to data. */
 const HEALTH_CHECK_RULES = new Set(["+ping", "+auth", "+hello"]);
 

@@ -138,6 +138,7 @@ function summaryOf({ myself, nodes }: NodeView): NodeFacts["view"] {
   return {
     myself,
     signature: signatureOf({ myself, nodes: members }),
+    memberIds: members.map(({ id }) => id),
     suspects: suspects.map(({ id }) => id),
   };
 }

@@ -57,7 +57,7 @@ export class ClusterFormation implements Formation {
     const timeoutMs = 2 * this.plan.nodeTimeoutMs + FAILOVER_TIMEOUT_MS;
     return (await untilTakenOver(port, others, timeoutMs))
       ? undefined
-      : `${NOT_PROMOTED}: send CLUSTER FAILOVER TAKEOVER to the replica`;
+      : `${NOT_PROMOTED}: send CLUSTER FAILOVER TAKEOVER to the replica with the highest offset`;
   }
 }
 

@@ -35,7 +35,7 @@ export function findStrayData(config: Config, dir: string, nodes = 0): string[] 
       .flatMap((folder) =>
         warningsFor(
           folder,
-          "belongs to no cluster, and a new node must be empty: restart without that node's directory, and",
+          "belongs to no cluster, and a new node must be empty: move that node's directory aside, restart, and",
         ),
       ),
   ];

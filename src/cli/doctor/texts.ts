@@ -8,7 +8,7 @@ const COLOURS = { serious: "red", warning: "yellow", note: "cyan" } as const;
 /** `--json` has all nodes. */
 const MAX_NODES_SHOWN = 8;
 
-export function reportText({ ok, findings, domains, databases = [] }: Report): string {
+export function reportText({ ok, findings, guarantees, domains, databases = [] }: Report): string {
   const total = (wanted: Severity): number => findings.filter(({ severity }) => severity === wanted).length;
   const verdict = ok ? "nothing serious" : count(total("serious"), "serious finding");
   const members = domains.flatMap(({ nodes }) => nodes);
@@ -16,7 +16,9 @@ export function reportText({ ok, findings, domains, databases = [] }: Report): s
   const scope = `${count(members.length, "node")} in ${count(domains.length, "failure domain")}`;
   const others = `${count(total("warning"), "warning")}, ${count(total("note"), "note")}`;
   const summary = `${scope}: ${inColour(verdict, ok ? "green" : "red")}, ${others}\n`;
-  return [...findings.map(findingText), ...locationLines(databases, addressOf), summary].join("\n");
+  return [...findings.map(findingText), ...locationLines(databases, addressOf), ...guarantees, summary].join(
+    "\n",
+  );
 }
 
 function findingText({ id, severity, message, remedy, nodes }: Finding): string {

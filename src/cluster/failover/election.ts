@@ -142,7 +142,7 @@ function reasonNotToRun(step: StepContext, manual: boolean): string | undefined 
   if (manual) return undefined;
   if (options.noFailover) return "cluster-replica-no-failover is enabled";
   if (options.validityFactor === 0 || hasRecentData(step, options.validityFactor)) return undefined;
-  return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
+  return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with slotmesh recover, which promotes the most current replica";
 }
 
 /**

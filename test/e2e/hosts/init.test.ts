@@ -19,6 +19,7 @@ const scope = fileScope();
 const ADDRESSES = ["127.0.0.11", "127.0.0.12", "127.0.0.13"];
 const directory = tempDir(scope);
 const hosts: { readonly folder: string; readonly child: Child }[] = [];
+const dataRoot = tempDir(scope);
 let port: number;
 
 const read = (name: string): string => readFileSync(join(directory, name), "utf8").trim();
@@ -51,7 +52,7 @@ test("the printed commands give a cluster with TLS and users in which doctor fin
     const args = command
       .split(" ")
       .map((word) =>
-        word.replace("/etc/slotmesh", folder).replace("/var/lib/slotmesh", () => tempDir(scope)),
+        word.replace("/etc/slotmesh", folder).replace("/var/lib/slotmesh", join(dataRoot, `host-${i}`)),
       );
     args.push(..."--nodes 2 --memory 2gb --cluster-node-timeout 60000".split(" "));
     if (i === 2) args.push("--proxy-port", String(port + 2));
@@ -60,6 +61,10 @@ test("the printed commands give a cluster with TLS and users in which doctor fin
   await eventually(() => hosts.every(({ child }) => child.output.includes("The host is ready")), SETTLE_MS);
   expect(await eventually(() => slotmesh("doctor", "--json"), SETTLE_MS)).not.toContain("certificate");
   expect(filesIn(hosts[0]!.folder)).toEqual(filesIn(join(directory, "hosts", ADDRESSES[0]!)));
+  for (const text of [output, await slotmesh("doctor")])
+    expect(text).toMatch(
+      /can lose .* cluster-write-acks 1.*\n.*cluster-node-timeout.*\n.*appendfsync always/,
+    );
 });
 
 test("an application verifies every node and the proxy, and cannot flush", async () => {
@@ -71,6 +76,11 @@ test("an application verifies every node and the proxy, and cannot flush", async
   cluster.disconnect();
   expect(await askProxy("app", password, "MGET", "a", "b", "c")).toEqual(["a", "b", "c"]);
   await expect(askProxy("app", password, "FLUSHALL")).rejects.toThrow("NOPERM");
+});
+
+test("restore --until finds timestamps in the hosts' AOFs", async () => {
+  const until = new Date().toISOString().replace(/\.\d+/, "");
+  expect(await slotmesh("restore", dataRoot, "--until", until, "--replace", "--dry-run")).toContain("3 keys");
 });
 
 test("acl apply takes the directory's users", async () => {

@@ -7,7 +7,7 @@ import {
   PINNING_REMEDY,
 } from "../../pinned/databases.ts";
 import type { DoctorSurvey, NodeFacts } from "../facts.ts";
-import { type Draft, listOf, subject } from "./draft.ts";
+import { type Draft, listOf, SAVE_COPY, subject } from "./draft.ts";
 
 /** The node's own view counts too, because the entry node may not know of a move or a failover yet. */
 function strandedOn({ info, slots, view }: NodeFacts): number[] {
@@ -34,8 +34,7 @@ export function* checkDatabases({ isCluster, nodes }: DoctorSurvey): Iterable<Dr
     id: "database-stranded",
     severity: "warning",
     message: `${subject(stranded, "master", "has", "have")} keys of a pinned database (${listOf(stranded.flatMap(strandedOn).map(String))}) without owning its slot. Clients cannot reach these keys.`,
-    remedy:
-      "After a move, wait until the former owner has deleted its copy. If the finding remains, the keys may be the only copy: run BGSAVE on the node, and keep the file for slotmesh restore.",
+    remedy: `After a move, wait until the former owner has deleted its copy. If the finding remains, the keys may be the only copy. ${SAVE_COPY}`,
     nodes: stranded,
   };
 }

@@ -1,11 +1,13 @@
 // The output of a check, and phrases that several checks use.
 import { count } from "../../text/numbers.ts";
-import { isRunning, type NodeFacts } from "../facts.ts";
+import type { NodeFacts } from "../facts.ts";
 import type { Finding } from "../model.ts";
 
 /** One finding for all nodes that have the same problem. A draft without nodes is dropped. */
 export interface Draft extends Omit<Finding, "nodes"> {
   readonly nodes: readonly Pick<NodeFacts, "address">[];
+  /** True if a change of the topology could destroy the last copy of some keys until this finding is resolved. */
+  readonly protectsLastCopy?: boolean;
 }
 
 const MAX_LISTED = 4;
@@ -31,5 +33,6 @@ export const subject = (
 
 export const ADD_REPLICA = "slotmesh add-node NEW_HOST:PORT --replica-of fewest";
 
-export const recoverCommand = (nodes: readonly NodeFacts[]): string =>
-  `slotmesh recover ${nodes.find(isRunning)?.address ?? "HOST:PORT"} --backup DIR`;
+/** The node's next snapshot or full sync replaces the file in its directory. */
+export const SAVE_COPY =
+  "Run BGSAVE on the node, and copy the finished file elsewhere for slotmesh restore --keep-existing.";

@@ -26,6 +26,14 @@ const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence:
   "tls-replication": ["warning", "A replica may be unable to connect after a failover."],
 };
 
+/** The values that cannot lose data, for the settings of which another value can. */
+const SAFE_VALUES: Readonly<Record<string, string>> = {
+  "cluster-write-acks": "the highest value",
+  appendonly: "yes",
+  appendfsync: "always",
+  "maxmemory-policy": "noeviction",
+};
+
 /** The settings that identify a node, or that depend on its role or its machine. Other checks cover the limits. */
 const INDIVIDUAL = [
   /port$|file$|filename$|dir$|dirname$|cpulist$|announce|^(bind|unixsocket|rdma-|syslog-|io-threads)/,
@@ -78,7 +86,8 @@ export function* checkDrift({ nodes }: DoctorSurvey): Iterable<Draft> {
       id: "versions-differ",
       severity: "warning",
       message: `The versions differ: ${versions.text}. An older replica may be unable to load a newer master's data.`,
-      remedy: "Finish the upgrade one host at a time, replicas first.",
+      remedy:
+        "Finish the upgrade one host at a time, replicas first. Before you stop a master, promote its replica with slotmesh failover.",
       nodes: versions.others,
     };
 }
@@ -87,11 +96,13 @@ function* checkSettings(nodes: readonly NodeFacts[]): Iterable<Draft> {
   for (const [name, [severity, consequence]] of Object.entries(RISKS)) {
     const split = splitBy(nodes, ({ settings }) => settings?.get(name));
     if (split === undefined) continue;
+    const choice =
+      name in SAFE_VALUES ? `${SAFE_VALUES[name]} unless you accept a loss of data` : "one value";
     yield {
       id: "settings-differ",
       severity,
       message: `${name} differs: ${split.text}. ${consequence}`,
-      remedy: `Choose one value, then run: slotmesh config set ${name} VALUE`,
+      remedy: `Choose ${choice}, then run: slotmesh config set ${name} VALUE`,
       nodes: split.others,
     };
   }

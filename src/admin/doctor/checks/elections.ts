@@ -3,7 +3,8 @@ import { numberIn } from "../../../resp/info-fields.ts";
 import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
-import { type Draft, recoverCommand, subject } from "./draft.ts";
+import { type Draft, subject } from "./draft.ts";
+import { lostMastersRemedy } from "./last-copies.ts";
 
 export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
   const masters = nodes.filter(({ hasSlots }) => hasSlots);
@@ -28,7 +29,8 @@ export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
       id: "failover-blocked",
       severity: "serious",
       message: `${subject(group, "master", "is", "are")} down and cannot be replaced: ${cause}.`,
-      remedy: `Start the missing nodes with their data. If their disks are lost, give up the writes that only they had: ${recoverCommand(nodes)}`,
+      remedy: lostMastersRemedy(nodes),
+      protectsLastCopy: true,
       nodes: group,
     };
   }

@@ -2,7 +2,8 @@
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
 import type { FindingId } from "../model.ts";
-import { type Draft, listOf, recoverCommand } from "./draft.ts";
+import { type Draft, listOf } from "./draft.ts";
+import { lostMastersRemedy } from "./last-copies.ts";
 
 /** The usual remedies of these findings add or move nodes, which is needless once the host is back. */
 const CONSEQUENCES: ReadonlySet<FindingId> = new Set<FindingId>([
@@ -29,13 +30,15 @@ export function withLostHosts({ nodes }: DoctorSurvey, drafts: readonly Draft[])
   const names = listOf(lost.map(([first]) => first!.hostname ?? first!.host));
   const lostMasters = lost.flat().filter(({ hasSlots }) => hasSlots).length;
   const hasMajority = 2 * lostMasters < nodes.filter(({ hasSlots }) => hasSlots).length;
+  const needsOperator = drafts.some(({ id }) => id === "slots-uncovered" || id === "failover-blocked");
   const cause: Draft = {
     id: "host-down",
     severity: drafts.some(({ severity }) => severity === "serious") ? "serious" : "warning",
     message: `${lost.length === 1 ? `Host ${names} is down: none of its` : `Hosts ${names} are down: none of their`} nodes answers.`,
-    remedy: hasMajority
-      ? 'Start the host with its data, and stop no other host meanwhile. If its disk is lost, start slotmesh host with an empty directory under the same address. See the runbook "A lost host".'
-      : `Start the hosts with their data, or repair the network: no replica can be elected without them. If they cannot return, run: ${recoverCommand(nodes)}`,
+    remedy:
+      hasMajority && !needsOperator
+        ? 'Once replicas have replaced its masters, start the host with its data, and stop no other host meanwhile. If its disk is lost, start slotmesh host with an empty directory under the same address. See the runbook "A lost host".'
+        : lostMastersRemedy(nodes),
     nodes: lost.flat(),
   };
   const deferred = (draft: Draft): Draft => ({

@@ -13,10 +13,13 @@ import {
   type DoctorSurvey,
   type TypeGap,
 } from "../facts.ts";
-import { ADD_REPLICA, type Draft, subject } from "./draft.ts";
+import { ADD_REPLICA, type Draft, SAVE_COPY, subject } from "./draft.ts";
+import { hasKeys } from "./last-copies.ts";
 
 /** The directives with which a master refuses writes while it has too few replicas. */
 const QUORUM_SETTINGS = ["cluster-write-acks", "min-replicas-to-write"] as const;
+const RECONNECT =
+  "The replica's log has the cause. Check masterauth, masteruser, tls-replication and protected-mode.";
 const RESTORE = `Start or reconnect the missing replicas, or add one in another domain: ${ADD_REPLICA}`;
 
 const mastersOf = (shards: readonly ShardFacts[]): NodeFacts[] => shards.map(({ master }) => master);
@@ -59,7 +62,8 @@ function* checkReplicaCounts(shards: readonly ShardFacts[]): Iterable<Draft> {
     id: "no-replica",
     severity: "serious",
     message: `${subject(barred, "master", "has", "have")} only replicas with cluster-replica-no-failover, so a failure takes slots down.`,
-    remedy: "Run: slotmesh config set cluster-replica-no-failover no",
+    remedy:
+      "Unless replica-lacks-type names these replicas, run: slotmesh config set cluster-replica-no-failover no",
     nodes: mastersOf(barred),
   };
   const counts = shards.map(({ replicas }) => replicas.length).toSorted((a, b) => a - b);
@@ -124,15 +128,28 @@ function* checkQuorum(
 
 function* checkLinks(nodes: readonly NodeFacts[]): Iterable<Draft> {
   const disconnected = nodes.filter((node) => isRunning(node) && !isWorking(node));
+  const emptyIds = new Set(
+    nodes.filter((node) => node.info !== undefined && node.hasSlots && !hasKeys(node)).map(({ id }) => id),
+  );
+  const lastCopies = disconnected.filter((node) => hasKeys(node) && emptyIds.has(node.masterId ?? ""));
+  yield {
+    id: "replica-disconnected",
+    severity: "warning",
+    message: `${subject(lastCopies, "disconnected replica", "has", "have")} keys, but the master has none. The next sync deletes these keys.`,
+    remedy: `${SAVE_COPY} Then repair the link. ${RECONNECT}`,
+    protectsLastCopy: true,
+    nodes: lastCopies,
+  };
+  const others = disconnected.filter((node) => !lastCopies.includes(node));
   const isSyncing = ({ info }: NodeFacts): boolean => numberIn(info, "master_sync_in_progress") === 1;
-  for (const [syncs, group] of groupBy(disconnected, isSyncing))
+  for (const [syncs, group] of groupBy(others, isSyncing))
     yield {
       id: "replica-disconnected",
       severity: "warning",
       message: `${subject(group, "replica", "is", "are")} ${syncs ? "in a full sync" : "not connected to the master"}.`,
       remedy: syncs
         ? "Wait for the sync to finish. If it keeps restarting, the replica's log has the cause."
-        : "The replica's log has the cause. Check masterauth, masteruser, tls-replication and protected-mode.",
+        : RECONNECT,
       nodes: group,
     };
   const lagging = nodes.filter(({ health }) => health?.problem?.kind === "lagging");

@@ -16,7 +16,8 @@ export function* checkSearch({ nodes }: DoctorSurvey): Iterable<Draft> {
     id: "indexes-missing",
     severity: "warning",
     message: `${subject(lacking, "node", "lacks", "lack")} search indexes that a master has. Searches fail while such a node serves slots.`,
-    remedy: "Compare FT._LIST on the nodes. Replace the nodes that run Redis, Valkey or an earlier release.",
+    remedy:
+      "Compare FT._LIST on the nodes. Replace the nodes that run Redis, Valkey or an earlier release: slotmesh add-node, then slotmesh drain.",
     nodes: lacking,
   };
   const full = readable.filter(({ info }) => numberIn(info, "search_number_of_indexes_out_of_memory") > 0);
@@ -24,7 +25,8 @@ export function* checkSearch({ nodes }: DoctorSurvey): Iterable<Draft> {
     id: "indexes-out-of-memory",
     severity: "warning",
     message: `${subject(full, "node", "has", "have")} too little memory for a search index. Searches in that index fail.`,
-    remedy: "Free memory, add a shard, or drop an index with FT.DROPINDEX.",
+    remedy:
+      "Free memory, add a shard, or drop an index without its documents: FT.DROPINDEX NAME _FORCEKEEPDOCS",
     nodes: full,
   };
 }

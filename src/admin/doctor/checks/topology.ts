@@ -3,9 +3,11 @@ import { rangesOf } from "../../../cluster/bus/slot-bitmap.ts";
 import { count } from "../../text/numbers.ts";
 import { ownersOf } from "../../slot-owners.ts";
 import { countSlots, rangesText, unfilledSlotsOf } from "../../node-view.ts";
+import { isPinning } from "../../pinned/databases.ts";
 import { groupBy } from "../../placement/model.ts";
 import type { NodeFacts, DoctorSurvey } from "../facts.ts";
-import { type Draft, listOf, recoverCommand, subject } from "./draft.ts";
+import { type Draft, listOf, subject } from "./draft.ts";
+import { hasKeys, isFilling, lostMastersRemedy } from "./last-copies.ts";
 
 export function* checkTopology(survey: DoctorSurvey): Iterable<Draft> {
   if (!survey.isCluster) return;
@@ -15,7 +17,7 @@ export function* checkTopology(survey: DoctorSurvey): Iterable<Draft> {
     id: "cluster-down",
     severity: "serious",
     message: `${subject(down, "node", "reports", "report")} cluster_state:fail, so clients get CLUSTERDOWN.`,
-    remedy: `Restore the network, or start the missing masters with their data. If a master has lost its data, leave it stopped and run: ${recoverCommand(nodes)}`,
+    remedy: lostMastersRemedy(nodes),
     nodes: down,
   };
   yield* checkReachability(nodes);
@@ -39,7 +41,7 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
       severity: hasSlots ? "serious" : "warning",
       message: `${what} cannot be queried: ${reasons}.`,
       remedy: hasSlots
-        ? "Wait for a replica to take over, or start the node with its data. A master that starts empty can empty its replicas."
+        ? "Wait for a replica to take over, then start the node. A master that returns earlier with older data can overwrite its replicas."
         : "Start the node. If it is gone for good, remove it with: slotmesh drain HOST:PORT",
       nodes: group,
     };
@@ -57,25 +59,29 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
 
 function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {
   const answering = nodes.filter(({ view }) => view !== undefined);
-  const address = answering[0]?.address ?? "HOST:PORT";
+  // `fix` looks for keys only on the running masters that its entry node knows.
+  const ids = new Set(nodes.map(({ id }) => id));
+  const isWhole = nodes.every(({ view }) => view?.memberIds.every((id) => ids.has(id)));
+  const fix =
+    isWhole && !nodes.some(isFilling) ? `${redisCli} --cluster fix ${nodes[0]!.address}` : undefined;
   const uncovered = ownersOf(nodes).flatMap((owner, slot) => (owner === undefined ? slot : []));
   if (uncovered.length > 0)
     yield {
       id: "slots-uncovered",
       severity: "serious",
       message: `${subject(uncovered, "slot", "has", "have")} no master: ${rangesText(rangesOf(uncovered))}.`,
-      remedy: nodes.some(({ hasSlots }) => hasSlots)
-        ? `Start all nodes first, because one may have the keys. Then run: ${redisCli} --cluster fix ${address}`
-        : "Form the cluster with: slotmesh create HOST:PORT...",
+      remedy: uncoveredRemedy(nodes, fix),
+      protectsLastCopy: true,
       nodes: answering,
     };
-  const filling = answering.filter(({ view }) => unfilledSlotsOf(view!.myself).length > 0);
+  const filling = answering.filter(isFilling);
   const unfilled = [...new Set(filling.flatMap(({ view }) => unfilledSlotsOf(view!.myself)))];
   yield {
     id: "slots-uncovered",
     severity: "serious",
     message: `${subject(unfilled, "slot", "is", "are")} not served, because a recovery has not finished: ${rangesText(rangesOf(unfilled))}.`,
-    remedy: `Wait if the recovery is running. Otherwise finish it with: ${recoverCommand(nodes)}`,
+    remedy: lostMastersRemedy(nodes),
+    protectsLastCopy: true,
     nodes: filling,
   };
   const migrating = answering.filter(
@@ -86,9 +92,24 @@ function* checkSlots({ nodes, redisCli }: DoctorSurvey): Iterable<Draft> {
     id: "slots-open",
     severity: "warning",
     message: `${subject(open, "slot", "is", "are")} migrating or importing: ${rangesText(rangesOf(open))}. A failover now would hide the keys that have moved.`,
-    remedy: `Wait if a migration is running. Otherwise finish it with: ${redisCli} --cluster fix ${address}`,
+    remedy:
+      fix === undefined
+        ? 'Start the missing nodes, which may have the keys that have moved, and run slotmesh doctor again. If a node cannot return, see "Recovering an interrupted migration".'
+        : `Wait if a migration is running. Otherwise finish it with: ${fix}`,
     nodes: migrating,
   };
+}
+
+/** @param fix undefined unless every node that any view lists has answered */
+function uncoveredRemedy(nodes: readonly NodeFacts[], fix: string | undefined): string {
+  if (fix === undefined) return lostMastersRemedy(nodes);
+  if (!nodes.some((node) => node.hasSlots || hasKeys(node)))
+    return nodes.some(({ settings }) => settings?.get("cluster-host-state"))
+      ? "This host has not joined a cluster yet, and its log has the reason. Start its peers, and run slotmesh doctor at one that has data."
+      : "If these nodes replace lost ones, run slotmesh doctor at a surviving node. Form a new cluster with: slotmesh create HOST:PORT...";
+  // `fix` counts only the keys of database 0.
+  if (nodes.some(({ info }) => isPinning(info))) return lostMastersRemedy(nodes);
+  return `If a removed node has the keys, add it again with CLUSTER MEET. Otherwise run: ${fix}`;
 }
 
 function* checkViews(nodes: readonly NodeFacts[]): Iterable<Draft> {

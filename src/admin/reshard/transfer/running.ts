@@ -4,6 +4,7 @@ import { ignoreErrorReply, OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { attributesIn } from "../../../resp/info-fields.ts";
+import { coversAllSlots } from "../../formation/plan.ts";
 import type { OperatorUi } from "../../operator-ui.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
 import { type NodeView, requireFilled } from "../../node-view.ts";
@@ -92,10 +93,13 @@ async function runningJobsOf(node: LiveNode, nameOf: NameOf): Promise<Omit<Job, 
 function unfinishedMoves(cluster: LiveCluster, states: readonly SlotStates[], nameOf: NameOf): SlotMove[] {
   const byId = new Map(states.map((each) => [each.view.myself.id, each]));
   const moves = new MoveList();
+  // `fix` would close or assign a slot without the keys of a node that is down.
+  const isWhole = states.every(({ view }) => view.nodes.every(isAlive) && coversAllSlots(view));
+  const tool = isWhole ? `${redisCliFor(cluster.entry.target)} --cluster fix` : "slotmesh doctor";
   for (const [id, own] of byId) {
     const refusal = (slot: number): OperatorError =>
       new OperatorError(
-        `slot ${slot} of ${nameOf(id)} has an unfinished key-by-key migration: see ${redisCliFor(cluster.entry.target)} --cluster fix ${cluster.node(id).address}`,
+        `slot ${slot} of ${nameOf(id)} has an unfinished key-by-key migration: see ${tool} ${cluster.node(id).address}`,
       );
     for (const [slot, sourceId] of own.importing) {
       const source = byId.get(sourceId);

@@ -50,7 +50,7 @@ export function missingWritesReason({ state }: StepContext): string | undefined 
   const { options, replication } = state;
   if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isInSync)
     return undefined;
-  return "this replica may lack acknowledged writes; restart the master, or accept losing them with CLUSTER FAILOVER TAKEOVER";
+  return "this replica may lack acknowledged writes; restart the master, or accept losing them with slotmesh recover, which promotes the most current replica";
 }
 
 /**

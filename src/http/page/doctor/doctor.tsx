@@ -25,6 +25,7 @@ export function Doctor(): VNode {
             <FindingItem {...finding} />
           ))}
         </ul>
+        <p class="small muted">{report.guarantees.join(" ")}</p>
       </Card>
       {kind === "cluster" && <Domains domains={report.domains} />}
     </>

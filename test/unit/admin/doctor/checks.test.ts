@@ -35,8 +35,18 @@ const healthAtOffset = (offset: number, indexing = 0) =>
     fields({ master_repl_offset: 100 }),
   );
 
-const view = ({ signature = "agreed", suspects = [] as string[], openSlots = [] as number[] }): Change => ({
-  view: { signature, suspects, myself: { openSlots, migratingSlots: [], slots: [] } as unknown as NodeLine },
+const view = ({
+  signature = "agreed",
+  memberIds = [] as string[],
+  suspects = [] as string[],
+  openSlots = [] as number[],
+}): Change => ({
+  view: {
+    signature,
+    memberIds,
+    suspects,
+    myself: { openSlots, migratingSlots: [], slots: [] } as unknown as NodeLine,
+  },
 });
 
 /** The node `a:2` is the node of the second shard on host `a`. A second one on that host is `a:2x`. */
@@ -567,4 +577,51 @@ test("a host that is down comes first, and the other remedies defer to it", () =
     message: expect.stringContaining("Hosts b, c are down"),
     remedy: expect.stringContaining("slotmesh recover a:1 --backup"),
   });
+});
+
+const GAP: Change = { slots: [{ start: 1, end: 5460 }] };
+const remediesOf = (survey: DoctorSurvey): string =>
+  diagnose(survey)
+    .findings.map(({ remedy }) => remedy)
+    .join("\n");
+
+test.each([
+  ["a node is down", safe({ "a:1": GAP, "b:1": DOWN })],
+  ["a node rejects the login", safe({ "a:1": GAP, "b:1": DENIED })],
+  ["a replica knows a forgotten master", safe({ "a:1": GAP, "b:1": view({ memberIds: ["d:1"] }) })],
+  ["databases are pinned", pinned({ "a:1": GAP, "b:2": view({ openSlots: [7] }) })],
+])("redis-cli --cluster fix is not advised for slots without a master if %s", (_, survey) => {
+  expect(remediesOf(safe({ "a:1": GAP }))).toContain("--cluster fix");
+  expect(remediesOf(survey)).not.toContain("--cluster fix");
+  expect(remediesOf(survey)).toContain("slotmesh recover");
+});
+
+test("a remedy names the choice that deletes no keys", () => {
+  expect(remediesOf(info("a:1", { search_number_of_indexes_out_of_memory: 1 }))).toContain("_FORCEKEEPDOCS");
+  const all = { settings: { "maxmemory-policy": "allkeys-lru" } };
+  expect(remediesOf(safe({ all, "a:1": { settings: { "maxmemory-policy": "noeviction" } } }))).toContain(
+    "Choose noeviction",
+  );
+});
+
+test.each<[Values, string]>([
+  [{}, "acknowledged writes survive the loss of 1 node per shard"],
+  [{}, "loses no acknowledged write"],
+  [{ "cluster-write-acks": 0 }, "can lose the latest acknowledged writes. cluster-write-acks 1"],
+  [{ "cluster-write-acks": undefined }, "can lose the latest acknowledged writes. min-replicas-to-write"],
+  [{ "cluster-node-timeout": 15_000 }, "about 15 to 24 s (cluster-node-timeout 15000)"],
+  [{ appendfsync: "everysec" }, "about the last second of writes. appendfsync always"],
+  [{ appendfsync: "no" }, "that the kernel has not flushed"],
+  [{ "no-appendfsync-on-rewrite": "yes" }, "since a running save or rewrite began"],
+  [{ appendonly: "no" }, "can lose all its keys"],
+  [{ "maxmemory-policy": "volatile-lru" }, "evicts keys"],
+  [{ "aof-timestamp-enabled": "no" }, "restore --until cannot"],
+])("with %j on one node, the report has: %s", (settings, text) => {
+  const strict = {
+    appendonly: "yes",
+    appendfsync: "always",
+    "cluster-write-acks": 1,
+    "cluster-node-timeout": 2000,
+  };
+  expect(reportText(diagnose(safe({ all: { settings: strict }, "b:1": { settings } })))).toContain(text);
 });
