@@ -273,17 +273,24 @@ function makeExecutable(file: string): void {
   chmodSync(file, 0o755);
 }
 
+/** The bundler maps a line's indentation to the previous statement. No stack frame points there. */
+function withoutIndentation(segments: SourceMapSegment[], line: string): SourceMapSegment[] {
+  const second = segments[1];
+  return second !== undefined && second[0] <= line.search(/\S/) ? segments.slice(1) : segments;
+}
+
 /**
  * Keeps only what gives a stack trace its source files and lines. The texts are emptied instead of removed, so
  * that tools do not look for the sources on disk.
  */
 function shrinkSourceMap(mapFile: string): void {
   const map = JSON.parse(readFileSync(mapFile, "utf8")) as { sources: string[]; mappings: string };
+  const code = readFileSync(mapFile.slice(0, -".map".length), "utf8").split("\n");
   // A segment is [column, source file, source line, source column]. Keep the first segment of each source line.
   // Its source column would be only the line's indentation, and zeros take less space.
-  const lines = decode(map.mappings).map((segments) =>
-    segments
-      .filter(([, file, line], i) => file !== segments[i - 1]?.[1] || line !== segments[i - 1]?.[2])
+  const lines = decode(map.mappings).map((segments, row) =>
+    withoutIndentation(segments, code[row] ?? "")
+      .filter(([, file, line], i, all) => file !== all[i - 1]?.[1] || line !== all[i - 1]?.[2])
       .map(([column, file, line], i): SourceMapSegment =>
         file === undefined ? [column] : [i === 0 ? 0 : column, file, line!, 0],
       ),
