@@ -1,5 +1,6 @@
 // The public API of the slotmesh library. This file is published as the package's type declarations, so it must not
 // depend on other files. test/unit/embed/api.test.ts checks that index.ts matches it.
+// oxlint-disable typescript/no-explicit-any -- SlotList must suit programs from before and after pinned databases
 /// <reference lib="esnext.disposable" />
 
 /**
@@ -548,10 +549,16 @@ export interface AddedNode {
   readonly replicaOf?: ClusterMember | undefined;
 }
 
+/**
+ * A list of slot ranges and pinned databases. Its elements are checked when you create the list, and are `any` when you
+ * read them, so code that uses only ranges needs no type guard.
+ */
+export type SlotList = readonly any[] & readonly (SlotRange | PinnedDatabase)[];
+
 /** The slot migration that `reshard` performs. */
 export interface SlotMove {
   /** Slots to migrate. They must all belong to the same master. */
-  readonly slots: readonly (SlotRange | PinnedDatabase)[];
+  readonly slots: SlotList;
   /** The master that receives the slots. */
   readonly to: ClusterMember;
   /** Migrate the slots even if the master must evict keys to make room for them. Default: false. */

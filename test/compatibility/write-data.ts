@@ -12,6 +12,7 @@ import { tempDir } from "../support/temp.ts";
 import { apply, INCREMENT_COMMANDS, JOURNAL_COMMANDS, keyCommands, serverCommands } from "./dataset.ts";
 import { writeDeployment, writeFlushedAof, writeSettings } from "./c039e5f9/writers.ts";
 import { writeHost, writeSoloNode } from "./d4308903/writers.ts";
+import { writeDeclarations } from "./declarations.ts";
 import { writeDialects, writeTlsCluster, writeUsers } from "./e0e89448/writers.ts";
 import { store, storedPath } from "./stored.ts";
 import {
@@ -185,8 +186,9 @@ const writers: ((release: Release, scope: Scope) => Promise<void>)[] = [
   writeInventory,
   writeCluster,
 ];
-// 6c12dee has no AOF, no journals and no Sentinel.
-if (release !== "6c12dee") writers.push(retried(writeAof), retried(writeNodesJournal), writeSentinel);
+// 6c12dee has no AOF, no journals, no Sentinel and no declaration files.
+if (release !== "6c12dee")
+  writers.push(retried(writeAof), retried(writeNodesJournal), writeSentinel, writeDeclarations);
 if (release === "e0e89448") writers.push(writeDialects, writeUsers, writeTlsCluster);
 if (release === "d4308903") writers.push(writeSoloNode, writeHost);
 if (release === "c039e5f9") writers.push(writeSettings, writeDeployment, writeFlushedAof);
