@@ -2,9 +2,12 @@
 import type { X509Certificate } from "node:crypto";
 import { OperatorError } from "../../client/errors.ts";
 import { isIpAddress } from "../../cluster/ip-address.ts";
+import { printWarning } from "../../io/process.ts";
 import { randomHex } from "../../io/random.ts";
 import { builtin } from "../../io/runtime.ts";
-import { generateKey, issueCertificate } from "../../io/tls/issuer.ts";
+import { issuingProblemOf } from "../../io/tls/chain.ts";
+import { generateKey, issueCertificate, signatureSchemeOf } from "../../io/tls/issuer.ts";
+import { formatPem, parsePem } from "../../io/tls/pem.ts";
 import { systemTimeMs } from "../../io/tls/system-time.ts";
 import type { InitDirectory } from "./directory.ts";
 
@@ -40,16 +43,18 @@ export function certify(
 ): void {
   const { createPrivateKey } = builtin("node:crypto");
   const [certFile, keyFile] = [`${folder}/node.crt`, `${folder}/node.key`];
-  const ca = readCertificate(directory, "ca.crt");
+  const authorities = readCertificates(directory, "ca.crt");
+  const ca = authorities[0]!;
   directory.keep(keyFile, generateKey);
   const key = readKey(directory, keyFile);
   const isUsable = (certificate: X509Certificate): boolean =>
     Date.parse(certificate.validTo) > systemTimeMs() &&
+    certificate.checkIssued(ca) &&
     certificate.verify(ca.publicKey) &&
     certificate.checkPrivateKey(createPrivateKey(key)) &&
     names.every((name) => isListed(certificate, name));
   const isKept = !renewal.isForced && directory.read(certFile) !== undefined;
-  if (isKept && isUsable(readCertificate(directory, certFile))) return;
+  if (isKept && isUsable(readCertificates(directory, certFile)[0]!)) return;
 
   const issuer = { cert: ca.toString(), key: readKey(directory, "ca.key") };
   if (!ca.checkPrivateKey(createPrivateKey(issuer.key)))
@@ -61,7 +66,15 @@ export function certify(
     throw new OperatorError(`the CA expires on ${ca.validTo}, before a new certificate would: lower --days`);
   // The common name is no user's name, so `tls-auth-clients-user CN` gives the certificate no permissions.
   const request = { usage: "server", commonName: "slotmesh node", hosts: names, key } as const;
-  directory.write(certFile, issueCertificate({ ...request, validFromMs, validToMs }, issuer).cert);
+  const { cert } = issueCertificate({ ...request, validFromMs, validToMs }, issuer);
+  const problem = issuingProblemOf(parseCertificate(cert), authorities);
+  if (problem !== undefined)
+    throw new OperatorError(`${directory.pathOf("ca.crt")} cannot certify ${names.join(", ")}: ${problem}`);
+  if (authorities.every((each) => each.subject !== each.issuer))
+    printWarning(
+      `ca.crt has no root CA, which most clients need to verify ${certFile}: append the rest of the chain`,
+    );
+  directory.write(certFile, cert);
 }
 
 function isListed(certificate: X509Certificate, name: string): boolean {
@@ -69,16 +82,26 @@ function isListed(certificate: X509Certificate, name: string): boolean {
   return certificate.subjectAltName?.split(", ").includes(`DNS:${name}`) === true;
 }
 
-const readCertificate = (directory: InitDirectory, name: string): X509Certificate =>
-  parseFile(directory, name, "a certificate", (pem) => new (builtin("node:crypto").X509Certificate)(pem));
+const parseCertificate = (pem: string): X509Certificate => new (builtin("node:crypto").X509Certificate)(pem);
 
-const readKey = (directory: InitDirectory, name: string): string =>
-  parseFile(directory, name, "an unencrypted ECDSA key", (pem) =>
+const readCertificates = (directory: InitDirectory, name: string): X509Certificate[] =>
+  parseFile(directory, name, "a certificate", (pem) => {
+    const blocks = parsePem(pem).filter(({ label }) => label.endsWith("CERTIFICATE"));
+    return blocks.length === 0 ? undefined : blocks.map(formatPem).map(parseCertificate);
+  });
+
+function readKey(directory: InitDirectory, name: string): string {
+  const isCa = name === "ca.key";
+  return parseFile(directory, name, `an unencrypted ECDSA${isCa ? ", RSA or Ed25519" : ""} key`, (text) => {
+    const block = parsePem(text).find(({ label }) => label.endsWith("PRIVATE KEY"));
     // OpenSSL would ask for the passphrase on the terminal.
-    !pem.includes("ENCRYPTED") && builtin("node:crypto").createPrivateKey(pem).asymmetricKeyType === "ec"
-      ? pem
-      : undefined,
-  );
+    if (block === undefined || text.includes("ENCRYPTED")) return undefined;
+    const pem = formatPem(block);
+    const key = builtin("node:crypto").createPrivateKey(pem);
+    const isSupported = isCa ? signatureSchemeOf(key) !== undefined : key.asymmetricKeyType === "ec";
+    return isSupported ? pem : undefined;
+  });
+}
 
 function parseFile<T>(
   directory: InitDirectory,

@@ -73,6 +73,20 @@ export function verifyChain(
   return new TlsError(problem === undefined ? "unknown-ca" : "bad-certificate", problem);
 }
 
+/** Describes the restriction of a CA that makes a node's new certificate invalid on every path, if any. */
+export function issuingProblemOf(
+  leaf: X509Certificate,
+  authorities: readonly X509Certificate[],
+): string | undefined {
+  const problems = completions([leaf], authorities).map((path) =>
+    path
+      .slice(1)
+      .map((_, i) => issuerProblemOf(path, i + 1, "server") ?? issuerProblemOf(path, i + 1, "client"))
+      .find((problem) => problem !== undefined),
+  );
+  return problems.includes(undefined) ? undefined : problems[0];
+}
+
 /** Yields the paths of valid signatures that end at a trusted certificate. */
 function* signedPaths(peer: DetailedPeerCertificate, trusted: readonly X509Certificate[]): Iterable<Path> {
   const leaf = parse(peer.raw);

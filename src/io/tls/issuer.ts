@@ -1,11 +1,30 @@
 // Issues X.509 certificates with ECDSA P-256 keys. Import this module dynamically: its libraries are slow to
 // load. They are the ASN.1 layer of @peculiar/x509, which itself needs a global `Reflect` polyfill.
+import type { KeyObject } from "node:crypto";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import * as x509 from "@peculiar/asn1-x509";
 import { builtin } from "../runtime.ts";
 
 const COMMON_NAME = "2.5.4.3";
-const ECDSA_WITH_SHA256 = "1.2.840.10045.4.3.2";
+
+interface SignatureScheme {
+  readonly identifier: Partial<x509.AlgorithmIdentifier>;
+  readonly digest: string | null;
+}
+
+/** By the curve of the signing key, or else by its type. */
+const SIGNATURE_SCHEMES: Readonly<Record<string, SignatureScheme>> = {
+  ec: { identifier: { algorithm: "1.2.840.10045.4.3.2" }, digest: "sha256" },
+  secp384r1: { identifier: { algorithm: "1.2.840.10045.4.3.3" }, digest: "sha384" },
+  secp521r1: { identifier: { algorithm: "1.2.840.10045.4.3.4" }, digest: "sha512" },
+  rsa: { identifier: { algorithm: "1.2.840.113549.1.1.11", parameters: null }, digest: "sha256" },
+  ed25519: { identifier: { algorithm: "1.3.101.112" }, digest: null },
+};
+
+/** Returns undefined if `issueCertificate` cannot sign with the key. */
+export const signatureSchemeOf = (key: KeyObject): SignatureScheme | undefined =>
+  SIGNATURE_SCHEMES[key.asymmetricKeyDetails?.namedCurve ?? ""] ??
+  SIGNATURE_SCHEMES[key.asymmetricKeyType ?? ""];
 
 /** A certificate and its private key, as PEM. */
 export interface KeyPair {
@@ -44,12 +63,19 @@ export function issueCertificate(request: CertificateRequest, issuer?: KeyPair):
     subject: nameOf(request.commonName),
     subjectPublicKeyInfo: AsnConvert.parse(publicKey, x509.SubjectPublicKeyInfo),
   };
-  const signer =
+  const signer: typeof own & Pick<x509.TBSCertificate, "extensions"> =
     issuer === undefined
       ? own
       : AsnConvert.parse(new crypto.X509Certificate(issuer.cert).raw, x509.Certificate).tbsCertificate;
-  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 });
-  const keyIdentifier = new x509.KeyIdentifier(keyIdOf(signer.subjectPublicKeyInfo));
+  const signingKey = issuer?.key ?? key;
+  const { identifier, digest } = signatureSchemeOf(crypto.createPrivateKey(signingKey))!;
+  const signatureAlgorithm = new x509.AlgorithmIdentifier(identifier);
+  // A CA may derive its key identifier in any way, and verifiers compare the bytes (RFC 5280, section 4.2.1.2).
+  const declaredId = signer.extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier);
+  const keyIdentifier =
+    declaredId === undefined
+      ? new x509.KeyIdentifier(keyIdOf(signer.subjectPublicKeyInfo))
+      : AsnConvert.parse(declaredId.extnValue, x509.KeyIdentifier);
   const tbsCertificate = new x509.TBSCertificate({
     ...own,
     version: x509.Version.v3,
@@ -69,11 +95,7 @@ export function issueCertificate(request: CertificateRequest, issuer?: KeyPair):
       ...usageExtensions(request),
     ]),
   });
-  const signature = crypto.sign(
-    "sha256",
-    new Uint8Array(AsnConvert.serialize(tbsCertificate)),
-    issuer?.key ?? key,
-  );
+  const signature = crypto.sign(digest, new Uint8Array(AsnConvert.serialize(tbsCertificate)), signingKey);
   const signed = new x509.Certificate({
     tbsCertificate,
     signatureAlgorithm,
@@ -99,6 +121,14 @@ function extension(extnID: string, value: object, critical = false): x509.Extens
   return new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(value)) });
 }
 
+function alternativeNameOf(host: string): x509.GeneralName {
+  const family = builtin("node:net").isIP(host);
+  if (family === 0) return new x509.GeneralName({ dNSName: host });
+  // The library misreads a dotted suffix, which a URL converts to hexadecimal. A certificate cannot have a zone.
+  const iPAddress = family === 4 ? host : new URL(`http://[${host.split("%")[0]}]`).hostname.slice(1, -1);
+  return new x509.GeneralName({ iPAddress });
+}
+
 function usageExtensions({ usage, hosts = [] }: CertificateRequest): x509.Extension[] {
   const isCa = usage === "ca";
   const keyUsage = isCa ? x509.KeyUsageFlags.keyCertSign : x509.KeyUsageFlags.digitalSignature;
@@ -106,10 +136,7 @@ function usageExtensions({ usage, hosts = [] }: CertificateRequest): x509.Extens
     ...(usage === "server-only" ? [] : [x509.id_kp_clientAuth]),
     ...(usage === "client" ? [] : [x509.id_kp_serverAuth]),
   ];
-  const names = hosts.map(
-    (host) =>
-      new x509.GeneralName(builtin("node:net").isIP(host) === 0 ? { dNSName: host } : { iPAddress: host }),
-  );
+  const names = hosts.map(alternativeNameOf);
   return [
     extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: isCa }), true),
     extension(x509.id_ce_keyUsage, new x509.KeyUsage(keyUsage), true),
