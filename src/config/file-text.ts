@@ -9,6 +9,9 @@ export function fileLines(content: string): readonly string[] {
   return lines.at(-1) === "" ? lines.slice(0, -1) : lines;
 }
 
+/** The text of such a file in UTF-8, with an LF after each line. */
+export const fileText = (content: string): string => [...fileLines(content), ""].join("\n");
+
 /** A CR ends a line, except inside quotes, where it belongs to the value. */
 function splitAtCarriageReturns(text: string): readonly string[] {
   const pieces = text.split("\r");

@@ -1,4 +1,5 @@
 // Creates the per-node directories (`node-1`, `node-2`, ...) and configuration files of a local cluster.
+import { fileText } from "../config/file-text.ts";
 import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
 import { quote } from "../resp/words.ts";
@@ -31,7 +32,7 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
 export function makeNodeConfiguration(dir: string, shared: string | undefined): string {
   const path = `${dir}/redis.conf`;
   const fileExists = exists(path);
-  const before = fileExists ? readByteText(path) : "";
+  const before = fileExists ? fileText(readByteText(path)) : "";
   const own = before.startsWith("include ") ? before.slice(before.indexOf("\n") + 1) : before;
   const updated = shared === undefined ? own : `include ${quote(fromUnicode(shared))}\n${own}`;
   if (updated !== before || !fileExists) replaceFile(path, bytesOf(updated));

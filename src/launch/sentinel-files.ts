@@ -1,5 +1,6 @@
 // Writes and reads the configuration files of locally started sentinels and of the servers that they monitor.
 import { DEFAULT_USER } from "../acl/users.ts";
+import { fileLines, fileText } from "../config/file-text.ts";
 import { readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
@@ -47,7 +48,7 @@ export const majorityOf = (sentinels: number): number => Math.floor(sentinels / 
  */
 export function savedMasters(files: readonly string[]): ReadonlyMap<string, number> {
   const found = new Map<string, { readonly port: number; readonly epoch: number }>();
-  for (const text of files) {
+  for (const text of files.map(fileText)) {
     for (const [, name = "", port] of text.matchAll(/^sentinel monitor (\S+) \S+ (\d+)/gm)) {
       const epoch = Number(new RegExp(`^sentinel config-epoch ${name} (\\d+)`, "m").exec(text)?.[1] ?? 0);
       if (epoch >= (found.get(name)?.epoch ?? 0)) found.set(name, { port: Number(port), epoch });
@@ -61,9 +62,9 @@ export function savedMasters(files: readonly string[]): ReadonlyMap<string, numb
  * @param master `host port`, or undefined to make the server a master
  */
 export function setMaster(path: string, master: string | undefined): void {
-  const lines = readByteText(path)
-    .split("\n")
-    .filter((line) => line !== "" && !/^(replicaof|slaveof) /i.test(line));
+  const lines = fileLines(readByteText(path)).filter(
+    (line) => line !== "" && !/^\s*(replicaof|slaveof)\s/i.test(line),
+  );
   const all = master === undefined ? lines : [...lines, `replicaof ${master}`];
   replaceFile(path, bytesOf(all.map((line) => `${line}\n`).join("")));
 }

@@ -12,6 +12,7 @@ import {
 } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { lockFile } from "../../io/lock.ts";
+import { decodeFile } from "../../resp/file-encoding.ts";
 
 export const PLAN_FILE = "init.flags";
 const LOCK_FILE = "init.lock";
@@ -41,9 +42,9 @@ export class InitDirectory {
     return absolute(name, this.path);
   }
 
-  /** Returns undefined for a missing file, and for an empty one, which an interrupted `write` leaves. */
+  /** Converts UTF-16. Returns undefined for a missing file, and for an empty one, which an interrupted `write` leaves. */
   read(name: string): string | undefined {
-    return (exists(this.pathOf(name)) && readByteText(this.pathOf(name))) || undefined;
+    return (exists(this.pathOf(name)) && decodeFile(readByteText(this.pathOf(name)))) || undefined;
   }
 
   /** Throws an OperatorError if the file is missing. */

@@ -1,6 +1,9 @@
 // Writes what leaves the directory of `slotmesh init`: the hosts' folders, the Kubernetes Secret and the profile.
 import { Buffer } from "node:buffer";
 import { type Address, addressText } from "../../client/address.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { fileLines } from "../../config/file-text.ts";
+import { splitWords } from "../../resp/words.ts";
 import { certify, type Renewal } from "./certificates.ts";
 import type { InitDirectory } from "./directory.ts";
 import { folderOf, type InitHost, type InitPlan } from "./plan.ts";
@@ -71,7 +74,13 @@ export function writeProfile(directory: InitDirectory, plan: InitPlan, newHosts:
     PROFILE_FILE,
     () => `${PROFILE_LOGIN}pass-file admin.password\n${all.map(addressLine).join("")}`,
   );
-  const ended = text.replace(/\n?$/, "\n");
-  const missing = newHosts.map(addressLine).filter((line) => !ended.includes(line));
-  if (missing.length > 0) directory.write(PROFILE_FILE, ended + missing.join(""));
+  const lines = fileLines(text);
+  const present = new Set(lines.map((line) => splitWords(line)?.join(" ")));
+  const missing = newHosts.map((host) => addressLine(host).trimEnd()).filter((line) => !present.has(line));
+  if (missing.length === 0) return;
+  if (text.includes("\0"))
+    throw new OperatorError(
+      `${directory.pathOf(PROFILE_FILE)} has a mixed or unknown encoding: save it as UTF-8, and repeat the command`,
+    );
+  directory.write(PROFILE_FILE, [...lines, ...missing, ""].join(text.includes("\r\n") ? "\r\n" : "\n"));
 }

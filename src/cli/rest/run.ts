@@ -1,6 +1,6 @@
 // Implements `slotmesh rest`: serves Upstash's HTTP API in front of running servers until Ctrl-C. Standard output
 // has only the clients' settings, so that it can be redirected to an `.env` file.
-import { connectionHint, endsInLineBreak } from "../../admin/text/connection-hints.ts";
+import { connectionHint, describeMargin } from "../../admin/text/connection-hints.ts";
 import { count } from "../../admin/text/numbers.ts";
 import type { LogLevel } from "../../cluster/events.ts";
 import type { RestBackend, RestServerOptions } from "../../http/rest/options.ts";
@@ -37,8 +37,9 @@ export async function runRest(args: readonly string[]): Promise<void> {
   const file = flags.text("token-file");
   const restricted = (entries: readonly TokenEntry[]): readonly TokenEntry[] =>
     flags.has("read-only") ? entries.map((entry) => ({ ...entry, isReadOnly: true })) : entries;
-  if (endsInLineBreak(backend.sentinel?.password))
-    printWarning("SLOTMESH_SENTINEL_AUTH ends in a line break, which counts as a part of the password");
+  const margin = describeMargin(backend.sentinel?.password);
+  if (margin !== undefined)
+    printWarning(`SLOTMESH_SENTINEL_AUTH ${margin}, which counts as a part of the password`);
   limitClients();
   enablePoller();
   const entries = restricted(readTokens(file));
