@@ -16,7 +16,8 @@ const LISTPACK = "in the compact listpack encoding";
 
 export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   bind: "addresses to listen on",
-  "bind-source-addr": SET_BY_RUNTIME,
+  "bind-source-addr":
+    "local address of connections to other servers; if it is empty or unusable, the system chooses",
   port: "TCP port for clients; 0 = no unencrypted port",
   "metrics-port": "HTTP port for Prometheus metrics; 0 = disabled",
   "tcp-backlog": "length of the queue of connections that wait to be accepted",

@@ -100,7 +100,7 @@ const guarded = (): Directive<"no" | "yes" | "local"> => row(choice("no", "yes",
 
 const network = {
   bind: row(list(16, "Too many bind addresses specified."), ["127.0.0.1", "-::1"]),
-  "bind-source-addr": emptyString(IGNORED),
+  "bind-source-addr": emptyString(),
   port: port(6379),
   /** slotmesh only: serves INFO as Prometheus metrics. 0 = disabled. */
   "metrics-port": port(0),

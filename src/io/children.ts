@@ -19,9 +19,6 @@ export type ExitStatus =
  */
 const TETHERED = "SLOTMESH_TETHERED";
 
-/** `Bun.connect` caches a name's address for 30 seconds, during which a proxy would not reach a host that has moved. */
-const CHILD_DEFAULTS = { BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS: "1" };
-
 /**
  * Signals that Windows cannot deliver: SIGTERM terminates a process before it can save, and SIGSTOP and
  * SIGCONT do not exist. On Windows, the parent instead writes the signal's name to the child's standard
@@ -131,7 +128,7 @@ export function startChild(
       ],
       detached: true,
       windowsHide: true,
-      env: { ...CHILD_DEFAULTS, ...process.env, [TETHERED]: JSON.stringify(startMessages) },
+      env: { ...process.env, [TETHERED]: JSON.stringify(startMessages) },
     });
     if (child instanceof Error) {
       const ended = Promise.resolve({ reason: child.message });

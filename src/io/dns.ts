@@ -15,6 +15,13 @@ async function lookUp(name: string): Promise<readonly string[]> {
   }
 }
 
+/** Resolves a name with the options of node:net, which interception leaves alone. Rejects if the lookup fails. */
+export async function resolveForConnect(name: string): Promise<readonly string[]> {
+  const { promises, ADDRCONFIG } = builtin("node:dns");
+  const found = await promises.lookup(name, { all: true, hints: ADDRCONFIG });
+  return found.map(({ address }) => address);
+}
+
 let lastQueued: Promise<unknown> = Promise.resolve();
 
 /**

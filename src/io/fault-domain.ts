@@ -9,6 +9,7 @@
 // A domain can be paused, like a process between SIGSTOP and SIGCONT. Its callbacks are then queued, and run
 // when the domain resumes.
 import { TransientMap } from "./memory/transient-map.ts";
+import type { SourceAddress } from "./transport/transport.ts";
 
 /** An open resource that a domain owns, such as a timer, socket or file. */
 export interface Resource {
@@ -30,6 +31,8 @@ function setCurrent(domain: FaultDomain | undefined): FaultDomain | undefined {
 export class FaultDomain {
   /** False to let the process exit while timers of this domain are pending. Applies to later timers. */
   keepsProcessAlive = true;
+  /** Called for each outbound TCP connection of this domain. With undefined, the system chooses the address. */
+  sourceAddress: () => SourceAddress | undefined = () => undefined;
   readonly #resources = TransientMap.byObject<Resource, Resource>();
   #hasEnded = false;
   /** Callbacks to run, in order, when the domain resumes; undefined if it is not paused. */

@@ -166,7 +166,7 @@ export function connect(
   const open = (): Promise<Connection> =>
     connectIntercepted(canonicalHost(host), port, timeoutMs) ??
     connectBy(
-      (own) => transport.connect(host, port, undefined, own),
+      (own) => transport.connect(host, port, undefined, own, domain?.sourceAddress()),
       `${host}:${port}`,
       timeoutMs,
       undefined,

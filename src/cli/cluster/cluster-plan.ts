@@ -1,6 +1,6 @@
 // Parses and validates the command line of `slotmesh cluster`: the command's own flags, and the directives
 // that every node is started with.
-import { reachableHost } from "../../launch/node-address.ts";
+import { impliedSourceAddress, reachableHost } from "../../launch/node-address.ts";
 import { PINNED_DIRECTIVE, wasPinned } from "../../launch/pinned-marker.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { EngineBuild } from "../../engine/binary.ts";
@@ -8,6 +8,7 @@ import { absolute } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { OwnFlags } from "../command-line/own-flags.ts";
 import { readTokens, type TokenEntry } from "../rest/tokens.ts";
+import { flagsOf } from "./node-flags.ts";
 import { metricsPortsOf, type RequiredPort } from "./ports.ts";
 import { checkSharing, readDirectives, type TlsPlan } from "./shared-directives.ts";
 import { findStrayData } from "./stray-data.ts";
@@ -85,6 +86,8 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
   // A temporary directory is removed on exit, so snapshots would be useless.
   if (!own.has("dir") && config.isDefault("save")) directives.push('--save ""');
+  const source = impliedSourceAddress(config);
+  if (source !== undefined) directives.push(...flagsOf({ "bind-source-addr": source }));
   const ports = Array.from({ length: nodes }, (_, i) => firstPort + i);
   const dir = own.text("dir");
   const staysPinned =

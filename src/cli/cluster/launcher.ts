@@ -81,7 +81,10 @@ export class Launcher {
 
   sentinel(port: number, dir: string, file: string): Member {
     const { host, tls } = this.plan;
-    const flags = [...this.#flags(tls?.directives ?? [], port), ...flagsOf({ bind: host, dir })];
+    const flags = [
+      ...this.#flags(tls?.directives ?? [], port),
+      ...flagsOf({ bind: host, "bind-source-addr": host, dir }),
+    ];
     const args = (): string[] => ["sentinel", file, ...this.#hideSecrets(flags, dir)];
     return this.#member(port, dir, args, () => ({ name: DEFAULT_USER, password: "" }));
   }

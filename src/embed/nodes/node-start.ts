@@ -9,7 +9,7 @@ import {
 } from "../../io/disk.ts";
 import { expand } from "../../io/glob.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
-import { reachableHost } from "../../launch/node-address.ts";
+import { impliedSourceAddress, reachableHost } from "../../launch/node-address.ts";
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
 import { Config } from "../../config/config.ts";
 import { type Line, throwConfigError } from "../../config/lines.ts";
@@ -123,13 +123,16 @@ export function makeNode(config: Config, isDurable: boolean): Node {
 
 /** Builds the configuration of a master or a replica. Throws like `configOf`. */
 export function nodeConfig(
-  { config, users, certificates, interception }: SharedOptions,
+  { config, users, certificates, interception, isSingle }: SharedOptions & Pick<NodeOptions, "isSingle">,
   port: number,
   dir: string,
   isDurable: boolean,
 ): Config {
   const directives = { ...config, ...interception?.directives(port), port, dir };
-  return configOf(certificates?.directives(port, directives) ?? directives, isDurable, users);
+  const result = configOf(certificates?.directives(port, directives) ?? directives, isDurable, users);
+  const source = isSingle || interception !== undefined ? undefined : impliedSourceAddress(result);
+  if (source !== undefined) result.set([["bind-source-addr", source]]);
+  return result;
 }
 
 /** Directives that apply to a whole process. An embedded node ignores them. */

@@ -1,7 +1,8 @@
 // The socket transport for Bun, built on `Bun.listen` and `Bun.connect`.
 import type { Socket } from "bun";
 import { libc } from "../native.ts";
-import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transport.ts";
+import { Dial, isHostName } from "./dial.ts";
+import type { Attempt, ListenOptions, SocketEvents, SourceAddress, Transport } from "./transport.ts";
 
 /**
  * Wraps an exception thrown by an event handler. Bun passes both handler exceptions and socket errors to the
@@ -87,9 +88,14 @@ export const bunTransport: Transport = {
     return { port: 0, stop: () => server.stop(false) };
   },
 
-  connect<T>(host: string, port: number, data: T, events: SocketEvents<T>) {
-    const socket = handlers(events);
-    return attemptOf(Bun.connect<T>({ hostname: host, port, allowHalfOpen: true, data, socket }));
+  connect<T>(host: string, port: number, data: T, events: SocketEvents<T>, source?: SourceAddress) {
+    const connect = (hostname: string, own: SocketEvents<T>, localAddress?: string): Attempt => {
+      // Bun's type declarations omit `localAddress`.
+      const options = { hostname, port, localAddress, allowHalfOpen: true, data, socket: handlers(own) };
+      return attemptOf(Bun.connect<T>(options));
+    };
+    const canMove = isHostName(host) && !/(^|\.)localhost$/i.test(host);
+    return canMove || source !== undefined ? new Dial(host, source, events, connect) : connect(host, events);
   },
 
   connectAt<T>(path: string, data: T, events: SocketEvents<T>) {

@@ -4,13 +4,14 @@
 // and limited. Under Node, most plaintext bytes bypass the stream (node-input.ts, node-output.ts).
 import { Buffer } from "node:buffer";
 import { readSync } from "node:fs";
-import type { ListenOptions, Socket } from "node:net";
+import type { ListenOptions, NetConnectOpts, Socket } from "node:net";
 import { plainBytes } from "../../resp/copies.ts";
 import { libc } from "../native.ts";
 import { codeOf } from "../reason.ts";
 import { canUseTrick } from "../runtime-tricks.ts";
 import { builtin, isPermitted, runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
+import { Dial } from "./dial.ts";
 import { hasHungUp } from "./hang-up.ts";
 import { useSharedReadBuffer } from "./node-input.ts";
 import { canWriteDirectly, writeDirectly } from "./node-output.ts";
@@ -186,7 +187,8 @@ function listenOn<T>(endpoint: ListenOptions, data: T, events: SocketEvents<T>):
       accepted(socket, data, events),
     );
     server.once("error", reject);
-    server.listen(endpoint, () => {
+    // Without `exclusive`, the workers of node:cluster would share the address, each with its own data.
+    server.listen({ ...endpoint, exclusive: true }, () => {
       server.off("error", reject);
       server.on("error", () => {}); // ignore a failure to accept one connection
       const address = server.address();
@@ -208,9 +210,7 @@ function rejectLongPath(path: string): void {
     throw Object.assign(new Error("the Unix socket path is too long"), { code: "EINVAL" });
 }
 
-type SocketAddress = { readonly host: string; readonly port: number } | { readonly path: string };
-
-function connectTo<T>(endpoint: SocketAddress, data: T, events: SocketEvents<T>): Attempt {
+function connectTo<T>(endpoint: NetConnectOpts, data: T, events: SocketEvents<T>): Attempt {
   const socket = builtin("node:net").connect({ ...PLAINTEXT_SETTINGS, ...endpoint });
   const ended = new Promise<void>((resolve, reject) => {
     socket.once("error", reject);
@@ -239,9 +239,12 @@ export const nodeTransport: Transport = {
     return await listenOn({ path, backlog }, data, events);
   },
 
-  connect(host, port, data, events): Attempt {
+  connect(host, port, data, events, source): Attempt {
     if (host === "") throw new Error("the host name is empty"); // node:net would connect to localhost
-    return connectTo({ host, port }, data, events);
+    if (source === undefined) return connectTo({ host, port }, data, events);
+    return new Dial(host, source, events, (ip, own, localAddress) =>
+      connectTo({ host: ip, port, localAddress }, data, own),
+    );
   },
 
   connectAt(path, data, events) {

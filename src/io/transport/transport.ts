@@ -85,6 +85,14 @@ export interface Attempt {
   abandon(): void;
 }
 
+/** The local address of an outbound connection. */
+export interface SourceAddress {
+  /** An IP address or a host name. */
+  readonly host: string;
+  /** Called if the connection to `ip` had to use another local address. */
+  onUnusable(ip: string): void;
+}
+
 export interface ListenOptions {
   /**
    * True to let other processes listen on the same port (SO_REUSEPORT); the kernel distributes the
@@ -139,7 +147,7 @@ export interface Transport {
   /** Like `listen`, on a Unix socket. The path must not exist yet. Accepted sockets have no addresses. */
   listenAt<T>(path: string, data: T, events: SocketEvents<T>, options?: ListenOptions): Promise<RawListener>;
   /** Starts a TCP connection attempt. Throws if the address is invalid. */
-  connect<T>(host: string, port: number, data: T, events: SocketEvents<T>): Attempt;
+  connect<T>(host: string, port: number, data: T, events: SocketEvents<T>, source?: SourceAddress): Attempt;
   /** Like `connect`, to a Unix socket. */
   connectAt<T>(path: string, data: T, events: SocketEvents<T>): Attempt;
 }

@@ -8,6 +8,7 @@ import { Logs } from "./logs.ts";
 import { Ports } from "./ports.ts";
 import { ReplyBarrier } from "./reply-barrier.ts";
 import { ReplyOutput } from "./reply-output.ts";
+import { applySourceAddress } from "./source-address.ts";
 import { NodeTls } from "./tls.ts";
 
 export interface ConnectionsLayer {
@@ -27,6 +28,7 @@ export function createConnections({ base }: { readonly base: BaseLayer }): Conne
   const { memory, replies, reply, requests, stats } = base;
 
   limitClients(config, log);
+  applySourceAddress(config, domain, log);
   const users = configuredUsers(config, commands, undefined, (text) => log.warn(text));
   const replyBarrier = new ReplyBarrier();
   const clients = new Clients({ config, log, replyBarrier, requests, stats, users });

@@ -11,7 +11,6 @@ test.each([
   "cluster-databases 16",
   "tls-auto-reload-interval 43200",
   "propagation-error-behavior panic",
-  'bind-source-addr "127.0.0.1"',
   'locale-collate "en_US.UTF-8"',
   'availability-zone "West Europe"',
   'cluster-announce-human-nodename "cache_1"',
