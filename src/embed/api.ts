@@ -116,8 +116,8 @@ export interface ServerOptions extends SecurityOptions, InterceptOptions {
   /** TCP port for clients, from 1 to 65535. Default: a free port. */
   readonly port?: number | undefined;
   /**
-   * Directory for the server's files. It is created if necessary and is kept after `stop`. Default: a
-   * temporary directory that `stop` removes.
+   * Directory for the server's files. It is created if necessary and is kept after `stop`. The server also
+   * saves at `process.exit()`. Default: a temporary directory that `stop` removes.
    */
   readonly dir?: string | undefined;
   /**
@@ -446,7 +446,8 @@ export interface ClusterOptions extends SecurityOptions, InterceptOptions {
   readonly port?: number | undefined;
   /**
    * Directory for the nodes' files, with one subdirectory per node. It is kept after `stop`, and a later
-   * start with the same number of nodes reuses it. Default: a temporary directory that `stop` removes.
+   * start with the same number of nodes reuses it. The nodes also save at `process.exit()`.
+   * Default: a temporary directory that `stop` removes.
    */
   readonly dir?: string | undefined;
   /**

@@ -59,7 +59,7 @@ export class Dashboard {
     try {
       const dashboard = new Dashboard(deployment, options);
       await new Promise<void>((resolve, reject) =>
-        dashboard.#server.on("error", reject).listen(port, HOST, resolve),
+        dashboard.#server.on("error", reject).listen({ port, host: HOST, exclusive: true }, resolve),
       );
       return dashboard;
     } catch (error) {

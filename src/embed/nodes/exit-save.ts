@@ -1,5 +1,5 @@
-// Saves the data of intercepted nodes when the process exits. These nodes do not keep the process alive, so a
-// missing `stop` would otherwise lose their writes unnoticed.
+// Saves the data of embedded nodes when the process exits without `stop`: by `process.exit()`, by an uncaught
+// exception, or because intercepted nodes do not keep the process alive.
 import { printError } from "../../io/process.ts";
 import type { Node } from "../../server/node.ts";
 
@@ -14,10 +14,13 @@ export function saveAtExit(node: Node): () => void {
     node.domain.repeat(() => {
       if (node.shutdown.prepare({ save: undefined, now: true, force: false }) !== undefined)
         printError(`slotmesh: the data in ${node.directory} could not be saved: see the log\n`);
+      node.stop();
     });
   };
   if (saves.add(save).size === 1) process.on("exit", saveAll);
-  return () => {
+  const cancel = (): void => {
     if (saves.delete(save) && saves.size === 0) process.off("exit", saveAll);
   };
+  node.domain.own({ abort: cancel }); // a killed node must not stay in memory
+  return cancel;
 }

@@ -100,17 +100,18 @@ export class EmbeddedNode {
     };
   }
 
-  /** Exempts a TCP address from `slotmesh/intercept`, or protects the data of an intercepted node. */
+  /** Exempts a TCP address from `slotmesh/intercept`, and saves the data of a permanent directory at exit. */
   #register(): void {
     this.#unregister?.();
-    if (this.options.interception === undefined) {
-      const address = `${canonicalHost(this.host)} ${this.port}`;
-      table.embeddedAddresses.set(address, globalThis);
-      this.#unregister = () => {
-        table.embeddedAddresses.delete(address);
-        this.#unregister = undefined;
-      };
-    } else if (this.node.isDurable) this.#unregister = saveAtExit(this.node);
+    const usesTcp = this.options.interception === undefined;
+    const address = `${canonicalHost(this.host)} ${this.port}`;
+    if (usesTcp) table.embeddedAddresses.set(address, globalThis);
+    const cancelSave = this.node.isDurable ? saveAtExit(this.node) : undefined;
+    this.#unregister = () => {
+      if (usesTcp) table.embeddedAddresses.delete(address);
+      cancelSave?.();
+      this.#unregister = undefined;
+    };
   }
 
   /** The node's data files, as of the last successful start. */

@@ -43,7 +43,8 @@ function listenPlain(server: Server, host: string, port: number): Promise<HttpLi
   });
   return new Promise((resolve, reject) => {
     server.on("error", (error) => reject(listenError(error, host, port)));
-    server.listen(port, host, () =>
+    // Without `exclusive`, the workers of node:cluster would share the port.
+    server.listen({ port, host, exclusive: true }, () =>
       resolve({ port: (server.address() as AddressInfo).port, stop: () => void server.close() }),
     );
   });
