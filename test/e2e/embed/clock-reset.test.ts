@@ -3,6 +3,7 @@ import { afterAll, afterEach, expect, test } from "bun:test";
 import { type BreakableNode, startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
 import { clock } from "../../../src/embed/nodes/clock.ts";
 import { ensureAhead } from "../../../src/io/clock.ts";
+import { replaceTime, type Time } from "../../../src/io/time/real-time.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 
@@ -100,7 +101,7 @@ test("a cluster keeps its replicas and fails over after a reset", async () => {
 test("sentinels do not enter TILT, and fail over after a reset", async () => {
   await using set = await startSentinels({ sentinels: 1, downAfterMs: 20_000 });
   const [sentinel, master] = [set.sentinels[0]!, set.masters[0]!];
-  // A stall of this process must not cause TILT. A clock that goes back still would.
+  // A stall of this process must not cause TILT. A `steadyMs` that goes back still would.
   await sentinel.command("SENTINEL", "DEBUG", "TILT-TRIGGER", 2 * YEAR_MS);
   await advanceUntil(
     async () => (await fieldOf(sentinel, "sentinel_tilt")) === 0,
@@ -115,4 +116,21 @@ test("sentinels do not enter TILT, and fail over after a reset", async () => {
   await master.kill();
   await clock.advance(20_000);
   await advanceUntil(async () => (await set.command("SET", "key", 1)) === "OK", "the replica is promoted");
+});
+
+test.each([-600_000, 600_000])("a sentinel ignores a step of the system's clock by %d ms", async (stepMs) => {
+  await using set = await startSentinels({ sentinels: 1, downAfterMs: 300_000 });
+  const sentinel = set.sentinels[0]!;
+  await sentinel.command("SENTINEL", "DEBUG", "TILT-TRIGGER", 300_000);
+  await advanceUntil(
+    async () => (await fieldOf(sentinel, "sentinel_tilt")) === 0,
+    "a TILT from the start ends",
+  );
+  const realTime: Time = replaceTime({ wallMs: () => realTime.wallMs() + stepMs });
+  try {
+    await clock.advance(200);
+    expect(await sentinel.command("INFO", "sentinel")).toMatch(/sentinel_tilt:0.*status=ok/s);
+  } finally {
+    replaceTime(realTime);
+  }
 });

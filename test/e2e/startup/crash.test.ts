@@ -222,7 +222,7 @@ describe("slotmesh cluster", () => {
   test("stops restarting a node that crashes repeatedly", async () => {
     // The supervisor's clock is frozen, because three restarts can take longer than 10 s on a busy machine.
     const preload = `${tempDir(scope)}/frozen-clock.js`;
-    writeFileSync(preload, `Date.now = () => ${Date.now()};`);
+    writeFileSync(preload, "performance.now = () => 0;");
     const { child, ports } = await start(1, 0, { bunFlags: ["--preload", preload] });
     const [port = 0] = ports;
     for (let restarts = 1; restarts <= 3; restarts++) {

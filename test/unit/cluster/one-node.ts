@@ -33,6 +33,7 @@ export class OneNode {
   /** Number of keys in each slot. */
   readonly keys = new Map<number, number>();
   nowMs = START_MS;
+  wallOffsetMs = 0;
   effects: ClusterEffect[] = [];
 
   constructor(text = "", options: Partial<ClusterOptions> = {}) {
@@ -42,7 +43,14 @@ export class OneNode {
       isEmpty: () => this.keys.size === 0,
     };
     const all = { ...DEFAULT_OPTIONS, port: 7001, busPort: 17_001, ...options };
-    this.machine = createMachine(parseNodesConf(text), () => random.unit(), all, keyspace, START_MS);
+    this.machine = createMachine(
+      parseNodesConf(text),
+      () => random.unit(),
+      all,
+      keyspace,
+      START_MS,
+      () => this.wallOffsetMs,
+    );
     this.effects.push(...this.machine.start(START_MS));
   }
 

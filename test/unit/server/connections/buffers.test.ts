@@ -1,6 +1,7 @@
 // Tests the output buffer fields of CLIENT LIST. test/conformance/transactions/transactions.test.ts also compares most
 // of these fields with redis-server's.
 import { expect, test } from "bun:test";
+import { steadyMs } from "../../../../src/io/clock.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
@@ -23,12 +24,12 @@ test("CLIENT LIST reports the recent peak reply size and the output that the soc
   reader.must("ECHO", "x".repeat(1000));
   reader.must("PING");
   expect(fields()).toBe("rbp=1009 obl=0 oll=0 omem=0 events=r");
-  node.clients.resetReplyPeaksIfDue(Date.now());
-  node.clients.resetReplyPeaksIfDue(Date.now() + 1000);
+  node.clients.resetReplyPeaksIfDue(steadyMs());
+  node.clients.resetReplyPeaksIfDue(steadyMs() + 1000);
   reader.reads = false;
   reader.must("PING");
   expect(fields()).toBe("rbp=7 obl=0 oll=1 omem=7 events=rw");
-  node.clients.resetReplyPeaksIfDue(Date.now() + 5000);
+  node.clients.resetReplyPeaksIfDue(steadyMs() + 5000);
   expect(fields()).toStartWith("rbp=0 ");
 });
 

@@ -99,7 +99,7 @@ describe.each([
     bench.fill("hot", KEYS / 10, ...expiry);
     bench.fill("cold", KEYS, ...expiry);
     // Advance the access clock past the keys' creation time.
-    node.memory.nowMs += 5000;
+    node.memory.steadyMs += 5000;
     node.layers.writes.eviction.tick();
     for (let again = 0; again < 30; again++) {
       for (let i = 0; i < KEYS / 10; i++) node.memory.wasm.typeOf(...at(node, `hot${i}`), 2);
@@ -163,7 +163,7 @@ test("keys are evicted from all databases", () => {
   const bench = start("allkeys-lru");
   bench.peer.must("SELECT", "3");
   bench.fill("three", 1000);
-  bench.node.memory.nowMs += 100_000;
+  bench.node.memory.steadyMs += 100_000;
   bench.node.layers.writes.eviction.tick();
   bench.peer.must("SELECT", "0");
   bench.fill("zero", 1000);
@@ -214,12 +214,12 @@ test("OBJECT FREQ reports the LFU counter, which saturates and decays, and requi
   for (let i = 0; i < 300; i++) bench.peer.must("GET", "k");
   expect(bench.peer.ask("OBJECT", "FREQ", "k")).toBe(":255\r\n");
   // The counter decreases by one every lfu-decay-time minutes.
-  bench.node.memory.nowMs += 180_000;
+  bench.node.memory.steadyMs += 180_000;
   bench.node.layers.writes.eviction.tick();
   const frequency = (): number => bench.node.keys.clocks.frequency(bytesOf("k"))!;
   expect(frequency()).toBe(252);
   bench.peer.must("CONFIG", "SET", "lfu-decay-time", "3");
-  bench.node.memory.nowMs += 180_000;
+  bench.node.memory.steadyMs += 180_000;
   bench.node.layers.writes.eviction.tick();
   expect(frequency()).toBe(254);
   bench.peer.must("CONFIG", "SET", "lfu-decay-time", "0");
