@@ -12,7 +12,10 @@ import { ReplyScanner } from "./reply-scanner.ts";
  */
 export type ReplyValue = string | number | null | ReplyError | readonly ReplyValue[];
 
-/** A reply whose bulk strings are bytes. A status is a byte string, an error is printable, and a map is a flat array. */
+/**
+ * A reply whose bulk strings are bytes. A status is a byte string, an error is printable, and a map is a flat array.
+ * Inside an array, an integer that a number would round is a string of digits.
+ */
 export type RawReply = Uint8Array | string | number | null | ReplyError | readonly RawReply[];
 
 /** Maximum size of a decoded reply in bytes. */
@@ -205,7 +208,7 @@ export class ReplyReader {
       case "-":
         return new ReplyError(decode ? text : printableLine(text));
       case ":":
-        return Number(text);
+        return decode === undefined && isUnsafeInteger(text) ? text : Number(text);
       case "$": {
         const bytes = isNull ? null : this.#bulk(count(line));
         return bytes && decode ? decode(bytes) : bytes;
@@ -238,6 +241,9 @@ export class ReplyReader {
     return data;
   }
 }
+
+const isUnsafeInteger = (text: string): boolean =>
+  !Number.isSafeInteger(Number(text)) && /^-?\d+$/.test(text);
 
 function count(line: string): number {
   if (!/^.\d{1,10}$/.test(line))

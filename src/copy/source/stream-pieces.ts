@@ -15,6 +15,7 @@ import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { type KeySink, qualifiedName, type SourceKey } from "../model.ts";
 import { CommandCursor } from "../resp-cursor.ts";
+import { longLength } from "./plain/model.ts";
 import type { ValueEngine } from "./value-engine.ts";
 
 // The flags of an entry in a node.
@@ -106,7 +107,7 @@ function* parseStream(
   const deleted = idText(isAfter(deletedId, lastId) ? lastId : deletedId);
   add(encodeRequest(["XSETID", key, idText(lastId), "ENTRIESADDED", `${added}`, "MAXDELETEDID", deleted]));
   // The node count, the length and the three IDs are 0. Servers check the groups' counters against `added`.
-  skeleton.push(new Uint8Array(8), Uint8Array.from(rdbLength(Number(added))));
+  skeleton.push(new Uint8Array(8), longLength(added));
   yield* input.stream(Infinity, (bytes) => skeleton.push(bytes.slice()));
 }
 

@@ -1,11 +1,12 @@
 // Computes the digest of a stream: its entries, its last ID, and its consumer groups with their last delivered IDs
 // and pending entries. The digest leaves out what a correct copy need not preserve: the times of deliveries, the counters
 // that older RDB versions lack, the layout of the nodes, and consumers without pending entries, which not every server
-// replicates.
+// replicates. It includes counters from 2^53 up, which no old RDB version explains and a copy can round.
+import { bulkOf, fieldOf, itemsOf, textOf } from "../../client/replies.ts";
 import { type EngineCommand, engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
-import { fieldsOf, ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { type RawReply, ReplyReader } from "../../resp/reply-reader.ts";
 import { RespCursor } from "../resp-cursor.ts";
 import { Digest } from "./digest.ts";
 
@@ -29,10 +30,13 @@ export function digestStream(
   entries = digestEntries(ask, key),
 ): Digest {
   const digest = new Digest().mixBytes(lastId).mixDigest(entries);
+  const info = parse(ask(engine.xinfostream, ["XINFO", "STREAM", key], 2));
+  digest.mixBytes(largeCounter(fieldOf(info, "entries-added")));
   // The engine lists groups by name.
-  for (const group of rowsOf(ask(engine.xinfogroups, ["XINFO", "GROUPS", key], 2)).map(fieldsOf)) {
-    const name = bytesOfReply(group.get("name"));
-    digest.mixBytes(name).mixBytes(bytesOfReply(group.get("last-delivered-id")));
+  for (const group of rowsOf(ask(engine.xinfogroups, ["XINFO", "GROUPS", key], 2))) {
+    const name = bulkOf(fieldOf(group, "name"));
+    digest.mixBytes(name).mixBytes(bulkOf(fieldOf(group, "last-delivered-id")));
+    digest.mixBytes(largeCounter(fieldOf(group, "entries-read")));
     digest.mixDigest(digestPending(ask, key, name));
   }
   return digest;
@@ -64,8 +68,11 @@ function digestPending(ask: Ask, key: Uint8Array, group: Uint8Array): Digest {
   forEachPage((start) => {
     const rows = rowsOf(ask(engine.xpending, ["XPENDING", key, group, start, "+", `${PAGE_SIZE}`], 1));
     for (const [id, owner, , deliveries] of rows)
-      digest.mixBytes(bytesOfReply(id)).mixBytes(bytesOfReply(owner)).mixNumber(Number(deliveries));
-    return rows[PAGE_SIZE - 1]?.[0] as string | undefined;
+      digest
+        .mixBytes(bulkOf(id))
+        .mixBytes(bulkOf(owner))
+        .mixBytes(bytesOf(String(deliveries)));
+    return rows.length === PAGE_SIZE ? textOf(rows.at(-1)![0]) : undefined;
   });
   return digest;
 }
@@ -76,10 +83,10 @@ function forEachPage(readPage: (start: string) => string | undefined): void {
   while (lastId !== undefined && lastId !== GREATEST_ID) lastId = readPage(`(${lastId}`);
 }
 
-function rowsOf(reply: Uint8Array): readonly (readonly ReplyValue[])[] {
-  const reader = new ReplyReader();
-  reader.feed(reply);
-  return reader.next(byteText) as readonly (readonly ReplyValue[])[];
-}
+const parse = (reply: Uint8Array): RawReply => new ReplyReader(reply).nextRaw(() => {})!;
 
-const bytesOfReply = (text: ReplyValue | undefined): Uint8Array => bytesOf(String(text ?? ""));
+const rowsOf = (reply: Uint8Array): (readonly RawReply[])[] => itemsOf(parse(reply)).map(itemsOf);
+
+/** Returns no bytes for a counter below 2^53. */
+const largeCounter = (reply: RawReply | undefined): Uint8Array =>
+  bytesOf(typeof reply === "string" ? reply : "");

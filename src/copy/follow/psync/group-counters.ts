@@ -41,7 +41,7 @@ export class GroupCounters {
     });
     for (const group of itemsOf(groups)) {
       const [name, lastId] = [bulkOf(fieldOf(group, "name")), bulkOf(fieldOf(group, "last-delivered-id"))];
-      const entriesRead = Number(fieldOf(group, "entries-read") ?? -1);
+      const entriesRead = String(fieldOf(group, "entries-read") ?? -1);
       const request = encodeRequest(["XGROUP", "SETID", key, name, lastId, "ENTRIESREAD", entriesRead]);
       const target = this.databases.targetOf(database);
       // The command fails for a group that the stream has yet to create.

@@ -6,8 +6,6 @@ import { joinBytes } from "../../../resp/copies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
 import { longLength } from "./model.ts";
 
-/** XNACK FATAL sets this delivery count, which a number rounds up. */
-const MAX_COUNTER = 2n ** 63n - 1n;
 /** Valid settings for idempotent producers, then no producer and two counters. */
 const NO_PRODUCERS = Uint8Array.of(1, 1, 0, 0, 0);
 
@@ -23,7 +21,7 @@ export function idOf(reply: RawReply | undefined): bigint {
 export const idText = (id: bigint): string => `${id >> 64n}-${BigInt.asUintN(64, id)}`;
 
 export const counterOf = (reply: RawReply | undefined): bigint =>
-  Number(reply) >= Number(MAX_COUNTER) ? MAX_COUNTER : BigInt(Number(reply ?? 0));
+  BigInt(typeof reply === "string" ? reply : Number(reply ?? 0));
 
 function rawId(id: bigint): Uint8Array {
   const view = new DataView(new ArrayBuffer(16));
