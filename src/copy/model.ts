@@ -83,4 +83,10 @@ export interface StoredSource extends KeySource {
   readonly sizeBytes: number;
   /** Identifies the content, wherever it is stored. Valid after a read. */
   readonly fingerprint: string;
+  /** The part that the flushes have removed, if the source is AOFs that stop before a flush. */
+  readonly flushed?: StoredSource | undefined;
+  /** In that part, the databases that have since been swapped with a database that was not flushed. */
+  readonly swappedDatabases?: readonly number[];
+  /** Describes the time of a database's keys, such as `as of 2026-05-04T13:30:00Z`. */
+  pointOf(database: number): string;
 }

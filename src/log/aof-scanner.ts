@@ -60,10 +60,10 @@ export class AofScanner {
   /** The words for `onRecord` so far. */
   #words = [""];
   /**
-   * Called after each command with the start of its name and of its first argument, and after each annotation with
-   * `#` and the start of its text. `completeOffset` is up to date.
+   * Called after each command with the start of its name and of its first two arguments, and after each annotation
+   * with `#` and the start of its text. `completeOffset` is up to date.
    */
-  onRecord: ((name: string, argument: string) => void) | undefined;
+  onRecord: ((name: string, argument: string, nextArgument: string) => void) | undefined;
 
   /**
    * @param onCommandBytes receives the input in order, without annotation lines. Each call passes a view into
@@ -177,7 +177,7 @@ export class AofScanner {
           throw this.#error("expected CRLF after an argument");
         if (byte !== LF) return;
         if (--this.#argumentsLeft === 0) return this.#endRequest();
-        if (this.onRecord !== undefined && this.#words.length <= 2) this.#words.push("");
+        if (this.onRecord !== undefined && this.#words.length <= 3) this.#words.push("");
         return this.#enter("length");
     }
   }
@@ -194,7 +194,7 @@ export class AofScanner {
 
   #collect(bytes: Uint8Array, from: number, length: number): void {
     const last = this.#words.length - 1;
-    if (this.onRecord === undefined || last > 1) return;
+    if (this.onRecord === undefined || last > 2) return;
     const word = this.#words[last]!;
     this.#words[last] = word + byteText(bytes, from, from + Math.min(length, WORD_LIMIT - word.length));
   }
@@ -238,7 +238,7 @@ export class AofScanner {
     if (!this.#isInTransaction) this.completeOffset = this.#at + 1;
     this.#enter("request");
     if (this.onRecord === undefined) return;
-    this.onRecord(this.#words[0]!, this.#words[1] ?? "");
+    this.onRecord(this.#words[0]!, this.#words[1] ?? "", this.#words[2] ?? "");
     this.#words = [""];
   }
 

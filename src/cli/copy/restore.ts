@@ -11,6 +11,11 @@ export function runRestore(args: readonly string[]): Promise<void> {
   return runCopyCommand("restore", args, ({ flags, words: [path, address], morePaths, ui }) => {
     if (flags.has("replace") && flags.has("keep-existing"))
       throw usageError("restore", "--replace and --keep-existing exclude each other");
+    const conflictPrefix = flags.value("conflict-prefix");
+    if (conflictPrefix !== undefined && !flags.has("keep-existing"))
+      throw usageError("restore", "--conflict-prefix needs --keep-existing");
+    if (conflictPrefix !== undefined && !/^[^{}]+$/.test(conflictPrefix))
+      throw usageError("restore", "--conflict-prefix needs a text without braces, such as restored:");
     const options = {
       path: toUnicode(path),
       morePaths: morePaths.map(toUnicode),
@@ -19,6 +24,7 @@ export function runRestore(args: readonly string[]): Promise<void> {
       selection: readSelection(flags),
       replaces: flags.has("replace"),
       keepsExisting: flags.has("keep-existing"),
+      conflictPrefix,
       skipsMemoryCheck: flags.has("skip-memory-check"),
     };
     return restore(options, ui);

@@ -9,10 +9,12 @@ export function readStopPoint(flags: Flags, command: "restore" | "verify"): Stop
   const [time, flushes = "1"] = [flags.text("until"), flags.text("flushes")];
   if (flags.has("before-flush")) {
     if (time !== undefined) throw usageError(command, "--before-flush and --until exclude each other");
+    if (flags.has("flush-id")) return { flushIds: readFlushIds(flags, command) };
     if (/^[1-9]\d{0,8}$/.test(flushes)) return { flushes: Number(flushes) };
     throw usageError(command, `--flushes needs a positive number, not ${flushes}`);
   }
-  if (flags.has("flushes")) throw usageError(command, "--flushes needs --before-flush");
+  for (const name of ["flushes", "flush-id"] as const)
+    if (flags.has(name)) throw usageError(command, `--${name} needs --before-flush`);
   if (time === undefined) return undefined;
   const untilSecond = parseSecond(time);
   if (!Number.isNaN(untilSecond)) return { untilSecond };
@@ -20,6 +22,13 @@ export function readStopPoint(flags: Flags, command: "restore" | "verify"): Stop
     command,
     `--until needs a time such as 2026-05-04T13:30:00Z, or Unix seconds, not ${time}`,
   );
+}
+
+function readFlushIds(flags: Flags, command: "restore" | "verify"): string[] {
+  if (flags.has("flushes")) throw usageError(command, "--flushes and --flush-id exclude each other");
+  const ids = flags.all("flush-id").flatMap((list) => list.split(","));
+  if (ids.every((id) => /^\d+\.\d+$/.test(id))) return ids;
+  throw usageError(command, "--flush-id needs IDs such as 2.1, which restore --before-flush --dry-run lists");
 }
 
 /** Returns Unix seconds, or NaN. A time without a zone is local. */

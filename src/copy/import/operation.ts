@@ -38,7 +38,7 @@ const STOPPED_EARLY =
 const STAYED_IDLE = "The source has stayed idle. It is safe to switch if the writers are stopped.";
 const START_OVER = "Run the same command again to start over.";
 const AFTER_RELEASE =
-  "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace.";
+  "Clients may be using the target, because it has been safe to switch. A new import therefore needs an empty target or --replace, which overwrites their writes.";
 
 /** Returns only the plan for a dry run. Rejects with an OperatorError, also if the count check fails. */
 export async function importData(options: ImportOptions, ui: OperatorUi): Promise<PlanReport | ImportReport> {

@@ -28,7 +28,7 @@ async function sweep(sides: Sides, onPage: (page: TargetPage) => Promise<void> |
   await sweepTarget(sides, databases, (page) => {
     if (!sides.prunes && page.extraKeys[0] !== undefined)
       throw new OperatorError(
-        `an earlier run of this import did not finish, and ${extraKeyText(page.extraKeys[0])}. Pass --replace to keep such keys. If no client has ever written to the target, pass --prune to delete them.`,
+        `an earlier run of this import did not finish, and ${extraKeyText(page.extraKeys[0])}. Pass --replace to keep such keys. It overwrites the keys that the source has too. If no client has ever written to the target, pass --prune to delete them.`,
       );
     return onPage(page);
   });

@@ -1,12 +1,13 @@
 // Formats the plan of a restore.
 import { count, librariesText, sizeText } from "../../admin/text/numbers.ts";
 import { type Deployment, deploymentText } from "../deployment.ts";
+import type { StoredSource } from "../model.ts";
 import { skippedLines } from "../omissions.ts";
 import type { Selection } from "../selection.ts";
 import type { SourceCheck } from "./source-check.ts";
 
 export function planLines(
-  source: string,
+  source: StoredSource,
   target: Deployment,
   selection: Selection,
   check: SourceCheck,
@@ -14,15 +15,16 @@ export function planLines(
   const { keys, expiredKeys, libraries, bytes } = check.needs;
   const functions = libraries.size > 0 ? ` and ${librariesText(libraries.size)}` : "";
   const lines = [
-    `Source: ${source}`,
+    `Source: ${source.description}`,
     `Target: ${deploymentText(target)}`,
     `Restore ${count(keys - expiredKeys, "key")} (${sizeText(bytes)})${functions}.`,
     ...selection.databaseLines(),
   ];
   for (const [database, selected] of check.keysByDatabase) {
     const mapped = selection.targetDatabase(database);
-    if (mapped !== 0 || database !== 0 || check.keysByDatabase.size > 1)
-      lines.push(`  database ${database} to database ${mapped}: ${count(selected, "key")} selected`);
+    lines.push(
+      `  database ${database} to database ${mapped}: ${count(selected, "key")} selected, ${source.pointOf(database)}`,
+    );
   }
   const leftOut = (number: number, reason: string): void => {
     if (number > 0) lines.push(`Leave out ${count(number, "key")}: ${reason}.`);

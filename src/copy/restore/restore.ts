@@ -7,8 +7,8 @@ import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { indexCountText, librariesText } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
-import { surveyDeployment } from "../deployment.ts";
-import { type KeySink, type KeySource, warningLine } from "../model.ts";
+import { type Deployment, surveyDeployment } from "../deployment.ts";
+import { type KeySource, type StoredSource, warningLine } from "../model.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
 import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
@@ -16,12 +16,17 @@ import type { StopPoint } from "../source/stored/aof/cut.ts";
 import { openPaths } from "../source/stored/open.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
-import { type CountCheck, prepareDestination } from "../target/destination.ts";
-import { KeepingSink } from "../target/keeping-sink.ts";
+import {
+  type CountCheck,
+  type DestinationOptions,
+  isEmptyOrRerun,
+  prepareDestination,
+} from "../target/destination.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
+import { type Conflict, ConflictList, findConflicts, KeepingRestore, type ReadSource } from "./conflicts.ts";
 import { planLines } from "./plan.ts";
-import { checkSource, sourceWarnings } from "./source-check.ts";
+import { checkSource, type SourceCheck, sourceWarnings } from "./source-check.ts";
 import { indexPlanLines, requireSearch, TargetIndexes } from "../target/indexes.ts";
 
 export interface RestoreOptions {
@@ -37,6 +42,8 @@ export interface RestoreOptions {
   readonly replaces: boolean;
   /** True to add only the keys, libraries and indexes that the target lacks. Default: false. */
   readonly keepsExisting?: boolean | undefined;
+  /** With `keepsExisting`, a byte string that precedes the name of a key whose value on the target differs. Default: such a key is skipped. */
+  readonly conflictPrefix?: string | undefined;
   /** A larger stream is sent in pieces. Default: 16 MiB. */
   readonly largeStreamBytes?: number | undefined;
   /** True to only warn if the data does not seem to fit. Default: false. */
@@ -60,6 +67,8 @@ export interface RestoreReport {
   readonly unsupportedKeys: Readonly<Record<string, number>>;
   /** Everything else that was skipped. */
   readonly skipped: Skipped;
+  /** The first keys that both sides have. Empty unless a flush is undone or `keepsExisting` has written. */
+  readonly conflicts: readonly Conflict[];
   readonly warnings: readonly string[];
   /** Absent after a dry run. */
   readonly countCheck?: CountCheck;
@@ -67,6 +76,10 @@ export interface RestoreReport {
   readonly elapsedMs: number;
 }
 
+const ONLY_FLUSHED =
+  "The target has data, so it gets only what the flush removed. Other databases, other shards and functions stay as they are.";
+const OVERWRITING =
+  "An overwritten key loses its later writes. To keep both values, use --keep-existing with --conflict-prefix instead.";
 const PARTIAL = `The target may have a part of the keys. To complete the restore, ${RERUN}.`;
 
 /** Rejects with an OperatorError or a DiskError. */
@@ -75,26 +88,23 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const startedAtMs = monotonicMs();
   const splitter = new StreamSplitter(options.largeStreamBytes);
   const decoder = new ValueDecoder(splitter);
-  const source = await openPaths([path, ...(options.morePaths ?? [])], options.stop, decoder, ui);
+  const whole = await openPaths([path, ...(options.morePaths ?? [])], options.stop, decoder, ui);
   const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
-  const check = await checkSource(source, selection, deployment, ui);
+  const { source, check } = await chooseSource(whole, deployment, options, ui);
+  const isOnlyFlushed = source !== whole;
   splitter.isFirstRead = false;
   const { needs } = check;
-  const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
-  const destination = await prepareDestination(deployment, needs, {
-    replaces,
-    keepsExisting,
-    skipsMemoryCheck: options.skipsMemoryCheck,
-    fingerprint,
-    operation: "restore",
-  });
+  const destination = await prepareDestination(deployment, needs, destinationOptions(source, options));
+  const read: ReadSource = (sink) => source.read(new SelectingSink(selection, sink));
   const indexNames = check.indexes.definitions.map(({ name }) => name);
   if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
   const warnings = [
     ...sourceWarnings(check, selection),
+    ...checkSwaps(source, options),
     ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
   ];
+  const conflicts = isOnlyFlushed ? await findConflicts(read, deployment, warnings) : new ConflictList();
   const planned: RestoreReport = {
     ok: true,
     dryRun: true,
@@ -105,13 +115,20 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
     unselectedKeys: check.unselectedKeys,
     unsupportedKeys: Object.fromEntries(check.skippedTypes),
     skipped: check.omissions.counts,
+    conflicts: conflicts.reported,
     warnings,
     elapsedMs: Math.round(monotonicMs() - startedAtMs),
   };
   const plan = [
-    ...planLines(source.description, deployment, selection, check),
+    ...planLines(source, deployment, selection, check),
     ...(await indexPlanLines(deployment, indexNames, replaces)),
+    ...(isOnlyFlushed ? [ONLY_FLUSHED] : []),
     ...destination.planLines,
+    ...conflicts.lines((keys) => `${replaces ? "Overwrite" : "Keep"} the target's value of ${keys}:`),
+    ...(options.conflictPrefix === undefined
+      ? []
+      : ["A key whose value differs is restored under another name."]),
+    ...(replaces && !destination.wasEmpty ? [OVERWRITING] : []),
     ...warnings.map(warningLine),
   ];
   if (!(await ui.confirm(plan.join("\n"), "Restore these keys?"))) return planned;
@@ -120,8 +137,9 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   ui.interruptMessage = () => `The restore was interrupted. ${PARTIAL}`;
   const writer = await destination.begin();
   const indexes = new TargetIndexes(deployment, check.indexes, replaces);
-  const sink = new SelectingSink(selection, keepsExisting ? new KeepingSink(writer) : writer);
-  await load(source, needs.bytes, sink, { writer, indexes }, ui);
+  writer.deletesExpired = !isOnlyFlushed;
+  const keeping = keepsExisting ? new KeepingRestore(deployment, writer, options.conflictPrefix) : undefined;
+  await load(source, needs.bytes, () => keeping?.run(read) ?? read(writer), { writer, indexes }, ui);
   const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
   warnings.push(...indexes.warnings);
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
@@ -137,6 +155,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const omitted = skippedLines({ expiredKeys, unselectedKeys: check.unselectedKeys, ...skipped });
   for (const line of [...omitted, ...check.skippedLines(), countCheck.text, ...warnings.map(warningLine)])
     ui.printLine(line);
+  for (const line of keeping?.lines() ?? []) ui.printLine(line);
   return {
     ...planned,
     ok: countCheck.ok,
@@ -146,16 +165,55 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
     indexes: indexes.count,
     expiredKeys,
     skipped,
+    conflicts: keeping ? [...keeping.renamed.reported, ...keeping.skipped.reported] : planned.conflicts,
     countCheck,
     elapsedMs,
   };
+}
+
+function destinationOptions(source: StoredSource, options: RestoreOptions): DestinationOptions {
+  const { replaces, keepsExisting, skipsMemoryCheck, selection } = options;
+  const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
+  return { replaces, keepsExisting, skipsMemoryCheck, fingerprint, operation: "restore" };
+}
+
+/** Runs the first pass. When a flush is undone, only an empty target gets the whole source. */
+async function chooseSource(
+  whole: StoredSource,
+  target: Deployment,
+  options: RestoreOptions,
+  ui: OperatorUi,
+): Promise<{ readonly source: StoredSource; readonly check: SourceCheck }> {
+  const choose = async (): Promise<StoredSource> =>
+    whole.flushed === undefined || (await isEmptyOrRerun(target, destinationOptions(whole, options)))
+      ? whole
+      : whole.flushed;
+  const source = await choose();
+  const check = await checkSource(source, options.selection, target, ui);
+  // Clients may have written their first keys during the pass.
+  if (source === whole && (await choose()) !== whole)
+    return chooseSource(whole.flushed!, target, options, ui);
+  return { source, check };
+}
+
+/** Returns warnings. Throws an OperatorError if the restore could overwrite keys that no flush has touched. */
+function checkSwaps({ swappedDatabases }: StoredSource, { selection, replaces }: RestoreOptions): string[] {
+  const { mappedDatabases, skippedDatabases } = selection.options;
+  const warnings = [...new Set(swappedDatabases)]
+    .filter((database) => !mappedDatabases?.has(database) && !skippedDatabases?.has(database))
+    .map(
+      (database) =>
+        `SWAPDB has exchanged database ${database} since its flush, so it may have another database's keys. Choose the database for the flushed keys with --map-db ${database}=N.`,
+    );
+  if (replaces && warnings.length > 0) throw new OperatorError(warnings.join("\n"));
+  return warnings;
 }
 
 /** The second pass. Closes the writer if it fails. */
 async function load(
   source: KeySource,
   plannedBytes: number,
-  sink: KeySink,
+  write: () => Promise<void>,
   { writer, indexes }: { readonly writer: TargetWriter; readonly indexes: TargetIndexes },
   ui: OperatorUi,
 ): Promise<void> {
@@ -166,7 +224,7 @@ async function load(
   });
   try {
     await withProgress(ui, "restoring", position, async () => {
-      await source.read(sink);
+      await write();
       await writer.flushed();
       await indexes.update();
     });

@@ -50,11 +50,19 @@ export function prepareDestination(
       await Promise.all(masters.map((master) => check(master, needs)));
     const state = await readState(masters, options);
     const lines = [stateLine(state, options)];
-    if (!acceptsData(options) && !state.isRerun) await requireNoOtherLibraries(masters, needs);
+    if (!acceptsData(options) && !state.isRerun) await requireNoOtherLibraries(masters, needs, options);
     lines.push(...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0 })));
     return new Destination(deployment, options, state, lines);
   });
 }
+
+/** True if the target has no keys, or an interrupted run with these options has begun there. */
+export const isEmptyOrRerun = (deployment: Deployment, options: DestinationOptions): Promise<boolean> =>
+  withMasters(deployment, async (masters) => {
+    await Promise.all(masters.map((master) => requireMaster(master)));
+    const { keys, isRerun } = await readState(masters, options);
+    return keys <= 0 || isRerun;
+  });
 
 export class Destination {
   #isReleased = false;
@@ -171,6 +179,11 @@ export class Destination {
 const acceptsData = ({ replaces, keepsExisting = false }: DestinationOptions): boolean =>
   replaces || keepsExisting;
 
+const keepingAdvice = ({ operation }: DestinationOptions): string =>
+  operation === "restore"
+    ? "Pass --keep-existing to add only what is missing."
+    : "Use an empty target to lose nothing.";
+
 interface State {
   /** The keys of the target, without the marker. */
   readonly keys: number;
@@ -189,13 +202,12 @@ async function readState(masters: readonly ConnectedMaster[], options: Destinati
   if (resumes && found?.digest === own && keys > 0)
     return { keys, marker: { ...found, runId }, isRerun: true };
   if (keys > 0 && !acceptsData(options)) {
-    const keeping = operation === "restore" ? ", or --keep-existing to add only the missing keys" : "";
     const origin =
       found === undefined
         ? ""
         : ` An unfinished ${found.operation} with another source or other flags began there at ${timeText(found)}.`;
     throw new OperatorError(
-      `the target is not empty: it has ${count(keys, "key")}.${origin} Pass --replace to overwrite keys of the same name and keep the others${keeping}.`,
+      `the target is not empty: it has ${count(keys, "key")}.${origin} ${keepingAdvice(options)} Pass --replace to overwrite keys of the same name and keep the others.`,
     );
   }
   const marker = {
@@ -234,12 +246,16 @@ function stateLine(
   return `The target has ${count(keys, "key")}.${cause} Keys and function libraries of the same name will be ${keepsExisting ? "kept" : "overwritten"}.`;
 }
 
-async function requireNoOtherLibraries(masters: readonly ConnectedMaster[], needs: Needs): Promise<void> {
+async function requireNoOtherLibraries(
+  masters: readonly ConnectedMaster[],
+  needs: Needs,
+  options: DestinationOptions,
+): Promise<void> {
   const names = new Set(
     (await Promise.all(masters.map((master) => differingLibraries(master, needs)))).flat(),
   );
   if (names.size > 0)
     throw new OperatorError(
-      `the target has other code for the function library ${[...names].join(", ")}. Pass --replace to overwrite it.`,
+      `the target has other code for the function library ${[...names].join(", ")}. ${keepingAdvice(options)} Pass --replace to overwrite the library.`,
     );
 }

@@ -130,7 +130,7 @@ export class TargetIndexes {
       if (!this.replaces || !canReplace) {
         this.omissions.add("existingIndexes");
         return void this.warnings.add(
-          `The target keeps its own ${indexText(name)}, whose definition may differ.${canReplace ? " To replace it, drop it first, or pass --replace, which also overwrites keys." : ""}`,
+          `The target keeps its own ${indexText(name)}, whose definition may differ.${canReplace ? " To replace it and keep its keys, first run FT.DROPINDEX with the option _FORCEKEEPDOCS." : ""}`,
         );
       }
       await drop(master, name);

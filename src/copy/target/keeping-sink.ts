@@ -19,7 +19,15 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
   readonly #temporaryKeys: Uint8Array[] = [];
   #triedNames = 0;
 
-  constructor(private readonly writer: TargetWriter) {
+  /**
+   * @param onResult receives each key that has not expired. `isWritten` is false if the target has its name.
+   * @param nameOf returns a key's name on the target
+   */
+  constructor(
+    private readonly writer: TargetWriter,
+    private readonly onResult?: (key: SourceKey, isWritten: boolean) => void,
+    private readonly nameOf = ({ key }: SourceKey): Uint8Array => key,
+  ) {
     writer.keepsLibraries = true;
   }
 
@@ -33,25 +41,25 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
 
   string(key: SourceKey, value: Uint8Array): void {
     const expiry = key.expireAtMs === undefined ? [] : ["PXAT", expiryText(key.expireAtMs)];
-    if (!this.writer.countIfExpired(key)) this.#add(key, [["SET", key.key, value, "NX", ...expiry]]);
+    if (!this.writer.countIfExpired(key)) this.#add(key, [["SET", this.nameOf(key), value, "NX", ...expiry]]);
   }
 
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
     const expiry = key.expireAtMs === undefined ? 0 : expiryText(key.expireAtMs);
     if (!this.writer.countIfExpired(key))
-      this.#add(key, [["RESTORE", key.key, expiry, joinBytes(blocks), "ABSTTL"]]);
+      this.#add(key, [["RESTORE", this.nameOf(key), expiry, joinBytes(blocks), "ABSTTL"]]);
   }
 
   pieces(source: SourceKey, type: PiecesType): PieceSink {
     const { writer } = this;
     const key = { ...source, key: new Uint8Array(source.key) };
-    const temporary = this.#temporaryKeyFor(key.key);
+    const temporary = this.#temporaryKeyFor(this.nameOf(key));
     writer.delete(key.database, temporary);
     if (writer.countIfExpired(key)) return { add: () => {}, end: () => {} };
     const pieces = writer.append({ ...key, key: temporary }, type, (vanishesAtMs) =>
       this.#add({ ...key, expireAtMs: vanishesAtMs }, [
         ["MULTI"],
-        ["RENAMENX", temporary, key.key],
+        ["RENAMENX", temporary, this.nameOf(key)],
         ["UNLINK", temporary],
         ["EXEC"],
       ]),
@@ -67,21 +75,24 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
     return this.writer.ready();
   }
 
-  #add({ database, key, expireAtMs }: SourceKey, commands: readonly (readonly Part[])[]): void {
+  #add(source: SourceKey, commands: readonly (readonly Part[])[]): void {
     const { writer } = this;
+    const { database, expireAtMs } = source;
+    const key = { ...source, key: new Uint8Array(source.key) };
     const request = joinBytes(commands.map((command) => encodeRequest(command)));
-    writer.send(database, writer.slotOf(database, key), request, commands.length, (replies) => {
+    writer.send(database, writer.slotOf(database, this.nameOf(key)), request, commands.length, (replies) => {
       const last = replies.at(-1)!;
       const result: ReplyValue = Array.isArray(last)
         ? last[0]
         : (replies.find((each) => each instanceof ReplyError) ?? last);
       const error = result instanceof ReplyError ? result.message : undefined;
-      if (result === null || result === 0 || error?.startsWith("BUSYKEY "))
-        writer.omissions.add("existingKeys");
-      else if (error === undefined) writer.tally.add(expireAtMs);
+      if (result === null || result === 0 || error?.startsWith("BUSYKEY ")) this.onResult?.(key, false);
       // The value has expired under its temporary name.
       else if (error === "ERR no such key" && expireAtMs !== Infinity) writer.tally.expired++;
-      else throw refusalError("the target", request, error);
+      else if (error === undefined) {
+        writer.tally.add(expireAtMs);
+        this.onResult?.(key, true);
+      } else throw refusalError("the target", request, error);
     });
   }
 

@@ -28,6 +28,8 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   hasAppended = false;
   /** True to keep a library of the target that has the same name. */
   keepsLibraries = false;
+  /** False to keep a key of the target if the source's key of that name has expired. */
+  deletesExpired = true;
   readonly tally: Tally;
   readonly omissions = new Omissions();
   readonly #libraries = new Libraries();
@@ -259,10 +261,10 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     return true;
   }
 
-  /** An expired key still replaces an older key of its name. */
+  /** By default, an expired key still replaces an older key of its name. */
   #dropIfExpired(source: SourceKey): boolean {
     if (!this.countIfExpired(source)) return false;
-    this.delete(source.database, source.key);
+    if (this.deletesExpired) this.delete(source.database, source.key);
     return true;
   }
 }

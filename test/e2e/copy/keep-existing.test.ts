@@ -33,6 +33,27 @@ test("every type arrives whole, and a second run changes nothing", async () => {
   expect(await differences(source, cluster)).toEqual([]);
 });
 
+test("a prefix restores every type beside a newer value, and duplicates no equal value", async () => {
+  const { length: keys } = await fillDeployment(source, { copies: 1, hasFunctions: false });
+  const file = await saveRdb(scope, source);
+  const options = { keepsExisting: true, conflictPrefix: "old:", largeStreamBytes: 1 };
+  const forEachKey = (pattern: string, statement: string): Promise<unknown> =>
+    single.onMasters("EVAL", `for _, key in ipairs(redis.call('KEYS', '${pattern}')) do ${statement} end`, 0);
+  await restoreFile(file, single, options);
+  expect(await restoreFile(file, single, options)).toMatchObject({ ok: true, keys: 0, conflicts: [] });
+  await forEachKey("*", "redis.call('SET', key, 'newer')");
+  expect(await restoreFile(file, single, options)).toMatchObject({ ok: true, keys });
+  expect(await restoreFile(file, single, options)).toMatchObject({
+    keys: 0,
+    skipped: { existingKeys: keys },
+  });
+  await forEachKey(
+    "old:*",
+    "assert(redis.call('GET', key:sub(5)) == 'newer') redis.call('RENAME', key, key:sub(5))",
+  );
+  expect(await differences(source, single)).toEqual([]);
+});
+
 test("newer values and libraries stay, also those written after the plan", async () => {
   await source.client.mustAll([
     ["SET", "string", "old", "EX", 3600],

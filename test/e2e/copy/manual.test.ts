@@ -145,6 +145,7 @@ test("the runbook undoes a FLUSHALL in place, and keeps the newer writes", async
 
   await shell(`mkdir data && ln -s ${cluster.servers.map(({ dir }) => `'${dir}'`).join(" ")} data`);
   for (const step of stepsOf("Undo a FLUSHALL")) await terminal.run(step, "once");
+  expect(await cluster.client.must("GETDEL", "restored:{rewritten}")).toBe("old");
   expect(await differences(expected, cluster, { ignoredFacts: ["entries read"] })).toEqual([]);
   expect(await first.must("FT._LIST")).toEqual(["books"]);
 });

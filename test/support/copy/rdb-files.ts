@@ -23,12 +23,22 @@ export function restoreFile(
     replaces = false,
     largeStreamBytes,
     keepsExisting,
+    conflictPrefix,
     ...options
-  }: SelectionOptions & Partial<Pick<RestoreOptions, "replaces" | "keepsExisting" | "largeStreamBytes">> = {},
+  }: SelectionOptions &
+    Partial<Pick<RestoreOptions, "replaces" | "keepsExisting" | "conflictPrefix" | "largeStreamBytes">> = {},
   ui = new RecordingUi(),
 ): Promise<RestoreReport> {
   return restore(
-    { path, entry, selection: new Selection(options), replaces, keepsExisting, largeStreamBytes },
+    {
+      path,
+      entry,
+      selection: new Selection(options),
+      replaces,
+      keepsExisting,
+      conflictPrefix,
+      largeStreamBytes,
+    },
     ui,
   );
 }

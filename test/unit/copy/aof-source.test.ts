@@ -303,12 +303,91 @@ test("flushes at distant times cause a warning", async () => {
   expect(warnings).toEqual([expect.stringContaining("flushed at different times")]);
 });
 
-test("without timestamps, different numbers of flushes cause a warning", async () => {
-  const twice = nodeWith("FLUSHALL; SET a 1; FLUSHALL");
-  expect((await read([twice, nodeWith("SET b outdated; FLUSHALL; SET b 1")], LAST_FLUSH)).warnings).toEqual([
-    expect.stringContaining("earlier, intended flush"),
-  ]);
-  expect((await read([twice, nodeWith("FLUSHALL; SET b 1; FLUSHALL")], LAST_FLUSH)).warnings).toEqual([]);
+/** Returns what a target with data receives. */
+async function flushedKeys(logs: readonly string[], stop: StopPoint = LAST_FLUSH): Promise<object> {
+  const dir = tempDir(scope);
+  const shards = { a: "1 0-5000", b: "2 5001-10000", c: "3 10001-16383" };
+  for (const [i, log] of logs.entries())
+    cpSync(nodeWith(log, confOf("abc"[i]!, shards)), join(dir, `${i}`), { recursive: true });
+  const { flushed } = await openPaths([dir], stop, decoder, new RecordingUi());
+  return Object.fromEntries(await readStrings(flushed!));
+}
+
+const [FLUSH_1, FLUSH_2] = ["SELECT 1; SET a 1; FLUSHDB", "SELECT 2; SET b 2; FLUSHDB"];
+
+test.each<[string, string[], object]>([
+  ["other databases and shards", [`SET c 0; ${FLUSH_1}`, "SET b 0"], { "db1 a": "1" }],
+  ["another shard's older FLUSHDB", [`@201; ${FLUSH_1}`, `@200; ${FLUSH_2}`], { "db1 a": "1" }],
+  ["an older FLUSHALL of all shards", [`FLUSHALL; ${FLUSH_1}`, "SET b 0; FLUSHALL"], { "db1 a": "1" }],
+  [
+    "a FLUSHDB before a FLUSHALL",
+    ["SET a 0; FLUSHALL", `${FLUSH_2}; SET c 2; FLUSHALL`],
+    { a: "0", "db2 c": "2" },
+  ],
+  [
+    "shards that were flushed one by one",
+    ["@200; SET a 0; FLUSHALL", "@260; SET b 0; FLUSHALL"],
+    { a: "0", b: "0" },
+  ],
+  ["a distant flush of the same database", ["@200; SET a 0; FLUSHDB", "@261; SET b 0; FLUSHDB"], { b: "0" }],
+  [
+    "a FLUSHALL that missed a shard",
+    ["@200; SET a 0; FLUSHALL", "@201; SET b 0; FLUSHALL", "SET c 0"],
+    { a: "0", b: "0" },
+  ],
+  [
+    "a second FLUSHALL of one shard",
+    ["@200; FLUSHALL; SET a 0; @205; FLUSHALL", "@200; SET b 0; FLUSHALL"],
+    { a: "0" },
+  ],
+  ["a shard that stayed empty", ["FLUSHALL; SET a 0; FLUSHALL", "SET b 0; FLUSHALL; FLUSHALL"], { a: "0" }],
+  ["a repeat after writes elsewhere", [`${FLUSH_1}; SELECT 0; SET c 0; SELECT 1; FLUSHDB`], { "db1 a": "1" }],
+  [
+    "a key that MOVE has added",
+    [`${FLUSH_1}; SELECT 0; SET c 0; MOVE c 1; SELECT 1; FLUSHDB`],
+    { "db1 c": "0" },
+  ],
+  [
+    "two flushes in a transaction",
+    ["SET c 0; SELECT 1; SET a 1; SELECT 2; SET b 2; MULTI; FLUSHDB; SELECT 1; FLUSHDB; EXEC"],
+    { "db1 a": "1", "db2 b": "2" },
+  ],
+  [
+    "a database that has moved since",
+    ["ECHO slotmesh:arrived_545; SELECT 1; SET a new", FLUSH_1],
+    { "db1 a": "1" },
+  ],
+  [
+    "a flush before the database moved",
+    [`@205; ECHO slotmesh:arrived_545; ${FLUSH_1}`, "@200; SELECT 1; SET b 1; FLUSHDB"],
+    { "db1 a": "1" },
+  ],
+  ["10,000 earlier flushes", [`${"SET a 0; FLUSHDB;".repeat(10_000)}${FLUSH_1}`], { "db1 a": "1" }],
+])("exactly the last flush is undone, with %s", async (_, logs, expected) => {
+  expect(await flushedKeys(logs)).toEqual(expected);
+});
+
+test("with --flushes 2, each database returns to before its own flush", async () => {
+  for (const logs of [[`${FLUSH_1}; SET a later; ${FLUSH_2}`], [FLUSH_1, FLUSH_2]])
+    expect(await flushedKeys(logs, { flushes: 2 })).toEqual({ "db1 a": "1", "db2 b": "2" });
+});
+
+test.each<[string, string[], object]>([
+  ["without timestamps", [FLUSH_1, FLUSH_2], { "db2 b": "2" }],
+  ["in the same second", [`@200; ${FLUSH_1}`, `@200; ${FLUSH_2}`], { "db2 b": "2" }],
+  ["on two of three shards", ["@200; SET a 0; FLUSHDB", "@210; SET b 0; FLUSHDB", "SET c 0"], { b: "0" }],
+  ["in different numbers", ["FLUSHALL; SET a 0; FLUSHALL", "SET b 0; FLUSHALL; SET b 1"], { b: "0" }],
+])("flushes %s are listed, and an ID chooses one", async (_, logs, expected) => {
+  expect(await failureOf(flushedKeys(logs))).toMatch(
+    /ambiguous.*--flush-id 1.1: FLUSH.*--flush-id 2.1: FLUSH/s,
+  );
+  expect(await flushedKeys(logs, { flushIds: ["2.1"] })).toEqual(expected);
+  expect(await failureOf(flushedKeys(logs, { flushIds: ["2.2"] }))).toContain("no flush 2.2");
+});
+
+test("for an empty target, a shard with an older flush is read to its end", async () => {
+  const paths = [nodeWith(`@205; SET c 0; ${FLUSH_1}`), nodeWith(`@200; ${FLUSH_2}; SET d 2`)];
+  expect(await keysOf(paths, LAST_FLUSH)).toEqual({ c: "0", "db1 a": "1", "db2 d": "2" });
 });
 
 test.each([`ECHO slotmesh:arrived_${slotOf("b")}`, "RESTORE-ASKING b 0 value"])(
@@ -353,6 +432,15 @@ test("the flags of a stop point are validated", () => {
   for (const time of ["1970-01-01 00:03:20 UTC", "1970-01-01T01:03:20+0100", "1969-12-31 18:33:20 -0530"])
     expect(readStopPoint(new Flags("restore", ["--until", time]), "restore")).toEqual({ untilSecond: 200 });
   expect(parse("--before-flush --flushes 2")).toEqual({ flushes: 2 });
+  expect(parse("--before-flush --flush-id 1.2,2.1 --flush-id 3.1")).toEqual({
+    flushIds: ["1.2", "2.1", "3.1"],
+  });
+  for (const args of [
+    "--flush-id 1.1",
+    "--before-flush --flush-id 1",
+    "--before-flush --flush-id 1.1 --flushes 2",
+  ])
+    expect(() => parse(args)).toThrow("--flush-id");
   for (const time of ["yesterday", "2026-02-30T10:00Z", "2026-05-04T25:00Z", "2026-05-04", "1767225600000"])
     expect(() => parse(`--until ${time}`)).toThrow("--until needs a time");
   for (const args of ["--flushes 2", "--before-flush --flushes 0", "--before-flush --until 200"])

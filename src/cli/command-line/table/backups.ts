@@ -3,8 +3,9 @@ import { type Command, type Flag } from "./model.ts";
 import { CONFIRMATION_FLAGS, COPY_FLAGS, LOAD_FLAGS, RESHARD_EXITS } from "./shared.ts";
 
 export const AOF_FLAGS = {
-  "before-flush": { about: "replay each AOF up to its last FLUSHALL or FLUSHDB" },
+  "before-flush": { about: "replay the AOFs up to the last FLUSHALL or FLUSHDB" },
   flushes: { value: "count", about: "with --before-flush: the number of flushes to undo (default: 1)" },
+  "flush-id": { value: "id,...", about: "with --before-flush: undo these flushes, which the plan lists" },
   until: { value: "time", about: "replay each AOF up to this time: 2026-05-04T13:30:00Z, or Unix seconds" },
 } as const satisfies Record<string, Flag>;
 
@@ -26,6 +27,10 @@ export const BACKUP_COMMANDS = {
       ...COPY_FLAGS,
       "keep-existing": {
         about: "accept a target that is in use: add only the keys, functions and indexes that it lacks",
+      },
+      "conflict-prefix": {
+        value: "text",
+        about: "with --keep-existing: if the target's value differs, restore the key with this prefix",
       },
       ...AOF_FLAGS,
       ...LOAD_FLAGS,

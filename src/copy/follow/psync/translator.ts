@@ -187,7 +187,7 @@ export class Translator {
       return this.selection.includesLibraries ? [{ type: "libraries" }] : [];
     else if (row.fullName !== "flushdb" || !this.#isSkipped(this.#database))
       throw new OperatorError(
-        `${this.shard.address} ran ${commandText(args)}, which import does not repeat because it could delete other keys of the target. The target still has the earlier data. Import again into an empty target.`,
+        `${this.shard.address} ran ${commandText(args)}, which import does not repeat because it could delete other keys of the target. The target still has the earlier data. Keep it, unless that command was intended. Import again into an empty target.`,
       );
     return [];
   }

@@ -64,6 +64,10 @@ export class StoredBackup implements StoredSource {
     this.#checkSizes();
   }
 
+  pointOf(): string {
+    return `as of ${this.manifest.createdAt}`;
+  }
+
   get fraction(): number {
     return Math.min(1, this.#readBytes / this.sizeBytes);
   }

@@ -4,6 +4,7 @@ import { sizeText } from "../../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../../admin/operator-ui.ts";
 import { OperatorError } from "../../../client/errors.ts";
 import {
+  changedAtMs,
   DiskError,
   exists,
   InputFile,
@@ -93,6 +94,10 @@ class StoredRdb implements StoredSource {
     } finally {
       file.close();
     }
+  }
+
+  pointOf(): string {
+    return `as in the file, which was last modified at ${new Date(changedAtMs(this.path)).toISOString()}`;
   }
 
   get fraction(): number {

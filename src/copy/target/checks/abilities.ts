@@ -108,7 +108,7 @@ export async function differingLibraries(master: ConnectedMaster, { libraries }:
   if (libraries === undefined || libraries.size === 0) return [];
   const reply = await master.askBytes("FUNCTION", "LIST", "WITHCODE").catch((error: unknown) => {
     if (error instanceof NodeReplyError)
-      error.message += `. The command shows whether a library would be overwritten. Grant it, pass --replace, or ${WITHOUT_LIBRARIES}.`;
+      error.message += `. The command shows whether a library would be overwritten. Grant it, or ${WITHOUT_LIBRARIES}.`;
     throw error;
   });
   const present = librariesIn(reply);

@@ -1,28 +1,40 @@
 // Chooses one AOF of each shard, and the position at which its replay stops.
 import { count } from "../../../../admin/text/numbers.ts";
 import { OperatorError } from "../../../../client/errors.ts";
-import type { AofHistory, AofPosition, Flush } from "./history.ts";
+import {
+  ClusterFlushes,
+  earliestSecond,
+  type FlushChoice,
+  type FlushRecord,
+  flushText,
+  latestSecond,
+  timeText,
+} from "./flushes.ts";
+import type { AofHistory, AofPosition } from "./history.ts";
 import type { OpenAof } from "./open-aof.ts";
 import type { AofShard } from "./shards.ts";
 
-/** Before the last `flushes` flushes of each AOF, or after the writes of a Unix second. */
-export type StopPoint = { readonly flushes: number } | { readonly untilSecond: number };
+/** Before a flush, or after the writes of a Unix second. */
+export type StopPoint = FlushChoice | { readonly untilSecond: number };
 
 export interface Cut {
   readonly shard: AofShard;
   readonly history: AofHistory;
   readonly end: AofPosition;
   /** Set if the replay stops before a flush. */
-  readonly flush?: Flush | undefined;
+  readonly flush?: FlushRecord | undefined;
+  /** The databases that `flush` has emptied, without those of the shard's earlier cuts. */
+  readonly flushedDatabases: readonly number[];
 }
 
-/** Flushes that are further apart are probably not the same accident. */
-const SAME_ACCIDENT_SECONDS = 60;
-const OTHER_SOURCE = "Add the directory of a replica whose AOF is older, or restore a backup.";
-const EARLIER_FLUSH =
-  "A shard that stops at an earlier, intended flush supplies outdated keys: name only the other shards' directories";
+export interface Cuts {
+  /** Oldest first within a shard, which has several if the chosen flushes have emptied different databases. */
+  readonly cuts: readonly Cut[];
+  /** Lists the latest flushes that are not undone. */
+  readonly otherFlushLines: readonly string[];
+}
 
-const timeText = (second: number): string => new Date(second * 1000).toISOString().replace(".000", "");
+const OTHER_SOURCE = "Add the directory of a replica whose AOF is older, or restore a backup.";
 
 /** Rejects with an OperatorError if the AOFs lack the requested history. */
 export async function chooseCuts(
@@ -30,25 +42,35 @@ export async function chooseCuts(
   stop: StopPoint | undefined,
   scan: (aof: OpenAof) => Promise<AofHistory>,
   warnings: string[],
-): Promise<Cut[]> {
-  const cuts: Cut[] = [];
-  for (const shard of shards) cuts.push(cutOf(shard, await scan(shard.aofs[0]!), stop));
+): Promise<Cuts> {
+  let cuts: Cut[] = [];
+  let otherFlushLines: string[] = [];
+  for (const shard of shards) cuts.push(cutOf(shard, await scan(shard.aofs[0]!)));
   if (stop !== undefined) {
     // Replicas rewrite their AOFs at other times than their masters.
     const { earliest } = flushTimes(cuts);
     const lacksHistory = (cut: Cut): boolean =>
-      "flushes" in stop
-        ? mayHaveLostFlush(cut, earliest)
-        : (cut.history.firstSecond ?? Infinity) > stop.untilSecond;
+      "untilSecond" in stop
+        ? (cut.history.firstSecond ?? Infinity) > stop.untilSecond
+        : mayHaveLostFlush(cut, earliest);
     for (const [i, shard] of shards.entries())
       for (const aof of shard.aofs.slice(1)) {
         if (!lacksHistory(cuts[i]!)) break;
-        const cut = cutOf(shard, await scan(aof), stop);
+        const cut = cutOf(shard, await scan(aof));
         // An AOF that ends before the stop point may have missed writes.
-        if (!lacksHistory(cut) && cut.end !== cut.history.end) cuts[i] = cut;
+        const reachesStop =
+          "untilSecond" in stop ? cut.end !== cut.history.end : cut.history.flushes.length > 0;
+        if (!lacksHistory(cut) && reachesStop) cuts[i] = cut;
       }
-    if ("flushes" in stop) checkFlushes(cuts, stop.flushes, warnings);
-    else checkTimes(cuts, stop.untilSecond, warnings);
+    if ("untilSecond" in stop) checkTimes(cuts, stop.untilSecond, warnings);
+    else {
+      const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
+      checkRewrites(cuts, stop, flushes, warnings);
+      const chosen = flushes.choose(stop, warnings);
+      cuts = cuts.flatMap((cut, i) => cutsBefore(cut, chosen[i]!));
+      otherFlushLines = flushes.lines(chosen.flat());
+      checkOtherShards(cuts, warnings);
+    }
   }
   for (const { shard, history, end } of cuts) {
     if (history.isTorn && end === history.end)
@@ -62,53 +84,76 @@ export async function chooseCuts(
         `${history.aof.path} is not from its shard's current master, and may lack the latest writes.`,
       );
   }
-  return cuts;
+  return { cuts, otherFlushLines };
 }
 
-function cutOf(shard: AofShard, history: AofHistory, stop: StopPoint | undefined): Cut {
-  const flush =
-    stop && "flushes" in stop ? (history.flushes.at(-stop.flushes) ?? history.flushes[0]) : undefined;
-  return { shard, history, flush, end: flush ?? history.afterUntil ?? history.end };
+function cutOf(shard: AofShard, history: AofHistory): Cut {
+  return { shard, history, end: history.afterUntil ?? history.end, flushedDatabases: [] };
 }
 
-/** Returns bounds for the times of the chosen flushes. Without timestamps, the ages of the files supply them. */
+function cutsBefore(whole: Cut, flushes: readonly FlushRecord[]): Cut[] {
+  const cuts: Cut[] = [];
+  for (const flush of flushes) {
+    const earlier = new Set(cuts.flatMap((cut) => cut.flushedDatabases));
+    const flushedDatabases = flush.databases.filter((database) => !earlier.has(database));
+    if (flushedDatabases.length > 0) cuts.push({ ...whole, end: flush, flush, flushedDatabases });
+  }
+  return cuts.length > 0 ? cuts : [whole];
+}
+
+/** Returns bounds for the times of the AOFs' last flushes. */
 function flushTimes(cuts: readonly Cut[]): { readonly earliest: number; readonly latest: number } {
-  const from = cuts.flatMap(({ flush, history }) => (flush ? (flush.second ?? history.baseSecond ?? 0) : []));
-  const to = cuts.flatMap(({ flush }) => (flush ? (flush.second ?? flush.file.changedAtSecond) : []));
+  const from = cuts.flatMap(({ history }) =>
+    history.flushes.slice(-1).map((flush) => earliestSecond(flush, history)),
+  );
+  const to = cuts.flatMap(({ history }) => history.flushes.slice(-1).map(latestSecond));
   return { earliest: from.length === 0 ? 0 : Math.min(...from), latest: Math.max(-1, ...to) };
 }
 
-const mayHaveLostFlush = ({ flush, history }: Cut, earliest: number): boolean =>
-  flush === undefined && history.aof.isRewritten && (history.baseSecond ?? 0) >= earliest;
+const mayHaveLostFlush = ({ history }: Cut, earliest: number): boolean =>
+  history.flushes.length === 0 && history.aof.isRewritten && (history.baseSecond ?? 0) >= earliest;
 
 /** A flush reaches only one master, so an AOF without a flush is either intact or has lost it in a rewrite. */
-function checkFlushes(cuts: readonly Cut[], wanted: number, warnings: string[]): void {
+function checkRewrites(
+  cuts: readonly Cut[],
+  choice: FlushChoice,
+  flushes: ClusterFlushes,
+  warnings: string[],
+): void {
   const { earliest, latest } = flushTimes(cuts);
-  const flushed = cuts.filter(({ flush }) => flush !== undefined);
+  const known = flushes.lines();
   for (const { history } of cuts.filter((cut) => mayHaveLostFlush(cut, earliest))) {
     const { aof, baseSecond = 0, isBaseEmpty } = history;
     const text = `${aof.path} has no FLUSHALL or FLUSHDB since its rewrite at ${timeText(baseSecond)}`;
-    const otherwise = flushed.length > 0 ? " To omit this shard, name only the other directories." : "";
-    if (baseSecond > latest || (baseSecond === latest && isBaseEmpty))
+    const otherwise =
+      known.length > 0 ? ` To undo a flush of the other shards, add its flag:\n${known.join("\n")}` : "";
+    if ("flushes" in choice && (baseSecond > latest || (baseSecond === latest && isBaseEmpty)))
       throw new OperatorError(`${text}: the rewrite has removed the history. ${OTHER_SOURCE}${otherwise}`);
     warnings.push(`${text}. If this shard was flushed, the rewrite has removed the history.`);
   }
-  if (flushed.length === 0)
-    throw new OperatorError("no AOF has a FLUSHALL or FLUSHDB. To restore all writes, omit --before-flush.");
-  const seconds = flushed.flatMap(({ flush }) => flush?.second ?? []);
-  const counts = new Set(flushed.map(({ history }) => history.flushes.length));
-  if (Math.max(...seconds) - Math.min(...seconds) > SAME_ACCIDENT_SECONDS)
-    warnings.push(`The shards were flushed at different times. ${EARLIER_FLUSH}, or use --until.`);
-  else if (seconds.length < flushed.length && counts.size > 1)
-    warnings.push(`The AOFs have different numbers of flushes. ${EARLIER_FLUSH}.`);
-  for (const { history, end } of flushed) {
-    const { aof, flushes, lastImportWrites } = history;
-    if (flushes.length < wanted)
-      warnings.push(`${aof.path} has only ${flushes.length} of the ${wanted} flushes.`);
-    // A shard that is replayed to its end no longer has the slots that it has exported.
-    if (flushed.length < cuts.length && lastImportWrites > end.writes)
-      warnings.push(`${aof.path} has imported slots since the flush. Their keys are only in the cluster.`);
+  if (known.length === 0)
+    throw new OperatorError(
+      "no AOF has a FLUSHALL or FLUSHDB. Name the directories of all shards, or restore a backup with --keep-existing.",
+    );
+}
+
+/** Warns of what the shards without a chosen flush cannot supply. */
+function checkOtherShards(cuts: readonly Cut[], warnings: string[]): void {
+  const others = cuts.filter(({ flush }) => flush === undefined);
+  const undone = new Set(cuts.flatMap(({ flush }) => flush?.databases.join() ?? []));
+  for (const { history } of others) {
+    const last = history.flushes.at(-1);
+    if (last !== undefined && undone.has(last.databases.join()))
+      warnings.push(
+        `The shards were flushed at different times. The ${flushText(last)} in ${history.aof.path} is not undone.`,
+      );
   }
+  // A shard that is replayed to its end no longer has the slots that it has exported.
+  for (const { history, end } of cuts)
+    if (others.length > 0 && history.lastImportWrites > end.writes)
+      warnings.push(
+        `${history.aof.path} has imported slots since the flush. Their keys are only in the cluster.`,
+      );
 }
 
 function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): void {
@@ -132,11 +177,10 @@ function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): v
 
 /** The line of a plan. */
 export function cutText({ history, end, flush }: Cut): string {
-  const { aof, firstSecond, flushes, lastSecond } = history;
+  const { aof, firstSecond, lastSecond } = history;
   const start = lastSecond === undefined ? "up" : timeText(firstSecond!);
   const times = ` (${start} to ${timeText(lastSecond ?? history.end.file.changedAtSecond)})`;
   const leftOut = `leaving out ${count(history.end.writes - end.writes, "write")}`;
   if (flush === undefined) return `${aof.path}${times}: ${end === history.end ? "to its end" : leftOut}`;
-  const time = flush.second === undefined ? "" : ` at ${timeText(flush.second)}`;
-  return `${aof.path}${times}: up to flush ${flushes.indexOf(flush) + 1} of ${flushes.length}${time}, ${leftOut}`;
+  return `${aof.path}${times}: up to flush ${flush.id} (${flushText(flush)}), ${leftOut}`;
 }

@@ -1,4 +1,5 @@
 // Scans an AOF for the places at which a replay can stop. Each place lies between two transactions or scripts.
+import { DATABASE_COUNT } from "../../../../../assembly/abi.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { parseControlRecord } from "../../../../migration/control-records.ts";
@@ -10,6 +11,9 @@ import type { AofFile, OpenAof } from "./open-aof.ts";
 
 /** A base with another name was a single-file AOF, which includes a history. */
 const BASE_NAME = /\.base\.(rdb|aof)$/;
+const EVERY_DATABASE = Array.from({ length: DATABASE_COUNT }, (_, database) => database);
+/** These commands can write to another database than the selected one. Redis 6 can log whole scripts. */
+const CROSS_DATABASE_COMMAND = /^(MOVE|COPY|SWAPDB|EVAL|EVALSHA)$/;
 
 export interface AofPosition {
   readonly file: AofFile;
@@ -18,9 +22,14 @@ export interface AofPosition {
   readonly writes: number;
 }
 
+/** The position before a flush, or before the transaction that contains one or more. */
 export interface Flush extends AofPosition {
   /** Undefined without timestamps. */
   readonly second: number | undefined;
+  /** In ascending order. */
+  readonly databases: readonly number[];
+  /** True if the databases had received no write since their previous flush. */
+  readonly isRepeat: boolean;
 }
 
 /** All times are Unix seconds. */
@@ -29,8 +38,9 @@ export class AofHistory {
   end: AofPosition;
   /** True if an incomplete command or transaction follows `end`. */
   isTorn = false;
-  /** Oldest first. A flush that only repeats the previous one is not listed. */
+  /** Oldest first. */
   readonly flushes: Flush[] = [];
+  readonly swaps: { readonly writes: number; readonly databases: readonly number[] }[] = [];
   /** The position of the first timestamp after `untilSecond`. */
   afterUntil: AofPosition | undefined;
   /** The number of writes before the last import of a slot or of a migrating key. */
@@ -45,9 +55,9 @@ export class AofHistory {
   lastSecond: number | undefined;
   #writes = 0;
   /** Undefined for a staging database, whose flush removes no key that a client sees. */
-  #database: string | undefined = "0";
-  /** What the previous write has flushed: a database's number, or `all`. */
-  #flushed: string | undefined;
+  #database: number | undefined = 0;
+  /** The databases without a write since their last flush. */
+  readonly #emptied = new Set<number>();
   /** The flush in the current transaction. */
   #pendingFlush: Flush | undefined;
 
@@ -79,7 +89,7 @@ export class AofHistory {
     let readBytes = 0;
     const scan = (bytes: Uint8Array): void =>
       (scanner ??= this.#createScanner(file, readBytes - bytes.length)).feed(bytes);
-    this.#database = "0";
+    this.#database = 0;
     for await (const chunk of file.chunks()) {
       if (readBytes === 0 && hasRdbSignature(chunk)) {
         rdb = new RdbKeys(
@@ -110,9 +120,9 @@ export class AofHistory {
   #createScanner(file: AofFile, from: number): AofScanner {
     const scanner = new AofScanner(() => {}, from);
     this.end = { file, offset: from, writes: this.#writes };
-    scanner.onRecord = (name, argument) => {
+    scanner.onRecord = (name, argument, nextArgument) => {
       if (name === "#") this.#onAnnotation(argument);
-      else this.#onCommand(name.toUpperCase(), argument);
+      else this.#onCommand(name.toUpperCase(), argument, nextArgument);
       if (scanner.isInTransaction) return;
       if (this.#pendingFlush !== undefined) this.flushes.push(this.#pendingFlush);
       this.#pendingFlush = undefined;
@@ -129,20 +139,36 @@ export class AofHistory {
     if (second > this.untilSecond) this.afterUntil ??= this.end;
   }
 
-  #onCommand(name: string, argument: string): void {
-    if (name === "SELECT") this.#database = argument;
+  #onCommand(name: string, argument: string, nextArgument: string): void {
+    if (name === "SELECT") this.#database = Number(argument);
     if (name === "ECHO" && parseControlRecord(argument)?.type === "database") this.#database = undefined;
     this.hasMigration ||= name === "ECHO" && /^slotmesh:(arrived|leaving|left|stale) /.test(argument);
-    if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived ")))
+    if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived "))) {
       this.lastImportWrites = this.#writes;
+      this.#emptied.clear();
+    }
     // ECHO carries the control records, such as the tombstones of the indexes that a flush drops.
     if (name === "SELECT" || name === "MULTI" || name === "EXEC" || name === "ECHO") return;
     this.#writes++;
     if (this.lastSecond === undefined) this.firstSecond = undefined;
-    const flushed = name === "FLUSHALL" ? "all" : name === "FLUSHDB" ? this.#database : undefined;
-    if (flushed !== undefined && (this.#flushed === "all" || this.#flushed === flushed)) return;
-    if (flushed !== undefined) this.#pendingFlush ??= { ...this.end, second: this.lastSecond };
-    this.#flushed = flushed;
+    if (name === "SWAPDB")
+      this.swaps.push({ writes: this.#writes, databases: [argument, nextArgument].map(Number) });
+    if (name === "FLUSHALL") this.#onFlush(EVERY_DATABASE);
+    else if (this.#database === undefined) return;
+    else if (name === "FLUSHDB") this.#onFlush([this.#database]);
+    else if (CROSS_DATABASE_COMMAND.test(name)) this.#emptied.clear();
+    else this.#emptied.delete(this.#database);
+  }
+
+  #onFlush(flushed: readonly number[]): void {
+    const { databases = [], isRepeat = true } = this.#pendingFlush ?? {};
+    this.#pendingFlush = {
+      ...this.end,
+      second: this.lastSecond,
+      databases: [...new Set([...databases, ...flushed])].toSorted((a, b) => a - b),
+      isRepeat: isRepeat && flushed.every((database) => this.#emptied.has(database)),
+    };
+    for (const database of flushed) this.#emptied.add(database);
   }
 }
 

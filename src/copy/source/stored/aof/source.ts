@@ -1,7 +1,7 @@
-// Reads the AOFs of a server or of a cluster's shards as one source. Each shard is replayed once, into a temporary RDB
+// Reads the AOFs of a server or of a cluster's shards as one source. Each cut is replayed once, into a temporary RDB
 // file that is removed when the process exits. The source yields each key once.
 import type { OperatorUi } from "../../../../admin/operator-ui.ts";
-import { count, sizeText, sum } from "../../../../admin/text/numbers.ts";
+import { addCount, count, sizeText, sum } from "../../../../admin/text/numbers.ts";
 import { OperatorError } from "../../../../client/errors.ts";
 import { intersectionOf, isEmptyBitmap, emptyBitmap } from "../../../../cluster/bus/slot-bitmap.ts";
 import { makeTemporaryDirectory, realPath, sizeOf } from "../../../../io/disk.ts";
@@ -13,6 +13,7 @@ import { overrideSink } from "../../../sinks.ts";
 import type { ValueDecoder } from "../../values.ts";
 import { readRdbFile } from "../rdb-file.ts";
 import { chooseCuts, cutText, type StopPoint } from "./cut.ts";
+import { flushText, timeText } from "./flushes.ts";
 import { AofHistory } from "./history.ts";
 import { OpenAof } from "./open-aof.ts";
 import { replay, type ReplayedShard } from "./replay.ts";
@@ -50,19 +51,24 @@ export async function openAofs(
     const warnings: string[] = [];
     const hash = new Sha256();
     const shards: ReplayedShard[] = [];
-    for (const cut of await chooseCuts(cluster.shards, stop, scan, warnings)) {
+    const { cuts, otherFlushLines } = await chooseCuts(cluster.shards, stop, scan, warnings);
+    const hasFlush = cuts.some(({ flush }) => flush !== undefined);
+    for (const cut of cuts) {
       const advance = progressOf("replaying", cut.history.aof);
       const onRead = (chunk: Uint8Array): void => {
-        hash.add(chunk);
+        // The other AOFs grow while a flush is undone in place, which must not prevent a second run.
+        if (!hasFlush || cut.flush !== undefined) hash.add(chunk);
         advance(chunk.length);
       };
       shards.push(await replay(cut, makeTemporaryDirectory("slotmesh-aof-"), onRead));
     }
-    refuseUnknownOverlaps(shards);
-    return new StoredAofs(shards, cluster.owners, decoder, hash.finish(), [
-      ...warnings,
-      ...gapsOf(shards, cluster),
-    ]);
+    const earliest = shards.filter(({ cut }, i) => cut.shard !== shards[i - 1]?.cut.shard);
+    refuseUnknownOverlaps(earliest);
+    warnings.push(...gapsOf(earliest, cluster));
+    const facts = { owners: cluster.owners, decoder, digest: hash.finish(), warnings, stop, otherFlushLines };
+    const whole = new StoredAofs(earliest, facts, false);
+    if (hasFlush) whole.flushed = new StoredAofs(shards, facts, true);
+    return whole;
   } finally {
     for (const aof of aofs) aof.close();
   }
@@ -102,7 +108,28 @@ function gapsOf(shards: readonly ReplayedShard[], { owners }: AofCluster): strin
 const versionText = ({ name, version }: StoredIndex): string =>
   `${version.counter} ${version.origin} ${name}`;
 
+interface AofFacts {
+  readonly owners: AofCluster["owners"];
+  readonly decoder: ValueDecoder;
+  readonly digest: string;
+  readonly warnings: readonly string[];
+  readonly stop: StopPoint | undefined;
+  readonly otherFlushLines: readonly string[];
+}
+
+/** Returns the flushed databases that a later SWAPDB has exchanged with an intact one. */
+const swappedDatabasesOf = ({ cut: { history, end, flush, flushedDatabases } }: ReplayedShard): number[] =>
+  history.swaps
+    .filter(
+      ({ writes, databases }) =>
+        writes > end.writes && databases.some((each) => !flush?.databases.includes(each)),
+    )
+    .flatMap(({ databases }) => databases.filter((each) => flushedDatabases.includes(each)));
+
 class StoredAofs implements StoredSource {
+  flushed: StoredSource | undefined;
+  readonly swappedDatabases: readonly number[];
+  readonly fingerprint: string;
   readonly description: string;
   readonly sizeBytes: number;
   #readBytes = 0;
@@ -113,28 +140,48 @@ class StoredAofs implements StoredSource {
   readonly #flushedIndexes: ReadonlySet<string>;
   readonly #suppliers: Suppliers;
 
+  /** @param isOnlyFlushed true to yield only what the flushes have removed */
   constructor(
-    shards: readonly ReplayedShard[],
-    owners: AofCluster["owners"],
-    private readonly decoder: ValueDecoder,
-    readonly fingerprint: string,
-    private readonly warnings: readonly string[],
+    private readonly shards: readonly ReplayedShard[],
+    private readonly facts: AofFacts,
+    private readonly isOnlyFlushed: boolean,
   ) {
-    const lines = shards.map(({ cut }) => `  ${printableLine(cutText(cut))}`);
-    this.description = [count(shards.length, "AOF"), ...lines].join("\n");
-    this.sizeBytes = sum(shards.map(({ rdbPath }) => sizeOf(rdbPath)));
+    this.#suppliers = new Suppliers(shards, facts.owners, isOnlyFlushed);
+    const used = [...this.#suppliers.passes[0]!];
+    const lines = used.map(({ cut }) => `  ${printableLine(cutText(cut))}`);
+    if (facts.otherFlushLines.length > 0)
+      lines.push("Flushes that are not undone:", ...facts.otherFlushLines);
+    this.description = [count(new Set(used.map(({ cut }) => cut.shard)).size, "AOF"), ...lines].join("\n");
+    this.fingerprint = isOnlyFlushed ? `${facts.digest} flushed` : facts.digest;
+    this.sizeBytes = sum(used.map(({ rdbPath }) => sizeOf(rdbPath)));
+    this.swappedDatabases = isOnlyFlushed ? used.flatMap(swappedDatabasesOf) : [];
     const beforeFlush = shards.flatMap(({ cut, indexes }) => (cut.flush === undefined ? [] : indexes));
     this.#flushedIndexes = new Set(beforeFlush.filter(({ options }) => options.length > 0).map(versionText));
-    this.#suppliers = new Suppliers(shards, owners);
   }
 
   get fraction(): number {
     return Math.min(1, this.#readBytes / this.sizeBytes);
   }
 
+  pointOf(database: number): string {
+    const { stop } = this.facts;
+    if (stop !== undefined && "untilSecond" in stop) return `as of ${timeText(stop.untilSecond)}`;
+    const points = new Map<string, number>();
+    for (const shard of this.shards) {
+      const { flush } = shard.cut;
+      if (shard.hashSlots.has(database) && this.#supplies(shard, database))
+        addCount(points, flush ? `as before the ${flushText(flush)}` : "as at the end of the AOF");
+    }
+    return Array.from(points, ([point, shards]) => `${point} (${count(shards, "shard")})`).join(", and ");
+  }
+
+  #supplies({ cut }: ReplayedShard, database: number): boolean {
+    return !this.isOnlyFlushed || cut.flushedDatabases.includes(database);
+  }
+
   async read(sink: KeySink): Promise<void> {
     this.#readBytes = 0;
-    for (const warning of this.warnings) sink.warning?.(printableLine(warning));
+    for (const warning of this.facts.warnings) sink.warning?.(printableLine(warning));
     /** Only of the slots that have several suppliers. */
     const names = new Set<string>();
     const index = (entry: StoredIndex): void => {
@@ -144,6 +191,7 @@ class StoredAofs implements StoredSource {
     for (const [pass, shards] of this.#suppliers.passes.entries())
       for (const shard of shards) {
         const wants = (key: SourceKey): boolean => {
+          if (!this.#supplies(shard, key.database)) return false;
           const list = this.#suppliers.of(key);
           if (Math.max(0, list.indexOf(shard)) !== pass) return false;
           const isHidden =
@@ -152,8 +200,11 @@ class StoredAofs implements StoredSource {
           return !isHidden && sink.wants(key);
         };
         const repeated = pass === 0 ? {} : { library: () => {}, skipped: () => {} };
-        const filtered = overrideSink(sink, { wants, index, ...repeated });
-        await readRdbFile(shard.rdbPath, this.decoder, filtered, (bytes) => (this.#readBytes += bytes));
+        // No flush removes a library, and only a flush of database 0 removes the indexes.
+        const libraries = this.isOnlyFlushed ? { library: () => {} } : {};
+        const indexes = { index: this.#supplies(shard, 0) ? index : () => {} };
+        const filtered = overrideSink(sink, { wants, ...indexes, ...libraries, ...repeated });
+        await readRdbFile(shard.rdbPath, this.facts.decoder, filtered, (bytes) => (this.#readBytes += bytes));
       }
   }
 }

@@ -6,29 +6,35 @@ import type { ReplayedShard } from "./replay.ts";
 import type { AofCluster } from "./shards.ts";
 
 export class Suppliers {
-  /** Element N has the shards that are the Nth supplier of some slot. The first element has all shards. */
+  /** Element N has the shards that are the Nth supplier of some slot. The first element has all shards that are read. */
   readonly passes: Set<ReplayedShard>[];
   readonly #layout: SlotLayout;
   /** By database and slot. */
   readonly #lists = new Map<number, (readonly ReplayedShard[])[]>();
 
-  constructor(shards: readonly ReplayedShard[], owners: AofCluster["owners"]) {
+  /** @param isOnlyFlushed true if a shard supplies only the databases that its flush has emptied */
+  constructor(shards: readonly ReplayedShard[], owners: AofCluster["owners"], isOnlyFlushed: boolean) {
     // An AOF does not name its server. The layout matters only after a migration, whose records identify slotmesh.
     const pinsDatabases = shards.some(
       ({ cut, leavingSlots }) => cut.history.hasMigration || !isEmptyBitmap(leavingSlots),
     );
     this.#layout = { pinsDatabases };
-    this.passes = [new Set(shards)];
+    this.passes = [new Set(shards.filter(({ cut }) => !isOnlyFlushed || cut.flush !== undefined))];
     for (const database of new Set(shards.flatMap(({ hashSlots }) => [...hashSlots.keys()]))) {
       const pinnedSlot = databaseSlot(this.#layout, database);
+      const isFlushed = ({ cut }: ReplayedShard): boolean => cut.flushedDatabases.includes(database);
       const users = shards.filter(({ hashSlots }) => hashSlots.has(database));
       const lists = owners.map((owner, slot) => {
         const all = users.filter(({ hashSlots }) =>
           pinnedSlot === undefined ? hasSlot(hashSlots.get(database)!, slot) : slot === pinnedSlot,
         );
         const staying = all.filter(({ leavingSlots }) => !hasSlot(leavingSlots, slot));
-        const rank = ({ cut }: ReplayedShard): number => (cut.shard.masterId === owner ? 0 : 1);
-        return (staying.length > 0 ? staying : all).toSorted((a, b) => rank(a) - rank(b));
+        // If the slot has moved since the flush, its owner has only the later writes.
+        const rank = (shard: ReplayedShard): number =>
+          (isFlushed(shard) ? 0 : 2) + (shard.cut.shard.masterId === owner ? 0 : 1);
+        return (staying.length > 0 ? staying : all)
+          .filter((shard) => !isOnlyFlushed || isFlushed(shard))
+          .toSorted((a, b) => rank(a) - rank(b));
       });
       this.#lists.set(database, lists);
       for (const list of lists)

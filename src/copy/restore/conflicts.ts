@@ -1,0 +1,206 @@
+// Handles the keys that both the source and the target have: names them, and restores them under other names.
+import { escapeBytes } from "../../admin/text/key-text.ts";
+import { count } from "../../admin/text/numbers.ts";
+import { OperatorError } from "../../client/errors.ts";
+import { nowMs } from "../../io/clock.ts";
+import { keyText } from "../../rdb/errors.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import type { Deployment } from "../deployment.ts";
+import { type KeySink, qualifiedName, type SourceKey } from "../model.ts";
+import { SelectingSink, Selection } from "../selection.ts";
+import { nameSink, overrideSink } from "../sinks.ts";
+import { KeyReader } from "../source/key-reader.ts";
+import { filteredSink } from "../source/stored/file-keys.ts";
+import { ValueDecoder } from "../source/values.ts";
+import { KeepingSink } from "../target/keeping-sink.ts";
+import type { TargetWriter } from "../target/writer.ts";
+import { type DigestReceiver, DigestSink } from "../verify/digest-sink.ts";
+import { Digest } from "../verify/digest.ts";
+import type { ValueDigest } from "../verify/model.ts";
+import { PayloadDigester } from "../verify/payloads.ts";
+import { Periods } from "../verify/periods.ts";
+
+const MAX_PRINTED = 20;
+const MAX_REPORTED = 10_000;
+const KEYS_PER_READ = 1000;
+
+/** In the names, `\xHH` stands for one byte. */
+export interface Conflict {
+  /** The database on the target. */
+  readonly database: number;
+  readonly key: string;
+  /** The name under which the source's value was restored, if it was. */
+  readonly restoredAs?: string;
+}
+
+/** Passes the selected keys of the source to the sink, with their target databases. */
+export type ReadSource = (sink: Omit<KeySink, "unsupported">) => Promise<void>;
+
+/** Counts keys, and keeps the first names. */
+export class ConflictList {
+  size = 0;
+  readonly reported: Conflict[] = [];
+  readonly #lines: string[] = [];
+
+  add({ database, key }: SourceKey, newName?: Uint8Array): void {
+    if (++this.size > MAX_REPORTED) return;
+    const restored = newName && { restoredAs: escapeBytes(byteText(newName)) };
+    this.reported.push({ database, key: escapeBytes(byteText(key)), ...restored });
+    if (this.size <= MAX_PRINTED)
+      this.#lines.push(`  db ${database}  ${keyText(key)}${newName ? ` as ${keyText(newName)}` : ""}`);
+  }
+
+  /** @param heading receives a text such as "3 keys" */
+  lines(heading: (keys: string) => string): string[] {
+    const more =
+      this.size > MAX_PRINTED ? [`  and ${count(this.size - MAX_PRINTED, "other key")} (see --json)`] : [];
+    return this.size === 0 ? [] : [heading(count(this.size, "key")), ...this.#lines, ...more];
+  }
+}
+
+/** Reads keys of the target in batches. */
+class TargetReader {
+  readonly #reader: KeyReader;
+  readonly #pending: SourceKey[] = [];
+
+  constructor(
+    target: Deployment,
+    private readonly sink: KeySink,
+  ) {
+    this.#reader = new KeyReader(target, new ValueDecoder(), { toleratesChanges: true });
+  }
+
+  add(key: SourceKey): void {
+    this.#pending.push({ ...key, key: new Uint8Array(key.key) });
+  }
+
+  async readPending(): Promise<void> {
+    while (this.#pending.length > 0) {
+      const batch = this.#pending.splice(-KEYS_PER_READ);
+      for (const database of new Set(batch.map((key) => key.database))) {
+        const names = batch.filter((key) => key.database === database).map(({ key }) => key);
+        await this.#reader.read(database, names, this.sink);
+      }
+    }
+  }
+
+  /** Reads the remaining keys after `work`, and closes the connections in any case. */
+  finishAfter(work: Promise<void>): Promise<void> {
+    return work.then(() => this.readPending()).finally(() => this.#reader.close());
+  }
+}
+
+/** Returns the keys of the source that the target has now. Only warns if it cannot read them, because a restore needs no reads. */
+export async function findConflicts(
+  read: ReadSource,
+  target: Deployment,
+  warnings: string[],
+): Promise<ConflictList> {
+  const found = new ConflictList();
+  const reader = new TargetReader(
+    target,
+    nameSink((key) => found.add(key)),
+  );
+  const visit = (key: SourceKey): void => {
+    if ((key.expireAtMs ?? Infinity) > nowMs()) reader.add(key);
+  };
+  await reader
+    .finishAfter(read({ ...nameSink(visit), ready: () => reader.readPending() }))
+    .catch((error: unknown) => {
+      if (!(error instanceof OperatorError)) throw error;
+      warnings.push(`The plan cannot name the keys that the target already has: ${error.message}`);
+    });
+  return found;
+}
+
+/** Writes the source to a target whose keys all stay. */
+export class KeepingRestore {
+  /** The keys whose value in the source was left out. */
+  readonly skipped = new ConflictList();
+  readonly renamed = new ConflictList();
+
+  /** @param prefix a byte string. Without it, no key is restored under another name. */
+  constructor(
+    private readonly target: Deployment,
+    private readonly writer: TargetWriter,
+    private readonly prefix: string | undefined,
+  ) {}
+
+  async run(read: ReadSource): Promise<void> {
+    const { writer, prefix } = this;
+    const existing = new Set<string>();
+    const sink = new KeepingSink(writer, (key, isWritten) => {
+      if (isWritten) return;
+      if (prefix === undefined) this.#skip(key);
+      else existing.add(qualifiedName(key));
+    });
+    await read(sink);
+    await writer.flushed();
+    if (existing.size > 0) await this.#removeEqual(read, existing);
+    if (existing.size === 0) return;
+    const renaming = new KeepingSink(
+      writer,
+      (key, isWritten) => (isWritten ? this.renamed.add(key, this.#newName(key)) : this.#skip(key)),
+      (key) => this.#newName(key),
+    );
+    await read(filteredSink(completeSink(renaming), (key) => existing.has(qualifiedName(key))));
+  }
+
+  lines(): string[] {
+    const remedy =
+      this.prefix === undefined
+        ? "To get them under other names, repeat the command with --conflict-prefix restored: and a --match for"
+        : "The new names exist too. Unless an earlier run has written them, choose another --conflict-prefix for";
+    return [
+      ...this.renamed.lines((keys) => `Restored ${keys} under another name:`),
+      ...this.skipped.lines(
+        (keys) => `Warning: The source's values of ${keys} were not restored. ${remedy}:`,
+      ),
+    ];
+  }
+
+  #skip(key: SourceKey): void {
+    this.writer.omissions.add("existingKeys");
+    this.skipped.add(key);
+  }
+
+  /** Without this step, a second run would duplicate every key that the first run has restored. */
+  async #removeEqual(read: ReadSource, names: Set<string>): Promise<void> {
+    const [payloads, periods] = [new PayloadDigester(), new Periods()];
+    const digesting = (receiver: DigestReceiver): KeySink =>
+      completeSink(new DigestSink(payloads, periods, receiver));
+    const digests = new Map<string, Digest>();
+    const compare = (key: SourceKey, value: ValueDigest): void => {
+      const name = qualifiedName(key);
+      if (digests.get(name)?.equals(wholeDigest(value)) && names.delete(name))
+        this.writer.omissions.add("existingKeys");
+      digests.delete(name);
+    };
+    const reader = new TargetReader(this.target, digesting({ value: compare }));
+    const sink = digesting({
+      wants: (key) => names.has(qualifiedName(key)),
+      value(key, value) {
+        digests.set(qualifiedName(key), wholeDigest(value));
+        reader.add(key);
+      },
+    });
+    await reader.finishAfter(read(overrideSink(sink, { ready: () => reader.readPending() })));
+  }
+
+  /** Keeps the key's slot if possible, so that a command such as LMOVE can merge the two values. */
+  #newName({ database, key }: SourceKey): Uint8Array {
+    const slotOf = (name: Uint8Array): number => this.writer.slotOf(database, name);
+    const names = [byteText(key), `{${byteText(key)}}`].map((text) => bytesOf(this.prefix + text));
+    return names.find((name) => slotOf(name) === slotOf(key)) ?? names[0]!;
+  }
+}
+
+const completeSink = (sink: Omit<KeySink, "unsupported">): KeySink =>
+  new SelectingSink(new Selection({ skipsUnsupported: true }), sink);
+
+/** Covers the type and all elements, but no expiry times. */
+function wholeDigest({ type, content, fieldsByPeriod }: ValueDigest): Digest {
+  const digest = new Digest().mixBytes(bytesOf(type));
+  for (const fields of fieldsByPeriod?.values() ?? []) digest.add(fields.content);
+  return content === undefined ? digest : digest.add(content);
+}

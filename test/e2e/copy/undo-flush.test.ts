@@ -1,0 +1,136 @@
+// Undoes a flush in a cluster that is still in use. test/unit/copy/aof-source.test.ts covers the choice of the flush.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
+import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { libraryOf } from "../../support/copy/source-keys.ts";
+import { eventually } from "../../support/eventually.ts";
+import { startInProcessProxy } from "../../support/proxy/proxy.ts";
+
+const scope = fileScope();
+const AOF = { appendonly: "yes", appendfsync: "always" };
+
+/** The first master has databases 1 and 4 and the key `b`. The second has database 2 and the key `a`. */
+const startCluster = (): Promise<TestDeployment> =>
+  startDeployment(scope, { masters: 2, flags: { ...AOF, "cluster-pinned-databases": "yes" } });
+
+const undo = ({ masters, address }: TestDeployment, flags: string, target = address): string[] => [
+  "restore",
+  ...masters.map(({ dir }) => dir),
+  target,
+  "--before-flush",
+  "--json",
+  ...flags.split(" "),
+];
+
+test.each(["a node", "the proxy"])(
+  "--replace through %s rewinds only the flushed database",
+  async (entry) => {
+    const cluster = await startCluster();
+    const first = await cluster.masters[0]!.connect();
+    const pushEverywhere = (value: string): Promise<unknown> =>
+      Promise.all([0, 1, 2, 4].map((database) => cluster.clientOf(database).must("RPUSH", "b", value)));
+    await pushEverywhere("old");
+    await cluster.onMasters("FUNCTION", "LOAD", libraryOf("lib", 1));
+    await first.must("FT.CREATE", "dropped", "SCHEMA", "n", "TAG");
+    await first.mustAll([["SELECT", 1], ["FLUSHDB"], ["SELECT", 0], ["FT.DROPINDEX", "dropped"]]);
+    await pushEverywhere("new");
+    await cluster.onMasters("FUNCTION", "LOAD", "REPLACE", libraryOf("lib", 2));
+
+    const { port } =
+      entry === "a node"
+        ? cluster
+        : await startInProcessProxy(scope, { cluster: [cluster.address], fan_out: true });
+    const { output } = await mustRunCli(undo(cluster, "--replace --yes", `127.0.0.1:${port}`));
+    for (const database of [0, 2, 4])
+      expect(await cluster.clientOf(database).must("LRANGE", "b", 0, -1)).toEqual(["old", "new"]);
+    expect(await cluster.clientOf(1).must("LRANGE", "b", 0, -1)).toEqual(["old"]);
+    expect(await cluster.onMasters("FCALL", "lib", 0)).toEqual([2, 2]);
+    expect(await first.must("FT._LIST")).toEqual([]);
+    expect(output).toContain("database 1: 1 key selected, as before the FLUSHDB of database 1");
+    expect(output).toContain("Overwrite the target's value of 1 key:\n  db 1  b");
+  },
+);
+
+test("another shard's intended flush stays, and an empty target gets every database", async () => {
+  const [cluster, empty] = await Promise.all([startCluster(), startDeployment(scope)]);
+  const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
+  await second!.mustAll([["SELECT", 2], ["SET", "k", "old"], ["FLUSHDB"], ["SET", "k", "new"]]);
+  await first!.mustAll([["SET", "b", 0], ["SELECT", 1], ["SET", "k", "lost"], ["FLUSHDB"]]);
+  const refused = await runCli(undo(cluster, "--replace --yes"));
+  expect(refused.code).toBe(1);
+  const [, choice] = /(--flush-id \S+): FLUSHDB of database 1/.exec(refused.output)!;
+  for (const target of [cluster, empty]) {
+    await mustRunCli(undo(cluster, `--replace --yes ${choice}`, target.address));
+    expect(await target.client.must("GET", "b")).toBe("0");
+    expect(await target.clientOf(1).must("GET", "k")).toBe("lost");
+    expect(await target.clientOf(2).must("GET", "k")).toBe("new");
+  }
+});
+
+test("a queue that was written again is named, and the printed flag restores it in the same slot", async () => {
+  const cluster = await startCluster();
+  const { client } = cluster;
+  await client.mustAll([
+    ["RPUSH", "jobs", ...Array.from({ length: 1000 }, (_, i) => i)],
+    ["SET", "a", 1],
+    ["SET", "b", 1],
+  ]);
+  await cluster.onMasters("FLUSHALL");
+  await client.must("RPUSH", "jobs", "new");
+  const conflict = { database: 0, key: "jobs" };
+  expect(reportOf(await mustRunCli(undo(cluster, "--keep-existing --dry-run")))["conflicts"]).toEqual([
+    conflict,
+  ]);
+  const { output } = await mustRunCli(undo(cluster, "--keep-existing --yes"));
+  const [, flag] = /(--conflict-prefix \S+).*\n {2}db 0 {2}jobs/.exec(output)!;
+  expect(reportOf(await mustRunCli(undo(cluster, `--keep-existing --yes ${flag}`)))).toMatchObject({
+    keys: 1,
+    conflicts: [{ ...conflict, restoredAs: "restored:{jobs}" }],
+  });
+  expect(await client.must("LLEN", "restored:{jobs}")).toBe(1000);
+  await client.must("LMOVE", "restored:{jobs}", "jobs", "RIGHT", "LEFT");
+  expect(await client.must("LRANGE", "jobs", 0, -1)).toEqual(["999", "new"]);
+});
+
+test("--replace harms neither a swapped database nor the successor of an expired key", async () => {
+  const server = await startDeployment(scope, { flags: AOF });
+  const client = await server.masters[0]!.connect();
+  await client.must("DEBUG", "SET-ACTIVE-EXPIRE", 0);
+  await server.clientOf(1).must("SET", "k", "intact");
+  await client.mustAll([
+    ["SET", "k", "lost"],
+    ["SET", "session", "old", "PX", 50],
+    ["FLUSHDB"],
+    ["SET", "session", "new"],
+    ["SET", "timer", 1, "PX", 100],
+  ]);
+  await eventually(async () => (await client.must("EXISTS", "timer")) === 0);
+  await client.must("SWAPDB", 1, 0);
+  expect(reportOf(await runCli(undo(server, "--replace --yes")))["error"]).toContain("--map-db 0=N");
+  // The plan names no keys if the user may not read them.
+  await client.must("ACL", "SETUSER", "default", "-@read", "+get", "+mget");
+  await mustRunCli(undo(server, "--replace --yes --map-db 0=1"));
+  expect(await client.must("GET", "k")).toBe("intact");
+  expect(await server.clientOf(1).must("MGET", "k", "session")).toEqual(["lost", "new"]);
+});
+
+test("an interrupted restore into an empty target still gets everything in its second run", async () => {
+  const [server, target] = await Promise.all([
+    startDeployment(scope, { flags: AOF }),
+    startDeployment(scope),
+  ]);
+  const client = await server.masters[0]!.connect();
+  await client.mustAll([
+    ["SET", "a", 1],
+    ["FT.CREATE", "i", "SCHEMA", "n", "TAG"],
+    ["SELECT", 1],
+    ["SET", "b", 1],
+    ["FLUSHDB"],
+  ]);
+  const command = undo(server, "--keep-existing --yes", target.address);
+  await target.onMasters("ACL", "SETUSER", "default", "-ft.create");
+  expect((await runCli(command)).output).toContain("The restore is incomplete");
+  await target.onMasters("ACL", "SETUSER", "default", "+ft.create");
+  expect(reportOf(await mustRunCli(command))).toMatchObject({ indexes: 1, skipped: { existingKeys: 2 } });
+});
