@@ -150,6 +150,19 @@ export const readStandardInput = (): string => attempt("standard input", () => r
 export const append = (path: string, data: string | Uint8Array): void =>
   attempt(path, () => fs.appendFileSync(path, data));
 
+/** Like `append`, but blocks until the file and its name are on disk. */
+export function appendDurably(path: string, data: string): void {
+  append(path, data);
+  attempt(path, () => {
+    const file = fs.openSync(path, "a");
+    try {
+      syncDirectory(path, () => syncFile(file));
+    } finally {
+      fs.closeSync(file);
+    }
+  });
+}
+
 export const remove = (path: string): void => attempt(path, () => fs.rmSync(path, { force: true }));
 
 /** Deletes a file at once. Except on Windows, its blocks are freed in the background. Errors are ignored. */

@@ -5,7 +5,7 @@
 import { basename, extname, isAbsolute, relative } from "node:path";
 import {
   absolute,
-  append,
+  appendDurably,
   exists,
   problemOf,
   readBeforeRewrite,
@@ -62,7 +62,7 @@ export class DataFileName {
     if (!willWrite) return true;
     if (owner !== undefined) truncate(record, 0);
     // Of two nodes that start at the same moment, the one whose line comes first wins.
-    append(record, `${relative(this.#dataDirectory, this.#configFile)}\n`);
+    appendDurably(record, `${relative(this.#dataDirectory, this.#configFile)}\n`);
     return this.#isThisNode(this.#readOwner(record) ?? this.#configFile);
   }
 
