@@ -8,7 +8,7 @@ import type { Argument, Plain } from "../../support/resp.ts";
 import type { Volume } from "../io/disk.ts";
 import { Process } from "../io/scheduler.ts";
 import { nameOf, rootOf, type Simulation } from "../io/simulation.ts";
-import { Connection, Connections, isError } from "./connection.ts";
+import { Connection, Connections, isError, NO_REPLY } from "./connection.ts";
 
 export type Directives = Readonly<Record<string, string | number>>;
 
@@ -31,11 +31,13 @@ export class Server {
   /** True while an injected disk fault may make the node exit or refuse to start. */
   mayFailOnDisk = false;
   readonly #connections: Connections;
+  /** See `startEmptyNode`. */
+  #emptyNode: Server | undefined;
 
   /** @param number the last part of the machine's address, from 1 to 249 */
   constructor(
     private readonly sim: Simulation,
-    number: number,
+    private readonly number: number,
     /** The configuration for the next start. */
     public directives: Directives = {},
   ) {
@@ -64,6 +66,7 @@ export class Server {
   /** Starts the node on the files that the machine has. Does nothing if the node is running. */
   start(): this {
     if (this.isRunning) return this;
+    this.#stopEmptyNode();
     const { sim, host } = this;
     sim.note(`* start ${this.name}`);
     sim.network.powerOn(host);
@@ -87,6 +90,22 @@ export class Server {
       }
     });
     return this;
+  }
+
+  /** Starts a node without files on this stopped machine. It runs at most until this server starts again. */
+  startEmptyNode(): Server {
+    this.#stopEmptyNode();
+    this.sim.note(`* an empty node gets the address of ${this.name}`);
+    const dir = `${rootOf(this.host)}/empty-${this.sim.lines.length}`;
+    this.volume.makeDirectory(dir);
+    const empty = new Server(this.sim, this.number, { ...this.directives, dir });
+    empty.starts = this.starts;
+    empty.mayFailOnDisk = true;
+    return (this.#emptyNode = empty.start());
+  }
+
+  #stopEmptyNode(): void {
+    if (this.#emptyNode?.isRunning === true) this.#emptyNode.kill();
   }
 
   #config(): Config {
@@ -133,6 +152,7 @@ export class Server {
   losePower(): void {
     this.sim.note(`* power loss on ${this.name}`);
     this.sim.network.powerOff(this.host);
+    this.#stopEmptyNode();
     this.#exit();
     this.volume.losePower();
   }
@@ -156,6 +176,7 @@ export class Server {
 
   /** Sends a request on the scenario's shared connection. Returns NO_REPLY if that fails or times out. */
   async call(...args: readonly Argument[]): Promise<Plain> {
+    if (this.#emptyNode?.isRunning === true) return this.sim.sleep(1).then(() => NO_REPLY);
     return (await this.#connections.to(this.host).pipeline([args], REPLY_TIMEOUT_MS))[0]!;
   }
 

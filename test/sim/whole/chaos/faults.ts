@@ -1,4 +1,4 @@
-// Injects random faults into the network, the disks and the nodes. Each fault ends by itself.
+// Injects random faults into the network, the disks and the nodes. Each fault except a clock step ends by itself.
 import type { Random } from "../../../support/random.ts";
 import { DEFAULT_BUFFER_BYTES, type Route } from "../../io/network.ts";
 import { READING_MS } from "../../io/scheduler.ts";
@@ -7,11 +7,12 @@ import type { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";
 import { FSYNC_MS, type Server } from "../server.ts";
 import { silenceConnection } from "../silence.ts";
+import { runEmptyNode } from "./empty-node.ts";
 import type { Profile } from "./profiles.ts";
 import type { SyncMonitor } from "./sync-monitor.ts";
 
 /** The wall clock of a machine is never further than this from the true time. */
-export const MAX_CLOCK_OFFSET_MS = 2000;
+export const MAX_CLOCK_OFFSET_MS = 600_000;
 
 /** A network delay that is too short to make a node look failed. */
 const SHORT_DELAY_MS = 100;
@@ -29,6 +30,9 @@ export class Faults {
   readonly #active: Promise<void>[] = [];
   /** The servers that have a disk fault. */
   readonly #badDisks = new Set<Server>();
+  /** The members of the shards whose master is rebooting. */
+  readonly #rebooting = new Set<Server>();
+  readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0 };
   #endAtMs = 0;
 
   constructor(
@@ -56,7 +60,6 @@ export class Faults {
       await sim.sleep(this.#someTimeUpTo(1200));
     }
     while (this.#active.length > 0) await this.#active.shift();
-    sim.clockOffsetsMs.clear();
   }
 
   /** Strikes a server shortly after an operator's action or a critical log line, when a fault is most likely to matter. */
@@ -89,8 +92,14 @@ export class Faults {
       [2, () => this.#slowDown(any())],
       [1, () => this.#slowFsync(any())],
       [2, () => this.#silenceConnection(any())],
+      [1, () => this.#stepClock(any())],
     ];
-    if (profile.crashes === "none") return [...mild, [3, () => this.#restartCleanly(any())]];
+    if (profile.crashes === "none")
+      return [
+        [3, () => this.#rebootQuickly(cluster.shardOf(any()))],
+        [3, () => this.#restartCleanly(any())],
+        ...mild,
+      ];
     const group = (): Server[] => (this.#random.chance(0.6) ? cluster.shardOf(any()) : cluster.servers);
     if (profile.crashes === "wholeShards")
       return [
@@ -106,7 +115,6 @@ export class Faults {
       ...mild,
       [3, () => this.#partition()],
       [1, () => this.#pause(any())],
-      [1, () => this.#jumpClock(any())],
       [1, () => this.#breakDisk(any())],
       [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group())],
       [profile.hasBlackouts ? 1 : 0, () => this.#blackout(group(), true)],
@@ -155,6 +163,7 @@ export class Faults {
 
   /** Prefers a connection to the client port, such as that of a replica, a migration or a search, to the many bus links. */
   async #silenceConnection(server: Server): Promise<void> {
+    if (this.#rebooting.has(server)) return;
     const sim = this.#sim;
     const all = [...sim.network.sockets].filter(
       ({ process, peer }) => process === server.process && peer.process !== sim.driver,
@@ -196,8 +205,10 @@ export class Faults {
     process!.lagMs = 0;
   }
 
-  async #jumpClock({ host, name }: Server): Promise<void> {
-    const offsetMs = this.#random.between(-MAX_CLOCK_OFFSET_MS, MAX_CLOCK_OFFSET_MS);
+  async #stepClock({ host, name }: Server): Promise<void> {
+    const limitMs = this.#random.pick([2000, MAX_CLOCK_OFFSET_MS]);
+    const offsetMs = this.#random.between(-limitMs, limitMs);
+    this.counts.clockSteps++;
     this.#sim.note(`* set the clock of ${name} to ${offsetMs} ms from the true time`);
     this.#sim.clockOffsetsMs.set(host, offsetMs);
   }
@@ -238,7 +249,37 @@ export class Faults {
     if (!server.isRunning || !this.#mayLose(server)) return;
     if (this.profile.losesPower && this.#random.chance(0.5)) server.losePower();
     else server.kill();
+    if (this.#random.chance(0.25)) {
+      await this.#sim.sleep(this.#someTimeUpTo(1500));
+      if (server.isRunning) return;
+      this.counts.emptyNodes++;
+      await runEmptyNode(this.#sim, server, this.#random.between(300, 3500));
+    }
     await this.#restartLater(server);
+  }
+
+  /**
+   * Reboots a master within the node timeout, at an instant when a replica has all its writes. No write may be lost,
+   * so the shard's nodes keep running and can reach each other until they are in sync again.
+   */
+  async #rebootQuickly(shard: readonly Server[]): Promise<void> {
+    const sim = this.#sim;
+    const master = shard.find(({ isMaster }) => isMaster);
+    if (master === undefined) return;
+    const isInSync = (): boolean => this.monitor.isInSync(this.cluster.shardOf(master));
+    const hasAllWrites = (server: Server): boolean =>
+      server !== master && server.node!.replication.offset === master.node!.replication.offset;
+    const isDue = (): boolean =>
+      !this.#rebooting.has(master) && master.isMaster && isInSync() && shard.some(hasAllWrites);
+    await sim.poll(isDue, 500, 2);
+    if (!isDue()) return;
+    this.counts.quickReboots++;
+    for (const server of shard) this.#rebooting.add(server);
+    master.losePower();
+    await sim.sleep(this.#someTimeUpTo(1500));
+    this.#restart(master);
+    await sim.until(`the shard of ${master.name} is in sync`, isInSync, 60_000, 100);
+    for (const server of shard) this.#rebooting.delete(server);
   }
 
   /** Where no node may crash, only a replica with an AOF is restarted. */
@@ -246,7 +287,7 @@ export class Faults {
     const { crashes, directives } = this.profile;
     const mayStop =
       crashes === "none" ? !server.isMaster && "appendonly" in directives : this.#mayLose(server);
-    if (!server.isRunning || !mayStop) return;
+    if (!server.isRunning || !mayStop || this.#rebooting.has(server)) return;
     // An orderly shutdown takes time, in which a shard can lose its ability to afford the loss.
     if (crashes === "any" && this.#random.chance(0.5)) await this.#requestShutdown(server);
     else server.shutDownNow();

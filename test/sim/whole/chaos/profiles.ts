@@ -13,7 +13,7 @@ export interface Profile {
    * Which nodes may crash. `any`: any number at any time. `onePerShard`: one node of a shard, and only while
    * the other nodes of that shard are in sync. `idleDisk`: a node whose disk is healthy and not syncing.
    * `wholeShards`: all nodes of a shard at once. `wholeShards` and `none` also rule out every other fault that
-   * can cause an automatic failover.
+   * can cause an automatic failover. With `none`, a master may still reboot quickly when a replica has all its writes.
    */
   readonly crashes: "any" | "onePerShard" | "idleDisk" | "wholeShards" | "none";
   /** True if a crash may take the machine with it, and not only the process. */
@@ -53,7 +53,7 @@ const planned = (random: Random): Variant => ({
   directives: anyPersistence(random),
   isDurable: true,
   crashes: "none",
-  losesPower: false,
+  losesPower: true,
   hasBlackouts: false,
 });
 

@@ -68,7 +68,6 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   await Promise.all([workload.stop(), sendingBulk, operating, changingIndexes]);
   await searchers.stop();
   monitor.stop();
-  const allExpiredAtMs = sim.nowMs + SHORT_TTL_MS + MAX_CLOCK_OFFSET_MS;
 
   // Until it is repaired, an open slot may redirect in a circle.
   const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
@@ -81,7 +80,10 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
   await untilSolved(sim, RECOVERY_MS, () => writeProblem(cluster, histories));
-  await sim.sleep(Math.max(0, allExpiredAtMs - sim.nowMs));
+  await untilSolved(sim, RECOVERY_MS, () => lagProblem(cluster));
+  // The cluster has recovered with wrong clocks. A last step takes all clocks past every short expiry.
+  for (const { host } of cluster.servers) sim.clockOffsetsMs.set(host, MAX_CLOCK_OFFSET_MS);
+  await sim.sleep(SHORT_TTL_MS);
   await untilSolved(
     sim,
     RECOVERY_MS,
@@ -101,7 +103,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   if (ballast !== undefined) await exerciseFullNode(cluster, ballast);
 
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
-  for (const part of [operator.counts, indexes.counts, searchers.counts()])
+  for (const part of [faults.counts, operator.counts, indexes.counts, searchers.counts()])
     for (const [name, count] of Object.entries(part)) add(name, count);
   for (const { writes, wasInterrupted, isPinned } of histories) {
     if (isPinned) add("pinnedWrites", acknowledged(writes).length);
@@ -136,6 +138,17 @@ async function writeProblem(cluster: Cluster, histories: readonly TagHistory[]):
     return reply === "OK" ? undefined : `a write to slot ${slot} in database ${database} gets ${reply}`;
   };
   return (await Promise.all(histories.map(probe))).find((problem) => problem !== undefined);
+}
+
+/** Idle replicas must keep acknowledging, or `min-replicas-to-write` would refuse writes. */
+async function lagProblem({ servers, sim }: Cluster): Promise<string | undefined> {
+  await sim.sleep(2000);
+  for (const server of servers) {
+    const lags = String(await server.call("INFO", "replication")).match(/(?<=lag=)-?\d+/g) ?? [];
+    if (lags.some((lag) => lag !== "0" && lag !== "1"))
+      return `the replicas of ${server.name} lag by ${lags} s`;
+  }
+  return undefined;
 }
 
 /** Replicas must equal their masters, and a master must have neither open slots nor keys of other slots. */
