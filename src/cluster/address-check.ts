@@ -7,7 +7,7 @@
 // A node in conflict does not answer the PINGs. A reply would make the peers drop the address. They would then not
 // contact the next empty node there, and Redis peers would never fail the dead member over.
 import { FOREIGN_BUS } from "./bus/transport.ts";
-import type { Header } from "./bus/message.ts";
+import { FLAG_LIGHT_HEADER, type Header } from "./bus/message.ts";
 import { slotRanges } from "./bus/slot-bitmap.ts";
 import { senderAddress } from "./links.ts";
 import type { Link } from "./state/link.ts";
@@ -41,6 +41,13 @@ export function admitUnknownPing(step: StepContext, link: Link, header: Header):
   enterConflict(step, `its member ${ip}:${port} expects another node here`);
   return false;
 }
+
+/**
+ * True if a MEET may be meant for the dead member. Valkey sends one to a peer that stays silent. If this node joined
+ * then, the member's Valkey replicas could sync with it before the failover, and lose their data.
+ */
+export const isMeetForPredecessor = ({ state }: StepContext, { flags }: Header): boolean =>
+  state.addressCheck?.phase === "conflict" && (flags & FLAG_LIGHT_HEADER) !== 0;
 
 /** Handles a rejected link. A node that has lost its files may also have lost the secret of the bus. */
 export function noteRejectedLink(step: StepContext, link: Link, reason: string): void {

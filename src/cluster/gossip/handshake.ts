@@ -17,7 +17,7 @@ import {
   FLAG_REPLICA,
   type Header,
 } from "../bus/message.ts";
-import { admitUnknownPing } from "../address-check.ts";
+import { admitUnknownPing, isMeetForPredecessor } from "../address-check.ts";
 import { applyHeader } from "../claims.ts";
 import { senderAddress, openLink } from "../links.ts";
 import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
@@ -59,6 +59,7 @@ export function startMeet(step: StepContext, ip: string, port: number, busPort: 
 export function admitPeer(step: StepContext, link: Link, header: Header, type: "ping" | "meet"): boolean {
   const { state } = step;
   const address = senderAddress(link, header);
+  if (type === "meet" && isMeetForPredecessor(step, header)) return false;
   if (type === "meet" && state.solo && step.keyspace.admitsPeer?.(address) === false) return false;
   // A PING starts a handshake only if its sender is in `expectedPeers`, by id or by address. An address is
   // stored when this node's own MEET has timed out. The first PING from that address replaces the address
