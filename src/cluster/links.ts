@@ -9,6 +9,7 @@ import { type BodyType, FLAG_MEET, type Header } from "./bus/message.ts";
 import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode, hasNoAddress } from "./node.ts";
 import { ping, sendHeartbeat } from "./gossip/heartbeats.ts";
+import type { ClusterState } from "./state.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
@@ -152,4 +153,13 @@ export function senderAddress(
     otherPort: header.otherPort,
     busPort: header.busPort,
   };
+}
+
+/**
+ * Returns true if the peer has sent its ID on the current link, so no other server has its address. FAIL is ignored,
+ * because a master keeps that flag for a while after it has returned.
+ */
+export function isIdentified({ links, nodes }: Readonly<ClusterState>, peer: ClusterNode): boolean {
+  if (nodes.get(peer.id) !== peer || peer.link === undefined || !peer.linkUp) return false;
+  return links.get(peer.link)?.inbound === true || peer.pongReceivedAtMs >= peer.linkCreatedAtMs;
 }

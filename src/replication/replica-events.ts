@@ -28,6 +28,8 @@ export interface ReplicaContext {
    * address. Undefined outside cluster mode.
    */
   readonly masterId: string | undefined;
+  /** True if this replica has data, and the cluster bus does not confirm that the master still has its address. */
+  readonly isMasterUnidentified?: boolean;
   /** The highest pinned database, with `cluster-pinned-databases`. */
   readonly pinnedDatabases?: number | undefined;
   /** Undefined outside cluster mode, and while this replica does not read from its link. */

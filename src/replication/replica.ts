@@ -357,6 +357,12 @@ export class ReplicaMachine {
       if (!isAccepted)
         return this.#fail(`the FAILOVER target rejected the PSYNC request: ${line}`, "warning");
     }
+    // Only slotmesh refuses the replica of another node. Any other server would replace this replica's data.
+    if (this.context.isMasterUnidentified === true && (answer.type === "full" || answer.type === "unknown"))
+      return this.#fail(
+        "refusing a full sync until the master answers at this address on the cluster bus",
+        "warning",
+      );
     switch (answer.type) {
       case "full":
         this.#log("notice", `Full resync from master: ${answer.replId}:${answer.offset}`);

@@ -1,5 +1,6 @@
 // Connects to another member of the cluster, for an atomic slot migration or a search. A cluster without replicas
 // often has no `masterauth`, so a node then answers NOAUTH with its own `requirepass`.
+import { isIdentified } from "../../cluster/links.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 import { after } from "../../io/clock.ts";
@@ -49,13 +50,4 @@ export function openMemberLink(
     closed: fail,
   });
   return link;
-}
-
-/**
- * Returns true if the member has sent its ID on the current bus link, so no other server has its address. FAIL is
- * ignored: the flag outlasts a target's return, and a source that cannot ask the target takes its slots back.
- */
-function isIdentified({ links, nodes }: Readonly<ClusterState>, peer: ClusterNode): boolean {
-  if (nodes.get(peer.id) !== peer || peer.link === undefined || !peer.linkUp) return false;
-  return links.get(peer.link)?.inbound === true || peer.pongReceivedAtMs >= peer.linkCreatedAtMs;
 }

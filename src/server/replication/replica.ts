@@ -1,5 +1,6 @@
 // The replica side: runs the state machine of src/replication/replica.ts on a socket to the master.
 import type { NodeTls } from "../connections/tls.ts";
+import { isIdentified } from "../../cluster/links.ts";
 import type { Client } from "../../commands/context.ts";
 import { monotonicUs, steadyMs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -122,6 +123,10 @@ export class ReplicationReplica {
       },
       get masterId() {
         return state.masterId;
+      },
+      get isMasterUnidentified() {
+        const node = state.cluster?.state.nodes.get(state.masterId ?? "");
+        return node !== undefined && state.hasHistory && !isIdentified(state.cluster!.state, node);
       },
       get masterHeartbeat() {
         const node = state.cluster?.state.nodes.get(state.masterId ?? "");
