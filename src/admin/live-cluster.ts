@@ -34,7 +34,11 @@ export class LiveNode extends CommandLink {
 
   /** Connects and reads the node's view. Rejects with an OperatorError if either step fails. */
   static override async open(target: Target, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
-    const node = new LiveNode(target, Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs), replyTimeoutMs);
+    const node = new LiveNode(
+      { ...target, wantsNodeAddresses: true },
+      Math.min(CONNECT_TIMEOUT_MS, replyTimeoutMs),
+      replyTimeoutMs,
+    );
     try {
       await node.opened;
       node.initialView = await viewOf(node);
@@ -51,7 +55,11 @@ export class LiveNode extends CommandLink {
 
   /** Replaces the connection. A node selects the user of a certificate only when a client connects. */
   async reconnect(): Promise<void> {
-    const { client } = await LiveNode.open(this.target, this.replyTimeoutMs);
+    const { client, id } = await LiveNode.open(this.target, this.replyTimeoutMs);
+    if (id !== this.id) {
+      client.close();
+      throw new OperatorError(`${this.address} is another node`);
+    }
     if (this.isClosed) return client.close();
     this.close();
     this.client = client;

@@ -28,7 +28,8 @@ export class LinkPool {
     const { host, port } = address;
     let link = this.#links.get(key);
     if (link?.isClosed !== false) {
-      link = new CommandLink({ ...this.settings(), host, port }, this.timeoutMs, this.timeoutMs);
+      const target = { ...this.settings(), host, port, wantsNodeAddresses: true };
+      link = new CommandLink(target, this.timeoutMs, this.timeoutMs);
       this.#links.set(key, link);
     }
     await link.opened;

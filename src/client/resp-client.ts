@@ -5,10 +5,13 @@ import { connectTo, type Endpoint } from "./address.ts";
 import { after, type Timer } from "../io/clock.ts";
 import { contained } from "../io/fault-domain.ts";
 import { reasonOf } from "../io/reason.ts";
+import { formatAddress } from "../io/serving/addresses.ts";
 import type { Connection } from "../io/sockets.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { NO_PASSWORD, ReplyError } from "../resp/errors.ts";
 import { ReplyReader } from "../resp/reply-reader.ts";
+import { toolNameAt } from "../resp/tool-name.ts";
 
 export interface Target extends Endpoint {
   readonly username?: Part | undefined;
@@ -16,6 +19,8 @@ export interface Target extends Endpoint {
   readonly password?: Part | undefined;
   /** True if each connection must select database 0, because a proxy with `redis_db` starts it in another. */
   readonly needsSelect?: boolean;
+  /** True to ask a cluster node for the addresses that the nodes use among themselves. */
+  readonly wantsNodeAddresses?: boolean;
   /** Marks the source of a copy. Error messages then name the source's flags, such as `--source-user`. */
   readonly role?: "source";
   /** How the operator switches TLS on or off for this server, if passing or omitting `--tls` is not the way. */
@@ -64,6 +69,17 @@ const TIMED_OUT: Failure = { kind: "timeout", reason: "no answer" };
 /** Recognizes the reply to AUTH of a server without a password, in the wording of Redis 6+ and of Redis 5. */
 export const isNoPasswordError = (error: string): boolean =>
   error === NO_PASSWORD.message || error === "ERR Client sent AUTH, but no password is set";
+
+/** Recognizes the errors that a server sends unasked, before it closes a new connection. */
+export const isConnectionRefusal = (error: string): boolean =>
+  /^(DENIED|ERR max number of clients)/.test(error);
+
+export const toolNameRequest = ({ remoteAddress, remotePort }: Connection): readonly Part[] => [
+  "HELLO",
+  2,
+  "SETNAME",
+  toolNameAt(formatAddress(remoteAddress, remotePort)),
+];
 
 export class RespClient<Reply> {
   #state: "connecting" | "authenticating" | "ready" | "closed" = "connecting";
@@ -180,8 +196,21 @@ export class RespClient<Reply> {
   #becomeReady(connection: Connection): void {
     this.#state = "ready";
     this.#authTimer?.stop();
+    if (this.target.wantsNodeAddresses === true) this.#setToolName(connection);
     for (const bytes of this.#unsent.splice(0)) connection.send(bytes);
     this.options.connected?.(connection.localAddress);
+  }
+
+  /** Precedes the queued requests. A server may reject HELLO. */
+  #setToolName(connection: Connection): void {
+    const onReply = (reply: unknown): void => {
+      // The refusal of the whole connection must reach the caller's first request.
+      if (reply instanceof ReplyError && isConnectionRefusal(reply.message))
+        this.#reader.feed(bytesOf(`-${reply.message}\r\n`));
+    };
+    this.#pending.unshift({ read: (reader) => reader.next(), onReply, onFailure: undefined });
+    if (this.#pending.length === 1) this.#restartReplyTimer();
+    connection.send(encodeRequest(toolNameRequest(connection)));
   }
 
   #received(chunk: Uint8Array, connection: Connection): void {

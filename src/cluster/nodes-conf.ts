@@ -69,7 +69,7 @@ const SHARD = "shard-";
 export function describeNode(state: ClusterState, node: ClusterNode, client?: ClientOrigin): string {
   const isMyself = node === state.myself;
   const hostname = isMyself ? state.options.hostname : node.hostname;
-  const address = `${ipFor(node, client)}:${portFor(state.options, node, client)}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
+  const address = `${ipFor(state.options, node, client)}:${portFor(state.options, node, client)}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
   const flags = flagsText(node.flags);
   const master = isReplica(node) ? state.masterOf(node) : undefined;
   const masterId = (isReplica(node) ? node.masterId : null) ?? "-";

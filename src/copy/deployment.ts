@@ -109,7 +109,8 @@ export async function surveyDeployment(entry: Target, options: SurveyOptions = {
   const shards = kind === "cluster" ? await surveyMasters(entry, product, options) : undefined;
   const slots = { slots: [ALL_SLOTS], openSlots: [], migratingSlots: [] };
   const single: CopiedShard = { nodeId: undefined, address, target, ...slots, product, version };
-  return { entry: target, isCluster: shards !== undefined, shards: shards ?? [single] };
+  if (shards === undefined) return { entry: target, isCluster: false, shards: [single] };
+  return { entry: { ...target, wantsNodeAddresses: true }, isCluster: true, shards };
 }
 
 function sentinelError(address: string, info: Info): OperatorError {

@@ -24,7 +24,12 @@ export async function discover(entry: Target, sentinelCredentials?: Credentials)
   const deployment = (kind: MonitorTarget["kind"], sentinel: Target): MonitorTarget => ({
     kind,
     seeds: [{ host: entry.host, port: entry.port, isSentinel: kind === "sentinel" }],
-    targetOf: ({ host, port, isSentinel }) => ({ ...(isSentinel ? sentinel : entry), host, port }),
+    targetOf: ({ host, port, isSentinel }) => ({
+      ...(isSentinel ? sentinel : entry),
+      host,
+      port,
+      wantsNodeAddresses: kind === "cluster",
+    }),
   });
   const first = { ...entry, ...sentinelCredentials };
   try {

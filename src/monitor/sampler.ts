@@ -64,7 +64,10 @@ export class Sampler {
   accessTo(id: string): NodeAccess | undefined {
     const { address } = this.#topology.members.find((member) => member.id === id) ?? {};
     if (address === undefined) return undefined;
-    const link = this.#probes.get(addressText(address))?.link;
+    const { link, result } = this.#probes.get(addressText(address)) ?? {};
+    // Another node answers there. Port 0 makes requests fail, as for a node that the cluster has flagged `noaddr`.
+    if (result?.kind === "reachable" && result.report.id !== id)
+      return { link: undefined, target: this.deployment.targetOf({ ...address, port: 0 }) };
     // The link may use the node's hostname. Its credentials may be outdated.
     return {
       link,

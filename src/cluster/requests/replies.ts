@@ -130,7 +130,7 @@ function offsetOf(state: State, node: ClusterNode): number {
 function endpointOf(state: State, node: ClusterNode, client?: ClientOrigin): SlotsNode {
   const { preferredEndpoint: preferred } = state.options;
   const metadata: [string, string][] = [];
-  if (preferred !== "ip") metadata.push(["ip", ipFor(node, client)]);
+  if (preferred !== "ip") metadata.push(["ip", ipFor(state.options, node, client)]);
   if (preferred !== "hostname" && node.hostname !== "") metadata.push(["hostname", node.hostname]);
   const zone = node.clientAttributes?.availabilityZone;
   if (zone !== undefined) metadata.push(["availability-zone", zone]);
@@ -195,7 +195,7 @@ function shardNode(state: State, node: ClusterNode, client?: ClientOrigin): Shar
     id: node.id,
     port: port && (clientPort ?? port),
     tlsPort: tlsPort && (clientTlsPort ?? tlsPort),
-    ip: ipFor(node, client),
+    ip: ipFor(state.options, node, client),
     endpoint: hostFor(state.options, node, client),
     hostname: node.hostname,
     role: isMaster(node) ? "master" : "replica",

@@ -11,7 +11,7 @@ import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { addressText, connectTo, type Address } from "../../client/address.ts";
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { isNoPasswordError } from "../../client/resp-client.ts";
+import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { Fifo } from "./fifo.ts";
 import type { Outbox } from "./outbox.ts";
@@ -84,6 +84,7 @@ export interface Destination {
   readonly address: Address | undefined;
   /** If defined, no connection may be opened before this promise resolves. */
   readonly confirmation: Promise<void> | undefined;
+  readonly isClusterNode?: boolean;
   readonly connectOptions: ConnectOptions;
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
@@ -291,7 +292,7 @@ export class ShardLink {
         else this.#onInterrupted(connection);
       },
     };
-    this.#handshake(outbox, this.#handshakeRequests());
+    this.#handshake(outbox, this.#handshakeRequests(connection));
   }
 
   /** Called when the connection closes while requests are pending. */
@@ -309,11 +310,12 @@ export class ShardLink {
     this.close("the connection was lost; the command may have been executed");
   }
 
-  #handshakeRequests(): readonly (readonly Part[])[] {
+  #handshakeRequests(connection: Connection): readonly (readonly Part[])[] {
     const { protocol, database, readsReplicas, login, isReadOnly, scriptUser } = this.profile;
     const { username, password } = login ?? this.destination.connectOptions;
     return [
       ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
+      ...(this.destination.isClusterNode === true ? [toolNameRequest(connection)] : []),
       ...(protocol === 3 ? [["HELLO", 3]] : []),
       ...(isReadOnly === true ? [["HELLO", protocol, "SETNAME", READ_ONLY_CLIENT_NAME]] : []),
       ...(database === 0 ? [] : [["SELECT", database]]),
@@ -333,7 +335,11 @@ export class ShardLink {
       if (!isError(reply)) return this.#handshake(outbox, more);
       const reason = withoutArguments(errorText(reply));
       if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
-      if (request[2] === "SETNAME" && request[0] === "HELLO" && reason.startsWith("ERR unknown command"))
+      const isNameOptional =
+        request[3] === READ_ONLY_CLIENT_NAME
+          ? reason.startsWith("ERR unknown command")
+          : !isConnectionRefusal(reason);
+      if (request[2] === "SETNAME" && request[0] === "HELLO" && isNameOptional)
         return this.#handshake(outbox, more);
       if (request[0] === "AUTH") this.destination.logHandshakeFailure(reason);
       this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));

@@ -69,6 +69,10 @@ export class ProxyShard implements Destination {
     this.address = settings.address;
   }
 
+  get isClusterNode(): boolean {
+    return this.pool.cluster.length > 0;
+  }
+
   get connectOptions(): ConnectOptions {
     return connectOptionsOf(this.pool.user, this.pool.password, this.pool.shardTls);
   }

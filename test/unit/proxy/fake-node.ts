@@ -16,7 +16,7 @@ export function startFakeNode(
     socket: {
       data(socket, chunk) {
         for (const [, name = ""] of chunk.toString().matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g)) {
-          const reply = answer(name);
+          const reply = name === "HELLO" ? "*0\r\n" : answer(name);
           if (reply === undefined) return void socket.end();
           socket.write(reply);
         }

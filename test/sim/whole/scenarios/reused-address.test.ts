@@ -1,5 +1,6 @@
 // A node starts without files at the address of a dead cluster member, like a recreated container.
 import { expect } from "bun:test";
+import { Monitor } from "../../../../src/monitor/monitor.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";
@@ -100,4 +101,18 @@ scenario("a late PING stops a new node that no client has used", async (sim) => 
   heal();
   await sim.until("a PING has arrived", () => master.node!.cluster!.state.received.has("ping"));
   await expectRefusals(master);
+});
+
+scenario("the dashboard sends no request to another node at a member's address", async (sim) => {
+  const { cluster, master, replica } = await setUp(sim);
+  const seeds = [{ host: replica.host, port: PORT }];
+  const monitor = new Monitor({ kind: "cluster", seeds, targetOf: (address) => address });
+  sim.cleanups.push(() => void monitor.stop());
+  const portOfMaster = async (): Promise<number> => {
+    await monitor.fresh();
+    return (await monitor.nodes()).find(({ id }) => id === master.id)!.target.port;
+  };
+  expect(await portOfMaster()).toBe(PORT);
+  await recreate(cluster, master);
+  expect(await portOfMaster()).toBe(0);
 });
