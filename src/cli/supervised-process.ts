@@ -30,6 +30,7 @@ export class SupervisedProcess {
   problem: string | undefined;
   #child: Child | undefined;
   #isStopping = false;
+  #isSuspended = false;
 
   constructor(
     private readonly options: ProcessOptions,
@@ -50,12 +51,25 @@ export class SupervisedProcess {
       const ending = await this.#child.ended;
       if (this.#isStopping) return;
       this.#child = undefined;
+      if (this.#isSuspended) {
+        this.#isSuspended = false;
+        this.log.notice(`Stopped ${name}.`);
+        this.options.onRestart?.();
+        continue;
+      }
       if (monotonicMs() - startedAtMs > MAX_DELAY_MS) delayMs = FIRST_DELAY_MS;
       this.log.warn(`Restarting ${name} in ${delayMs / 1000} s, because it ${describeExit(ending)}.`);
       this.#report(`${name} ${describeExit(ending)}`);
       this.options.onRestart?.();
       await pause(delayMs);
     }
+  }
+
+  /** Stops the process until `prepare` allows it to start again. */
+  suspend(): void {
+    if (this.#child === undefined || this.#isSuspended) return;
+    this.#isSuspended = true;
+    this.#child.signal("SIGTERM");
   }
 
   /** Prevents further starts. */

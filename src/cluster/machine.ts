@@ -36,7 +36,8 @@ import { RunningClock } from "./clock.ts";
 import { validatePacket } from "./packet-validation.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
-import { broadcastPong, sendNews } from "./gossip/heartbeats.ts";
+import { attributesForRemoved } from "./gossip/attributes.ts";
+import { broadcastPong, sendHeartbeat, sendNews } from "./gossip/heartbeats.ts";
 import { onResolved } from "./gossip/hostnames.ts";
 import { sendProbe } from "./gossip/probes.ts";
 import { Health } from "./health.ts";
@@ -259,6 +260,8 @@ class Machine implements ClusterMachine {
         const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
         if (state.options.writeAcks > 0 && event.options.writeAcks === 0) endRecovery(step);
         state.configure(event.options);
+        for (const link of state.links.values())
+          if (attributesForRemoved(state, link) !== undefined) sendHeartbeat(step, link, "pong", undefined);
         if (changesMasterPort) replicateFromMaster(step);
         if (event.options.writeAcks === 0) unfence(step);
         step.saveSoon();

@@ -87,7 +87,7 @@ async function startOver(
 ): Promise<string> {
   const ranges = candidates.flatMap(({ view }) => view.nodes.flatMap(({ slots }) => slots));
   if (candidates.some(({ hasKeys }) => hasKeys))
-    return `cannot form the cluster: ${reason}. A new node must be empty: restart its host without the node's directory, and then load a file such as its dump.rdb with slotmesh restore`;
+    return `cannot form the cluster: ${reason}. A new node must be empty: stop its host, move the node's directory aside, and then load that directory or its dump.rdb with slotmesh restore`;
   if (new Set(slotsIn(ranges)).size === SLOT_COUNT) return `cannot form the cluster: ${reason}`;
   log.warn(`Restarting the formation of the cluster, because ${reason}.`);
   await sendAll(

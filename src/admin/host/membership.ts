@@ -60,7 +60,7 @@ export class Membership {
     const phase = nodes.length === 0 ? "removed" : isJoining ? "joining" : "member";
     await state.change({ phase, replicas: settings.replicas ?? record.current.replicas });
     if (phase === "removed")
-      return waiting("the cluster has removed this host: stop it, or empty its directory to join again");
+      return waiting("the cluster has removed this host: stop it, or move its directory aside to join again");
     await sendAll(network.ask, planAddressRepair(nodes, found.peers));
     await this.#forgetAgain([...nodes, ...found.peers]);
     await sendAll(network.ask, planForgetting(nodes, found.peers.filter(isMember)));

@@ -25,6 +25,8 @@ interface ProxyParts {
   /** The file for the output of the proxy. Default: the output of this process. */
   readonly logPath?: string;
   readonly onChange: () => void;
+  /** Returns the reason why the proxy must not run now, if there is one. */
+  readonly findObstacle?: () => string | undefined;
 }
 
 export class ProxyProcess {
@@ -39,7 +41,7 @@ export class ProxyProcess {
       name: "the proxy",
       args: () => ["proxy", proxyFileIn(parts.dir)],
       logPath: parts.logPath,
-      prepare: async () => void (await this.#writeFiles()),
+      prepare: async () => parts.findObstacle?.() ?? void (await this.#writeFiles()),
       onChange: parts.onChange,
       onRestart: () => (this.#isListening = false),
     };
@@ -63,6 +65,7 @@ export class ProxyProcess {
   async #watch(): Promise<void> {
     for (; !this.#isStopped; await pause(this.#isListening ? UPDATE_INTERVAL_MS : PROBE_INTERVAL_MS)) {
       if (this.#process.problem !== undefined) continue;
+      if (this.parts.findObstacle?.() !== undefined) this.#process.suspend();
       // If the update fails, the proxy keeps its last files.
       await (this.#isListening ? this.#writeFiles() : this.#probe()).catch(() => {});
     }

@@ -83,6 +83,9 @@ export class HostSupervisor {
         pool,
         log,
         onChange,
+        // The proxy reaches live data with the nodes' password, but tools no longer check or update its users.
+        findObstacle: () =>
+          state.current.phase === "removed" ? "the cluster has removed this host" : undefined,
       });
     }
     const proxy = plan.proxyPort === undefined ? "" : `, and the proxy listens on port ${plan.proxyPort}`;

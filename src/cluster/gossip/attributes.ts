@@ -30,6 +30,16 @@ export function attributesFor(state: ClusterState, { dialect }: ClusterNode): At
   return { ...attributes, shardId: state.shardIdOf(myself) };
 }
 
+/** True if the peer is a slotmesh node that knows this node, but is unknown here, as after CLUSTER FORGET. */
+const leadsToRemoved = (link: Link): boolean =>
+  link.inbound && link.node === undefined && link.isShareable === true;
+
+/** A removed node that keeps running still has data and the nodes' password, so it must learn of revoked users. */
+export function attributesForRemoved({ myself }: ClusterState, link: Link): Attributes | undefined {
+  const { settingsVersion } = myself;
+  return settingsVersion !== undefined && leadsToRemoved(link) ? { settingsVersion } : undefined;
+}
+
 /** Infers the kind of server from one of its heartbeats. */
 export function dialectOf(
   link: Link,

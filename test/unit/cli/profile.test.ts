@@ -137,7 +137,9 @@ async function chosenOf(kinds: readonly Kind[]): Promise<Kind | undefined> {
     if (kind === "down") continue;
     const reply = kind === "stalled" ? "" : `$${INFOS[kind].length}\r\n${INFOS[kind]}\r\n`;
     const server = createServer((socket) =>
-      socket.on("error", () => {}).on("data", () => socket.write(reply)),
+      socket
+        .on("error", () => {})
+        .on("data", (chunk) => socket.write(reply.repeat(String(chunk).match(/^\*/gm)!.length))),
     );
     await new Promise<void>((resolve) => server.listen(first + i, "127.0.0.1", resolve));
     scope.defer(() => void server.close());

@@ -1,0 +1,18 @@
+// A node that the cluster has forgotten keeps running, with live data and the nodes' password.
+import { expect } from "bun:test";
+import { scenario } from "../steps.ts";
+import { firstLogin, SettingsBed, tryLogin, usersFile } from "./bed.ts";
+
+scenario("a removed node refuses the users that the cluster revokes later", async (sim) => {
+  const bed = await SettingsBed.start(sim);
+  for (const server of bed.servers) await server.must("CONFIG", "SET", "cluster-node-timeout", 60_000);
+  const removed = bed.cluster.shards[2]!.pop()!;
+  for (const server of bed.servers) await server.must("CLUSTER", "FORGET", removed.id);
+  await sim.sleep(1000);
+  await bed.apply(usersFile("kept"));
+  await sim.sleep(150);
+  expect(String((await tryLogin(removed, "revoked"))[0])).toStartWith("-WRONGPASS");
+  removed.kill();
+  await bed.apply(usersFile());
+  expect(String(await firstLogin(sim, removed, "kept"))).toStartWith("-WRONGPASS");
+});
