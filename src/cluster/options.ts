@@ -117,7 +117,8 @@ export interface KeyspaceView {
    * periodic update would be too old.
    */
   replicationOffset?(): number;
-  dataPosition?(): DataPosition;
+  /** Undefined makes a restarted master serve without a comparison (see failover/restart.ts). */
+  dataPosition?(): DataPosition | undefined;
   /**
    * Returns the local Pub/Sub subscriptions. The same object is returned until the subscriptions change.
    * Undefined means that this node wants every Pub/Sub message.

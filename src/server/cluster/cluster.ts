@@ -106,7 +106,7 @@ export class Cluster implements ClusterApi {
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
-      dataPosition: () => parts.effects.dataPosition(),
+      dataPosition: () => (this.#emptiesShard ? undefined : parts.effects.dataPosition()),
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
@@ -171,6 +171,12 @@ export class Cluster implements ClusterApi {
   listen(hosts: readonly string[]): Promise<void> {
     const { config, tls } = this.parts;
     return this.#busPort.listen(hosts, this.#busPortNumber, config.flag("tls-cluster") ? tls : undefined);
+  }
+
+  /** True for a master of the test kit that keeps no files. Tests restart such a master to simulate a data loss. */
+  get #emptiesShard(): boolean {
+    const { config, isDurable } = this.parts;
+    return !isDurable && this.isMaster && !config.flag("appendonly") && config.value("save").length === 0;
   }
 
   /** Makes a new solo node check whether its address belongs to a cluster. Call it before `start`. */
