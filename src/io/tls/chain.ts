@@ -81,7 +81,10 @@ export function issuingProblemOf(
   const problems = completions([leaf], authorities).map((path) =>
     path
       .slice(1)
-      .map((_, i) => issuerProblemOf(path, i + 1, "server") ?? issuerProblemOf(path, i + 1, "client"))
+      .map(
+        (_, i) =>
+          issuerProblemOf(path, i + 1, "server", false) ?? issuerProblemOf(path, i + 1, "client", false),
+      )
       .find((problem) => problem !== undefined),
   );
   return problems.includes(undefined) ? undefined : problems[0];
@@ -133,7 +136,7 @@ function leafProblemOf(leaf: X509Certificate, purpose: Purpose): string | undefi
   return purposeProblemOf(leaf, purpose);
 }
 
-function issuerProblemOf(path: Path, depth: number, purpose: Purpose): string | undefined {
+function issuerProblemOf(path: Path, depth: number, purpose: Purpose, isStrict = true): string | undefined {
   const { BasicConstraints, id_ce_basicConstraints, Version } = asn1.x509();
   const issuer = path[depth]!;
   const constraints = extensionOf(issuer, id_ce_basicConstraints, BasicConstraints);
@@ -148,7 +151,7 @@ function issuerProblemOf(path: Path, depth: number, purpose: Purpose): string | 
   const issued = path.slice(0, depth).filter((each, i) => i === 0 || !isSelfIssued(each));
   if (issued.length - 1 > (constraints?.pathLenConstraint ?? Infinity))
     return "path length constraint exceeded";
-  return permitsNames(issuer, issued)
+  return permitsNames(issuer, issued, isStrict)
     ? undefined
     : "a name constraint is violated, or is not supported on Deno";
 }

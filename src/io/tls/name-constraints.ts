@@ -48,8 +48,15 @@ function isWithin({ dNSName, iPAddress }: GeneralName, base: GeneralName): boole
   return iPAddress === undefined ? undefined : isInSubnet(iPAddress, base.iPAddress!);
 }
 
-/** @param issued the certificates below the CA, starting with the leaf */
-export function permitsNames(ca: X509Certificate, issued: readonly X509Certificate[]): boolean {
+/**
+ * @param issued the certificates below the CA, starting with the leaf
+ * @param isStrict false ignores the exclusions that cannot be compared
+ */
+export function permitsNames(
+  ca: X509Certificate,
+  issued: readonly X509Certificate[],
+  isStrict: boolean,
+): boolean {
   const { id_ce_nameConstraints, NameConstraints } = asn1.x509();
   const constraints = extensionOf(ca, id_ce_nameConstraints, NameConstraints);
   if (constraints === undefined) return true;
@@ -60,7 +67,7 @@ export function permitsNames(ca: X509Certificate, issued: readonly X509Certifica
         .filter(({ base }) => kindOf(base) === kindOf(name))
         .map(({ base }) => isWithin(name, base));
     const permitted = matches(constraints.permittedSubtrees);
-    const isExcluded = matches(constraints.excludedSubtrees).some((match) => match !== false);
+    const isExcluded = matches(constraints.excludedSubtrees).some((match) => match ?? isStrict);
     return !isExcluded && (permitted.length === 0 || permitted.includes(true));
   });
 }

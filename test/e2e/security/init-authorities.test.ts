@@ -40,6 +40,7 @@ test.each([
   ["a long key identifier", `${CA} & subjectKeyIdentifier=${"ab".repeat(32)}`, P256],
   ["no key identifier", `${CA} & subjectKeyIdentifier=none`, P256],
   ["version 1", "", P256],
+  ["an excluded directory name", `${CA} & nameConstraints=excluded;dirName:other & [other] & O=other`, P256],
   [
     "satisfied name constraints",
     `${CA} & nameConstraints=permitted;DNS:a,permitted;IP:127.0.0.0/255.0.0.0`,
