@@ -1,7 +1,7 @@
 // The current value of every directive of a node. Code on the hot path watches a directive and caches its
 // value. Names and values are byte strings (resp/byte-text.ts), because a password need not be UTF-8.
 import type { AclEnvironment } from "../acl/catalog.ts";
-import type { UserDefinitions } from "../acl/users.ts";
+import type { UserDefinitions, Users } from "../acl/users.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { Configuration, ConfigPairs, ConfigSetError } from "../commands/administration.ts";
 import { Glob } from "../resp/glob.ts";
@@ -26,12 +26,19 @@ type Watcher<V> = (value: V) => void;
  */
 type Preparer = (hasChanged: boolean) => () => void;
 
+/** The file of ACL SAVE, or that of CONFIG REWRITE. */
+export type SavedFile = "aclfile" | "configuration";
+
 /** The users and settings of the cluster, which replace those of the node's files (shared/stored.ts). */
 export interface SharedOverlay {
   /** Called with the users that the node has read from its files. Returns the users that apply. */
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions;
+  /** Called after ACL LOAD. */
+  onUsersLoaded(): void;
+  /** Called before ACL SAVE or CONFIG REWRITE. Returns the stamp for the file (rewrite.ts). */
+  beforeSave(): number;
   /** Called after ACL SAVE or CONFIG REWRITE. */
-  onSaved(file: "aclfile" | "configuration"): void;
+  onSaved(file: SavedFile, running: Users): void;
 }
 
 /** The reason why a CONFIG SET is rejected. */
@@ -107,6 +114,8 @@ export class Config implements Configuration {
   readonly #modeDefaults = new Map<Name, string>();
   /** Directives set by an included file. */
   readonly included = new Set<Name>();
+  /** The lines of the main file, standard input and the command line. */
+  readonly topLevelLines: Line[] = [];
   /** Lines of `rename-command`, for renamed-commands.ts. */
   readonly renames: Line[] = [];
   /** Warnings about lines that were applied, each with the line's origin. */
@@ -209,6 +218,17 @@ export class Config implements Configuration {
     this.#settings.set(name, setting);
     this.loaded.add(name);
     if (name === "requirepass") this.loadedPasswords.push(setting.text);
+  }
+
+  /** Returns a copy of the loaded directives and users, which later changes do not affect. */
+  copyLoaded(): Config {
+    const copy = new Config();
+    for (const name of this.loaded) {
+      copy.loaded.add(name);
+      copy.#settings.set(name, this.#setting(name));
+    }
+    for (const line of this.userLines.effective.values()) copy.userLines.add(line);
+    return copy;
   }
 
   /** Sets a value of CONFIG SET before the node starts. Returns false if the value is invalid. */

@@ -45,6 +45,9 @@ const THROWING_LISTENER: LineListener = { refuse: throwConfigError };
 export const NOT_A_SENTINEL =
   "sentinel directive while not in sentinel mode: start a sentinel with 'slotmesh sentinel <file>'";
 
+/** A supervisor passes the flags with passwords in this included file, because `ps` shows arguments to every user. */
+export const SECRET_FLAGS_FILE = ".secrets.conf";
+
 const MAX_INCLUDE_DEPTH = 16;
 
 /**
@@ -60,6 +63,7 @@ export function applyLines(
 ): void {
   for (const line of lines) {
     const [name = ""] = line.words;
+    if (includeStack.length === 0) config.topLevelLines.push(line);
     try {
       if (name.toLowerCase() === "include") include(config, line, files, listener, includeStack);
       else applyLine(config, line, listener);
@@ -149,6 +153,9 @@ function include(
       throw refusal(`include cycle, or more than ${MAX_INCLUDE_DEPTH} levels of includes`);
     const inner = readFileLines(readFile(files, path, refusal), path, listener.refuse, true);
     applyLines(config, inner, files, listener, [...includeStack, path]);
+    if (line.where === COMMAND_LINE && path.endsWith(SECRET_FLAGS_FILE))
+      for (const name of inner.flatMap(({ words }) => findDirective(words[0]!) ?? []))
+        config.flagged.add(name);
   }
   listener.onApplied?.(line, undefined);
 }

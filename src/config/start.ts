@@ -16,6 +16,9 @@ export interface Sources extends Files {
 
 export const SYSTEM_SOURCES: Sources = { read: readByteText, expand, readStandardInput, absolute };
 
+/** The file name in messages about lines from standard input. */
+export const STANDARD_INPUT = "(standard input)";
+
 export type Mode = "server" | "sentinel";
 
 /**
@@ -39,7 +42,7 @@ export function configure(
     applyLines(config, readFileLines(content, from, listener.refuse), sources, listener);
   for (const each of file === undefined ? [] : expandPath(file, sources))
     apply(readFile(sources, each), each);
-  if (stdin) apply(sources.readStandardInput(), "(standard input)");
+  if (stdin) apply(sources.readStandardInput(), STANDARD_INPUT);
   applyLines(config, lines, sources, listener);
   config.finishLoading();
   const conflict = config.conflict();

@@ -18,6 +18,7 @@ import {
 } from "./credentials.ts";
 import { displayedValue, normalizedValue, sharedDirective } from "./directive.ts";
 import {
+  hasUnloadedEdits,
   readSettings,
   rewriteConfiguration,
   type Server,
@@ -205,10 +206,11 @@ class SettingChange {
     const shared = await this.#store(changed);
     const unsaved: string[] = [];
     const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server }) => {
-      if (shared?.isKeptBy(server) === true)
-        return await rewriteConfiguration(server)
-          .catch(ignoreErrorReply)
-          .then(() => server);
+      if (shared?.isKeptBy(server) === true) {
+        if (!(await hasUnloadedEdits(server, "configuration")))
+          await rewriteConfiguration(server).catch(ignoreErrorReply);
+        return server;
+      }
       if (await rewriteConfiguration(server)) return server;
       return void unsaved.push(server.address);
     });

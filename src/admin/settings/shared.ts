@@ -20,14 +20,14 @@ export async function readEntries(node: Pick<LiveNode, "askBytes">): Promise<str
   return Array.isArray(reply) ? reply.slice(1).map(String) : [];
 }
 
-/** Gives a node that has not joined the cluster's entries. Returns false if there are none, or if a node refuses. */
+/** Copies the cluster's users and settings to a node before it joins. Returns false if there are none, or on an error reply. */
 export async function copyEntries(source: LiveNode, target: LiveNode): Promise<boolean> {
   const entries = (await readEntries(source)).map(bytesOf);
   const request = ["REPLCONF", ...writeWords(target.id, []), ...entries];
   return entries.length > 0 && (await target.ask(...request).catch(ignoreErrorReply)) !== undefined;
 }
 
-/** A master counts only if it agrees with the view about its role. */
+/** True if `nodes` include most masters with slots. A master counts only if its own view also gives it slots. */
 function isMajority(nodes: readonly LiveNode[], view: NodeView): boolean {
   const owners = new Set(view.nodes.filter(({ slots }) => slots.length > 0).map(({ id }) => id));
   const voters = nodes.filter(({ id, initialView }) => owners.has(id) && initialView.myself.slots.length > 0);
@@ -42,11 +42,12 @@ export class SharedChange {
     readonly nodes: readonly LiveNode[],
     private readonly view: NodeView,
     private readonly version: Version,
-    private obstacle: string | undefined,
+    /** Why the change cannot become cluster state. */
+    private failureReason: string | undefined,
   ) {}
 
   /**
-   * Chooses a version, and lets a majority remember it. Every later change then gets a greater version, whatever its
+   * Chooses a version, and reserves it on a majority of the masters. Every later change then gets a greater version, whatever its
    * operator's clock shows, even if this change reaches only a minority.
    */
   static async reserve(nodes: readonly LiveNode[], view: NodeView): Promise<SharedChange> {
@@ -62,15 +63,15 @@ export class SharedChange {
         Math.max(0, ...counters.map((each) => each ?? 0)),
       ];
     };
-    const [able, counter] = await writeAll(nodes, []);
+    const [responders, counter] = await writeAll(nodes, []);
     const version = { counter: Math.max(nowMs(), counter + 1), origin: randomHex(8) };
     const reservation = { name: RESERVATION, version, definition: undefined };
-    if (isMajority(able, view) && isMajority((await writeAll(able, [reservation]))[0], view))
-      return new SharedChange(able, view, version, undefined);
-    return new SharedChange([], view, version, obstacleOf(able, errors, view));
+    if (isMajority(responders, view) && isMajority((await writeAll(responders, [reservation]))[0], view))
+      return new SharedChange(responders, view, version, undefined);
+    return new SharedChange([], view, version, describeFailure(responders, errors, view));
   }
 
-  /** If a majority stores the change, adds the nodes that fail to the rollout. */
+  /** Writes the change to the nodes. If a majority stores it, the other nodes count as failures of the rollout. */
   async store(definitions: ReadonlyMap<string, readonly string[]>, rollout: Rollout): Promise<void> {
     const entries = Array.from(definitions, ([name, definition]) => ({
       name,
@@ -83,7 +84,7 @@ export class SharedChange {
     );
     if (this.isAgreed) rollout.failures.push(...attempt.failures);
     else if (attempt.failures.length > 0)
-      this.obstacle = `no majority of the masters has stored it:\n${attempt.failures.join("\n")}`;
+      this.failureReason = `no majority of the masters has stored it:\n${attempt.failures.join("\n")}`;
   }
 
   hasStored(node: object): boolean {
@@ -101,9 +102,9 @@ export class SharedChange {
   }
 
   report(rollout: Rollout, ui: OperatorUi): void {
-    if (this.obstacle !== undefined)
+    if (this.failureReason !== undefined)
       ui.printLine(
-        `Warning: this change is not cluster state, so a restart or a new node can undo it: ${this.obstacle}.`,
+        `Warning: this change is not cluster state, so a restart or a new node can undo it: ${this.failureReason}.`,
       );
     else if (this.isAgreed)
       rollout.advice =
@@ -111,15 +112,15 @@ export class SharedChange {
   }
 }
 
-/** Returns undefined for nodes that have no cluster state: those of other servers, or of no cluster yet. */
-function obstacleOf(
-  able: readonly LiveNode[],
+/** Explains a failed reservation. Returns undefined if no node supports cluster state, or if no slot is assigned yet. */
+function describeFailure(
+  responders: readonly LiveNode[],
   errors: readonly unknown[],
   view: NodeView,
 ): string | undefined {
   if (view.nodes.every(({ slots }) => slots.length === 0)) return undefined;
   if (errors.some((error) => isErrorReply(error, "NOPERM"))) return "your user may not run REPLCONF";
-  if (able.length === 0 && errors.every(isRefused)) return undefined;
+  if (responders.length === 0 && errors.every(isRefused)) return undefined;
   if (errors.some(isRefused))
     return "too few masters run a slotmesh release that stores it. After an upgrade, run the command again";
   return "it needs a majority of the masters, which must be reachable and have working disks";

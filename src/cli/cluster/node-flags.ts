@@ -2,12 +2,11 @@
 // contains a directive and its values, such as `--cluster-enabled yes`.
 import { type Config, isSecretDirective } from "../../config/config.ts";
 import { GROUPS, type Name } from "../../config/directives.ts";
-import { absolute } from "../../io/disk.ts";
+import { PATH_NAMES, sharedPathLines } from "../../config/flattened.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { quoteIfNeeded } from "../../resp/words.ts";
 
 const TLS_NAMES = Object.keys(GROUPS.TLS) as Name[];
-const PATH_NAMES: readonly Name[] = ["aclfile", ...TLS_NAMES.filter((name) => /-(file|dir)$/.test(name))];
 
 export const flagsOf = (directives: Readonly<Record<string, string>>): string[] =>
   Object.entries(directives).map(([name, value]) => `--${name} ${quoteIfNeeded(fromUnicode(value))}`);
@@ -17,12 +16,8 @@ export function isSecretFlag(flag: string): boolean {
   return name === "user" || isSecretDirective(name);
 }
 
-/** Makes the paths of shared files absolute. A node would resolve them against its own directory. */
-export function sharedPathFlags(config: Config): string[] {
-  return PATH_NAMES.filter((name) => !config.isDefault(name)).flatMap((name) =>
-    flagsOf({ [name]: absolute(config.path(name), config.path("dir")) }),
-  );
-}
+export const sharedPathFlags = (config: Config): string[] =>
+  sharedPathLines(config).map((line) => `--${line}`);
 
 /** Returns the flags that reproduce the given TLS directives, for processes that do not read the shared file. */
 export function tlsFlags(config: Config, given: ReadonlySet<string | undefined>): string[] {

@@ -30,7 +30,7 @@ export function prepareMembers(
       ports,
       host: address.ip,
       replicas: initialReplicas(plan),
-      directives: [`--bind ${address.bind.join(" ")}`, `--engine ${engine}`, ...(tls?.directives ?? [])],
+      directives: [`--bind ${address.bind.join(" ")}`, `--engine ${engine}`],
       tls,
       hasMasterAuth: config.text("masterauth") !== "",
     },

@@ -1,76 +1,93 @@
-// Reads the lines of a node's users and directives, for edits.ts. The parsed rules of a user would not do, because their
-// description depends on the release.
-import { splitUserLine } from "../../acl/acl-file.ts";
+// Reduces a node's files to one line per directive or user, without comments, order, spacing and encoding.
+import { parseUser, splitUserLine } from "../../acl/acl-file.ts";
+import type { AclEnvironment } from "../../acl/catalog.ts";
+import { RuleError } from "../../acl/rule-error.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { DiskError, isFile, readByteText } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
 import type { Config } from "../config.ts";
-import { FatalConfigError } from "../lines.ts";
-import { MARKER } from "../rewrite.ts";
-import { configure, SYSTEM_SOURCES } from "../start.ts";
-import { aclFilePath } from "../users.ts";
-import { type Digests, WHOLE_FILE } from "./edits.ts";
+import { stampOf } from "../rewrite.ts";
+import type { ConfigSnapshot } from "../snapshot.ts";
 
-/** Texts by user or directive. */
-export type Lines = ReadonlyMap<string, string>;
+/** The digests of each line: first as written, then in equivalent spellings, which may depend on the release. */
+export type Lines = ReadonlyMap<string, readonly string[]>;
 
-export const digestsOf = (lines: Lines): Digests =>
-  new Map(Array.from(lines, ([name, text]) => [name, digest("sha256", text).slice(0, 24)]));
+export interface Reading {
+  /** The digest of the main configuration file. */
+  readonly main: string;
+  /** See `stampOf`. */
+  readonly stamp: number;
+  readonly isHosted: boolean;
+  readonly lines: Lines;
+  readonly included: Lines;
+  /** Redis allows no comment in an ACL file. Its stamp is 1 if all lines are as ACL SAVE writes them, and else 0. */
+  readonly isAclFile: boolean;
+}
 
-/** Returns undefined if a file cannot be read. */
-export function tryRead<T>(read: () => T): T | undefined {
+export const digestsOf = (lines: Lines): [string, string][] =>
+  Array.from(lines, ([name, [written]]) => [name, written!]);
+
+const digestOf = (text: string): string => digest("sha256", text).slice(0, 24);
+
+const readingOf = (
+  { all, included, isHosted, text }: ConfigSnapshot,
+  linesOf: (config: Config) => Lines,
+): Reading => ({
+  main: digestOf(text),
+  stamp: stampOf(text),
+  isHosted,
+  lines: linesOf(all),
+  included: linesOf(included),
+  isAclFile: false,
+});
+
+export const readDirectives = (snapshot: ConfigSnapshot): Reading =>
+  readingOf(
+    snapshot,
+    (config) => new Map(Array.from(config.loaded, (name) => [name, [digestOf(config.configuredText(name))]])),
+  );
+
+/** `requirepass` counts as part of the default user's line, unless an ACL file has that line. */
+export function readUsers(
+  snapshot: ConfigSnapshot,
+  aclText: string | undefined,
+  passwordFlag: string | undefined,
+  environment: AclEnvironment,
+): Reading {
+  const linesOf = (config: Config): Map<string, string[]> => {
+    const password = passwordFlag ?? config.text("requirepass");
+    const lines = new Map([[DEFAULT_USER, [digestOf(password)]]]);
+    for (const [name, { words, isIncluded }] of config.userLines.effective) {
+      const prefixes = [name === DEFAULT_USER ? password : ""];
+      // A host can remove a saved `requirepass`, which is no edit of the saved default user.
+      if (snapshot.isHosted && !isIncluded) prefixes.unshift("");
+      const texts = spellingsOf(environment, name, words.slice(2)).flatMap((rules) =>
+        prefixes.map((prefix) => JSON.stringify([prefix, ...words.slice(0, 2), ...rules])),
+      );
+      lines.set(name, texts.map(digestOf));
+    }
+    return lines;
+  };
+  if (aclText === undefined) return readingOf(snapshot, linesOf);
+  const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
+  for (const line of decodeFile(aclText).split(/[\r\n]+/)) {
+    const [keyword, name = "", ...words] = splitUserLine(line).filter(Boolean);
+    if (keyword === "user")
+      lines.set(
+        name,
+        spellingsOf(environment, name, words).map((rules) => digestOf(rules.join(" "))),
+      );
+  }
+  const isSaved = [...lines.values()].every(([written, saved]) => written === saved);
+  return { lines, main: "", included: new Map(), stamp: isSaved ? 1 : 0, isHosted: false, isAclFile: true };
+}
+
+/** Returns a user's rules as written and, if they are valid, as a node saves them. */
+function spellingsOf(environment: AclEnvironment, name: string, words: string[]): string[][] {
   try {
-    return read();
+    return [words, parseUser(environment, name, words).describe()];
   } catch (error) {
-    if (error instanceof DiskError || error instanceof FatalConfigError) return undefined;
+    if (error instanceof RuleError) return [words];
     throw error;
   }
-}
-
-/** Reading a pipe could block. */
-const textOf = (path: string | undefined): string | undefined =>
-  tryRead(() => (path !== undefined && isFile(path) ? readByteText(path) : undefined));
-
-/** Returns the configuration file as it is now, without the command line. */
-export const reread = ({ file }: Config): Config | undefined =>
-  file === undefined || textOf(file) === undefined
-    ? undefined
-    : tryRead(() => configure([fromUnicode(file)], SYSTEM_SOURCES, "server", { refuse: () => {} }));
-
-/** Call it before any value of `config` changes. */
-export function directiveLines(config: Config): Lines {
-  const lines = new Map<string, string>(
-    Array.from(config.loaded, (name) => [name, config.configuredText(name)]),
-  );
-  return lines.set(WHOLE_FILE, textOf(config.file) ?? "");
-}
-
-export const isRewritten = (directives: Lines): boolean => directives.get(WHOLE_FILE)!.includes(MARKER);
-
-/**
- * Returns undefined if the ACL file cannot be read.
- * @param rewritten the result of `reread`
- */
-export function userLines(config: Config, rewritten = config): Lines | undefined {
-  const password = rewritten.loadedPasswords.at(-1) ?? config.loadedPasswords.at(-1) ?? "";
-  const lines = new Map([[DEFAULT_USER, password]]);
-  if (config.text("aclfile") === "") {
-    const atStart = [...config.userLines.effective];
-    for (const [name, { words }] of [
-      ...atStart.filter(([, { isIncluded }]) => isIncluded),
-      ...rewritten.userLines.effective,
-      ...atStart.filter(([, { place }]) => place === undefined),
-    ])
-      lines.set(name, JSON.stringify([name === DEFAULT_USER ? password : "", ...words]));
-  } else {
-    const text = textOf(aclFilePath(config));
-    if (text === undefined) return undefined;
-    for (const line of decodeFile(text).split(/[\r\n]+/)) {
-      const [keyword, name = "", ...rules] = splitUserLine(line);
-      if (keyword === "user") lines.set(name, rules.filter(Boolean).join(" "));
-    }
-  }
-  return lines.set(WHOLE_FILE, JSON.stringify([...lines]));
 }

@@ -1,15 +1,18 @@
-// A node's copy of the cluster's users and settings, in a file beside nodes.conf. The file also records what the
-// node's own files contained, so that a start can distinguish an edit from an outdated file.
+// A node's copy of the cluster's users and settings, in a file beside nodes.conf. The operator's latest change of a value
+// wins: an entry applies unless the line in the node's own files is newer (edits.ts).
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
-import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
+import { DEFAULT_USER, type UserDefinitions, type Users } from "../../acl/users.ts";
 import { isSameVersion, supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
+import { commandTable } from "../../commands/families.ts";
 import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { Config, SharedOverlay } from "../config.ts";
-import { COMMAND_LINE } from "../lines.ts";
+import type { Config, SavedFile, SharedOverlay } from "../config.ts";
+import type { Name } from "../directives.ts";
+import { type ConfigSnapshot, initialSnapshot, readRegularFile, readSnapshot, tryRead } from "../snapshot.ts";
+import { aclEnvironment, aclFilePath, declaredUsers } from "../users.ts";
 import { Edits, type StoredEdits } from "./edits.ts";
 import {
   decodeEntry,
@@ -23,7 +26,7 @@ import {
   USERS,
   usersOf,
 } from "./entries.ts";
-import { digestsOf, directiveLines, isRewritten, type Lines, reread, tryRead, userLines } from "./lines.ts";
+import { readDirectives, type Reading, readUsers } from "./lines.ts";
 
 const FORMAT = 1;
 
@@ -33,6 +36,7 @@ interface Content {
   readonly pending: readonly string[];
   readonly directives: StoredEdits;
   readonly users: StoredEdits;
+  readonly hasPasswordFlag?: boolean;
 }
 
 const nodesFileOf = (config: Config): string =>
@@ -65,47 +69,63 @@ export class StoredSettings implements SharedOverlay {
   readonly pending = new Set<string>();
   /** Called when the content of the file has changed, except by `adopt`. */
   onChange: () => void = () => {};
-  /** Undefined while there are no entries. */
-  #edits: { readonly directives: Edits; readonly users: Edits } | undefined;
-  /** The lines that the node has last loaded or saved. */
-  #directives: Lines;
-  #users: Lines = new Map();
-  readonly #atStart: { readonly directives: Lines; users?: Lines };
-  #rewritten: Config | undefined;
+  onUsersLoaded: () => void = () => {};
+  #tracked: Record<"directives" | "users", Edits> | undefined;
+  /** The files as the node last loaded or saved them. */
+  #snapshot: ConfigSnapshot;
+  #aclText: string | undefined;
+  readonly #passwordFlag: string | undefined;
   /** False if the node's own `requirepass` applies. */
   #usesPassword = false;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(private readonly config: Config) {
     this.path = sharedFileOf(config);
-    this.#directives = directiveLines(config);
-    this.#atStart = { directives: this.#directives };
+    this.#snapshot = initialSnapshot(config);
+    this.#aclText = this.#readAclFile();
+    this.#passwordFlag = config.flagged.has(REQUIREPASS) ? config.text(REQUIREPASS) : undefined;
     // Without nodes.conf, this is a new node, which may join another cluster. If nodes.conf is unreadable, the start
     // fails for that reason.
-    if (tryRead(() => exists(nodesFileOf(config)) && exists(this.path))) this.#read();
-    this.#edits?.directives.read(digestsOf(this.#directives), true, () => isRewritten(this.#directives));
-    const isOwn = ({ name }: SharedEntry): boolean =>
-      this.#edits!.directives.has(name) || (isShareable(name) && config.flagged.has(name));
-    const password = this.catalog.get(REQUIREPASS);
-    this.#usesPassword = password !== undefined && !isOwn(password);
-    for (const entry of this.catalog.entries()) {
-      const { name, version } = entry;
+    if (!tryRead(() => exists(nodesFileOf(config)) && exists(this.path))) return;
+    const { hasPasswordFlag } = this.#load();
+    this.#findEdits(readSnapshot(config, true) ?? (this.#snapshot.isHosted ? undefined : this.#snapshot));
+    this.#applyDirectives();
+    // The removal of --requirepass uncovers the cluster's password. It is no edit of the default user.
+    if (hasPasswordFlag && this.#usesPassword) this.use(REQUIREPASS);
+    if (!this.#usesPassword || this.isEdited(DEFAULT_USER)) return;
+    // The entry has only a hash, but supervisors and CONFIG REWRITE need the text, which masterauth usually has.
+    const password = ["", config.text("masterauth")].find((text) => this.#isClusterPassword(text));
+    if (password !== undefined) config.override(REQUIREPASS, password);
+  }
+
+  #applyDirectives(): void {
+    const { catalog, config, pending } = this;
+    const { directives } = this.#edits;
+    const edited = directives.load(readDirectives(this.#snapshot));
+    for (const name of edited.filter(isShareable))
+      if (directives.shadowed.has(name) && !config.flagged.has(name))
+        config.override(name, this.#snapshot.included.configuredText(name));
+    const own = new Set([...edited, ...config.flagged]);
+    const password = catalog.get(REQUIREPASS);
+    this.#usesPassword = password !== undefined && !own.has(REQUIREPASS);
+    for (const { name, version } of catalog.entries()) {
       if (!isShareable(name) || name === REQUIREPASS) continue;
-      // `config set requirepass` also sets masterauth, which is wrong without that password.
-      const isOrphan =
-        password !== undefined && !this.#usesPassword && isSameVersion(version, password.version);
-      if (isOwn(entry) || isOrphan) this.pending.delete(name);
-      else if (!this.pending.has(name) && !config.override(name, this.valueOf(name))) this.pending.add(name);
+      // `config set requirepass` also sets masterauth, which is wrong with another password.
+      if (own.has(name) || (this.hasOtherPassword && isSameVersion(version, password!.version)))
+        pending.delete(name);
+      else if (!pending.has(name) && !config.override(name, this.valueOf(name))) pending.add(name);
     }
   }
 
-  #read(): void {
+  #load(): Content {
     try {
-      const { format, entries, pending, directives, users } = JSON.parse(readByteText(this.path)) as Content;
-      if (format !== FORMAT) throw new Error("its format is unknown");
-      for (const entry of entries) this.catalog.put(decodeEntry(entry), "replayed");
-      for (const name of pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
-      this.#edits = { directives: new Edits(directives), users: new Edits(users) };
+      const content = JSON.parse(readByteText(this.path)) as Content;
+      if (content.format !== FORMAT) throw new Error("its format is unknown");
+      if (!content.directives.seen || !content.users.seen) throw new Error("it is damaged");
+      for (const entry of content.entries) this.catalog.put(decodeEntry(entry), "replayed");
+      for (const name of content.pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
+      this.#tracked = this.#track(content);
+      return content;
     } catch (error) {
       // A syntax error would quote the file, which has secrets.
       const reason =
@@ -116,92 +136,130 @@ export class StoredSettings implements SharedOverlay {
     }
   }
 
+  /** Created on demand, because a node without entries starts faster without node:crypto. */
+  get #edits(): Record<"directives" | "users", Edits> {
+    return (this.#tracked ??= this.#track());
+  }
+
+  #track(stored?: Content): Record<"directives" | "users", Edits> {
+    return {
+      directives: new Edits(readDirectives(this.#snapshot), stored?.directives),
+      users: new Edits(this.#users(), stored?.users),
+    };
+  }
+
+  get #usersFile(): SavedFile {
+    return this.config.text("aclfile") === "" ? "configuration" : "aclfile";
+  }
+
+  #readAclFile(): string | undefined {
+    return this.#usersFile === "aclfile"
+      ? tryRead(() => readRegularFile(aclFilePath(this.config)))
+      : undefined;
+  }
+
+  #users(snapshot = this.#snapshot, aclText = this.#aclText): Reading {
+    return readUsers(snapshot, aclText, this.#passwordFlag, aclEnvironment(commandTable, this.config));
+  }
+
+  /** Reads the files without applying them. Doing so before each change orders edits and changes without a clock. */
+  #findEdits(snapshot = readSnapshot(this.config, true)): void {
+    const { directives, users } = this.#edits;
+    const aclText = this.#readAclFile();
+    if (snapshot !== undefined) directives.read(readDirectives(snapshot));
+    if ((this.#usersFile === "aclfile" ? aclText : snapshot) !== undefined)
+      users.read(this.#users(snapshot, aclText));
+  }
+
+  /** True if saving the file would discard an edit that the node has not loaded yet. */
+  hasUnloadedEdits(file: SavedFile): boolean {
+    this.#findEdits();
+    const { directives, users } = this.#edits;
+    if (file === this.#usersFile && users.unloaded.size > 0) return true;
+    return file === "configuration" && directives.unloaded.size > 0;
+  }
+
   valueOf(name: string): string {
     return this.catalog.get(name)!.definition![0]!;
   }
 
-  /** Stores the entries that are newer, and returns them. They replace earlier edits. */
+  /** True if a flag or an edit overrides the cluster's `requirepass`. */
+  get hasOtherPassword(): boolean {
+    if (this.#usesPassword || this.catalog.get(REQUIREPASS) === undefined) return false;
+    return !this.#isClusterPassword(this.config.text(REQUIREPASS));
+  }
+
+  #isClusterPassword(text: string): boolean {
+    return passwordRuleOf(text) === this.valueOf(REQUIREPASS);
+  }
+
+  /** Stores the entries that are newer, and returns them. They replace all edits so far. */
   adopt(entries: readonly SharedEntry[]): SharedEntry[] {
     const adopted: SharedEntry[] = [];
     for (const entry of entries) {
       const { name, version, definition } = entry;
       if (!supersedes(entry, this.catalog.get(name))) continue;
-      this.#edits ??= {
-        directives: Edits.of(digestsOf(this.#atStart.directives), digestsOf(this.#directives)),
-        users: Edits.of(digestsOf(this.#atStart.users ?? this.#users), digestsOf(this.#users)),
-      };
-      if (definition !== undefined)
-        this.#replaceEdits(entry, this.#edits[isSetting(entry) ? "directives" : "users"]);
+      if (adopted.length === 0) this.#findEdits();
+      if (definition !== undefined) this.#supersedeEdits(entry);
       this.catalog.put({ name, version, definition }, "local");
       adopted.push(entry);
     }
     return adopted;
   }
 
-  #replaceEdits(entry: SharedEntry, edits: Edits): void {
-    const { name, edited = [] } = entry;
-    const loaded = digestsOf(isSetting(entry) ? this.#directives : this.#users);
-    const isFirst = this.catalog.get(name) === undefined;
-    const kept = edited.flatMap((text) => {
-      const [digest, item = ""] = text.split(" ");
-      return covers(entry, item) && (isFirst || edits.has(item)) && digest === (loaded.get(item) ?? "")
-        ? item
-        : [];
+  #supersedeEdits(entry: SharedEntry): void {
+    const edits = this.#edits[isSetting(entry) ? "directives" : "users"];
+    const { lines } = isSetting(entry) ? readDirectives(this.#snapshot) : this.#users();
+    const isFirst = this.catalog.get(entry.name) === undefined;
+    const kept = (entry.edited ?? []).flatMap((text): [string, string][] => {
+      const [digest = "", name = ""] = text.split(" ");
+      const hasSameLine = covers(entry, name) && digest === (lines.get(name)?.[0] ?? "");
+      return hasSameLine && (isFirst || edits.newer.has(name)) ? [[name, digest]] : [];
     });
-    const { users } = this.#edits!;
-    if (!isSetting(entry) || name === REQUIREPASS) {
-      // Another node may have saved a shared ACL file, or the operator may have edited it for this change.
-      const lines = userLines(this.config, reread(this.config));
-      if (lines !== undefined)
-        users.read(
-          digestsOf(lines),
-          false,
-          () => isRewritten(this.#directives) && this.config.text("aclfile") === "",
-        );
-    }
-    edits.replace((item) => covers(entry, item), kept);
+    edits.supersede((name) => covers(entry, name), kept);
     if (!isSetting(entry)) return;
-    if (kept.length > 0) this.pending.delete(name);
-    else this.use(name);
+    if (edits.newer.has(entry.name)) this.pending.delete(entry.name);
+    else this.use(entry.name);
   }
 
   /** Makes the entry of a directive apply. */
   use(name: string): void {
-    if (name !== REQUIREPASS) return void this.pending.add(name);
-    this.#usesPassword = true;
-    this.#edits!.users.replace((user) => user === DEFAULT_USER, []);
+    if (name === REQUIREPASS) {
+      this.#usesPassword = true;
+      this.#edits.users.supersede((user) => user === DEFAULT_USER);
+    } else this.pending.add(name);
   }
 
-  /** Returns the entries for another node. */
+  /** Returns the entries for another node, each with the lines of this node's files that are newer. */
   offer(): SharedEntry[] {
+    if (this.#tracked !== undefined) this.#findEdits();
     return this.catalog.entries().map((entry) => {
-      const edits = this.#edits![isSetting(entry) ? "directives" : "users"];
-      const names = edits.names.filter((name) => covers(entry, name));
+      const edits = this.#edits[isSetting(entry) ? "directives" : "users"];
+      const names = [...edits.newer].filter((name) => covers(entry, name));
       return Object.assign({}, entry, { edited: names.map((name) => `${edits.digestOf(name)} ${name}`) });
     });
   }
 
   /** True if the node's files define the user, or its absence. */
   isEdited(user: string): boolean {
-    return this.#edits?.users.has(user) === true;
+    return this.#edits.users.newer.has(user);
   }
 
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions {
-    this.#users = userLines(this.config, this.#rewritten) ?? this.#users;
-    this.#atStart.users ??= this.#users;
-    if (this.#edits === undefined) return files;
-    const isSaved = (): boolean =>
-      this.config.text("aclfile") === ""
-        ? isRewritten(this.#directives)
-        : [...files].every(([name, rules]) => this.#users.get(name) === rules.describe().join(" "));
-    this.#edits.users.read(digestsOf(this.#users), isStart, isSaved);
-    this.onChange();
+    if (!isStart) {
+      this.#findEdits();
+      this.#aclText = this.#readAclFile() ?? this.#aclText;
+      this.onChange();
+    }
+    if (this.#tracked === undefined) return files;
     const entry = this.catalog.get(USERS);
     const users = new Map(entry === undefined ? files : usersOf(entry, environment));
     users.set(DEFAULT_USER, this.defaultUserOver(files.get(DEFAULT_USER)!, environment, true));
-    for (const name of this.#edits.users.names) {
-      if (files.has(name)) users.set(name, files.get(name)!);
-      else users.delete(name);
+    const included = declaredUsers(environment, this.config, this.config.userLines.included, () => {});
+    for (const name of this.#edits.users.load(this.#users())) {
+      const rules = (this.#edits.users.shadowed.has(name) ? included : files).get(name);
+      if (rules === undefined) users.delete(name);
+      else users.set(name, rules);
     }
     return users;
   }
@@ -214,48 +272,57 @@ export class StoredSettings implements SharedOverlay {
     return hasPassword ? rules.with(["resetpass", this.valueOf(REQUIREPASS)]) : rules;
   }
 
-  onSaved(file: "aclfile" | "configuration"): void {
-    const { config } = this;
-    if (file === "configuration") {
-      this.#rewritten = reread(config) ?? this.#rewritten;
-      if (this.#rewritten !== undefined) this.#directives = directiveLines(this.#rewritten);
-      const names = this.catalog
-        .entries()
-        .filter(isSetting)
-        .map(({ name }) => name);
-      this.#edits?.directives.save(
-        digestsOf(this.#directives),
-        names.filter((name) => this.#isConfigured(name)),
-      );
-    }
-    if (file === "aclfile" || config.text("aclfile") === "") {
-      this.#users = userLines(config, this.#rewritten) ?? this.#users;
-      const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
-      // The command line would override the saved line.
-      const isInFile = (name: string): boolean =>
-        config.userLines.effective.get(name)?.where !== COMMAND_LINE;
-      this.#edits?.users.save(digestsOf(this.#users), [...shared, ...this.#users.keys()].filter(isInFile));
-    }
-    this.onChange();
+  beforeSave(): number {
+    this.#findEdits();
+    return Math.max(0, ...this.catalog.entries().map(({ version }) => version.counter));
   }
 
-  /** False if CONFIG REWRITE cannot write the entry. After a start, a node has only the hash of `requirepass`. */
-  #isConfigured(name: string): boolean {
-    if (name !== REQUIREPASS) return !this.pending.has(name);
-    return !this.#usesPassword || passwordRuleOf(this.config.text(name)) === this.valueOf(name);
+  /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
+  onSaved(file: SavedFile, running: Users): void {
+    const { catalog, config } = this;
+    const { directives, users } = this.#edits;
+    if (file === "aclfile") this.#aclText = this.#readAclFile() ?? this.#aclText;
+    else {
+      this.#snapshot = readSnapshot(config) ?? this.#snapshot;
+      // The running text is not the cluster's value if the entry is pending, or is only a password's hash.
+      const isSaved = (name: Name): boolean =>
+        this.#snapshot.all.text(name) === config.text(name) &&
+        (name === REQUIREPASS ? this.#isClusterPassword(config.text(name)) : !this.pending.has(name));
+      const names = catalog.entries().map(({ name }) => name);
+      directives.save(readDirectives(this.#snapshot), names.filter(isShareable).filter(isSaved));
+    }
+    if (file === this.#usersFile) {
+      const { all } = this.#snapshot;
+      const declared = declaredUsers(running.environment, all, all.userLines.effective, () => {});
+      const isSaved = (name: string): boolean => {
+        const [line, user] = [declared.get(name), running.get(name)];
+        if (file === "aclfile") return true;
+        return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;
+      };
+      const reading = this.#users();
+      const shared = (catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
+      users.save(reading, [...shared, ...reading.lines.keys()].filter(isSaved));
+    }
+    this.onChange();
   }
 
   clear(): void {
     this.catalog.replace([], "local");
     this.pending.clear();
-    this.#edits = undefined;
     this.#usesPassword = false;
   }
 
   /** Returns the reason for a failure. */
   write(): string | undefined {
     const entries = this.catalog.entries().map(encodeEntry);
-    const content = { format: FORMAT, entries, pending: [...this.pending], ...this.#edits };
+    const hasPasswordFlag = this.#passwordFlag !== undefined;
+    const content = {
+      format: FORMAT,
+      entries,
+      pending: [...this.pending],
+      ...this.#tracked,
+      hasPasswordFlag,
+    };
     try {
       if (entries.length > 0) updatePrivateFile(this.path, `${JSON.stringify(content)}\n`);
       else if (exists(this.path)) remove(this.path);

@@ -30,13 +30,15 @@ export class NodeAclFile {
     if (errors.length > 0) throw new ReplyError(`ERR ${errors.join(" ")} ${NOT_LOADED}`);
     for (const warning of warnings) this.log.warn(toUnicode(warning));
     this.users.replaceAll(this.config.shared?.usersOver(users, this.users.environment, false) ?? users);
+    this.config.shared?.onUsersLoaded();
   }
 
   save(): void {
     if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
     const text = `${this.users.all().map(formatUserLine).join("\n")}\n`;
+    this.config.shared?.beforeSave();
     const problem = problemOf(() => rewriteFile(aclFilePath(this.config), bytesOf(text)));
-    if (problem === undefined) return this.config.shared?.onSaved("aclfile");
+    if (problem === undefined) return this.config.shared?.onSaved("aclfile", this.users);
     this.log.warn(`ACL SAVE failed: ${problem.path}: ${problem.reason}`);
     throw new ReplyError(NOT_SAVED);
   }

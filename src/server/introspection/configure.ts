@@ -56,8 +56,9 @@ function rewrite({ config, log, users }: ConfigParts, includesDefaults: boolean)
   if (file === undefined) return "The server is running without a config file";
   try {
     const old = readBeforeRewrite(file);
-    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, users })));
-    config.shared?.onSaved("configuration");
+    const stamp = config.shared?.beforeSave() ?? 0;
+    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, stamp, users })));
+    config.shared?.onSaved("configuration", users);
     return undefined;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

@@ -1,10 +1,11 @@
-// Keeps clients waiting while this node may have outdated users or settings.
+// Postpones or rejects requests while this node may lack the cluster's newest users and settings.
 //
-//   phase     when                                                    clients
-//   starting  until the masters have announced their versions         wait, except the nodes' user
-//   copying   until this node has the newest version                  wait; the nodes' user only for keys
-//   refusing  one of these waits has timed out                        get an error for keys
-//   outdated  this node has no login with which it could copy         are served, as without cluster state
+//   phase         state of the node                             requests
+//   starting      waits for the masters to announce versions    are postponed, except those of other nodes
+//   copying       reads a newer version from a master           are postponed, except keyless ones of other nodes
+//   refusing      has timed out in one of those two phases      get an error if they use keys
+//   unauthorized  has no login with which to read the version   run with the node's own users and settings
+//   current       knows of no newer version                     run
 //
 // A refusing node accepts logins, because an operator must be able to repair it.
 import { DEFAULT_USER } from "../../acl/users.ts";
@@ -30,7 +31,7 @@ const OUTDATED = new ReplyError(
   "CLUSTERDOWN this node cannot get the cluster's current users and settings from the masters",
 );
 
-type Phase = "current" | "starting" | "copying" | "refusing" | "outdated";
+type Phase = "current" | "starting" | "copying" | "refusing" | "unauthorized";
 
 interface HoldParts {
   readonly args: Args;
@@ -47,8 +48,8 @@ interface HoldParts {
 export class SettingsHold {
   #phase: Phase = "starting";
   #startedAtMs: number | undefined;
-  #outdatedSinceMs: number | undefined;
-  /** True once at least half of the masters have announced their versions. A change reaches a majority. */
+  #behindSinceMs: number | undefined;
+  /** True once at least half of the masters have announced their versions. One of them then has every change. */
   #isConfirmed = false;
   #hasStarted = false;
   #timer: Timer | undefined;
@@ -56,9 +57,9 @@ export class SettingsHold {
 
   constructor(private readonly parts: HoldParts) {}
 
-  /** True if the node needs an operator, or a master that it cannot reach. */
+  /** True if the node has failed to get the newest version. INFO reports it as `cluster_settings_outdated`. */
   get isOutdated(): boolean {
-    return this.#phase === "refusing" || this.#phase === "outdated";
+    return this.#phase === "refusing" || this.#phase === "unauthorized";
   }
 
   /** Called after each change of the cluster, and periodically. */
@@ -66,7 +67,7 @@ export class SettingsHold {
     const { gates, settings } = this.parts;
     const before = this.#phase;
     const phase = (this.#phase = this.#currentPhase());
-    gates.set(NEEDS_SETTINGS, settings.hasPending || (phase !== "current" && phase !== "outdated"));
+    gates.set(NEEDS_SETTINGS, settings.hasPending || (phase !== "current" && phase !== "unauthorized"));
     if (phase !== before || !settings.hasPending) this.#waiting.retryAll();
     if (phase === "starting" || phase === "copying" || settings.hasPending)
       this.#timer ??= after(POLL_MS, () => {
@@ -91,19 +92,19 @@ export class SettingsHold {
     const { config, settings, sync } = this.parts;
     const nowMs = monotonicMs();
     if (!this.#isConfirmed || !this.#hasStarted) {
-      const { heard } = sync;
+      const { announcements } = sync;
       this.#startedAtMs ??= nowMs;
-      this.#isConfirmed ||= heard !== "few";
-      this.#hasStarted ||= heard === "all" || nowMs - this.#startedAtMs >= RESTART_DELAY_MS;
+      this.#isConfirmed ||= announcements !== "few";
+      this.#hasStarted ||= announcements === "all" || nowMs - this.#startedAtMs >= RESTART_DELAY_MS;
     }
-    this.#outdatedSinceMs = sync.isOutdated ? (this.#outdatedSinceMs ?? nowMs) : undefined;
-    if (this.#outdatedSinceMs !== undefined) {
-      if (sync.lacksAccess) return "outdated";
-      return nowMs - this.#outdatedSinceMs < COPY_TIMEOUT_MS ? "copying" : "refusing";
+    this.#behindSinceMs = sync.isBehind ? (this.#behindSinceMs ?? nowMs) : undefined;
+    if (this.#behindSinceMs !== undefined) {
+      if (sync.lacksAccess) return "unauthorized";
+      return nowMs - this.#behindSinceMs < COPY_TIMEOUT_MS ? "copying" : "refusing";
     }
     if (!this.#hasStarted) return "starting";
-    const mayBeOutdated = !this.#isConfirmed && settings.sum > 0;
-    return mayBeOutdated && !config.flag("cluster-allow-reads-when-down") ? "refusing" : "current";
+    const mayBeBehind = !this.#isConfirmed && settings.versionSum > 0;
+    return mayBeBehind && !config.flag("cluster-allow-reads-when-down") ? "refusing" : "current";
   }
 
   /** Called for each request while the gate is closed. */

@@ -61,7 +61,7 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   links.connect(admission, "settings", hold);
   return {
     hold,
-    serve: (...request) => serveSettings({ cluster, config, nodeUser, settings, table }, ...request),
+    serve: (...request) => serveSettings({ cluster, config, nodeUser, settings, stored, table }, ...request),
     stop: () => {
       hold.stop();
       sync.stop();

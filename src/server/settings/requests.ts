@@ -1,10 +1,12 @@
-// Serves REPLCONF SETTINGS (config/shared/messages.ts). The command gives a user nothing that the user lacks.
+// Serves REPLCONF SETTINGS (config/shared/messages.ts). Each request needs the permissions of the equivalent
+// CONFIG or ACL command.
 import { DEFAULT_USER, type User } from "../../acl/users.ts";
 import { supersedes } from "../../catalog/catalog.ts";
 import type { Client } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import { decodeEntry, encodeEntry, isSetting, RESERVATION } from "../../config/shared/entries.ts";
+import type { StoredSettings } from "../../config/shared/stored.ts";
 import { nowMs } from "../../io/clock.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -31,6 +33,7 @@ interface RequestParts {
   readonly config: Config;
   readonly nodeUser: () => string;
   readonly settings: NodeSettings;
+  readonly stored: StoredSettings;
   readonly table: CommandTable;
 }
 
@@ -43,20 +46,32 @@ export function serveSettings(
   if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
   if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
   if (type === "write") return reply.integer(write(parts, client.user, words));
+  if (type === "edited") return reply.integer(hasUnloadedEdits(parts, client.user, words) ? 1 : 0);
   if (type !== "compare" || words.length !== 1) throw SYNTAX;
-  const { config, nodeUser, settings, table } = parts;
+  const { config, nodeUser, settings, stored, table } = parts;
   const may = (name: string): boolean => canRun(table, client.user, name);
   // The entries include `masterauth`, which only the nodes' own user knows already.
   const isAnonymous = client.user.name === DEFAULT_USER && config.text("masterauth") === "";
   const isNode = client.user.name === nodeUser() && !isAnonymous && may("psync");
   if (client.user.isRestricted && !isNode && !(may("config|get") && may("acl|list")))
     throw needs("CONFIG GET and ACL LIST");
-  const response = words[0] === settings.digest ? ["equal"] : ["entries", ...settings.offer.map(encodeEntry)];
+  const response = words[0] === settings.digest ? ["equal"] : ["entries", ...stored.offer().map(encodeEntry)];
   reply.array(response.length);
   for (const word of response) reply.bulkLatin1(word);
 }
 
-/** Returns the greatest version counter. */
+function hasUnloadedEdits(
+  { stored, table }: RequestParts,
+  user: User,
+  [file, ...rest]: readonly string[],
+): boolean {
+  if ((file !== "aclfile" && file !== "configuration") || rest.length > 0) throw SYNTAX;
+  if (!canRun(table, user, "config|rewrite") && !canRun(table, user, "acl|save"))
+    throw needs("CONFIG REWRITE or ACL SAVE");
+  return stored.hasUnloadedEdits(file);
+}
+
+/** Adopts and saves an operator's entries. Returns the greatest version counter that this node has. */
 function write({ cluster, settings, table }: RequestParts, user: User, words: readonly string[]): number {
   const [maySet, maySetUsers] = ["config|set", "acl|setuser"].map((name) => canRun(table, user, name));
   if (!maySet && !maySetUsers) throw needs("CONFIG SET or ACL SETUSER");

@@ -14,8 +14,9 @@ import {
   USERS,
   usersOf,
 } from "../../config/shared/entries.ts";
-import { tryRead } from "../../config/shared/lines.ts";
 import { incomingFileOf, type StoredSettings } from "../../config/shared/stored.ts";
+import { tryRead } from "../../config/snapshot.ts";
+import { toWallMs } from "../../io/clock.ts";
 import { exists, problemOf, readByteText, remove } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -26,13 +27,16 @@ import type { Conditions } from "../base/conditions.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
+import { overriddenDirectives, overriddenUsers } from "./overrides.ts";
 
 const UNLOADED_AOF =
   "the AOF is newer than the snapshot that this node has loaded. Restart the node with appendonly yes to load it, or run CONFIG SET appendonly yes to replace it";
 
 /**
- * `peer`: this node may have accepted outdated passwords since the change. `add-node`: that command gives this node the
- * current users, which include the changes made on each node since the entries.
+ * The sender of new entries:
+ * - `operator`: `acl apply` or `config set`, at the time of the change.
+ * - `peer`: a master, some time after the change. Clients may have logged in with revoked passwords meanwhile.
+ * - `add-node`: that command sets the running users itself, so this node only stores the entries for users.
  */
 type Source = "operator" | "peer" | "add-node";
 
@@ -52,19 +56,20 @@ export class NodeSettings {
   /** Equal on nodes with the same entries. */
   digest = "";
   /** The sum of the version counters. A node with a greater sum has an entry that this node lacks. */
-  sum = 0;
-  /** True while a setting waits for its first attempt. */
+  versionSum = 0;
+  /** True if the node has stored a setting that it has not tried to apply yet. */
   hasPending: boolean;
-  /** Why the file lacks the last change. */
+  /** The error of the last write of the settings file, if that write failed. */
   saveError: string | undefined;
+  /** True if the node started from its snapshot, although a newer AOF may have more keys. */
   readonly #hasUnloadedAof: boolean;
 
   constructor(private readonly parts: SettingsParts) {
-    const { config, log, stored } = parts;
-    // With an entry in effect, the operator has turned the AOF off.
-    const isUnknown = stored.catalog.get("appendonly") === undefined || stored.pending.has("appendonly");
+    const { config, log, stored, users } = parts;
+    // If the node has applied an `appendonly` entry, an unused AOF was disabled on purpose and may be replaced.
+    const lacksAofEntry = stored.catalog.get("appendonly") === undefined || stored.pending.has("appendonly");
     this.#hasUnloadedAof =
-      isUnknown &&
+      lacksAofEntry &&
       !config.flag("appendonly") &&
       tryRead(() => hasAofAfterSnapshot(config, config.path("dir"))) === true;
     stored.onChange = () => this.save();
@@ -72,38 +77,36 @@ export class NodeSettings {
     this.#summarize();
     this.#adoptIncoming();
     this.save();
-    if (stored.catalog.definitions().length > 0)
-      log.notice(
-        `The cluster's users and settings in ${stored.path} replace the unedited lines of this node's files.`,
-      );
+    stored.onUsersLoaded = () => this.#logOverrides(overriddenUsers(stored, users));
+    if (stored.catalog.definitions().length === 0) return;
+    log.notice(`Loaded the cluster's users and settings from ${stored.path}`);
+    this.#logOverrides([...overriddenDirectives(stored, config), ...overriddenUsers(stored, users)]);
+  }
+
+  #logOverrides(messages: readonly string[]): void {
+    for (const message of messages) this.parts.log.warn(printableLine(toUnicode(message)));
   }
 
   get entries(): SharedEntry[] {
     return this.parts.stored.catalog.entries();
   }
 
-  /** The entries for another node. */
-  get offer(): SharedEntry[] {
-    return this.parts.stored.offer();
-  }
-
   /** Stores and applies the entries that are newer. */
-  adopt(entries: readonly SharedEntry[], source: Source = "peer"): true {
+  adopt(entries: readonly SharedEntry[], source: Source = "peer"): void {
     const { log, stored } = this.parts;
     const adopted = stored.adopt(entries);
-    if (adopted.length === 0) return true;
+    if (adopted.length === 0) return;
     if (source !== "add-node") this.#applyUsers(adopted, source === "peer");
     this.hasPending ||= adopted.some(isSetting);
     this.save();
     const names = adopted.flatMap(({ name, definition }) => (definition === undefined ? [] : name));
-    if (names.length === 0) return true;
+    if (names.length === 0) return;
     log.notice(printableLine(toUnicode(`Adopted the cluster's version of ${names.join(", ")}`)));
     this.#summarize();
     this.changed.emit();
-    return true;
   }
 
-  /** Applies an entry again. An operator's command has set an older value, which lost against a concurrent one. */
+  /** Applies a stored entry again, after a concurrent `config set` with an older version has overwritten its value. */
   restore(name: string): void {
     const { stored } = this.parts;
     stored.use(name);
@@ -111,7 +114,7 @@ export class NodeSettings {
     else this.hasPending = true;
   }
 
-  /** Some settings, such as `appendonly`, cannot change during a load or a script. */
+  /** Applies the pending settings, except during a load or a script, when settings such as `appendonly` cannot change. */
   applyPending(): void {
     const { conditions, config, frame, log, scripting, stored } = this.parts;
     if (!this.hasPending || conditions.isLoading || scripting.busy !== undefined) return;
@@ -124,7 +127,7 @@ export class NodeSettings {
       return error?.reason;
     };
     frame.run(() => {
-      // Together first, because a certificate is valid only with its key.
+      // Try all settings in one step first, because a certificate is valid only with its key.
       if (set(names) === undefined) return;
       for (const name of names) {
         const reason = set([name]);
@@ -141,7 +144,7 @@ export class NodeSettings {
     return isEnabling && this.#hasUnloadedAof;
   }
 
-  /** The node must not bring the users of one cluster into another. */
+  /** Deletes the entries at CLUSTER RESET, so that the node cannot bring them into another cluster. */
   forget(): void {
     this.parts.stored.clear();
     this.save();
@@ -160,11 +163,12 @@ export class NodeSettings {
   #summarize(): void {
     const { catalog } = this.parts.stored;
     const defined = catalog.entries().filter(({ definition }) => definition !== undefined);
-    this.sum = defined.reduce((sum, { version }) => sum + version.counter, 0);
+    this.versionSum = defined.reduce((sum, { version }) => sum + version.counter, 0);
     // Most nodes have no entries, and start faster without node:crypto.
     this.digest = defined.length === 0 ? "" : digest("sha1", summaryOf(catalog));
   }
 
+  /** Adopts the entries that a host has fetched for this node before its first start. */
   #adoptIncoming(): void {
     const { config, log } = this.parts;
     const path = incomingFileOf(config);
@@ -177,6 +181,7 @@ export class NodeSettings {
     if (this.saveError === undefined) problemOf(() => remove(path));
   }
 
+  /** @param isLate true to disconnect the clients that may have used a revoked password since the change */
   #applyUsers(entries: readonly SharedEntry[], isLate: boolean): void {
     const { clients, stored, users } = this.parts;
     const { environment } = users;
@@ -199,11 +204,12 @@ export class NodeSettings {
     // As after ACL SETUSER, the clients that had connected before the change stay logged in.
     const changedAtMs = Math.min(...[all, rules, password].map((each) => each?.version.counter ?? Infinity));
     for (const client of clients.all())
-      if (lockedOut.has(client.user) && client.authenticated && client.createdAtMs >= changedAtMs)
+      if (lockedOut.has(client.user) && client.authenticated && toWallMs(client.createdAtMs) >= changedAtMs)
         client.close("it may have logged in with a revoked password");
   }
 }
 
+/** True if `next` rejects a login that `old` accepts. */
 function losesLogin(old: UserRules, next: UserRules): boolean {
   if (!next.isEnabled) return old.isEnabled;
   if (next.isPasswordless) return false;

@@ -1,6 +1,6 @@
 // Copies the cluster's users and settings from a master that has newer ones.
 //
-// Every heartbeat announces the sender's version, so a node learns that it is outdated together with the cluster's
+// Every heartbeat announces the sender's version, so a node learns that it is behind together with the cluster's
 // topology, and a cluster without such state has no traffic. A node reads only from masters with slots: a majority of
 // them has every change, and a node that has merely joined the bus can neither supply users nor obtain `masterauth`.
 import type { Comparison, Failure } from "../../catalog/messages.ts";
@@ -17,7 +17,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { NodeTls } from "../connections/tls.ts";
 import type { NodeSettings } from "./settings.ts";
 
-/** After a change, every master announces the new version, and one copy is enough. */
+/** The limit of concurrent requests. All masters announce a change, but the reply of one is enough. */
 const MAX_COMPARISONS = 2;
 
 const PROTOCOL: Protocol<Comparison, SharedResponse> = {
@@ -58,7 +58,15 @@ export class SettingsSync {
     this.#antiEntropy = new AntiEntropy<readonly string[]>({
       subject: "users and settings",
       log,
-      shared: settings,
+      shared: {
+        get digest() {
+          return settings.digest;
+        },
+        adopt: (entries) => {
+          settings.adopt(entries);
+          return true;
+        },
+      },
       peers: {
         ask: (peer, request, timeoutMs, done) => {
           const asked = { version: peer.settingsVersion!, isAnswered: false };
@@ -76,8 +84,8 @@ export class SettingsSync {
   }
 
   get #version(): string | undefined {
-    const { digest, sum } = this.parts.settings;
-    return sum === 0 ? undefined : `${sum}:${digest.slice(0, 16)}`;
+    const { digest, versionSum } = this.parts.settings;
+    return versionSum === 0 ? undefined : `${versionSum}:${digest.slice(0, 16)}`;
   }
 
   get #owners(): ClusterNode[] {
@@ -98,13 +106,13 @@ export class SettingsSync {
   }
 
   /** True if a master is known to have a newer entry. */
-  get isOutdated(): boolean {
+  get isBehind(): boolean {
     const [newest] = this.#sources;
-    return newest !== undefined && sumOf(newest) > this.parts.settings.sum;
+    return newest !== undefined && sumOf(newest) > this.parts.settings.versionSum;
   }
 
   /** How many of the masters with slots have announced their version since this node started. */
-  get heard(): "all" | "half" | "few" {
+  get announcements(): "all" | "half" | "few" {
     const { myself } = this.parts.cluster.state;
     const owners = this.#owners;
     const silent = owners.filter((node) => node !== myself && node.pongReceivedAtMs < this.#startedAtMs);
@@ -112,6 +120,7 @@ export class SettingsSync {
     return silent.every(hasFailed) ? "all" : "half";
   }
 
+  /** Puts this node's version into its heartbeats. */
   announce(): void {
     this.parts.cluster.announceSettings(this.#version);
   }
@@ -122,6 +131,7 @@ export class SettingsSync {
     this.#antiEntropy.restart();
   }
 
+  /** Requests the entries of the masters that announce another version. */
   compare(): void {
     const antiEntropy = this.#antiEntropy;
     const sources = this.#sources;

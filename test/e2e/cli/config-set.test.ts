@@ -166,8 +166,8 @@ test("a password and a bus secret survive a restart of slotmesh cluster", async 
     "--dir",
     tempDir(scope),
   ];
-  const start = async (): Promise<Child> => {
-    const child = spawn(scope, [...CLI, ...args, "--json"], { group: true });
+  const start = async (...flags: string[]): Promise<Child> => {
+    const child = spawn(scope, [...CLI, ...args, ...flags, "--json"], { group: true });
     await child.waitForOutput(/^\{.*\}$/m);
     return child;
   };
@@ -175,12 +175,21 @@ test("a password and a bus secret survive a restart of slotmesh cluster", async 
   expect(await configSet(port, "cluster-bus-secret", "hunter1", "--yes")).toEndWith("exit 0");
   expect(await configSet(port, "requirepass", "hunter2", "--yes")).toEndWith("exit 0");
   await first.stop();
-  await start();
+  const second = await start();
   for (const each of [port, port + 1]) {
     const client = await Client.open(each, { password: "hunter2" });
     scope.defer(() => client.close());
     expect(await valueOf(client, "cluster-bus-secret")).toBe("hunter1");
   }
+
+  await second.stop();
+  const flagged = await start("--requirepass", "hunter3");
+  expect(await configSet(port, "requirepass", "hunter4", "--pass", "hunter3", "--yes")).toEndWith("exit 0");
+  await flagged.stop();
+  await start("--requirepass", "hunter3");
+  const client = await Client.open(port, { password: "hunter3" });
+  scope.defer(() => client.close());
+  expect(await valueOf(client, "masterauth")).toBe("hunter3");
 });
 
 test("the original file undoes nothing after a rewrite, but an edit or a flag takes effect", async () => {

@@ -109,9 +109,10 @@ scenario(
     expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
 
     await bed.apply(usersFile("kept", "added"));
+    // The only change to the operator's previous file is the removal of `kept`.
     bed.editFile(usersFile("revoked"));
     await bed.restartAll();
-    expect(await bed.usersByNode()).toEqual(everywhere(bed, "revoked"));
+    expect(await bed.usersByNode()).toEqual(everywhere(bed, "added"));
   },
 );
 

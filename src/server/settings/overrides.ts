@@ -1,0 +1,37 @@
+// Describes where a node's flags or files override the cluster's entries. The messages omit values, which may be secret.
+import { DEFAULT_USER, type Users } from "../../acl/users.ts";
+import { Config } from "../../config/config.ts";
+import type { Name } from "../../config/directives.ts";
+import { isShareable, REQUIREPASS, USERS, usersOf } from "../../config/shared/entries.ts";
+import type { StoredSettings } from "../../config/shared/stored.ts";
+
+const NEWER_FILE = "A later change in this node's files";
+
+export function overriddenDirectives(stored: StoredSettings, config: Config): string[] {
+  const cluster = new Config();
+  const isOverridden = (name: Name): boolean => {
+    if (name === REQUIREPASS) return stored.hasOtherPassword;
+    if (stored.pending.has(name) || !cluster.override(name, stored.valueOf(name))) return false;
+    return cluster.text(name) !== config.text(name);
+  };
+  return stored.catalog
+    .entries()
+    .map(({ name }) => name)
+    .filter(isShareable)
+    .filter(isOverridden)
+    .map((name) => `${config.flagged.has(name) ? "A flag" : NEWER_FILE} overrides the cluster's ${name}`);
+}
+
+export function overriddenUsers(stored: StoredSettings, users: Users): string[] {
+  const entry = stored.catalog.get(USERS);
+  const cluster = new Map(entry && usersOf(entry, users.environment));
+  cluster.set(DEFAULT_USER, stored.defaultUserOver(users.default.rules, users.environment, true));
+  const running = entry === undefined ? [] : users.all().map(({ name }) => name);
+  const isOverridden = (name: string): boolean =>
+    cluster.has(name)
+      ? users.get(name)?.rules.isEquivalentTo(cluster.get(name)!) !== true
+      : users.get(name)!.rules.isEnabled; // CONFIG REWRITE saves a deleted user of an included file as disabled
+  return [...new Set([...cluster.keys(), ...running])]
+    .filter(isOverridden)
+    .map((name) => `${NEWER_FILE} overrides the cluster's user ${name}`);
+}

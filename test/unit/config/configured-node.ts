@@ -1,0 +1,64 @@
+// The configuration and the users of a started cluster node, on real files but without sockets.
+import { readFileSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { formatUserLine } from "../../../src/acl/acl-file.ts";
+import { passwordRules, type Users } from "../../../src/acl/users.ts";
+import { commandTable } from "../../../src/commands/families.ts";
+import type { Config } from "../../../src/config/config.ts";
+import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
+import { passwordRuleOf, USERS, usersOf } from "../../../src/config/shared/entries.ts";
+import { type StoredSettings, withShared } from "../../../src/config/shared/stored.ts";
+import { configure } from "../../../src/config/start.ts";
+import { aclFilePath, configuredUsers } from "../../../src/config/users.ts";
+
+let counter = 1000;
+
+export class ConfiguredNode {
+  readonly config: Config;
+  readonly users: Users;
+  readonly stored: StoredSettings;
+
+  constructor(file: string, ...flags: string[]) {
+    writeFileSync(`${dirname(file)}/nodes.conf`, "");
+    this.config = withShared(configure([file, "--dir", dirname(file), ...flags]));
+    this.users = configuredUsers(this.config, commandTable);
+    this.stored = this.config.shared as StoredSettings;
+    this.stored.onChange = () => this.stored.write();
+    this.stored.write();
+  }
+
+  adopt(name: string, ...definition: string[]): void {
+    const { config, stored, users } = this;
+    const entry = { name, version: { counter: ++counter, origin: "" }, definition };
+    stored.adopt([entry]);
+    if (stored.pending.delete(name)) config.set([[name, definition[0]!]]);
+    if (name === USERS)
+      users.replaceAll(new Map(usersOf(entry, users.environment)).set("default", users.default.rules));
+    stored.write();
+  }
+
+  /** Like `slotmesh config set requirepass`. */
+  setPassword(password: string): void {
+    this.config.set([["requirepass", password]]);
+    this.users.set("default", passwordRules(password));
+    this.adopt("requirepass", passwordRuleOf(password));
+    this.adopt("masterauth", password);
+  }
+
+  rewrite(): void {
+    const { config, stored, users } = this;
+    const options = { users, stamp: stored.beforeSave() };
+    writeFileSync(
+      config.file!,
+      rewriteConfiguration(readFileSync(config.file!, "latin1"), config, options),
+      "latin1",
+    );
+    stored.onSaved("configuration", users);
+  }
+
+  saveUsers(): void {
+    this.stored.beforeSave();
+    writeFileSync(aclFilePath(this.config), `${this.users.all().map(formatUserLine).join("\n")}\n`);
+    this.stored.onSaved("aclfile", this.users);
+  }
+}

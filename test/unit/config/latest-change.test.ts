@@ -1,0 +1,139 @@
+// Random edits, commands, rewrites, redeployments and restarts. The model is a map: the latest change of a value wins.
+import { expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import type { HostPlan } from "../../../src/cli/host/host-plan.ts";
+import { writeNodeFiles } from "../../../src/cli/host/node-files.ts";
+import { fileLines } from "../../../src/config/file-text.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { pickSeeds, type Random, seeded } from "../../support/random.ts";
+import { tempDir } from "../../support/temp.ts";
+import { ConfiguredNode } from "./configured-node.ts";
+
+const scope = fileScope();
+const STEPS = 40;
+const DIRECTIVES = ["timeout", "maxmemory-clients", "requirepass"];
+const USERS = ["ann", "bob"];
+const NAMES = [...DIRECTIVES, ...USERS];
+/** A user's value is its password. 0 stands for no line: the default, no password or no user. */
+const VALUES = [0, 1, 2, 3];
+/** These never change. A saved ACL file that gets most of its earlier lines back counts as a redeployment. */
+const FIXED_USERS = ["node on >node +@all", "admin on >admin +@all"];
+
+/** `in place`: the operator edits what the node has saved. Otherwise the operator deploys a copy of their own. */
+const LAYOUTS = ["deployed", "in place", "included", "included by a flag", "host"] as const;
+type Layout = (typeof LAYOUTS)[number];
+
+const startOf = (name: string): string => (USERS.includes(name) ? `user ${name} ` : `${name} `);
+const linesOf = (name: string, value: number): string[] =>
+  value === 0 ? [] : [startOf(name) + (USERS.includes(name) ? `on >${value}` : value)];
+
+/** Writes the lines in any order, with the comments, line ends and encodings that editors produce. */
+function writeVariant(random: Random, path: string, lines: readonly string[]): void {
+  const padded = [...lines, "", `# ${random.below(100)}`].map((line) => line + random.pick(["", " ", "\t"]));
+  const text = random.shuffle(padded).join(random.pick(["\n", "\r\n"]));
+  writeFileSync(path, random.pick([text, `\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le")]));
+}
+
+function valueOf({ config, users }: ConfiguredNode, name: string): number {
+  if (name === "timeout" || name === "maxmemory-clients") return Number(config.text(name));
+  const user = users.get(name === "requirepass" ? "default" : name);
+  return VALUES.find((value) => user?.rules.hasPassword(String(value))) ?? 0;
+}
+
+function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: boolean): void {
+  const dir = tempDir(scope);
+  const [main, own, aclFile] = [`${dir}/main.conf`, `${dir}/own.conf`, `${dir}/users.acl`];
+  // `config set requirepass` refuses nodes with an ACL file.
+  const names = NAMES.filter((name) => !hasAclFile || name !== "requirepass");
+  const fileOf = (name: string): string => (hasAclFile && USERS.includes(name) ? aclFile : own);
+  /** The values in the files that the operator edits. */
+  const written = new Map(names.map((name) => [name, random.pick(VALUES)]));
+  const model = new Map(written);
+  const steps = [JSON.stringify([...written])];
+
+  const deploy = (path: string): void => {
+    const lines = [...written].flatMap(([name, value]) =>
+      fileOf(name) === path ? linesOf(name, value) : [],
+    );
+    writeVariant(random, path, [
+      ...lines,
+      ...(path === fileOf("ann") ? FIXED_USERS.map((user) => `user ${user}`) : [`aclfile ${aclFile}`]),
+    ]);
+  };
+  const deployAll = (): void => {
+    writeFileSync(main, layout === "included" ? `include ${own}\n` : "");
+    for (const path of new Set(names.map(fileOf))) deploy(path);
+  };
+  const start = (): ConfiguredNode => {
+    if (layout === "included by a flag") return new ConfiguredNode(main, "--include", own);
+    if (layout !== "host") return new ConfiguredNode(layout === "included" ? main : own);
+    const plan: Partial<HostPlan> = { dir, nodeArgs: [own], ports: [7000], shareBytes: 2 ** 30 };
+    return new ConfiguredNode(writeNodeFiles(plan as HostPlan)[0]!);
+  };
+  deployAll();
+  let node = start();
+  node.adopt("hz", "20");
+  /** A node cannot notice an edit that the operator reverts before the node's next change or start. */
+  const unnoticed = new Set<string>();
+
+  const save = (path: string): void => {
+    if (!isWritable || node.stored.hasUnloadedEdits(path === own ? "configuration" : "aclfile")) return;
+    steps.push(`save ${path}`);
+    if (path === own) node.rewrite();
+    else node.saveUsers();
+    if (layout === "in place")
+      for (const name of names) if (fileOf(name) === path) written.set(name, model.get(name)!);
+  };
+  const edit = (name: string, value: number): void => {
+    if (written.get(name) === value || unnoticed.has(name)) return;
+    steps.push(`edit ${name} ${value}`);
+    unnoticed.add(name);
+    model.set(name, value);
+    written.set(name, value);
+    const path = fileOf(name);
+    const others = fileLines(readFileSync(path, "latin1")).filter((line) => !line.startsWith(startOf(name)));
+    if (layout === "in place") writeVariant(random, path, [...others, ...linesOf(name, value)]);
+    else deploy(path);
+  };
+  const command = (name: string, value: number): void => {
+    steps.push(`command ${name} ${value}`);
+    unnoticed.clear();
+    model.set(name, value);
+    const users = USERS.flatMap((user) => linesOf(user, model.get(user)!)).map((line) =>
+      line.slice("user ".length),
+    );
+    if (USERS.includes(name)) node.adopt("acl:users", ...FIXED_USERS, ...users);
+    else if (name === "requirepass") node.setPassword(String(value || ""));
+    else node.adopt(name, String(value));
+    // A node that copies the change from a master does not save its files.
+    if (random.chance(0.7)) save(fileOf(name));
+  };
+  const redeploy = (): void => {
+    steps.push("redeploy");
+    deployAll();
+  };
+  const restart = (): void => {
+    steps.push("restart");
+    unnoticed.clear();
+    node = start();
+    expect(new Map(names.map((name) => [name, valueOf(node, name)])), steps.join("; ")).toEqual(model);
+  };
+
+  for (let step = 0; step < STEPS; step++)
+    random.weighted([
+      [3, () => edit(random.pick(names), random.pick(VALUES))],
+      [3, () => command(random.pick(names), random.pick(VALUES))],
+      [1, () => save(fileOf(random.pick(names)))],
+      [layout === "in place" ? 0 : 1, redeploy],
+      [2, restart],
+    ]);
+  restart();
+}
+
+for (const layout of LAYOUTS)
+  for (const hasAclFile of [false, true])
+    for (const isWritable of [false, true])
+      test(`the latest change wins: ${layout}, ${hasAclFile ? "ACL file" : "user lines"}, ${isWritable ? "writable" : "read-only"}`, async () => {
+        for (const seed of pickSeeds(isWritable ? 4 : 1))
+          await seeded((random) => run(random, layout, hasAclFile, isWritable), seed);
+      });
