@@ -64,6 +64,14 @@ describe.each([...USER_FILES])("with the users in %s", (userFile) => {
     },
   );
 
+  // c039e5f9 itself fails this test.
+  test("a comment in the original files is not an edit", async () => {
+    const node = await stored("saved");
+    deployOriginal(node.dir, userFile);
+    editFile(`${node.dir}/server.conf`, /^/, "# A comment\n");
+    await expectAtStart(node, APPLIED);
+  });
+
   test("an edit before the upgrade applies until the next change of that value", async () => {
     const node = await stored("edited");
     await expectAtStart(node, EDITED);
