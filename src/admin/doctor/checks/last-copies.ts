@@ -1,4 +1,5 @@
 // The remedies for a cluster in which a wrong step can destroy the last copy of some keys.
+import { VERSION } from "../../../config/version.ts";
 import { keyCountsIn, numberIn } from "../../../resp/info-fields.ts";
 import { unfilledSlotsOf } from "../../node-view.ts";
 import { firstBy } from "../../placement/model.ts";
@@ -58,11 +59,15 @@ export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
   return `${promotion}Start the missing nodes with their data, or repair the network. If their disks are lost, give up the writes that only they had: ${recover}`;
 }
 
-/** Returns the most current replica of each master that is down. The replica's settings stand in for the master's. */
+/**
+ * Returns the most current replica of each master that is down, unless the restarted master would promote that replica
+ * by itself. The replica's settings and version stand in for the master's.
+ */
 function replicasAheadOfSnapshots(nodes: readonly NodeFacts[]): NodeFacts[] {
   const candidates = nodes.filter(
-    ({ info, settings }) =>
+    ({ info, settings, flags }) =>
       info?.get("aof_enabled") === "0" &&
+      (info.get("slotmesh_version") !== VERSION || flags.has("nofailover")) &&
       numberIn(settings, "cluster-write-acks") === 0 &&
       info.get("master_link_status") === "down" &&
       info.get("master_link_down_since_seconds") !== "-1",

@@ -43,21 +43,25 @@ async function verify({ sim, servers }: Cluster): Promise<void> {
     ).toContain(key);
 }
 
-scenario(
-  "a majority without an AOF crashes: promote the named replicas, then start the masters",
-  async (sim) => {
-    const { cluster, master, entry } = await startWithKeys(sim, { replicas: 1 });
-    const crashed = [master, cluster.shards[1]![0]!];
-    for (const server of crashed) server.kill();
-    await sim.sleep(3 * NODE_TIMEOUT_MS);
-    const named =
-      /TAKEOVER on (.*?)\. /.exec((await remedyOf(entry, "failover-blocked"))!)?.[1]!.split(", ") ?? [];
-    for (const server of cluster.servers.filter(({ host }) => named.includes(`${host}:${PORT}`)))
-      await server.must("CLUSTER", "FAILOVER", "TAKEOVER");
-    for (const server of crashed) await start(sim, server);
-    await verify(cluster);
-  },
-);
+for (const noFailover of ["no", "yes"])
+  scenario(
+    `a majority without an AOF crashes, with cluster-replica-no-failover ${noFailover}`,
+    async (sim) => {
+      const { cluster, master, entry } = await startWithKeys(sim, { replicas: 1 });
+      for (const server of cluster.servers)
+        await server.must("CONFIG", "SET", "cluster-replica-no-failover", noFailover);
+      const crashed = [master, cluster.shards[1]![0]!];
+      for (const server of crashed) server.kill();
+      await sim.sleep(3 * NODE_TIMEOUT_MS);
+      const named =
+        /TAKEOVER on (.*?)\. /.exec((await remedyOf(entry, "failover-blocked"))!)?.[1]!.split(", ") ?? [];
+      expect(named).toHaveLength(noFailover === "yes" ? 2 : 0);
+      for (const server of cluster.servers.filter(({ host }) => named.includes(`${host}:${PORT}`)))
+        await server.must("CLUSTER", "FAILOVER", "TAKEOVER");
+      for (const server of crashed) await start(sim, server);
+      await verify(cluster);
+    },
+  );
 
 scenario("a disconnected replica has the last copy: save it before the link is repaired", async (sim) => {
   const { master, replica, entry } = await startWithKeys(sim, { replicas: 1 });
