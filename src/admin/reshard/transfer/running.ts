@@ -1,13 +1,13 @@
 // Waits for the migrations that are running in a cluster, and finds the key-by-key migrations that were
 // interrupted.
+import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { ignoreErrorReply, OperatorError } from "../../../client/errors.ts";
 import { readInfo } from "../../../client/info.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { attributesIn } from "../../../resp/info-fields.ts";
-import { coversAllSlots } from "../../formation/plan.ts";
 import type { OperatorUi } from "../../operator-ui.ts";
 import { isAlive, type LiveCluster, type LiveNode, namesOf } from "../../live-cluster.ts";
-import { type NodeView, requireFilled } from "../../node-view.ts";
+import { countSlots, type NodeView, requireFilled } from "../../node-view.ts";
 import { redisCliFor } from "../../text/redis-cli.ts";
 import { activeTasksOf, type Job, jobsIn, MAX_IMPORT_RETRIES } from "../jobs.ts";
 import { MoveList, type SlotMove } from "../slot-plan.ts";
@@ -94,7 +94,10 @@ function unfinishedMoves(cluster: LiveCluster, states: readonly SlotStates[], na
   const byId = new Map(states.map((each) => [each.view.myself.id, each]));
   const moves = new MoveList();
   // `fix` would close or assign a slot without the keys of a node that is down.
-  const isWhole = states.every(({ view }) => view.nodes.every(isAlive) && coversAllSlots(view));
+  const isWhole = states.every(
+    ({ view }) =>
+      view.nodes.every(isAlive) && countSlots(view.nodes.flatMap(({ slots }) => slots)) === SLOT_COUNT,
+  );
   const tool = isWhole ? `${redisCliFor(cluster.entry.target)} --cluster fix` : "slotmesh doctor";
   for (const [id, own] of byId) {
     const refusal = (slot: number): OperatorError =>
