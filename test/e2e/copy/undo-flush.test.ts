@@ -55,13 +55,16 @@ test.each(["a node", "the proxy"])(
 test("another shard's intended flush stays, and an empty target gets every database", async () => {
   const [cluster, empty] = await Promise.all([startCluster(), startDeployment(scope)]);
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
+  await cluster.onMasters("FUNCTION", "LOAD", libraryOf("lib", 1));
   await second!.mustAll([["SELECT", 2], ["SET", "k", "old"], ["FLUSHDB"], ["SET", "k", "new"]]);
   await first!.mustAll([["SET", "b", 0], ["SELECT", 1], ["SET", "k", "lost"], ["FLUSHDB"]]);
+  await cluster.onMasters("FUNCTION", "LOAD", "REPLACE", libraryOf("lib", 2));
   const refused = await runCli(undo(cluster, "--replace --yes"));
   expect(refused.code).toBe(1);
   const [, choice] = /(--flush-id \S+): FLUSHDB of database 1/.exec(refused.output)!;
   for (const target of [cluster, empty]) {
     await mustRunCli(undo(cluster, `--replace --yes ${choice}`, target.address));
+    expect((await target.onMasters("FCALL", "lib", 0))[0]).toBe(2);
     expect(await target.client.must("GET", "b")).toBe("0");
     expect(await target.clientOf(1).must("GET", "k")).toBe("lost");
     expect(await target.clientOf(2).must("GET", "k")).toBe("new");

@@ -10,6 +10,7 @@ import type { StoredIndex } from "../../../../rdb/indexes/stored-index.ts";
 import { printableLine } from "../../../../resp/printable.ts";
 import { type KeySink, qualifiedName, type SourceKey, type StoredSource } from "../../../model.ts";
 import { overrideSink } from "../../../sinks.ts";
+import { libraryNameIn } from "../../../target/libraries.ts";
 import type { ValueDecoder } from "../../values.ts";
 import { readRdbFile } from "../rdb-file.ts";
 import { chooseCuts, cutText, type StopPoint } from "./cut.ts";
@@ -187,6 +188,8 @@ class StoredAofs implements StoredSource {
     const index = (entry: StoredIndex): void => {
       if (entry.options.length > 0 || !this.#flushedIndexes.has(versionText(entry))) sink.index?.(entry);
     };
+    /** The libraries of the shards that were not flushed. A flushed shard may have older versions of them. */
+    const currentLibraries = new Set<string | undefined>();
     // Pass N reads the keys of each slot's Nth supplier. Without a slot in migration, there is only one pass.
     for (const [pass, shards] of this.#suppliers.passes.entries())
       for (const shard of shards) {
@@ -201,9 +204,13 @@ class StoredAofs implements StoredSource {
         };
         const repeated = pass === 0 ? {} : { library: () => {}, skipped: () => {} };
         // No flush removes a library, and only a flush of database 0 removes the indexes.
-        const libraries = this.isOnlyFlushed ? { library: () => {} } : {};
+        const library = (code: Uint8Array): void => {
+          if (shard.cut.flush === undefined) currentLibraries.add(libraryNameIn(code));
+          else if (this.isOnlyFlushed || currentLibraries.has(libraryNameIn(code))) return;
+          sink.library(code);
+        };
         const indexes = { index: this.#supplies(shard, 0) ? index : () => {} };
-        const filtered = overrideSink(sink, { wants, ...indexes, ...libraries, ...repeated });
+        const filtered = overrideSink(sink, { wants, library, ...indexes, ...repeated });
         await readRdbFile(shard.rdbPath, this.facts.decoder, filtered, (bytes) => (this.#readBytes += bytes));
       }
   }

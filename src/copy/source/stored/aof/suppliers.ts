@@ -6,7 +6,10 @@ import type { ReplayedShard } from "./replay.ts";
 import type { AofCluster } from "./shards.ts";
 
 export class Suppliers {
-  /** Element N has the shards that are the Nth supplier of some slot. The first element has all shards that are read. */
+  /**
+   * Element N has the shards that are the Nth supplier of some slot. The first element has all shards that are read,
+   * with the flushed ones last.
+   */
   readonly passes: Set<ReplayedShard>[];
   readonly #layout: SlotLayout;
   /** By database and slot. */
@@ -19,7 +22,8 @@ export class Suppliers {
       ({ cut, leavingSlots }) => cut.history.hasMigration || !isEmptyBitmap(leavingSlots),
     );
     this.#layout = { pinsDatabases };
-    this.passes = [new Set(shards.filter(({ cut }) => !isOnlyFlushed || cut.flush !== undefined))];
+    const intact = isOnlyFlushed ? [] : shards.filter(({ cut }) => cut.flush === undefined);
+    this.passes = [new Set([...intact, ...shards.filter(({ cut }) => cut.flush !== undefined)])];
     for (const database of new Set(shards.flatMap(({ hashSlots }) => [...hashSlots.keys()]))) {
       const pinnedSlot = databaseSlot(this.#layout, database);
       const isFlushed = ({ cut }: ReplayedShard): boolean => cut.flushedDatabases.includes(database);
