@@ -4,6 +4,7 @@ import { OperatorError } from "../../client/errors.ts";
 import { randomWords } from "../../io/random.ts";
 import { sum } from "../../admin/text/numbers.ts";
 import type { KeySource, SourceKey } from "../model.ts";
+import { hashOf } from "../name-hash.ts";
 import { collisionError, type Selection } from "../selection.ts";
 import { nameSink } from "../sinks.ts";
 
@@ -63,16 +64,6 @@ export class CollisionSearch {
       await this.source.read(nameSink(examine));
     }
   }
-}
-
-/** Returns 32 bits. Different odd multipliers give independent hashes. */
-export function hashOf(bytes: Uint8Array, seed: number, multiplier: number): number {
-  let hash = Math.imul(seed, multiplier);
-  for (let i = 0; i <= bytes.length; i++) {
-    hash = Math.imul(hash ^ (hash >>> 15), multiplier);
-    hash = Math.imul(hash ^ (hash >>> 13) ^ (bytes[i] ?? 256), multiplier);
-  }
-  return (hash ^ (hash >>> 16)) >>> 0;
 }
 
 /** A set of 64-bit hashes with linear probing. The low half of a used cell is never 0. */

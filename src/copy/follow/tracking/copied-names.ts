@@ -1,5 +1,5 @@
 // A Bloom filter of key names. With ten million names, it mistakes about one other name in 3000 for one of them.
-import { hashOf } from "../../restore/collisions.ts";
+import { hashOf } from "../../name-hash.ts";
 
 const BITS = 2 ** 28;
 const MULTIPLIERS = [0x85ebca6b, 0xc2b2ae35, 0x9e3779b1, 0x27d4eb2f];
