@@ -3,10 +3,13 @@ import { DEFAULT_USER } from "../../acl/users.ts";
 import { certificateDirectives, listenerDirectives, type LocalCertificates } from "../../launch/local-tls.ts";
 import type { CliAccess } from "../../admin/text/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
+import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
+import { SECRET_FLAGS_FILE } from "../../config/parse.ts";
 import { withShared } from "../../config/shared/stored.ts";
 import { configure, withStartError } from "../../config/start.ts";
 import { loadTlsContext } from "../../config/tls.ts";
+import { configuredUsers } from "../../config/users.ts";
 import { problemOf, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { escapePattern } from "../../io/glob.ts";
@@ -115,14 +118,19 @@ export class Launcher {
     const password = config.text("requirepass");
     const hasOwn =
       this.plan.hasMasterAuth || (config.text("masteruser") !== "" && config.text("masterauth") !== "");
-    return password === "" || hasOwn ? [] : [`--masterauth ${quoteIfNeeded(password)}`];
+    if (password === "" || hasOwn) return [];
+    // `slotmesh acl apply` may have replaced the default user's password since the operator wrote `requirepass`.
+    const isReplaced =
+      config.text("masterauth") !== "" &&
+      !configuredUsers(config, commandTable).default.rules.hasPassword(password);
+    return isReplaced ? [] : [`--masterauth ${quoteIfNeeded(password)}`];
   }
 
   /** Moves the flags that contain passwords to a private file, because `ps` shows arguments to every user. */
   #hideSecrets(flags: readonly string[], dir: string): readonly string[] {
     const lines = flags.filter(isSecretFlag).map((flag) => `${flag.slice("--".length)}\n`);
     if (lines.length === 0) return flags;
-    const path = `${dir}/.secrets.conf`;
+    const path = `${dir}/${SECRET_FLAGS_FILE}`;
     if (!this.#secretFiles.has(path)) remove(path); // a file of an earlier run may have other permissions
     this.#secretFiles.add(path);
     updatePrivateFile(path, lines.join(""));
