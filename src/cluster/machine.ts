@@ -303,6 +303,7 @@ class Machine implements ClusterMachine {
     const hasData = facts.offset > 0;
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
+    state.hasSyncedWithMaster ||= facts.masterLinkUp;
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromSteady(facts.masterLastSeenAtMs);
     const haveIndexesChanged = facts.indexes !== state.replication.indexes;

@@ -23,6 +23,7 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   withdraw(step);
   releaseFenceForWinner(step, master.id);
   state.recovery = undefined;
+  state.hasSyncedWithMaster = false;
   state.election = { phase: "idle" }; // any votes were for replacing the previous master
   state.askedSiblingsAtMs = 0;
   const shardMaster = state.shardMasterOf(state.myself);

@@ -205,6 +205,8 @@ export class PersistedState {
    * failover/restart.ts and failover/write-acks/recovery.ts).
    */
   recovery: ReplicaStatuses | undefined = undefined;
+  /** True once this replica's link to its current master has been up. Until then, it has no write of that master. */
+  hasSyncedWithMaster = false;
 }
 
 /** Adds the volatile part, which a rollback leaves alone: observations, counters and timers. */

@@ -1,6 +1,6 @@
 // The AOF annotation `#REPL:replId:offset`, with which a cluster master that has crashed can compare its files with
 // its replicas. It gives the replication offset at the end of its own line. A command has the same length in the
-// AOF and in the replication stream, so the bytes after the annotation continue the count. The master writes another
+// AOF and in the replication stream, so the commands after the annotation continue the count. The master writes another
 // annotation only when that count is wrong, as after a PING to the replicas.
 //
 // After a torn write, the count can be off by a few bytes, so it must not be used for a partial resync.
@@ -14,6 +14,14 @@ export interface StreamPosition {
 
 export const positionLine = ({ replId, offset }: StreamPosition): Uint8Array =>
   bytesOf(`#REPL:${replId}:${offset}\r\n`);
+
+/**
+ * Excludes another annotation from the count. A replica writes no positions, so its timestamps would add up.
+ * @param origin the position of the file's byte 0
+ */
+export function skipAnnotation(origin: StreamPosition, lineBytes: number): StreamPosition {
+  return { replId: origin.replId, offset: origin.offset - lineBytes };
+}
 
 /** @param annotation the text between `#` and the line feed */
 export function parsePosition(annotation: string): StreamPosition | undefined {

@@ -2,7 +2,7 @@
 // Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
 // be cut after its last complete command. A transaction is complete only after its EXEC.
 import { byteText } from "../resp/byte-text.ts";
-import { parsePosition, type StreamPosition } from "./aof-position.ts";
+import { parsePosition, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import { EXEC, MULTI } from "./record-stream.ts";
 
 /** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
@@ -226,6 +226,7 @@ export class AofScanner {
   #endAnnotation(): void {
     const position = parsePosition(this.#annotation);
     if (position !== undefined) this.#origin = { ...position, offset: position.offset - (this.#at + 1) };
+    else this.#origin &&= skipAnnotation(this.#origin, `#${this.#annotation}\n`.length);
     this.#words = ["#", this.#annotation.slice(0, WORD_LIMIT)];
     this.#endRequest();
   }

@@ -1,6 +1,6 @@
 // The AOF buffer: records (RESP write commands) that have not been written to the append-only file yet. With
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
-import { positionLine, type StreamPosition } from "./aof-position.ts";
+import { positionLine, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
 import type { LogReader } from "./shared-bytes.ts";
@@ -93,6 +93,8 @@ export class AofStream extends RecordStream {
     const second = Math.floor(this.nowMs() / 1000);
     if (second <= this.#stampedSecond) return;
     this.#stampedSecond = second;
-    this.write(timestampLine(second));
+    const line = timestampLine(second);
+    this.write(line);
+    this.#origin &&= skipAnnotation(this.#origin, line.length);
   }
 }

@@ -56,7 +56,7 @@ export class RestartCheck {
     if (replica !== this.#successor)
       step.log(
         "warning",
-        `Replica ${replica.id} has writes that this master lost in its restart. Serving no clients until a majority of the masters has elected that replica.`,
+        `Replica ${replica.id} has writes that this master lost in its restart. Serving no clients until a majority of the masters has elected that replica. If no election succeeds although the masters are reachable, see the log of that replica, or send it CLUSTER FAILOVER TAKEOVER.`,
       );
     this.#successor = replica;
     sendToPeer(step, replica, "takeOver");
@@ -65,7 +65,7 @@ export class RestartCheck {
 
 /**
  * Offsets of different replication IDs prove nothing, because a master that has restarted without a position counts
- * from 0 again. Such a replica counts only if an automatic failover would accept it, or if the master has no data.
+ * from 0 again. Such a replica counts only if it was recently linked to this master, or if the master has no data.
  */
 function isAhead(status: ReplicaStatus | undefined, loaded: DataPosition): boolean {
   const lastWrite = status?.lastWrite;

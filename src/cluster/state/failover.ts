@@ -92,8 +92,8 @@ export interface ReplicaStatus {
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
   /**
-   * Undefined if the replica has not been linked to the requester since it started, or runs a release before 0.4.0.
-   * `isRecent` is true within the default limit of cluster-replica-validity-factor.
+   * Undefined if the replica has not synced in this shard since it started, or runs a release before 0.4.0.
+   * `isRecent` is true if it was linked to the requester within the default limit of cluster-replica-validity-factor.
    */
   readonly lastWrite?: StreamPosition & { readonly isRecent: boolean };
 }

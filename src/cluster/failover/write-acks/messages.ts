@@ -97,8 +97,8 @@ export function sendStatus(
   ];
   const hasItsData = step.state.myself.masterId === node.id && !hasNeverSynced(step.state);
   const lastWrite = hasItsData ? step.keyspace.dataPosition?.() : undefined;
-  if (lastWrite !== undefined)
-    words.push(lastWrite.replId, lastWrite.offset, hasRecentData(step, RECENT_TIMEOUTS) ? 1 : 0);
+  const isRecent = step.state.hasSyncedWithMaster && hasRecentData(step, RECENT_TIMEOUTS);
+  if (lastWrite !== undefined) words.push(lastWrite.replId, lastWrite.offset, isRecent ? 1 : 0);
   sendToPeer(step, node, "statusReply", words.join(" "));
 }
 

@@ -12,6 +12,7 @@ import {
   start,
   startCluster,
   untilInfo,
+  untilPromoted,
   untilState,
   whilePaused,
 } from "../steps.ts";
@@ -150,4 +151,56 @@ scenario("a master warns if cluster-replica-no-failover costs the replica's writ
   await killAndRestart(sim, master);
   await expectLength(0);
   expect(sim.lines.join("\n")).toContain("lost in its restart, but cannot be promoted");
+});
+
+scenario("a lagging sibling does not replace a master that crashes just after its promotion", async (sim) => {
+  const { shard, master, replica, expectLength } = await setUp(sim, {
+    replicas: 2,
+    directives: UNSYNCED_AOF,
+  });
+  await push(master, 5, 2);
+  const resume = await detach(shard[2]!);
+  await push(master, 5);
+  master.kill();
+  await untilPromoted(sim, replica);
+  await sim.sleep(CONFIG_SAVED_MS);
+  await killAndRestart(sim, replica);
+  await untilState(sim, [replica], "ok");
+  await resume();
+  master.start();
+  await expectLength(10);
+});
+
+scenario("AOF timestamps do not hide the lost writes of a master that has just failed back", async (sim) => {
+  const directives = { appendonly: "yes", "aof-timestamp-enabled": "yes" };
+  const { cluster, master, replica, expectLength } = await setUp(sim, { directives });
+  const failOverTo = async (server: Server): Promise<void> => {
+    await server.must("CLUSTER", "FAILOVER");
+    await untilPromoted(sim, server);
+    await cluster.untilHealthy();
+  };
+  await push(master, 1);
+  await failOverTo(replica);
+  for (let second = 0; second < 60; second++) {
+    await push(replica, 1, 0);
+    await sim.sleep(1000);
+  }
+  await failOverTo(master);
+  await sim.sleep(CONFIG_SAVED_MS);
+  await master.must("CONFIG", "SET", "appendfsync", "no");
+  await push(master, 1);
+  master.losePower();
+  await start(sim, master);
+  await expectLength(62);
+});
+
+scenario("the logged remedy keeps the writes of a replica that cannot be elected", async (sim) => {
+  const { master, replica, expectLength } = await setUp(sim);
+  await push(master, 5);
+  await replica.must("CONFIG", "SET", "cluster-write-acks", 1);
+  await killAndRestart(sim, master);
+  await sim.sleep(10_000);
+  expect(sim.lines.join("\n")).toContain("send it CLUSTER FAILOVER TAKEOVER");
+  await replica.must("CLUSTER", "FAILOVER", "TAKEOVER");
+  await expectLength(5);
 });
