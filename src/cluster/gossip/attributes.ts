@@ -34,10 +34,18 @@ export function attributesFor(state: ClusterState, { dialect }: ClusterNode): At
 const leadsToRemoved = (link: Link): boolean =>
   link.inbound && link.node === undefined && link.isShareable === true;
 
+/** Replaces the digest in the settings version that a removed node is sent. */
+const REMOVED_DIGEST = ":0";
+
+/** True if the peer has announced its settings as it does to a removed node. */
+export const treatsAsRemoved = (peer: ClusterNode): boolean =>
+  peer.settingsVersion?.endsWith(REMOVED_DIGEST) === true;
+
 /** A removed node that keeps running still has data and the nodes' password, so it must learn of revoked users. */
 export function attributesForRemoved({ myself }: ClusterState, link: Link): Attributes | undefined {
   const { settingsVersion } = myself;
-  return settingsVersion !== undefined && leadsToRemoved(link) ? { settingsVersion } : undefined;
+  if (settingsVersion === undefined || !leadsToRemoved(link)) return undefined;
+  return { settingsVersion: settingsVersion.replace(/:.*/, REMOVED_DIGEST) };
 }
 
 /** Infers the kind of server from one of its heartbeats. */

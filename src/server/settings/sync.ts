@@ -5,8 +5,10 @@
 // them has every change, and a node that has merely joined the bus can neither supply users nor obtain `masterauth`.
 import type { Comparison, Failure } from "../../catalog/messages.ts";
 import type { NodeId } from "../../cluster/bus/message.ts";
+import { treatsAsRemoved } from "../../cluster/gossip/attributes.ts";
 import { type ClusterNode, hasFailed, isSuspectedOrFailed } from "../../cluster/node.ts";
-import type { Config } from "../../config/config.ts";
+import { type Config, isSecretDirective } from "../../config/config.ts";
+import { REQUIREPASS } from "../../config/shared/entries.ts";
 import { comparisonWords, parseComparison, type SharedResponse } from "../../config/shared/messages.ts";
 import { steadyMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -40,6 +42,13 @@ interface SyncParts {
 
 const sumOf = ({ settingsVersion = "" }: ClusterNode): number => Number.parseFloat(settingsVersion) || 0;
 
+/** A change of the nodes' secrets must lock a removed node out. The entry of `requirepass` is only a hash. */
+function withoutSecrets(response: SharedResponse): SharedResponse {
+  if (response.type !== "entries") return response;
+  const entries = response.entries.filter(({ name }) => name === REQUIREPASS || !isSecretDirective(name));
+  return { ...response, entries };
+}
+
 export class SettingsSync {
   /** True if the masters have refused this node because it has no login or no permission, not a wrong password. */
   lacksAccess = false;
@@ -70,11 +79,12 @@ export class SettingsSync {
       peers: {
         ask: (peer, request, timeoutMs, done) => {
           const asked = { version: peer.settingsVersion!, isAnswered: false };
+          const isRemoved = treatsAsRemoved(peer);
           this.#asked.set(peer.id, asked);
           this.#peers.ask(peer, request, timeoutMs, (response) => {
             asked.isAnswered = !("text" in response);
             this.lacksAccess = response.type === "refused" && !/WRONGPASS/.test(response.text);
-            done(response);
+            done(isRemoved && !("text" in response) ? withoutSecrets(response) : response);
           });
         },
       },
