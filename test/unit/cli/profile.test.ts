@@ -127,19 +127,30 @@ const INFOS = {
   empty: "cluster_state:fail\r\ncluster_known_nodes:1\r\n",
   minority: "cluster_state:fail\r\ncluster_known_nodes:6\r\n",
   working: "cluster_state:ok\r\ncluster_known_nodes:6\r\n",
+  foreign: "cluster_state:ok\r\ncluster_known_nodes:6\r\n",
 };
 type Kind = keyof typeof INFOS | "down" | "stalled";
+
+/** The reply to CLUSTER NODES: the host's own node, and one that all hosts of its cluster know. */
+const nodesOf = (kind: Kind, index: number): string =>
+  `${String(index).repeat(40)} :0@0 myself,master - 0 0 0 connected\n` +
+  `${(kind === "foreign" ? "f" : "a").repeat(40)} :0@0 master - 0 0 0 connected\n`;
 
 /** Starts a mock of each kind, and returns the kind that a subcommand would connect to. */
 async function chosenOf(kinds: readonly Kind[]): Promise<Kind | undefined> {
   const first = await freePortRun(kinds.length);
   for (const [i, kind] of kinds.entries()) {
     if (kind === "down") continue;
-    const reply = kind === "stalled" ? "" : `$${INFOS[kind].length}\r\n${INFOS[kind]}\r\n`;
     const server = createServer((socket) =>
       socket
         .on("error", () => {})
-        .on("data", (chunk) => socket.write(reply.repeat(String(chunk).match(/^\*/gm)!.length))),
+        .on("data", (chunk) => {
+          if (kind === "stalled") return;
+          for (const request of String(chunk).split(/^\*/m).slice(1)) {
+            const text = request.includes("NODES") ? nodesOf(kind, i) : INFOS[kind];
+            socket.write(`$${text.length}\r\n${text}\r\n`);
+          }
+        }),
     );
     await new Promise<void>((resolve) => server.listen(first + i, "127.0.0.1", resolve));
     scope.defer(() => void server.close());
@@ -153,6 +164,9 @@ test.each<[Kind[], Kind]>([
   [["stalled", "minority", "working"], "working"],
   [["empty", "down", "minority"], "minority"],
   [["down", "empty"], "empty"],
+  [["foreign", "working", "working"], "working"],
+  [["foreign", "minority", "minority"], "minority"],
+  [["empty", "empty", "minority"], "minority"],
 ])("of the hosts %j, chooses the %s one", async (kinds, expected) =>
   expect(await chosenOf(kinds)).toBe(expected),
 );
