@@ -120,6 +120,8 @@ export interface ClientTraffic {
 export interface Client {
   readonly id: number;
   name: string;
+  /** See resp/tool-name.ts. It outlasts a later name, such as that of a read-only token. */
+  toolName?: string;
   /** The client library's name and version from CLIENT SETINFO. Empty if not set. */
   libraryName: string;
   libraryVersion: string;

@@ -8,14 +8,14 @@ export interface ClientOrigin {
   readonly isTls: boolean;
   /** `ip:port`, with an IPv6 address in brackets. */
   readonly localAddress: string;
-  readonly name?: string;
+  readonly toolName?: string;
 }
 
 /**
  * True for a tool that has reached this node at its own address, or directly at an address that is not the one for
  * clients. A tool on the clients' side of a NAT can use only the clients' addresses.
  */
-function isInternal(options: ClusterOptions, { name, localAddress }: ClientOrigin): boolean {
+function isInternal(options: ClusterOptions, { toolName: name, localAddress }: ClientOrigin): boolean {
   if (!name) return false;
   const { announceIp, announcePort, port, clientAttributes } = options;
   const bracketed = (ip = ""): string => (ip.includes(":") ? `[${ip}]` : ip);

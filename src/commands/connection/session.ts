@@ -12,6 +12,7 @@ import {
 } from "../../resp/errors.ts";
 import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { isToolName } from "../../resp/tool-name.ts";
 import { intAt, redactAfter } from "../arguments.ts";
 import { parseClientName } from "./clients.ts";
 import type { Context } from "../context.ts";
@@ -76,6 +77,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
   if (isAtomic) logIn?.();
   if (!client.authenticated) throw HELLO_NO_AUTH;
   client.name = name;
+  if (isToolName(name)) client.toolName = name;
   client.protocol = version === 3n ? 3 : 2;
   reply.protocol = client.protocol;
   writeHello(ctx, reply);
@@ -110,6 +112,7 @@ function writeHello({ client, server }: Context, reply: Reply): void {
 export function reset(ctx: Context, _args: Args, reply: Reply): void {
   const { client } = ctx;
   client.name = "";
+  client.toolName = "";
   client.database = 0;
   client.readsReplica = false;
   client.fillsSlots = false;

@@ -31,6 +31,7 @@ export abstract class ClientSession {
   /** False for a client that connected while a password was required, until it authenticates. */
   #hasLoggedIn = false;
   name = "";
+  toolName = "";
   libraryName = "";
   libraryVersion = "";
   database = 0;
