@@ -33,6 +33,7 @@ export type SavedFile = "aclfile" | "configuration";
 export interface SharedOverlay {
   /** Called with the users that the node has read from its files. Returns the users that apply. */
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions;
+  usesEntry(name: Name): boolean;
   /** Called after ACL LOAD. */
   onUsersLoaded(): void;
   /** Called before ACL SAVE or CONFIG REWRITE. Returns the stamp for the file (rewrite.ts). */

@@ -5,6 +5,7 @@ import type { CliAccess } from "../../admin/text/redis-cli.ts";
 import { credentialsOf, type Login } from "../../admin/users/login.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { Config } from "../../config/config.ts";
+import type { Name } from "../../config/directives.ts";
 import { SECRET_FLAGS_FILE } from "../../config/parse.ts";
 import { withShared } from "../../config/shared/stored.ts";
 import { configure, withStartError } from "../../config/start.ts";
@@ -20,7 +21,7 @@ import { quoteIfNeeded } from "../../resp/words.ts";
 import { requireReplicationAccess, supervisorLogin } from "./access.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Member } from "./formation.ts";
-import { flagsOf, isSecretFlag } from "./node-flags.ts";
+import { flagsOf, isSecretFlag, nameOfFlag } from "./node-flags.ts";
 
 type LaunchPlan = Pick<ClusterPlan, "ports" | "host" | "replicas" | "directives" | "tls" | "hasMasterAuth"> &
   Partial<Pick<ClusterPlan, "metricsPorts">>;
@@ -73,7 +74,11 @@ export class Launcher {
     const metrics = this.plan.metricsPorts?.[this.plan.ports.indexOf(port)];
     const currentFlags = (): string[] => {
       const own = { ...(metrics && { "metrics-port": String(metrics.port) }), ...ownDirectives(), dir };
-      const flags = [...this.#flags(this.plan.directives, port), ...flagsOf(own)];
+      const complete = (directives: readonly string[]): string[] => [
+        ...this.#flags(directives, port),
+        ...flagsOf(own),
+      ];
+      const flags = complete(this.#unreplacedDirectives((directives) => load(complete(directives))));
       return [...flags, ...this.#impliedMasterAuth(load(flags))];
     };
     const flags = withLastValid(currentFlags);
@@ -111,6 +116,15 @@ export class Launcher {
       ...directives,
       ...flagsOf(listenerDirectives(port, this.plan.tls !== undefined)),
     ];
+  }
+
+  /** Omits the flags that repeat a TLS line of the file, if a later `slotmesh config set` has replaced that line. */
+  #unreplacedDirectives(load: (directives: readonly string[]) => Config): readonly string[] {
+    const { directives, tls } = this.plan;
+    const isFromFile = (flag: string): boolean => tls?.fromFile.includes(flag) === true;
+    if (!directives.some(isFromFile)) return directives;
+    const { shared } = load(directives.filter((flag) => !isFromFile(flag)));
+    return directives.filter((flag) => !(isFromFile(flag) && shared?.usesEntry(nameOfFlag(flag) as Name)));
   }
 
   /** Replicas authenticate with `requirepass`, unless they have their own credentials. */

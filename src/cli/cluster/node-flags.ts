@@ -11,8 +11,10 @@ const TLS_NAMES = Object.keys(GROUPS.TLS) as Name[];
 export const flagsOf = (directives: Readonly<Record<string, string>>): string[] =>
   Object.entries(directives).map(([name, value]) => `--${name} ${quoteIfNeeded(fromUnicode(value))}`);
 
+export const nameOfFlag = (flag: string): string => flag.slice("--".length).split(" ")[0]!.toLowerCase();
+
 export function isSecretFlag(flag: string): boolean {
-  const name = flag.slice("--".length).split(" ")[0]!.toLowerCase();
+  const name = nameOfFlag(flag);
   return name === "user" || isSecretDirective(name);
 }
 

@@ -3,6 +3,7 @@ import { listenerDirectives } from "../../launch/local-tls.ts";
 import { commandTable } from "../../commands/families.ts";
 import { argumentOf, readArguments } from "../../config/arguments.ts";
 import type { Config } from "../../config/config.ts";
+import type { Name } from "../../config/directives.ts";
 import { FatalConfigError } from "../../config/lines.ts";
 import { renameCommands } from "../../config/renamed-commands.ts";
 import { configure } from "../../config/start.ts";
@@ -10,12 +11,14 @@ import type { EngineBuild } from "../../engine/binary.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { printableLine } from "../../resp/printable.ts";
-import { flagsOf, sharedPathFlags, tlsFlags } from "./node-flags.ts";
+import { flagsOf, nameOfFlag, sharedPathFlags, tlsFlags } from "./node-flags.ts";
 
 export interface TlsPlan {
   readonly hasCertificate: boolean;
   /** The flags of all TLS settings, including those from the file. */
   readonly directives: readonly string[];
+  /** Those flags that only repeat a line of the file. */
+  readonly fromFile: readonly string[];
 }
 
 /** Directives that need a different value on each node, and therefore cannot be shared. */
@@ -128,7 +131,9 @@ function planTls(
   );
   if (!hasCertificate && stray !== undefined)
     throw new StartError(`${stray} needs tls-cert-file: set both, or neither for throwaway certificates`);
-  return { hasCertificate, directives: tlsFlags(config, given) };
+  const directives = tlsFlags(config, given);
+  const fromFile = directives.filter((flag) => !config.flagged.has(nameOfFlag(flag) as Name));
+  return { hasCertificate, directives, fromFile };
 }
 
 function refuseRenamed(config: Config, needed: readonly string[]): void {

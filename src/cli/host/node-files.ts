@@ -16,6 +16,9 @@ import { hasAofAfterSnapshot } from "../../config/data-files.ts";
 import { findDirective } from "../../config/directives.ts";
 import { fileLines, isComment } from "../../config/file-text.ts";
 import { flatten } from "../../config/flattened.ts";
+import { withShared } from "../../config/shared/stored.ts";
+import { readSnapshot, tryRead } from "../../config/snapshot.ts";
+import { configure } from "../../config/start.ts";
 import {
   absolute,
   exists,
@@ -28,8 +31,9 @@ import {
 import { updatePrivateFile, writePrivateFile } from "../../io/files/private-file.ts";
 import { readJournal } from "../../io/journal.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { splitWords } from "../../resp/words.ts";
+import { flagsOf } from "../cluster/node-flags.ts";
 import type { HostPlan } from "./host-plan.ts";
 
 /** Creates or updates the files, and returns each node's own. Throws a DiskError. */
@@ -59,10 +63,20 @@ export function writeNodeFiles(plan: HostPlan): string[] {
 /** A node without an AOF loads only its snapshot, and a host with an AOF writes none by default. */
 function requireCurrentSnapshot(config: Config, dir: string): void {
   const aofDir = absolute(config.path("appenddirname"), dir);
-  if (hasAofAfterSnapshot(config, dir))
+  if (hasAofAfterSnapshot(config, dir) && !isAofEditReplaced(dir))
     throw new StartError(
       `appendonly no would drop the keys in ${aofDir}: start with the AOF, run slotmesh config set appendonly no, and then SAVE on each node`,
     );
+}
+
+/** True if `slotmesh config set appendonly yes` came after the operator's `appendonly no`. */
+function isAofEditReplaced(dir: string): boolean {
+  const args = [fromUnicode(absolute("redis.conf", dir)), ...flagsOf({ dir })];
+  // Directives can conflict here, because the flags with the node's ports are missing.
+  const config = tryRead(() => withShared(configure(args, undefined, "server", { refuse: () => {} })));
+  if (config?.shared?.usesEntry("appendonly") !== true || !config.flag("appendonly")) return false;
+  // The node knows only the host's previous command line, so a new flag is always the latest change.
+  return readSnapshot(config, true)?.included.flag("appendonly") === false;
 }
 
 function defaultsOf({ shareBytes, isInsecure }: HostPlan): Record<string, string> {

@@ -9,7 +9,7 @@ import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import type { Config, SavedFile, SharedOverlay } from "../config.ts";
+import { Config, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
 import { type ConfigSnapshot, initialSnapshot, readRegularFile, readSnapshot, tryRead } from "../snapshot.ts";
 import { aclEnvironment, aclFilePath, declaredUsers } from "../users.ts";
@@ -181,6 +181,18 @@ export class StoredSettings implements SharedOverlay {
 
   valueOf(name: string): string {
     return this.catalog.get(name)!.definition![0]!;
+  }
+
+  /** The value of an entry that has taken effect, as CONFIG GET prints it. Undefined without a valid one. */
+  appliedTextOf(name: Name): string | undefined {
+    if (this.catalog.get(name) === undefined || this.pending.has(name)) return undefined;
+    const cluster = new Config();
+    return cluster.override(name, this.valueOf(name)) ? cluster.text(name) : undefined;
+  }
+
+  /** True if the directive has the cluster's value, and no later edit waits for a restart. */
+  usesEntry(name: Name): boolean {
+    return this.appliedTextOf(name) === this.config.text(name) && !this.#edits.directives.unloaded.has(name);
   }
 
   /** True if a flag or an edit overrides the cluster's `requirepass`. */

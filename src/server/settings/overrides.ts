@@ -1,6 +1,6 @@
 // Describes where a node's flags or files override the cluster's entries. The messages omit values, which may be secret.
 import { DEFAULT_USER, type Users } from "../../acl/users.ts";
-import { Config } from "../../config/config.ts";
+import type { Config } from "../../config/config.ts";
 import type { Name } from "../../config/directives.ts";
 import { isShareable, REQUIREPASS, USERS, usersOf } from "../../config/shared/entries.ts";
 import type { StoredSettings } from "../../config/shared/stored.ts";
@@ -8,11 +8,10 @@ import type { StoredSettings } from "../../config/shared/stored.ts";
 const NEWER_FILE = "A later change in this node's files";
 
 export function overriddenDirectives(stored: StoredSettings, config: Config): string[] {
-  const cluster = new Config();
   const isOverridden = (name: Name): boolean => {
     if (name === REQUIREPASS) return stored.hasOtherPassword;
-    if (stored.pending.has(name) || !cluster.override(name, stored.valueOf(name))) return false;
-    return cluster.text(name) !== config.text(name);
+    const text = stored.appliedTextOf(name);
+    return text !== undefined && text !== config.text(name);
   };
   return stored.catalog
     .entries()

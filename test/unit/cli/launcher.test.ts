@@ -9,6 +9,8 @@ import { Launcher } from "../../../src/cli/cluster/launcher.ts";
 import { configure } from "../../../src/config/start.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
+import { TestCa } from "../../support/tls.ts";
+import { ConfiguredNode } from "../config/configured-node.ts";
 
 const scope = fileScope();
 
@@ -74,4 +76,33 @@ test("clients get a certificate only if the nodes require one", async () => {
     new Launcher(planCluster(["--tls", ...args]), certificates).clientTls?.certFile;
   expect(certOf()).toBeUndefined();
   expect(certOf("--tls-auth-clients yes")).toBe(certificates.client.certFile);
+});
+
+test.each([false, true])("the latest change of a TLS setting wins (rewritten: %p)", (isRewritten) => {
+  const dir = tempDir(scope);
+  const ca = new TestCa(dir);
+  const [first, second, third] = [ca.issue().flags, ca.issue().flags, ca.issue().flags];
+  const shared = `${dir}/shared.conf`;
+  const deploy = (flags: typeof first): void => {
+    const lines = Object.entries(flags).map(([name, path]) => `${name} ${relative(".", path)}\n`);
+    writeFileSync(shared, `${lines.join("")}tls-session-cache-size 1\n`);
+  };
+  const start = (...flags: string[]): ConfiguredNode => {
+    const launcher = new Launcher(planCluster([shared, "--tls", ...flags]), undefined);
+    const [, file, ...args] = launcher.server(8001, dir, makeNodeConfiguration(dir, shared)).args();
+    return new ConfiguredNode(file!, ...args);
+  };
+  const valuesOf = ({ config }: ConfiguredNode): unknown[] => [
+    config.path("tls-cert-file"),
+    config.text("tls-session-cache-size"),
+  ];
+  deploy(first);
+  const node = start();
+  for (const [name, path] of Object.entries(second)) node.adopt(name, path);
+  node.adopt("tls-session-cache-size", "2");
+  if (isRewritten) node.rewrite();
+  expect(valuesOf(start())).toEqual([second["tls-cert-file"], "2"]);
+  deploy(third);
+  expect(valuesOf(start())).toEqual([third["tls-cert-file"], "2"]);
+  expect(valuesOf(start("--tls-session-cache-size 1"))).toEqual([third["tls-cert-file"], "1"]);
 });
