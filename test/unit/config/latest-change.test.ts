@@ -16,7 +16,7 @@ const USERS = ["ann", "bob"];
 const NAMES = [...DIRECTIVES, ...USERS];
 /** A user's value is its password. 0 stands for no line: the default, no password or no user. */
 const VALUES = [0, 1, 2, 3];
-/** These never change. A saved ACL file that gets most of its earlier lines back counts as a redeployment. */
+/** A run has none, one or both of these users, and never changes them. */
 const FIXED_USERS = ["node on >node +@all", "admin on >admin +@all"];
 
 /** `in place`: the operator edits what the node has saved. Otherwise the operator deploys a copy of their own. */
@@ -34,6 +34,9 @@ function writeVariant(random: Random, path: string, lines: readonly string[]): v
   writeFileSync(path, random.pick([text, `\ufeff${text}`, Buffer.from(`\ufeff${text}`, "utf16le")]));
 }
 
+const readLines = (path: string): string[] =>
+  fileLines(readFileSync(path, "latin1")).map((line) => line.trim());
+
 function valueOf({ config, users }: ConfiguredNode, name: string): number {
   if (name === "timeout" || name === "maxmemory-clients") return Number(config.text(name));
   const user = users.get(name === "requirepass" ? "default" : name);
@@ -49,7 +52,16 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   /** The values in the files that the operator edits. */
   const written = new Map(names.map((name) => [name, random.pick(VALUES)]));
   const model = new Map(written);
-  const steps = [JSON.stringify([...written])];
+  const fixedUsers = FIXED_USERS.slice(random.below(FIXED_USERS.length + 1));
+  const steps = [JSON.stringify([...written, fixedUsers])];
+  /** The ACL file before the node's first save, and after its last one. */
+  let aclVersions: { readonly own: readonly string[]; readonly saved: readonly string[] } | undefined;
+  /** The documented exception: such lines count as the operator's own copy. shared.test.ts checks the outcome. */
+  const resemblesOwnCopy = (lines: readonly string[]): boolean => {
+    const countIn = (version: readonly string[]): number =>
+      lines.filter((line) => line.startsWith("user ") && version.includes(line)).length;
+    return aclVersions !== undefined && countIn(aclVersions.own) >= countIn(aclVersions.saved);
+  };
 
   const deploy = (path: string): void => {
     const lines = [...written].flatMap(([name, value]) =>
@@ -57,7 +69,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     );
     writeVariant(random, path, [
       ...lines,
-      ...(path === fileOf("ann") ? FIXED_USERS.map((user) => `user ${user}`) : [`aclfile ${aclFile}`]),
+      ...(path === fileOf("ann") ? fixedUsers.map((user) => `user ${user}`) : [`aclfile ${aclFile}`]),
     ]);
   };
   const deployAll = (): void => {
@@ -80,19 +92,27 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     if (!isWritable || node.stored.hasUnloadedEdits(path === own ? "configuration" : "aclfile")) return;
     steps.push(`save ${path}`);
     if (path === own) node.rewrite();
-    else node.saveUsers();
+    else {
+      const before = readLines(aclFile);
+      node.saveUsers();
+      aclVersions = { own: aclVersions?.own ?? before, saved: readLines(aclFile) };
+    }
     if (layout === "in place")
       for (const name of names) if (fileOf(name) === path) written.set(name, model.get(name)!);
   };
   const edit = (name: string, value: number): void => {
     if (written.get(name) === value || unnoticed.has(name)) return;
+    const path = fileOf(name);
+    const lines = [
+      ...readLines(path).filter((line) => !line.startsWith(startOf(name))),
+      ...linesOf(name, value),
+    ];
+    if (layout === "in place" && path === aclFile && resemblesOwnCopy(lines)) return;
     steps.push(`edit ${name} ${value}`);
     unnoticed.add(name);
     model.set(name, value);
     written.set(name, value);
-    const path = fileOf(name);
-    const others = fileLines(readFileSync(path, "latin1")).filter((line) => !line.startsWith(startOf(name)));
-    if (layout === "in place") writeVariant(random, path, [...others, ...linesOf(name, value)]);
+    if (layout === "in place") writeVariant(random, path, lines);
     else deploy(path);
   };
   const command = (name: string, value: number): void => {
@@ -102,7 +122,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     const users = USERS.flatMap((user) => linesOf(user, model.get(user)!)).map((line) =>
       line.slice("user ".length),
     );
-    if (USERS.includes(name)) node.adopt("acl:users", ...FIXED_USERS, ...users);
+    if (USERS.includes(name)) node.adopt("acl:users", ...fixedUsers, ...users);
     else if (name === "requirepass") node.setPassword(String(value || ""));
     else node.adopt(name, String(value));
     // A node that copies the change from a master does not save its files.

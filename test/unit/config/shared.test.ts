@@ -149,3 +149,17 @@ test("a file that is invalid during a change has no edits once it is repaired", 
   write();
   expect(start().config.text("hz")).toBe("30");
 });
+
+test.each([
+  ["an edit, if most lines are saved ones", ["kept on"], true],
+  ["no edit, if the file is as close to the operator's own copy", [], false],
+])("a revoked user's old line in a saved ACL file is %s", (_, others, isRestored) => {
+  const { dir, start } = machine("aclfile DIR/users.acl\n");
+  const [path, line] = [`${dir}/users.acl`, "user revoked on >secret\n"];
+  writeFileSync(path, line);
+  const node = start();
+  node.adopt("acl:users", ...others);
+  node.saveUsers();
+  writeFileSync(path, readFileSync(path, "utf8") + line);
+  expect(start().users.get("revoked") !== undefined).toBe(isRestored);
+});
