@@ -9,6 +9,7 @@ import { pathsOfLostNodes } from "../../../src/copy/restore/fill.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
 import { openPaths } from "../../../src/copy/source/stored/open.ts";
+import { positionLine } from "../../../src/log/aof-position.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { decoder, failureOf, readStrings } from "../../support/copy/backups.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
@@ -383,6 +384,43 @@ test.each<[string, string[], object]>([
   );
   expect(await flushedKeys(logs, { flushIds: ["2.1"] })).toEqual(expected);
   expect(await failureOf(flushedKeys(logs, { flushIds: ["2.2"] }))).toContain("no flush 2.2");
+});
+
+test.each([
+  ["FLUSHDB", "FLUSHDB", "warnings"],
+  ["@201; FLUSHDB", "@200; FLUSHDB", "warnings"],
+  ["@260; FLUSHALL", "@200; FLUSHALL", "description"],
+  ["FLUSHALL", "FLUSHALL", "description"],
+] as const)("that '%s' and '%s' may be separate flushes is in the %s", async (accident, intended, place) => {
+  const paths = [nodeWith(`SET a 1; ${accident}`), nodeWith(`SET b old; ${intended}; SET b new`)];
+  const id = paths[0]! < paths[1]! ? "1.1" : "2.1";
+  expect(String((await read(paths, LAST_FLUSH))[place])).toMatch(/1\.1,2\.1 .* as one flush.*--flush-id/);
+  expect(await keysOf(paths, { flushIds: [id] })).toEqual({ a: "1", b: "new" });
+});
+
+test("a flush of every shard in the same second causes no warning", async () => {
+  const paths = ["a", "b"].map((key) => nodeWith(`@200; SET ${key} 1; FLUSHDB`));
+  expect(await read(paths, LAST_FLUSH)).toMatchObject({ keys: { a: "1", b: "1" }, warnings: [] });
+});
+
+test("--flushes 2 names the flag that undoes two flushes of each AOF, if that differs", async () => {
+  const paths = [
+    nodeWith(`@200; ${FLUSH_1}; @202; SELECT 3; SET c 3; FLUSHDB`),
+    nodeWith(`@201; ${FLUSH_2}; @203; SELECT 4; SET d 4; FLUSHDB`),
+  ];
+  expect(await read(paths, { flushes: 2 })).toMatchObject({
+    warnings: [expect.stringContaining("--flush-id 1.1,1.2,2.1,2.2")],
+  });
+  expect((await read(paths, { flushes: 4 })).warnings).toEqual([]);
+});
+
+test("the annotations of replication offsets change no stop point", async () => {
+  const dir = nodeWith("");
+  const position = positionLine({ replId: "a".repeat(40), offset: 7 });
+  for (const command of "@200; SET a 1; @201; SET a 2; MULTI; DEL a; FLUSHALL; EXEC; FLUSHALL".split(";"))
+    appendFileSync(join(dir, INCREMENT), Buffer.concat([position, logOf(command.trim()), position]));
+  expect(await read(dir, { untilSecond: 200 })).toMatchObject({ keys: { a: "1" }, warnings: [] });
+  expect(await read(dir, LAST_FLUSH)).toMatchObject({ keys: { a: "2" }, warnings: [] });
 });
 
 test("for an empty target, a shard with an older flush is read to its end", async () => {

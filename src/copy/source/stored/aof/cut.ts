@@ -30,8 +30,8 @@ export interface Cut {
 export interface Cuts {
   /** Oldest first within a shard, which has several if the chosen flushes have emptied different databases. */
   readonly cuts: readonly Cut[];
-  /** Lists the latest flushes that are not undone. */
-  readonly otherFlushLines: readonly string[];
+  /** Lines for the plan, which explain the choice of flushes. */
+  readonly notes: readonly string[];
 }
 
 const OTHER_SOURCE = "Add the directory of a replica whose AOF is older, or restore a backup.";
@@ -44,7 +44,7 @@ export async function chooseCuts(
   warnings: string[],
 ): Promise<Cuts> {
   let cuts: Cut[] = [];
-  let otherFlushLines: string[] = [];
+  const notes: string[] = [];
   for (const shard of shards) cuts.push(cutOf(shard, await scan(shard.aofs[0]!)));
   if (stop !== undefined) {
     // Replicas rewrite their AOFs at other times than their masters.
@@ -66,9 +66,10 @@ export async function chooseCuts(
     else {
       const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
       checkRewrites(cuts, stop, flushes, warnings);
-      const chosen = flushes.choose(stop, warnings);
+      const chosen = flushes.choose(stop, warnings, notes);
       cuts = cuts.flatMap((cut, i) => cutsBefore(cut, chosen[i]!));
-      otherFlushLines = flushes.lines(chosen.flat());
+      const others = flushes.lines(chosen.flat());
+      if (others.length > 0) notes.push("Flushes that are not undone:", ...others);
       checkOtherShards(cuts, warnings);
     }
   }
@@ -84,7 +85,7 @@ export async function chooseCuts(
         `${history.aof.path} is not from its shard's current master, and may lack the latest writes.`,
       );
   }
-  return { cuts, otherFlushLines };
+  return { cuts, notes };
 }
 
 function cutOf(shard: AofShard, history: AofHistory): Cut {

@@ -26,6 +26,7 @@ const LISTED_PER_SHARD = 3;
 export const timeText = (second: number): string => new Date(second * 1000).toISOString().replace(".000", "");
 
 const isFlushAll = ({ databases }: Flush): boolean => databases.length === DATABASE_COUNT;
+const idsOf = (records: readonly FlushRecord[]): string => records.map(({ id }) => id).join();
 
 export function flushText(flush: Flush): string {
   const command = isFlushAll(flush) ? "FLUSHALL" : `FLUSHDB of database ${flush.databases.join(" and ")}`;
@@ -60,13 +61,17 @@ export class ClusterFlushes {
     }
   }
 
-  /** Returns the records of each shard, oldest first. Throws an OperatorError if the choice is ambiguous or unknown. */
-  choose(choice: FlushChoice, warnings: string[]): FlushRecord[][] {
+  /**
+   * Returns the records of each shard, oldest first. Throws an OperatorError if the choice is ambiguous or unknown.
+   * @param notes receives lines for the plan
+   */
+  choose(choice: FlushChoice, warnings: string[], notes: string[]): FlushRecord[][] {
     const chosen = new Set(
       "flushIds" in choice
         ? choice.flushIds.map((id) => this.#find(id))
         : this.#last(choice.flushes, warnings),
     );
+    if ("flushes" in choice) this.#reportAssumptions(chosen, choice.flushes, warnings, notes);
     return this.#records.map((records) => records.filter((record) => chosen.has(record)));
   }
 
@@ -81,7 +86,7 @@ export class ClusterFlushes {
           flush.length > 1
             ? `on ${flush.length} shards`
             : `in ${printableLine(history.aof.path)}, followed by ${count(history.end.writes - writes - 1, "write")}`;
-        return `  --flush-id ${flush.map(({ id }) => id).join()}: ${flushText(flush[0]!)} ${place}`;
+        return `  --flush-id ${idsOf(flush)}: ${flushText(flush[0]!)} ${place}`;
       });
   }
 
@@ -116,6 +121,31 @@ export class ClusterFlushes {
         "Add the --flush-id of the flush to undo. If it has reached several shards, separate their IDs with commas.",
       ].join("\n"),
     );
+  }
+
+  /** Describes what else the operator may have meant by the last `wanted` flushes. */
+  #reportAssumptions(
+    chosen: ReadonlySet<FlushRecord>,
+    wanted: number,
+    warnings: string[],
+    notes: string[],
+  ): void {
+    for (const flush of new Set(Array.from(chosen, (record) => this.#flushOf.get(record)!))) {
+      const seconds = new Set(flush.map(({ second }) => second));
+      const isUntimed = seconds.has(undefined);
+      if (flush.length === 1 || (seconds.size === 1 && !isUntimed)) continue;
+      // This is normal for the FLUSHALL of a cluster: timestamps are off by default, and a shard can take seconds.
+      (isFlushAll(flush[0]!) ? notes : warnings).push(
+        `The flushes ${idsOf(flush)} are undone as one flush, although their times ${isUntimed ? "are unknown" : "differ"}. If one of them was intended, its shard gets outdated keys: pass only the other IDs in --flush-id.`,
+      );
+    }
+    const perShard = this.#records.flatMap((records) =>
+      records.filter(({ isRepeat }) => !isRepeat).slice(-wanted),
+    );
+    if (wanted > 1 && !perShard.every((record) => chosen.has(record)))
+      warnings.push(
+        `--flushes counts the flushes of the whole cluster. To undo the last ${wanted} of each AOF, pass --flush-id ${idsOf(perShard)} instead.`,
+      );
   }
 
   #flushesByShard(): ClusterFlush[][] {

@@ -52,7 +52,7 @@ export async function openAofs(
     const warnings: string[] = [];
     const hash = new Sha256();
     const shards: ReplayedShard[] = [];
-    const { cuts, otherFlushLines } = await chooseCuts(cluster.shards, stop, scan, warnings);
+    const { cuts, notes } = await chooseCuts(cluster.shards, stop, scan, warnings);
     const hasFlush = cuts.some(({ flush }) => flush !== undefined);
     for (const cut of cuts) {
       const advance = progressOf("replaying", cut.history.aof);
@@ -66,7 +66,7 @@ export async function openAofs(
     const earliest = shards.filter(({ cut }, i) => cut.shard !== shards[i - 1]?.cut.shard);
     refuseUnknownOverlaps(earliest);
     warnings.push(...gapsOf(earliest, cluster));
-    const facts = { owners: cluster.owners, decoder, digest: hash.finish(), warnings, stop, otherFlushLines };
+    const facts = { owners: cluster.owners, decoder, digest: hash.finish(), warnings, stop, notes };
     const whole = new StoredAofs(earliest, facts, false);
     if (hasFlush) whole.flushed = new StoredAofs(shards, facts, true);
     return whole;
@@ -115,7 +115,7 @@ interface AofFacts {
   readonly digest: string;
   readonly warnings: readonly string[];
   readonly stop: StopPoint | undefined;
-  readonly otherFlushLines: readonly string[];
+  readonly notes: readonly string[];
 }
 
 /** Returns the flushed databases that a later SWAPDB has exchanged with an intact one. */
@@ -149,9 +149,7 @@ class StoredAofs implements StoredSource {
   ) {
     this.#suppliers = new Suppliers(shards, facts.owners, isOnlyFlushed);
     const used = [...this.#suppliers.passes[0]!];
-    const lines = used.map(({ cut }) => `  ${printableLine(cutText(cut))}`);
-    if (facts.otherFlushLines.length > 0)
-      lines.push("Flushes that are not undone:", ...facts.otherFlushLines);
+    const lines = [...used.map(({ cut }) => `  ${printableLine(cutText(cut))}`), ...facts.notes];
     this.description = [count(new Set(used.map(({ cut }) => cut.shard)).size, "AOF"), ...lines].join("\n");
     this.fingerprint = isOnlyFlushed ? `${facts.digest} flushed` : facts.digest;
     this.sizeBytes = sum(used.map(({ rdbPath }) => sizeOf(rdbPath)));
