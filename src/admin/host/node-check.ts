@@ -58,5 +58,7 @@ async function findExpiry(ask: Ask, target: Target): Promise<string | undefined>
   // A bundle may contain an expired CA that has signed no current certificate.
   const connection = await connectTo(target, HANDSHAKE_TIMEOUT_MS).catch(() => undefined);
   connection?.close();
-  return connection ? undefined : "has an expired CA certificate: renew tls-ca-cert-file";
+  return connection
+    ? undefined
+    : "has an expired CA certificate: renew tls-ca-cert-file, or the intermediate in tls-cert-file";
 }

@@ -24,7 +24,7 @@ export interface TlsExpiry {
   readonly serverAtMs: number | undefined;
   /** Only for a separate client certificate. */
   readonly clientAtMs: number | undefined;
-  /** The CA that expires first. */
+  /** The CA that expires first, including the intermediates in the certificate files. */
   readonly caAtMs: number | undefined;
 }
 
@@ -91,7 +91,7 @@ export class TlsContext {
 
   /** False if the runtime's root CAs are trusted instead of configured CAs. */
   get hasCa(): boolean {
-    return this.expiry.caAtMs !== undefined;
+    return this.#material.authorities !== undefined;
   }
 
   /** Returns the runtime's context for one handshake. */
@@ -158,6 +158,10 @@ function load(settings: TlsSettings, use: TlsUse): Material {
       );
     }
   };
+  const caTimes = [server, client]
+    .flatMap((identity) => identity?.chain.slice(1) ?? [])
+    .map(({ validTo }) => Date.parse(validTo))
+    .concat(authorities?.expiresAtMs ?? []);
   return {
     settings: { ...settings },
     version,
@@ -170,7 +174,7 @@ function load(settings: TlsSettings, use: TlsUse): Material {
     expiry: {
       serverAtMs: server?.expiresAtMs,
       clientAtMs: client?.expiresAtMs,
-      caAtMs: authorities?.expiresAtMs,
+      caAtMs: caTimes.length === 0 ? undefined : Math.min(...caTimes),
     },
   };
 }

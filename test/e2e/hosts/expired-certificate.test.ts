@@ -1,6 +1,8 @@
 // The probes of a host whose certificate expires while it runs.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
+import { LOOPBACK_HOSTS } from "../../../src/io/tls/dev-certificates.ts";
+import { issueCertificate } from "../../../src/io/tls/issuer.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -11,6 +13,18 @@ import { TestCa, type TestCertificate, validDays } from "../../support/tls.ts";
 
 const scope = fileScope();
 const shortLived = () => ({ validToMs: validDays(0, 0).validToMs + 3000 });
+
+function withShortLivedIntermediate(root: TestCa): TestCertificate["pem"] {
+  const issuer = root.issue("intermediate", { usage: "ca", ...shortLived() }).pem;
+  const request = {
+    commonName: "node",
+    usage: "server",
+    hosts: LOOPBACK_HOSTS,
+    ...validDays(-1, 30),
+  } as const;
+  const { cert, key } = issueCertificate(request, issuer);
+  return { cert: cert + issuer.cert, key, ca: issuer.ca };
+}
 
 // Other systems have only 127.0.0.1 on the loopback interface.
 test.skipIf(process.platform !== "linux")("/serving and /ready reply 503 until the renewal", async () => {
@@ -34,6 +48,7 @@ test.skipIf(process.platform !== "linux")("/serving and /ready reply 503 until t
   for (const [reason, issue] of [
     ["expired certificate", () => new TestCa(dir).issue("node", shortLived()).pem],
     ["expired CA certificate", () => new TestCa(dir, shortLived()).issue("node").pem],
+    ["expired CA certificate", () => withShortLivedIntermediate(new TestCa(dir))],
   ] as const) {
     await install(issue);
     await eventually(async () => (await host.probe("/serving")).text.includes(reason));

@@ -42,7 +42,7 @@ function* checkCertificates(nodes: readonly NodeFacts[]): Iterable<Draft> {
         id: "certificate-expiring",
         severity: isUrgent ? "serious" : "warning",
         message: `The ${name} of ${count(group.length, "node")} ${when}${group.some((node) => daysOf(node) > days) ? " at the earliest" : ""}. New TLS connections fail with an expired certificate.`,
-        remedy: `Renew the certificate in ${directive}. slotmesh reloads the file by itself; Redis and Valkey reload it on CONFIG SET ${directive}.`,
+        remedy: `Renew the certificate in ${directive}${role === "ca" ? ", or the intermediate in the node's certificate file" : ""}. slotmesh reloads the file by itself; Redis and Valkey reload it on CONFIG SET ${directive}.`,
         nodes: group,
       };
     }
