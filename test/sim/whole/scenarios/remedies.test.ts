@@ -8,6 +8,9 @@ import { rebalancePlacement } from "../../../../src/admin/placement/repair.ts";
 import { recover } from "../../../../src/admin/recovery/recover.ts";
 import { rebalance } from "../../../../src/admin/reshard/rebalance.ts";
 import { setEverywhere } from "../../../../src/admin/settings/set.ts";
+import { restore } from "../../../../src/copy/restore/restore.ts";
+import { Selection } from "../../../../src/copy/selection.ts";
+import { PINNED_SLOTS } from "../../../../src/engine/pinned-slots.ts";
 import { failureOf, readStrings } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
 import { rootOf, type Simulation } from "../../io/simulation.ts";
@@ -167,4 +170,59 @@ scenario("the remedy of indexes-out-of-memory keeps the documents of a TEMPORARY
   await entry.must("FT.DROPINDEX", "idx", "_FORCEKEEPDOCS");
   await sim.sleep(3000);
   expect([await master.call("FT._LIST"), await master.call("HGET", "{b}doc", "n")]).toEqual([[], "1"]);
+});
+
+scenario("a master is full: rebalance --by memory", async (sim) => {
+  const { cluster, master, entry } = await startWithKeys(sim, {});
+  const large = Array.from({ length: 150 }, (_, i) => `large${i}`).filter((key) => slotOfKey(key) < 5000);
+  for (const key of large) await master.must("SETRANGE", key, 99_999, "x");
+  const limitBytes = Number((await master.info("memory"))["used_memory"]) - 200_000;
+  for (const server of cluster.servers) await server.must("CONFIG", "SET", "maxmemory", limitBytes);
+  expect(await master.call("SET", "b", "b")).toStartWith("-OOM");
+  expect(await remedyOf(entry, "memory-low")).toContain("rebalance --by memory");
+  await rebalance(await live(entry), { ...OPTIONS, by: "memory" }, new RecordingUi());
+  await verify(cluster);
+  for (const key of large)
+    expect(await (await cluster.ownerOf(slotOfKey(key)))!.must("APPEND", key, "")).toBe(100_000);
+});
+
+scenario("a disk is full: free it without a restart, and the node retries", async (sim) => {
+  const { cluster, master, entry } = await startWithKeys(sim, { directives: { appendonly: "yes" } });
+  master.volume.capacityBytes = master.volume.usedBytes;
+  const reply = master.call("SET", "{b}late", "x".repeat(10_000));
+  await untilInfo(sim, master, "persistence", "aof_last_write_status", "err");
+  expect(await remedyOf(entry, "persistence-failing")).toMatch(/^Do not restart.*retries by itself/);
+  master.volume.capacityBytes = Infinity;
+  await untilInfo(sim, master, "persistence", "aof_last_write_status", "ok");
+  expect(await reply).toBe("OK");
+  master.kill();
+  await start(sim, master);
+  await verify(cluster);
+  expect(await master.must("STRLEN", "{b}late")).toBe(10_000);
+});
+
+scenario("a pinned database is stranded: BGSAVE, then restore --keep-existing", async (sim) => {
+  const directives = { "cluster-pinned-databases": "yes" };
+  const { cluster, master, entry } = await startWithKeys(sim, { directives });
+  await master.connect().mustAll([
+    ["SELECT", 1],
+    ["MSET", "stranded", "old", "shared", "old"],
+  ]);
+  await entry.must("CLUSTER", "SETSLOT", PINNED_SLOTS[0]!, "NODE", entry.id);
+  await sim.sleep(10 * NODE_TIMEOUT_MS);
+  const client = entry.connect();
+  await client.mustAll([
+    ["SELECT", 1],
+    ["SET", "shared", "new"],
+  ]);
+  expect(await remedyOf(entry, "database-stranded")).toMatch(/BGSAVE.*restore --keep-existing/);
+  await master.must("BGSAVE");
+  await untilInfo(sim, master, "persistence", "rdb_bgsave_in_progress", "0");
+  const options = { selection: new Selection({}), replaces: false, keepsExisting: true };
+  await restore(
+    { path: `${rootOf(master.host)}/dump.rdb`, entry: entryOf(entry), ...options },
+    new RecordingUi(),
+  );
+  await verify(cluster);
+  expect(await client.must("MGET", "stranded", "shared")).toEqual(["old", "new"]);
 });
