@@ -185,7 +185,13 @@ export class ClusterFlushes {
         if (isEven && (mayBePartial || shards.length === this.#usedShards))
           return shards[0]!.map((_, i) => shards.map((shard) => shard[i]!));
       }
-      return this.#match(burst, smallerGaps);
+      // The numbers differ after a rewrite of one AOF. Without timestamps, a flush that ends every AOF is one flush.
+      const final = burst.filter(
+        ({ history, writes }) => history.lastSecond === undefined && history.end.writes === writes + 1,
+      );
+      if (final.length !== this.#usedShards) return this.#match(burst, smallerGaps);
+      const earlier = burst.filter((record) => !final.includes(record));
+      return [...this.#match(earlier, smallerGaps), final];
     });
   }
 }
