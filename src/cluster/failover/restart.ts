@@ -15,6 +15,9 @@ import { isVoter } from "./majority.ts";
 import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
 import { endRecovery } from "./write-acks/recovery.ts";
 
+/** Time to connect to a replica that an outdated nodes.conf flags FAIL. ../health.ts waits only for the other peers. */
+const CONNECT_MS = 300;
+
 export class RestartCheck {
   #successor: ClusterNode | undefined;
 
@@ -35,7 +38,9 @@ export class RestartCheck {
     const candidates = replicas.filter((node) => !isBarredFromFailover(node) && !isRedisServer(state, node));
     // The requests are repeated, because a replica may have restarted since its reply.
     for (const node of candidates) requestStatus(step, node);
-    const isReplyDue = candidates.some(({ id, linkUp }) => linkUp && !recovery.has(id));
+    const isReplyDue = candidates.some(
+      ({ id, linkUp }) => (linkUp || waitedMs < CONNECT_MS) && !recovery.has(id),
+    );
     if (isReplyDue && waitedMs < options.nodeTimeoutMs) return;
 
     const [best] = candidates

@@ -204,3 +204,17 @@ scenario("the logged remedy keeps the writes of a replica that cannot be elected
   await replica.must("CLUSTER", "FAILOVER", "TAKEOVER");
   await expectLength(5);
 });
+
+scenario("a restarted master asks a replica that its nodes.conf still flags as failed", async (sim) => {
+  const { master, replica, expectLength } = await setUp(sim, { masters: 1 });
+  await push(master, 5);
+  await master.must("CLUSTER", "SAVECONFIG");
+  master.shutDownNow();
+  master.volume.write(
+    "nodes.conf",
+    String(master.volume.read("nodes.conf")).replace(" slave ", " slave,fail "),
+  );
+  sim.network.route(replica.host, master.host).extraDelayMs = 50;
+  await start(sim, master);
+  await expectLength(5);
+});
