@@ -34,12 +34,24 @@ export function advanceAddressCheck(step: StepContext): void {
 
 /** Handles a PING from a node that has sent no MEET. Returns true if the PING may be answered. */
 export function admitUnknownPing(step: StepContext, link: Link, header: Header): boolean {
-  if (step.state.addressCheck === undefined) return true;
+  const { state } = step;
+  if (!state.solo) return true;
   const isMember = header.currentEpoch > 0 || slotRanges(header.slots).length > 0;
   if (!isMember) return true;
   const { ip, port } = senderAddress(link, header);
-  enterConflict(step, `its member ${ip}:${port} expects another node here`);
-  return false;
+  const evidence = `its member ${ip}:${port} expects another node here`;
+  if (state.addressCheck !== undefined) {
+    enterConflict(step, evidence);
+    return false;
+  }
+  if (!state.hasReportedForeignCluster)
+    step.log(
+      "warning",
+      `This solo node serves all keys, but its address belongs to a cluster (${evidence}). ` +
+        "Clients of that cluster may have written here. Move this node to another address, and check its keys.",
+    );
+  state.hasReportedForeignCluster = true;
+  return true;
 }
 
 /**

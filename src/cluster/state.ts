@@ -225,6 +225,8 @@ export class ClusterState extends PersistedState {
   orphanedAtMs = new Map<NodeId, number>();
   readonly received: MessageCounts = new Map();
   malformed = 0;
+  /** True once an established solo node has logged that a cluster uses its address. */
+  hasReportedForeignCluster = false;
   /**
    * The error from the last attempt to save nodes.conf; undefined if it succeeded. While set, this node does
    * not vote or take a new epoch.

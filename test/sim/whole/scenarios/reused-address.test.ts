@@ -91,6 +91,8 @@ scenario("no PING stops a solo node that has served a key", async (sim) => {
   heal();
   await sim.until("a PING has arrived", () => master.node!.cluster!.state.received.has("ping"));
   expect(await master.call("INCR", KEY)).toBe(2);
+  await sim.sleep(2000);
+  expect(sim.lines.filter((line) => line.includes("its address belongs to a cluster"))).toHaveLength(1);
 });
 
 scenario("a late PING stops a new node that no client has used", async (sim) => {
