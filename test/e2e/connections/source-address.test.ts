@@ -23,6 +23,7 @@ test.each(CASES)("under %s, MIGRATE and replication use the address over %s", as
   const options = kind === "TLS" ? { tls: new TestCa(tempDir(scope)).issue() } : {};
   const flags = {
     "cluster-enabled": "no",
+    "repl-diskless-sync-delay": 0,
     ...(kind === "TLS" && { "tls-cluster": "yes", "tls-replication": "yes" }),
   };
   const peer = await startSlotmesh(scope, flags, options);
@@ -42,6 +43,7 @@ test.each(CASES)("under %s, MIGRATE and replication use the address over %s", as
     await atNode.ok("CONFIG", "SET", "bind-source-addr", source);
     await atNode.ok("REPLICAOF", master, peer.port);
     await untilShown(atPeer, "INFO replication", `ip=${seen},`);
+    await untilShown(atNode, "INFO replication", "master_link_status:up");
     await atNode.ok("REPLICAOF", "NO", "ONE");
     await untilShown(atPeer, "INFO replication", "connected_slaves:0");
   }

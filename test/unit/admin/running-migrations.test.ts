@@ -26,7 +26,8 @@ test("an open slot counts as interrupted only after another tool has stopped sen
       return `cmdstat_migrate:calls=${migrateCalls},usec=1\r\n`;
     },
   });
-  const cluster = { node, untilAgreed: async () => parseView(VIEWS.a), pause: Bun.sleep };
+  const entry = { target: { host: "127.0.0.1", port: 1 } };
+  const cluster = { entry, node, untilAgreed: async () => parseView(VIEWS.a), pause: Bun.sleep };
   const printed: string[] = [];
   const ui = { ...agreeingUi(), printLine: (line: string) => void printed.push(line) };
   const { unfinished } = await untilNoMigrations(cluster as unknown as LiveCluster, ui);

@@ -28,7 +28,10 @@ for (const replicaCount of [1, 2])
     { ...LAYOUT, replicas: [replicaCount, 0, 0] },
     async (bed) => {
       const others = replicaCount === 2 ? ["r0b"] : [];
-      for (const name of ["r0a", ...others]) bed.stallReplication(name);
+      for (const name of ["r0a", ...others]) {
+        await bed.must(name, "CONFIG SET cluster-replica-no-failover yes"); // m0 stays master after its restart
+        bed.stallReplication(name);
+      }
       bed.server("m0").losePower();
       bed.restart("m0");
       await bed.sim.until(

@@ -145,6 +145,7 @@ async function restartCleanly(bed: Testbed): Promise<void> {
   await bed.sim.sleep(100);
   bed.restart("m0");
   await bed.until(() => bed.logged("m0", "Restored the replication position").length > 0, 5000);
+  await bed.until(() => bed.state("m0").ok, 5000);
 }
 
 // A Redis replica would ignore the failed SELECT, and flush database 0.

@@ -225,12 +225,12 @@ test.each<[string, Request]>([
   peer.must("RPUSH", "list", "e");
   peer.must("SETRANGE", "string", 100_000, "x");
   peer.must("HSET", "hash", "field", "v".repeat(300_000));
-  peer.must("SLOWLOG", "RESET");
-  let nowMs = performance.now();
-  // Each measurement takes 15 ms, which the quick commands share.
-  const realTime = replaceTime({ elapsedMs: () => (nowMs += 15) });
+  let [nowMs, stepMs] = [performance.now(), 0];
+  const realTime = replaceTime({ elapsedMs: () => (nowMs += stepMs) });
   const requests = [["GET", "a"], ["INCR", "b"], request, ["GET", "a"], ["INCR", "b"]];
   try {
+    peer.must("SLOWLOG", "RESET"); // in real time, a stall would put this command into the log
+    stepMs = 15; // each measurement takes 15 ms, which the quick commands share
     peer.mustChunk(encodeAll(requests));
   } finally {
     replaceTime(realTime);
