@@ -37,6 +37,7 @@ import { Node } from "../server/node.ts";
 import { signalRequest } from "../server/lifecycle/shutdown.ts";
 import { VERSION } from "../config/version.ts";
 import { provideEngine } from "./engine-build.ts";
+import { SIMULATE_DATA_LOSS } from "./chaos/data-loss.ts";
 import type { NetworkFaultMessage } from "./chaos/node-network.ts";
 
 /** The exit code of redis-sentinel after SENTINEL SIMULATE-FAILURE. */
@@ -87,7 +88,9 @@ export async function runNode(
   };
   installSignalHandlers(node, () => removePidFile());
   onParentMessage((message) => void onNetworkFault(node, message as NetworkFaultMessage));
-  for (const message of initialMessages()) await onNetworkFault(node, message as NetworkFaultMessage);
+  for (const message of initialMessages())
+    if (message === SIMULATE_DATA_LOSS) node.cluster?.simulateDataLoss();
+    else await onNetworkFault(node, message as NetworkFaultMessage);
   try {
     await node.start(() => {
       if (startedDaemon !== undefined && config.isDefault("pidfile"))

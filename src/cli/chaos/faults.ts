@@ -13,6 +13,7 @@ import { numberIn } from "../../resp/info-fields.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../config/nearest.ts";
+import { SIMULATE_DATA_LOSS } from "./data-loss.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { describeData, type NodeData } from "./persistence.ts";
 
@@ -31,8 +32,8 @@ export interface Supervised {
   readonly nodes: readonly RunningNode[];
   /** Connects to a node, retrying until the node listens or a timeout expires. */
   connectTo(node: RunningNode): Promise<CommandLink>;
-  /** Starts a node that has exited. Resolves when the node responds or exits again. */
-  start(node: RunningNode): Promise<void>;
+  /** Starts a node that has exited, and sends it the messages. Resolves when the node responds or exits again. */
+  start(node: RunningNode, messages?: readonly string[]): Promise<void>;
   /** See `Formation.untilReplaced`. */
   untilReplaced(port: number): Promise<string | undefined>;
   /** On timeout, rejects with an Error that describes the unmet condition. */
@@ -165,7 +166,7 @@ export class Faults {
 
   async #restart(node: RunningNode): Promise<string> {
     if (node.state === "running" || node.state === "paused") await this.#end(node, "SIGTERM");
-    const { role, loadedKeys, unmaintainedSnapshot } = await this.#start(node);
+    const { role, loadedKeys, unmaintainedSnapshot } = await this.#start(node, [SIMULATE_DATA_LOSS]);
     const running = `was restarted as process ${node.child.pid}`;
     if (role !== "master" || loadedKeys > 0 || unmaintainedSnapshot === undefined) return running;
     return `${running}, without its keys: persistence is off. Its replicas lose theirs too if it stays master. Use --keep-data to keep them`;
@@ -200,8 +201,8 @@ export class Faults {
     );
   }
 
-  async #start(node: RunningNode): Promise<NodeData> {
-    await this.#startStopped(node);
+  async #start(node: RunningNode, messages?: readonly string[]): Promise<NodeData> {
+    await this.#startStopped(node, messages);
     return await withLink(this.cluster.connectTo(node), describeData);
   }
 
@@ -236,8 +237,8 @@ export class Faults {
     throw new Error(`node ${port} is a master; name the replica to promote: ${commands.join(" or ")}`);
   }
 
-  async #startStopped(node: RunningNode): Promise<string> {
-    await this.cluster.start(node);
+  async #startStopped(node: RunningNode, messages?: readonly string[]): Promise<string> {
+    await this.cluster.start(node, messages);
     this.#require(node, "running");
     return `was restarted as process ${node.child.pid}`;
   }

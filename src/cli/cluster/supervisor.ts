@@ -266,12 +266,13 @@ class Supervisor implements Supervised {
   }
 
   /** Restarts a node that has exited. Resolves when the node responds or exits again. */
-  async start(node: RunningNode): Promise<void> {
+  async start(node: RunningNode, messages: readonly string[] = []): Promise<void> {
     if (this.#isStopping) return;
     const { port, logPath } = node;
     try {
       const command = [...ownCommand(), ...node.args()];
-      node.child = startChild(command, logPath, undefined, this.#faults.network.activeFaultMessages);
+      const faults = [...this.#faults.network.activeFaultMessages, ...messages];
+      node.child = startChild(command, logPath, undefined, faults);
     } catch (error) {
       node.state = "ended";
       const reason = `${logPath}: ${reasonOf(error)}`;

@@ -86,6 +86,7 @@ export class Cluster implements ClusterApi {
   #triedAtMs = 0;
   #hasStarted = false;
   #addressWaitMs = 0;
+  #simulatesDataLoss = false;
   #settingsVersion: string | undefined;
 
   /** Throws StartError if nodes.conf is in use or invalid. */
@@ -173,10 +174,18 @@ export class Cluster implements ClusterApi {
     return this.#busPort.listen(hosts, this.#busPortNumber, config.flag("tls-cluster") ? tls : undefined);
   }
 
-  /** True for a master of the test kit that keeps no files. Tests restart such a master to simulate a data loss. */
+  /**
+   * Makes a restarted master without persistence keep its role, so that its replicas lose their keys too. An embedded
+   * node in a temporary directory always does that. Call it before `start`.
+   */
+  simulateDataLoss(): void {
+    this.#simulatesDataLoss = true;
+  }
+
   get #emptiesShard(): boolean {
     const { config, isDurable } = this.parts;
-    return !isDurable && this.isMaster && !config.flag("appendonly") && config.value("save").length === 0;
+    const hasPersistence = config.flag("appendonly") || config.value("save").length > 0;
+    return (this.#simulatesDataLoss || !isDurable) && this.isMaster && !hasPersistence;
   }
 
   /** Makes a new solo node check whether its address belongs to a cluster. Call it before `start`. */

@@ -98,6 +98,10 @@ test("restart reports that a master has lost its keys, and keeps them with --kee
 
   expect((await restart()).output).toMatch(/without its keys.*--keep-data/);
   expect(await redisCli(["-p", port, "dbsize"])).toBe("0\n");
+  await eventually(
+    async () => (await redisCli(["-p", port + 1, "dbsize"])) === "0\n",
+    "the replica is empty",
+  );
   const misplaced = await attempt("--port", port, "kill", "--keep-data", port);
   expect(misplaced).toMatchObject({ code: 1, output: expect.stringContaining("only for restart") });
   await cluster.stop();
