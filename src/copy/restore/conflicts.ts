@@ -153,9 +153,7 @@ export class KeepingRestore {
         : "The new names exist too. Unless an earlier run has written them, choose another --conflict-prefix for";
     return [
       ...this.renamed.lines((keys) => `Restored ${keys} under another name:`),
-      ...this.skipped.lines(
-        (keys) => `Warning: The source's values of ${keys} were not restored. ${remedy}:`,
-      ),
+      ...this.skipped.lines((keys) => `Warning: The source's data for ${keys} was not restored. ${remedy}:`),
     ];
   }
 

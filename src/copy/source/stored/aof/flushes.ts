@@ -191,7 +191,7 @@ export class ClusterFlushes {
       );
       if (final.length !== this.#usedShards) return this.#match(burst, smallerGaps);
       const earlier = burst.filter((record) => !final.includes(record));
-      return [...this.#match(earlier, smallerGaps), final];
+      return this.#match(earlier, smallerGaps).concat([final]);
     });
   }
 }
