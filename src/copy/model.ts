@@ -87,6 +87,8 @@ export interface StoredSource extends KeySource {
   readonly flushed?: StoredSource | undefined;
   /** In that part, the databases that have since been swapped with a database that was not flushed. */
   readonly swappedDatabases?: readonly number[];
+  /** Set if one of the undone flushes may have been intended. Lists the flushes, and explains how to choose. */
+  readonly flushDoubt?: string | undefined;
   /** Describes the time of a database's keys, such as `as of 2026-05-04T13:30:00Z`. */
   pointOf(database: number): string;
 }

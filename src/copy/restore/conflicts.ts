@@ -39,6 +39,8 @@ export type ReadSource = (sink: Omit<KeySink, "unsupported">) => Promise<void>;
 /** Counts keys, and keeps the first names. */
 export class ConflictList {
   size = 0;
+  /** False if the target could not be read. */
+  isComplete = true;
   readonly reported: Conflict[] = [];
   readonly #lines: string[] = [];
 
@@ -108,6 +110,7 @@ export async function findConflicts(
     .finishAfter(read({ ...nameSink(visit), ready: () => reader.readPending() }))
     .catch((error: unknown) => {
       if (!(error instanceof OperatorError)) throw error;
+      found.isComplete = false;
       warnings.push(`The plan cannot name the keys that the target already has: ${error.message}`);
     });
   return found;
@@ -118,6 +121,8 @@ export class KeepingRestore {
   /** The keys whose value in the source was left out. */
   readonly skipped = new ConflictList();
   readonly renamed = new ConflictList();
+  /** The size of the written keys and values. Valid after `run`. */
+  writtenBytes = 0;
 
   /** @param prefix a byte string. Without it, no key is restored under another name. */
   constructor(
@@ -136,6 +141,7 @@ export class KeepingRestore {
     });
     await read(sink);
     await writer.flushed();
+    this.writtenBytes = sink.writtenBytes;
     if (existing.size > 0) await this.#removeEqual(read, existing);
     if (existing.size === 0) return;
     const renaming = new KeepingSink(
@@ -144,6 +150,8 @@ export class KeepingRestore {
       (key) => this.#newName(key),
     );
     await read(filteredSink(completeSink(renaming), (key) => existing.has(qualifiedName(key))));
+    await writer.flushed();
+    this.writtenBytes += renaming.writtenBytes;
   }
 
   lines(): string[] {

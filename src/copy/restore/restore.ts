@@ -88,7 +88,8 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const startedAtMs = monotonicMs();
   const splitter = new StreamSplitter(options.largeStreamBytes);
   const decoder = new ValueDecoder(splitter);
-  const whole = await openPaths([path, ...(options.morePaths ?? [])], options.stop, decoder, ui);
+  const stop = options.stop && { ...options.stop, skippedDatabases: selection.options.skippedDatabases };
+  const whole = await openPaths([path, ...(options.morePaths ?? [])], stop, decoder, ui);
   const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
   const { source, check } = await chooseSource(whole, deployment, options, ui);
@@ -101,10 +102,11 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
   const warnings = [
     ...sourceWarnings(check, selection),
-    ...checkSwaps(source, options),
+    ...swapWarnings(source, selection),
     ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
   ];
   const conflicts = isOnlyFlushed ? await findConflicts(read, deployment, warnings) : new ConflictList();
+  if (replaces && !destination.isRerun) refuseDoubtfulOverwrites(source, selection, conflicts);
   const planned: RestoreReport = {
     ok: true,
     dryRun: true,
@@ -149,7 +151,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const { keys, libraries, expiredKeys } = writer;
   const elapsedMs = planned.elapsedMs + Math.round(monotonicMs() - confirmedAtMs);
   ui.printLine(
-    `Restored ${rateText({ keys, bytes: needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
+    `Restored ${rateText({ keys, bytes: keeping?.writtenBytes ?? needs.bytes }, elapsedMs)}${libraries > 0 ? `, and ${librariesText(libraries)}` : ""}.`,
   );
   if (indexes.count > 0) ui.printLine(`Created ${indexCountText(indexes.count)}.`);
   const omitted = skippedLines({ expiredKeys, unselectedKeys: check.unselectedKeys, ...skipped });
@@ -196,17 +198,21 @@ async function chooseSource(
   return { source, check };
 }
 
-/** Returns warnings. Throws an OperatorError if the restore could overwrite keys that no flush has touched. */
-function checkSwaps({ swappedDatabases }: StoredSource, { selection, replaces }: RestoreOptions): string[] {
+/** Throws an OperatorError if `--replace` would overwrite keys that the accident may not have touched. */
+function refuseDoubtfulOverwrites(source: StoredSource, selection: Selection, conflicts: ConflictList): void {
+  if (conflicts.isComplete && conflicts.size === 0) return;
+  const doubt = source.flushDoubt ?? swapWarnings(source, selection).join("\n");
+  if (doubt !== "") throw new OperatorError(`--replace could overwrite intact keys. ${doubt}`);
+}
+
+function swapWarnings({ swappedDatabases }: StoredSource, selection: Selection): string[] {
   const { mappedDatabases, skippedDatabases } = selection.options;
-  const warnings = [...new Set(swappedDatabases)]
+  return [...new Set(swappedDatabases)]
     .filter((database) => !mappedDatabases?.has(database) && !skippedDatabases?.has(database))
     .map(
       (database) =>
         `SWAPDB has exchanged database ${database} since its flush, so it may have another database's keys. Choose the database for the flushed keys with --map-db ${database}=N.`,
     );
-  if (replaces && warnings.length > 0) throw new OperatorError(warnings.join("\n"));
-  return warnings;
 }
 
 /** The second pass. Closes the writer if it fails. */

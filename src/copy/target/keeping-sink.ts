@@ -10,11 +10,16 @@ import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
 import { rewriteCommands } from "../resp-cursor.ts";
 import { expiryText } from "./encoding.ts";
 import { MARKER_NAME } from "./marker.ts";
+import { NeedsSink } from "./needs.ts";
 import { refusalError } from "./routing/errors.ts";
 import type { TargetWriter } from "./writer.ts";
 
 /** The writer's counts are complete after `flushed`. At most one value may be open in pieces. */
 export class KeepingSink implements Omit<KeySink, "unsupported"> {
+  /** The size of the written keys and values. */
+  writtenBytes = 0;
+  /** Measures one key at a time, in the same way as the plan. */
+  readonly #meter = new NeedsSink(0);
   /** By slot. The names are the same in every run, so a rerun removes the leftover of an interrupted one. */
   readonly #temporaryKeys: Uint8Array[] = [];
   #triedNames = 0;
@@ -41,13 +46,16 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
 
   string(key: SourceKey, value: Uint8Array): void {
     const expiry = key.expireAtMs === undefined ? [] : ["PXAT", expiryText(key.expireAtMs)];
-    if (!this.writer.countIfExpired(key)) this.#add(key, [["SET", this.nameOf(key), value, "NX", ...expiry]]);
+    if (this.writer.countIfExpired(key)) return;
+    this.#meter.string(key, value);
+    this.#add(key, [["SET", this.nameOf(key), value, "NX", ...expiry]]);
   }
 
   payload(key: SourceKey, blocks: readonly Uint8Array[]): void {
     const expiry = key.expireAtMs === undefined ? 0 : expiryText(key.expireAtMs);
-    if (!this.writer.countIfExpired(key))
-      this.#add(key, [["RESTORE", this.nameOf(key), expiry, joinBytes(blocks), "ABSTTL"]]);
+    if (this.writer.countIfExpired(key)) return;
+    this.#meter.payload(key, blocks);
+    this.#add(key, [["RESTORE", this.nameOf(key), expiry, joinBytes(blocks), "ABSTTL"]]);
   }
 
   pieces(source: SourceKey, type: PiecesType): PieceSink {
@@ -64,10 +72,16 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
         ["EXEC"],
       ]),
     );
+    const measured = this.#meter.pieces(key, type);
     return {
-      add: (requests) =>
-        pieces.add(rewriteCommands(requests, ([name, , ...rest]) => [name!, temporary, ...rest])),
-      end: () => pieces.end(),
+      add(requests) {
+        measured.add(requests);
+        pieces.add(rewriteCommands(requests, ([name, , ...rest]) => [name!, temporary, ...rest]));
+      },
+      end() {
+        measured.end();
+        pieces.end();
+      },
     };
   }
 
@@ -79,6 +93,8 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
     const { writer } = this;
     const { database, expireAtMs } = source;
     const key = { ...source, key: new Uint8Array(source.key) };
+    const { bytes } = this.#meter;
+    this.#meter.bytes = 0;
     const request = joinBytes(commands.map((command) => encodeRequest(command)));
     writer.send(database, writer.slotOf(database, this.nameOf(key)), request, commands.length, (replies) => {
       const last = replies.at(-1)!;
@@ -91,6 +107,7 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
       else if (error === "ERR no such key" && expireAtMs !== Infinity) writer.tally.expired++;
       else if (error === undefined) {
         writer.tally.add(expireAtMs);
+        this.writtenBytes += bytes;
         this.onResult?.(key, true);
       } else throw refusalError("the target", request, error);
     });

@@ -30,7 +30,8 @@ export async function openSide(
   ui: OperatorUi,
 ): Promise<Side> {
   if ("path" in place) {
-    const source = await openPaths([place.path], place.stop, decoder, ui);
+    const stop = place.stop && { ...place.stop, skippedDatabases: selection.options.skippedDatabases };
+    const source = await openPaths([place.path], stop, decoder, ui);
     return { description: source.description, source, selection };
   }
   const deployment = await withClocks(await surveyDeployment(place.server, { allowsUnassigned: true }));

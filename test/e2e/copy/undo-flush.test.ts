@@ -137,3 +137,57 @@ test("an interrupted restore into an empty target still gets everything in its s
   await target.onMasters("ACL", "SETUSER", "default", "+ft.create");
   expect(reportOf(await mustRunCli(command))).toMatchObject({ indexes: 1, skipped: { existingKeys: 2 } });
 });
+
+test("--replace overwrites no key if the FLUSHDB of one shard may have been intended", async () => {
+  const cluster = await startCluster();
+  const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
+  await second!.mustAll([["SET", "a", "old"], ["FLUSHDB"], ["SET", "a", "new"]]);
+  await first!.mustAll([["SET", "b", "lost"], ["FLUSHDB"]]);
+  const refused = await runCli(undo(cluster, "--replace --yes"));
+  expect(refused.code).toBe(1);
+  for (const harmless of ["--keep-existing", "--replace --match b"])
+    await mustRunCli(undo(cluster, `${harmless} --dry-run`));
+  const [, choice] = /(--flush-id \S+): [^,]*, followed by 0 writes/.exec(refused.output)!;
+  await mustRunCli(undo(cluster, `--replace --yes ${choice}`));
+  expect([await first!.must("GET", "b"), await second!.must("GET", "a")]).toEqual(["lost", "new"]);
+});
+
+test("--replace undoes the FLUSHALL of a cluster that is in use again", async () => {
+  const cluster = await startCluster();
+  const { client } = cluster;
+  await client.mustAll(["a", "b"].map((key) => ["SET", key, "old"]));
+  await cluster.onMasters("FLUSHALL");
+  await client.mustAll(["a", "b"].map((key) => ["SET", key, "new"]));
+  await mustRunCli(undo(cluster, "--replace --yes"));
+  for (const key of ["a", "b"]) expect(await client.must("GET", key)).toBe("old");
+});
+
+test("the flush of a skipped database is no candidate", async () => {
+  const cluster = await startCluster();
+  for (const [i, master] of cluster.masters.entries())
+    await (await master.connect()).mustAll([["SELECT", i + 1], ["SET", "k", "old"], ["FLUSHDB"]]);
+  await mustRunCli(undo(cluster, "--skip-db 2 --yes"));
+  expect(await cluster.clientOf(1).must("GET", "k")).toBe("old");
+});
+
+test.each([
+  ["was reversed", "k", 2],
+  ["puts no key at risk", "other", 1],
+])("--replace needs no --map-db after a SWAPDB that %s", async (_, key, swaps) => {
+  const server = await startDeployment(scope, { flags: AOF });
+  const client = await server.masters[0]!.connect();
+  await client.mustAll([["SET", "k", "lost"], ["FLUSHDB"], ["SET", key, "new"]]);
+  for (let i = 0; i < swaps; i++) await client.must("SWAPDB", 0, 1);
+  await mustRunCli(undo(server, "--replace --yes"));
+  expect(await client.must("GET", "k")).toBe("lost");
+});
+
+test("the result has the size of the written keys only", async () => {
+  const server = await startDeployment(scope, { flags: AOF });
+  const client = await server.masters[0]!.connect();
+  const large = ["SET", "large", "x".repeat(50_000)];
+  await client.mustAll([large, ["MSET", "k", "old", "lost", "12"], ["FLUSHALL"], large, ["SET", "k", "new"]]);
+  const outputOf = async (flags: string): Promise<string> => (await mustRunCli(undo(server, flags))).output;
+  expect(await outputOf("--keep-existing --yes")).toContain("Restored 1 key (6 B");
+  expect(await outputOf("--keep-existing --conflict-prefix r: --yes")).toContain("Restored 1 key (4 B");
+});

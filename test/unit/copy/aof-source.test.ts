@@ -389,7 +389,8 @@ test.each<[string, string[], object]>([
 test.each([
   ["FLUSHDB", "FLUSHDB", "warnings"],
   ["@201; FLUSHDB", "@200; FLUSHDB", "warnings"],
-  ["@260; FLUSHALL", "@200; FLUSHALL", "description"],
+  ["@260; FLUSHALL", "@200; FLUSHALL", "warnings"],
+  ["@201; FLUSHALL", "@200; FLUSHALL", "description"],
   ["FLUSHALL", "FLUSHALL", "description"],
 ] as const)("that '%s' and '%s' may be separate flushes is in the %s", async (accident, intended, place) => {
   const paths = [nodeWith(`SET a 1; ${accident}`), nodeWith(`SET b old; ${intended}; SET b new`)];
@@ -403,15 +404,60 @@ test("a flush of every shard in the same second causes no warning", async () => 
   expect(await read(paths, LAST_FLUSH)).toMatchObject({ keys: { a: "1", b: "1" }, warnings: [] });
 });
 
-test("--flushes 2 names the flag that undoes two flushes of each AOF, if that differs", async () => {
+const [FLUSH_3, FLUSH_4] = ["SELECT 3; SET c 3; FLUSHDB", "SELECT 4; SET d 4; FLUSHDB"];
+
+test.each<[string, string[], string]>([
+  ["two on each shard", [`@200; ${FLUSH_1}; @202; ${FLUSH_3}`, `@201; ${FLUSH_2}; @203; ${FLUSH_4}`], "1234"],
+  ["no timestamps", [`${FLUSH_1}; ${FLUSH_3}`, `${FLUSH_2}; ${FLUSH_4}`], "1234"],
+  ["another shard's flush between them", [`@200; ${FLUSH_1}; @900; ${FLUSH_3}`, `@500; ${FLUSH_2}`], "123"],
+  ["a repeat after a write elsewhere", [`${FLUSH_2}; ${FLUSH_1}; SELECT 0; SET c 0; SELECT 1; FLUSHDB`], "1"],
+  ["a direct repeat", [`${FLUSH_3}; ${FLUSH_2}; ${FLUSH_1}; FLUSHDB`], "12"],
+  ["another shard's older flush", [`@201; ${FLUSH_1}; ${FLUSH_3}`, `@200; ${FLUSH_2}`], "13"],
+  ["another shard's distant flushes", [`@261; ${FLUSH_1}; ${FLUSH_3}`, `@200; ${FLUSH_2}; ${FLUSH_4}`], "13"],
+  ["an older FLUSHALL", [`FLUSHALL; ${FLUSH_1}; ${FLUSH_3}`, "SET b 0; FLUSHALL"], "13"],
+])("--flushes 2 counts in each AOF, with %s", async (_, logs, values) => {
+  expect(
+    Object.values(await flushedKeys(logs, { flushes: 2 }))
+      .toSorted()
+      .join(""),
+  ).toBe(values);
+});
+
+const OLDER = "@200; SET b old; FLUSHDB; SET b new";
+const ACCIDENT = "@205; SET a 1; FLUSHDB";
+
+test.each([
+  ["one of two shards", [ACCIDENT, OLDER]],
+  ["one of three shards", [ACCIDENT, OLDER, "@205; SET c 1; FLUSHDB"]],
+  ["two of three shards", [ACCIDENT, OLDER, "@202; SET c old; FLUSHDB; SET c new"]],
+  ["a shard, before a FLUSHALL of another", ["@205; SET a 1; FLUSHALL", OLDER]],
+])("a FLUSHDB of %s that was refilled before the last flush is not undone unasked", async (_, logs) => {
+  expect(await failureOf(flushedKeys(logs))).toMatch(/ambiguous.*--flush-id 1.1: .*--flush-id 2.1: /s);
+  expect(await flushedKeys(logs, { flushIds: ["1.1"] })).toEqual({ a: "1" });
+});
+
+test.each<[string, string[], object]>([
+  ["follows a FLUSHDB of all shards", [`@200; SET a 0; FLUSHDB; ${ACCIDENT}`, OLDER], { a: "1" }],
+  ["reaches idle shards in turn", [ACCIDENT, "@200; SET b 1; FLUSHDB; @206; SET b 2"], { a: "1", b: "1" }],
+  ["spans two seconds", ["@201; SET a 1; FLUSHDB", OLDER], { a: "1", b: "old" }],
+  [
+    "is a slow FLUSHALL of busy shards",
+    ["@205; SET a 1; FLUSHALL", "@200; SET b 1; FLUSHALL; SET b 2"],
+    { a: "1", b: "1" },
+  ],
+])("a flush that %s needs no ID", async (_, logs, expected) => {
+  expect(await flushedKeys(logs)).toEqual(expected);
+});
+
+test("a FLUSHALL is undone after a rewrite has removed an earlier one from one AOF", async () => {
   const paths = [
-    nodeWith(`@200; ${FLUSH_1}; @202; SELECT 3; SET c 3; FLUSHDB`),
-    nodeWith(`@201; ${FLUSH_2}; @203; SELECT 4; SET d 4; FLUSHDB`),
+    nodeWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL; SET a 2"),
+    nodeWith("SET b 1; FLUSHALL; SET b 2", { rewrittenAt: 150 }),
   ];
-  expect(await read(paths, { flushes: 2 })).toMatchObject({
-    warnings: [expect.stringContaining("--flush-id 1.1,1.2,2.1,2.2")],
+  expect(await read(paths, LAST_FLUSH)).toMatchObject({
+    keys: { a: "1", b: "1" },
+    warnings: [expect.stringContaining("--flush-id")],
   });
-  expect((await read(paths, { flushes: 4 })).warnings).toEqual([]);
 });
 
 test("the annotations of replication offsets change no stop point", async () => {

@@ -32,6 +32,8 @@ export interface Cuts {
   readonly cuts: readonly Cut[];
   /** Lines for the plan, which explain the choice of flushes. */
   readonly notes: readonly string[];
+  /** See `ChosenFlushes`. */
+  readonly doubt: string | undefined;
 }
 
 const OTHER_SOURCE = "Add the directory of a replica whose AOF is older, or restore a backup.";
@@ -45,6 +47,7 @@ export async function chooseCuts(
 ): Promise<Cuts> {
   let cuts: Cut[] = [];
   const notes: string[] = [];
+  let doubt: string | undefined;
   for (const shard of shards) cuts.push(cutOf(shard, await scan(shard.aofs[0]!)));
   if (stop !== undefined) {
     // Replicas rewrite their AOFs at other times than their masters.
@@ -67,8 +70,9 @@ export async function chooseCuts(
       const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
       checkRewrites(cuts, stop, flushes, warnings);
       const chosen = flushes.choose(stop, warnings, notes);
-      cuts = cuts.flatMap((cut, i) => cutsBefore(cut, chosen[i]!));
-      const others = flushes.lines(chosen.flat());
+      cuts = cuts.flatMap((cut, i) => cutsBefore(cut, chosen.records[i]!));
+      doubt = chosen.doubt;
+      const others = flushes.lines(chosen.records.flat());
       if (others.length > 0) notes.push("Flushes that are not undone:", ...others);
       checkOtherShards(cuts, warnings);
     }
@@ -85,7 +89,7 @@ export async function chooseCuts(
         `${history.aof.path} is not from its shard's current master, and may lack the latest writes.`,
       );
   }
-  return { cuts, notes };
+  return { cuts, notes, doubt };
 }
 
 function cutOf(shard: AofShard, history: AofHistory): Cut {

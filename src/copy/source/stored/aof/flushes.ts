@@ -6,13 +6,26 @@ import { OperatorError } from "../../../../client/errors.ts";
 import { printableLine } from "../../../../resp/printable.ts";
 import type { AofHistory, Flush } from "./history.ts";
 
-/** The last `flushes` flushes, or the records with these IDs. */
-export type FlushChoice = { readonly flushes: number } | { readonly flushIds: readonly string[] };
+/** The cluster's last flush if `flushes` is 1, otherwise that many of each AOF. Or the records with these IDs. */
+export type FlushChoice =
+  | { readonly flushes: number; readonly skippedDatabases?: ReadonlySet<number> | undefined }
+  | { readonly flushIds: readonly string[] };
 
 export interface FlushRecord extends Flush {
   /** `2.3` is the third flush in the second shard's AOF. Later writes do not change it. */
   readonly id: string;
   readonly history: AofHistory;
+  /** True if a flushed database has received a write since. */
+  readonly isRefilled: boolean;
+  /** The time of that write, if it is known. */
+  readonly refillSecond: number | undefined;
+}
+
+export interface ChosenFlushes {
+  /** By shard, oldest first. */
+  readonly records: readonly (readonly FlushRecord[])[];
+  /** Set if one of the flushes may have been intended, and its databases are in use again. Explains how to choose. */
+  readonly doubt: string | undefined;
 }
 
 /** The records of one flush, at most one per shard. */
@@ -22,6 +35,8 @@ type ClusterFlush = readonly FlushRecord[];
 const MANUAL_GAP_SECONDS = 60;
 const PROGRAM_GAP_SECONDS = 1;
 const LISTED_PER_SHARD = 3;
+const IF_INTENDED =
+  "If one of them was intended, its shard gets outdated keys: pass only the other IDs in --flush-id.";
 
 export const timeText = (second: number): string => new Date(second * 1000).toISOString().replace(".000", "");
 
@@ -38,6 +53,16 @@ export const earliestSecond = (flush: Flush, { baseSecond = 0 }: AofHistory): nu
   flush.second ?? baseSecond;
 export const latestSecond = ({ second, file }: Flush): number => second ?? file.changedAtSecond;
 
+/** Returns a lower bound of the seconds from the end of `a` to the start of `b`. */
+const secondsBetween = (a: ClusterFlush, b: ClusterFlush): number =>
+  Math.min(...b.map((record) => earliestSecond(record, record.history))) - Math.max(...a.map(latestSecond));
+
+/** True if one shard was in use again well before another shard was flushed. */
+const isStaggered = (flush: ClusterFlush): boolean =>
+  flush.some(({ second = Infinity, refillSecond = Infinity }) =>
+    flush.some(({ second: later = 0 }) => later > Math.max(refillSecond, second + PROGRAM_GAP_SECONDS)),
+  );
+
 export class ClusterFlushes {
   /** By shard, oldest first. */
   readonly #records: readonly (readonly FlushRecord[])[];
@@ -49,7 +74,13 @@ export class ClusterFlushes {
   /** @param histories one of each shard */
   constructor(histories: readonly AofHistory[]) {
     this.#records = histories.map((history, shard) =>
-      history.flushes.map((flush, i) => ({ ...flush, history, id: `${shard + 1}.${i + 1}` })),
+      history.flushes.map((flush, i) => ({
+        ...flush,
+        history,
+        id: `${shard + 1}.${i + 1}`,
+        isRefilled: history.refills.has(i),
+        refillSecond: history.refills.get(i),
+      })),
     );
     this.#usedShards = histories.filter(({ isBaseEmpty, end }) => !isBaseEmpty || end.writes > 0).length;
     this.#pinsDatabases = histories.some(({ hasMigration }) => hasMigration);
@@ -62,17 +93,37 @@ export class ClusterFlushes {
   }
 
   /**
-   * Returns the records of each shard, oldest first. Throws an OperatorError if the choice is ambiguous or unknown.
+   * Throws an OperatorError if the choice is ambiguous or unknown.
    * @param notes receives lines for the plan
    */
-  choose(choice: FlushChoice, warnings: string[], notes: string[]): FlushRecord[][] {
-    const chosen = new Set(
-      "flushIds" in choice
-        ? choice.flushIds.map((id) => this.#find(id))
-        : this.#last(choice.flushes, warnings),
-    );
-    if ("flushes" in choice) this.#reportAssumptions(chosen, choice.flushes, warnings, notes);
-    return this.#records.map((records) => records.filter((record) => chosen.has(record)));
+  choose(choice: FlushChoice, warnings: string[], notes: string[]): ChosenFlushes {
+    if ("flushIds" in choice)
+      return this.#chosen(
+        choice.flushIds.map((id) => this.#find(id)),
+        false,
+      );
+    const { flushes: wanted, skippedDatabases } = choice;
+    const all = this.#flushesByShard().filter(({ length }) => length > 0);
+    const isSelected = ([record]: ClusterFlush): boolean =>
+      record!.databases.some((database) => !skippedDatabases?.has(database));
+    const selected = all.filter((flushes) => flushes.slice(-wanted).some(isSelected));
+    const shards = selected.length > 0 ? selected : all;
+    const several = wanted > 1 ? this.#lastOfEach(shards, wanted, warnings) : undefined;
+    const flushes = several?.flushes.length ? several.flushes : [this.#last(shards)];
+    const doubts = flushes.map((flush) => reportMatch(flush, warnings, notes));
+    return this.#chosen(flushes.flat(), several?.isDoubtful || doubts.includes(true));
+  }
+
+  #chosen(chosen: readonly FlushRecord[], isDoubtful: boolean): ChosenFlushes {
+    const doubt = [
+      "The last flush is ambiguous: some of these flushes may be older and intended.",
+      ...chosen.map((record) => lineOf([record])),
+      `Add the --flush-id of the flush to undo, or --flush-id ${idsOf(chosen)} to undo them all.`,
+    ];
+    return {
+      records: this.#records.map((records) => records.filter((record) => chosen.includes(record))),
+      doubt: isDoubtful ? doubt.join("\n") : undefined,
+    };
   }
 
   /** Lists the latest flushes of each shard, with the flag that chooses each. */
@@ -80,14 +131,7 @@ export class ClusterFlushes {
     const latest = new Set(this.#flushesByShard().flatMap((flushes) => flushes.slice(-LISTED_PER_SHARD)));
     return Array.from(latest, (flush) => flush.filter((record) => !omitted.includes(record)))
       .filter((flush) => flush.length > 0)
-      .map((flush) => {
-        const { history, writes } = flush[0]!;
-        const place =
-          flush.length > 1
-            ? `on ${flush.length} shards`
-            : `in ${printableLine(history.aof.path)}, followed by ${count(history.end.writes - writes - 1, "write")}`;
-        return `  --flush-id ${idsOf(flush)}: ${flushText(flush[0]!)} ${place}`;
-      });
+      .map(lineOf);
   }
 
   #find(id: string): FlushRecord {
@@ -98,22 +142,10 @@ export class ClusterFlushes {
     );
   }
 
-  #last(wanted: number, warnings: string[]): FlushRecord[] {
-    const remaining = this.#flushesByShard();
-    const chosen = new Set<ClusterFlush>();
-    /** Returns the remaining flushes that no other one is known to follow. */
-    const candidates = (): ClusterFlush[] => {
-      for (const flushes of remaining) while (chosen.has(flushes.at(-1)!)) flushes.pop();
-      const last = [...new Set(remaining.flatMap((flushes) => flushes.slice(-1)))];
-      const latest = last.filter((a) => !last.some((b) => this.#precedes(a, b)));
-      return latest.length > 0 ? latest : last;
-    };
-    while (chosen.size < wanted && candidates().length > 0) chosen.add(candidates()[0]!);
-    if (chosen.size < wanted) warnings.push(`The AOFs have only ${chosen.size} of the ${wanted} flushes.`);
-    const flushes = [...chosen].toReversed();
-    const first = flushes.filter((a) => !flushes.some((b) => this.#precedes(b, a)));
-    if (candidates().every((other) => first.every((flush) => this.#precedes(other, flush))))
-      return flushes.flat();
+  #last(shards: readonly (readonly ClusterFlush[])[]): ClusterFlush {
+    const last = [...new Set(shards.map((flushes) => flushes.at(-1)!))];
+    const latest = last.filter((a) => !last.some((b) => this.#precedes(a, b)));
+    if (latest.length === 1) return latest[0]!;
     throw new OperatorError(
       [
         "the last flush is ambiguous: the AOFs do not show the order of these flushes, or which of them belong together.",
@@ -123,29 +155,35 @@ export class ClusterFlushes {
     );
   }
 
-  /** Describes what else the operator may have meant by the last `wanted` flushes. */
-  #reportAssumptions(
-    chosen: ReadonlySet<FlushRecord>,
+  /** Returns the last `wanted` flushes of each AOF, without those that are known to precede the accident. */
+  #lastOfEach(
+    shards: readonly (readonly ClusterFlush[])[],
     wanted: number,
     warnings: string[],
-    notes: string[],
-  ): void {
-    for (const flush of new Set(Array.from(chosen, (record) => this.#flushOf.get(record)!))) {
-      const seconds = new Set(flush.map(({ second }) => second));
-      const isUntimed = seconds.has(undefined);
-      if (flush.length === 1 || (seconds.size === 1 && !isUntimed)) continue;
-      // This is normal for the FLUSHALL of a cluster: timestamps are off by default, and a shard can take seconds.
-      (isFlushAll(flush[0]!) ? notes : warnings).push(
-        `The flushes ${idsOf(flush)} are undone as one flush, although their times ${isUntimed ? "are unknown" : "differ"}. If one of them was intended, its shard gets outdated keys: pass only the other IDs in --flush-id.`,
-      );
-    }
-    const perShard = this.#records.flatMap((records) =>
-      records.filter(({ isRepeat }) => !isRepeat).slice(-wanted),
+  ): { readonly flushes: ClusterFlush[]; readonly isDoubtful: boolean } {
+    const recent = new Set(this.#records.flatMap((records) => lastRecords(records, wanted)));
+    const series = shards.map((flushes) =>
+      flushes.filter((flush) => flush.every((record) => recent.has(record))),
     );
-    if (wanted > 1 && !perShard.every((record) => chosen.has(record)))
-      warnings.push(
-        `--flushes counts the flushes of the whole cluster. To undo the last ${wanted} of each AOF, pass --flush-id ${idsOf(perShard)} instead.`,
-      );
+    const complete = series.filter(({ length }) => length >= wanted);
+    const starts = complete.map(([first]) => first!);
+    const current = new Set(
+      complete
+        .filter((own) => starts.every((start) => secondsBetween(own.at(-1)!, start) <= MANUAL_GAP_SECONDS))
+        .flat(),
+    );
+    const others = [...new Set(series.flat())].filter(
+      (flush) => !current.has(flush) && !starts.some((start) => this.#precedes(flush, start)),
+    );
+    const flushes = [...current, ...others];
+    if (flushes.length < wanted)
+      warnings.push(`The AOFs have only ${flushes.length || 1} of the ${wanted} flushes.`);
+    if (flushes.length <= wanted) return { flushes, isDoubtful: false };
+    warnings.push(
+      `--flushes counts in each AOF, so the flushes ${idsOf(flushes.flat())} are undone. ${IF_INTENDED}`,
+    );
+    const unordered = others.filter((flush) => !starts.some((start) => this.#precedes(start, flush)));
+    return { flushes, isDoubtful: unordered.flat().some(({ isRefilled }) => isRefilled) };
   }
 
   #flushesByShard(): ClusterFlush[][] {
@@ -164,8 +202,7 @@ export class ClusterFlushes {
     const orders = a.flatMap((x) => b.filter((y) => x.history === y.history).map((y) => x.writes < y.writes));
     if (orders.length > 0) return !orders.includes(false);
     const mayBeOne = !this.#isPinned(a[0]!) && a[0]!.databases[0] === b[0]!.databases[0];
-    const gap = Math.min(...b.map((y) => earliestSecond(y, y.history))) - Math.max(...a.map(latestSecond));
-    return gap > (mayBeOne ? MANUAL_GAP_SECONDS : 0);
+    return secondsBetween(a, b) > (mayBeOne ? MANUAL_GAP_SECONDS : 0);
   }
 
   /**
@@ -183,17 +220,75 @@ export class ClusterFlushes {
         const shards = groupsOf(counted, ({ history }) => history);
         const isEven = new Set(shards.map(({ length }) => length)).size === 1;
         if (isEven && (mayBePartial || shards.length === this.#usedShards))
-          return shards[0]!.map((_, i) => shards.map((shard) => shard[i]!));
+          return shards[0]!
+            .map((_, i) => shards.map((shard) => shard[i]!))
+            .flatMap((flush) =>
+              // A FLUSHALL stays whole: tools send it to one busy shard after the other, and each can take seconds.
+              isStaggered(flush) && !isFlushAll(flush[0]!) ? this.#match(flush, smallerGaps) : [flush],
+            );
       }
-      // The numbers differ after a rewrite of one AOF. Without timestamps, a flush that ends every AOF is one flush.
-      const final = burst.filter(
-        ({ history, writes }) => history.lastSecond === undefined && history.end.writes === writes + 1,
-      );
+      const final = finalRecords(burst);
       if (final.length !== this.#usedShards) return this.#match(burst, smallerGaps);
       const earlier = burst.filter((record) => !final.includes(record));
       return this.#match(earlier, smallerGaps).concat([final]);
     });
   }
+}
+
+function lineOf(flush: ClusterFlush): string {
+  const { history, writes } = flush[0]!;
+  const place =
+    flush.length > 1
+      ? `on ${flush.length} shards`
+      : `in ${printableLine(history.aof.path)}, followed by ${count(history.end.writes - writes - 1, "write")}`;
+  return `  --flush-id ${idsOf(flush)}: ${flushText(flush[0]!)} ${place}`;
+}
+
+/** Reports that the records are only assumed to be one flush. Returns true if that is too uncertain to overwrite keys. */
+function reportMatch(flush: ClusterFlush, warnings: string[], notes: string[]): boolean {
+  const seconds = new Set(flush.map(({ second }) => second));
+  const isUntimed = seconds.has(undefined);
+  if (flush.length === 1 || (seconds.size === 1 && !isUntimed)) return false;
+  const isAll = isFlushAll(flush[0]!);
+  const isRefilled = flush.some((record) => record.isRefilled);
+  const isUneven =
+    new Set(flush.map(({ history }) => history.flushes.filter(({ isRepeat }) => !isRepeat).length)).size > 1;
+  // Timestamps are off by default, and a shard can take seconds, so a FLUSHALL needs further evidence for a warning.
+  const isOrdinary = isAll && !isStaggered(flush) && !(isUntimed && isUneven && isRefilled);
+  (isOrdinary ? notes : warnings).push(
+    `The flushes ${idsOf(flush)} are undone as one flush, although their times ${isUntimed ? "are unknown" : "differ"}. ${IF_INTENDED}`,
+  );
+  return !isAll && isRefilled;
+}
+
+/** Returns the records of a shard's last `wanted` flushes. A repeat that directly follows a flush does not count. */
+function lastRecords(records: readonly FlushRecord[], wanted: number): FlushRecord[] {
+  const counted = records.filter(
+    ({ isRepeat, writes }, i) => !isRepeat || records[i - 1]?.writes !== writes - 1,
+  );
+  return records.slice(records.indexOf(counted.at(-wanted) ?? counted[0]!));
+}
+
+/**
+ * For AOFs without timestamps whose numbers of flushes differ. Returns the last record of each AOF if it ends the AOF,
+ * or if the AOFs with fewer records began later, as after a rewrite or on a new shard.
+ */
+function finalRecords(burst: readonly FlushRecord[]): FlushRecord[] {
+  const shards = groupsOf(
+    burst.filter(({ history }) => history.lastSecond === undefined),
+    ({ history }) => history,
+  );
+  const most = Math.max(...shards.map(({ length }) => length));
+  const beganLater = (a: AofHistory, b: AofHistory): boolean =>
+    (a.baseSecond ?? 0) >=
+    (b.baseSecond ?? 0) + (a.aof.isRewritten && !b.aof.isRewritten ? 0 : MANUAL_GAP_SECONDS);
+  const isExplained = shards.every(
+    (a) =>
+      a.length === most || shards.every((b) => b.length < most || beganLater(a[0]!.history, b[0]!.history)),
+  );
+  return shards
+    .map((records) => records.at(-1)!)
+    .filter((last) => last.history.end.writes === last.writes + 1 || (isExplained && isFlushAll(last)));
 }
 
 /** Splits the records where no flush happened for more than `gap` seconds, unless a shard lacks timestamps. */

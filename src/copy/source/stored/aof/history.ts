@@ -40,6 +40,8 @@ export class AofHistory {
   isTorn = false;
   /** Oldest first. */
   readonly flushes: Flush[] = [];
+  /** By index in `flushes`: the time of the next write to a flushed database, if any. Undefined without timestamps. */
+  readonly refills = new Map<number, number | undefined>();
   readonly swaps: { readonly writes: number; readonly databases: readonly number[] }[] = [];
   /** The position of the first timestamp after `untilSecond`. */
   afterUntil: AofPosition | undefined;
@@ -56,8 +58,8 @@ export class AofHistory {
   #writes = 0;
   /** Undefined for a staging database, whose flush removes no key that a client sees. */
   #database: number | undefined = 0;
-  /** The databases without a write since their last flush. */
-  readonly #emptied = new Set<number>();
+  /** The databases without a write since their last flush, with the index of that flush. */
+  readonly #emptied = new Map<number, number>();
   /** The flush in the current transaction. */
   #pendingFlush: Flush | undefined;
 
@@ -145,7 +147,7 @@ export class AofHistory {
     this.hasMigration ||= name === "ECHO" && /^slotmesh:(arrived|leaving|left|stale) /.test(argument);
     if (name === "RESTORE-ASKING" || (name === "ECHO" && argument.startsWith("slotmesh:arrived "))) {
       this.lastImportWrites = this.#writes;
-      this.#emptied.clear();
+      for (const database of EVERY_DATABASE) this.#onWrite(database);
     }
     // ECHO carries the control records, such as the tombstones of the indexes that a flush drops.
     if (name === "SELECT" || name === "MULTI" || name === "EXEC" || name === "ECHO") return;
@@ -156,8 +158,16 @@ export class AofHistory {
     if (name === "FLUSHALL") this.#onFlush(EVERY_DATABASE);
     else if (this.#database === undefined) return;
     else if (name === "FLUSHDB") this.#onFlush([this.#database]);
-    else if (CROSS_DATABASE_COMMAND.test(name)) this.#emptied.clear();
-    else this.#emptied.delete(this.#database);
+    else if (CROSS_DATABASE_COMMAND.test(name))
+      for (const database of EVERY_DATABASE) this.#onWrite(database);
+    else this.#onWrite(this.#database);
+  }
+
+  #onWrite(database: number): void {
+    const flush = this.#emptied.get(database);
+    if (flush === undefined) return;
+    this.#emptied.delete(database);
+    if (!this.refills.has(flush)) this.refills.set(flush, this.lastSecond);
   }
 
   #onFlush(flushed: readonly number[]): void {
@@ -168,7 +178,7 @@ export class AofHistory {
       databases: [...new Set([...databases, ...flushed])].toSorted((a, b) => a - b),
       isRepeat: isRepeat && flushed.every((database) => this.#emptied.has(database)),
     };
-    for (const database of flushed) this.#emptied.add(database);
+    for (const database of flushed) this.#emptied.set(database, this.flushes.length);
   }
 }
 

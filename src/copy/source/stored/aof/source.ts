@@ -52,7 +52,7 @@ export async function openAofs(
     const warnings: string[] = [];
     const hash = new Sha256();
     const shards: ReplayedShard[] = [];
-    const { cuts, notes } = await chooseCuts(cluster.shards, stop, scan, warnings);
+    const { cuts, notes, doubt } = await chooseCuts(cluster.shards, stop, scan, warnings);
     const hasFlush = cuts.some(({ flush }) => flush !== undefined);
     for (const cut of cuts) {
       const advance = progressOf("replaying", cut.history.aof);
@@ -66,7 +66,7 @@ export async function openAofs(
     const earliest = shards.filter(({ cut }, i) => cut.shard !== shards[i - 1]?.cut.shard);
     refuseUnknownOverlaps(earliest);
     warnings.push(...gapsOf(earliest, cluster));
-    const facts = { owners: cluster.owners, decoder, digest: hash.finish(), warnings, stop, notes };
+    const facts = { owners: cluster.owners, decoder, digest: hash.finish(), warnings, stop, notes, doubt };
     const whole = new StoredAofs(earliest, facts, false);
     if (hasFlush) whole.flushed = new StoredAofs(shards, facts, true);
     return whole;
@@ -116,16 +116,20 @@ interface AofFacts {
   readonly warnings: readonly string[];
   readonly stop: StopPoint | undefined;
   readonly notes: readonly string[];
+  readonly doubt: string | undefined;
 }
 
 /** Returns the flushed databases that a later SWAPDB has exchanged with an intact one. */
-const swappedDatabasesOf = ({ cut: { history, end, flush, flushedDatabases } }: ReplayedShard): number[] =>
-  history.swaps
-    .filter(
-      ({ writes, databases }) =>
-        writes > end.writes && databases.some((each) => !flush?.databases.includes(each)),
-    )
-    .flatMap(({ databases }) => databases.filter((each) => flushedDatabases.includes(each)));
+function swappedDatabasesOf({ cut: { history, end, flush, flushedDatabases } }: ReplayedShard): number[] {
+  /** The number that each database had at the time of the flush. */
+  const origins = new Map<number, number>();
+  const originOf = (database: number): number => origins.get(database) ?? database;
+  for (const { databases } of history.swaps.filter(({ writes }) => writes > end.writes)) {
+    const [first, second] = databases.map(originOf);
+    origins.set(databases[0]!, second!).set(databases[1]!, first!);
+  }
+  return flushedDatabases.filter((database) => !flush?.databases.includes(originOf(database)));
+}
 
 class StoredAofs implements StoredSource {
   flushed: StoredSource | undefined;
@@ -156,6 +160,10 @@ class StoredAofs implements StoredSource {
     this.swappedDatabases = isOnlyFlushed ? used.flatMap(swappedDatabasesOf) : [];
     const beforeFlush = shards.flatMap(({ cut, indexes }) => (cut.flush === undefined ? [] : indexes));
     this.#flushedIndexes = new Set(beforeFlush.filter(({ options }) => options.length > 0).map(versionText));
+  }
+
+  get flushDoubt(): string | undefined {
+    return this.facts.doubt;
   }
 
   get fraction(): number {
