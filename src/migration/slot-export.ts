@@ -141,6 +141,7 @@ export class SlotExport {
   #hasLink = true;
   /** True if the last attempt to ask the target for the outcome failed. */
   #isUnreachable = false;
+  #hasStalled = false;
   #nowMs = 0;
   #effects: ExportEffect[] = [];
 
@@ -186,6 +187,16 @@ export class SlotExport {
    */
   onProgress(nowMs: number): void {
     if (this.phase === "snapshot" || this.phase === "streaming") this.#receivedAtMs = nowMs;
+  }
+
+  /**
+   * Restarts the timeout of TAKE after a stall of this process, in which a target in the same process could not
+   * reply. This happens only once, so that a slow source still notices a silent target.
+   */
+  onStall(nowMs: number): void {
+    if (this.phase !== "transferring" || this.#hasStalled) return;
+    this.#hasStalled = true;
+    this.#receivedAtMs = nowMs;
   }
 
   begin(): readonly ExportEffect[] {

@@ -39,6 +39,8 @@ const BUDGET_US = 1000;
 const AHEAD_BYTES = 1 << 18;
 /** The measurement ends early with a partial size, well before the migration would time out. */
 const MAX_MEASUREMENT_MS = 3000;
+/** A longer gap between two ticks is a stall of the process. */
+const STALL_MS = 500;
 const BYTES_PER_ITERATION = 1 << 20;
 
 const FLUSHED = "the source was flushed";
@@ -89,6 +91,7 @@ export class SlotSource {
   #isScheduled = false;
   readonly #events: ExportEvent[] = [];
   #isFeeding = false;
+  #tickedAtMs = monotonicMs();
   #isAbandoned = false;
   /** The memory of the slots, from which the target decides whether to evict keys. */
   #sizeBytes = 0;
@@ -153,6 +156,9 @@ export class SlotSource {
   }
 
   tick(): void {
+    const previousAtMs = this.#tickedAtMs;
+    this.#tickedAtMs = monotonicMs();
+    if (this.#tickedAtMs - previousAtMs > STALL_MS) this.machine.onStall(this.#tickedAtMs);
     const { state } = this.cluster;
     const { slots, target } = this.spec;
     if (this.machine.canStop) {
