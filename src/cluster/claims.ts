@@ -348,6 +348,16 @@ function correctStaleClaim(step: StepContext, sender: ClusterNode, header: Heade
   for (const owner of owners) sendUpdate(step, link, owner);
 }
 
+/**
+ * Sends an UPDATE to a candidate that has missed its master's last configEpoch, and would never get a vote.
+ * Heartbeats do not correct the candidate if the master's slots have stayed the same.
+ */
+export function correctStaleEpoch(step: StepContext, candidate: ClusterNode, header: Header): void {
+  const master = step.state.masterOf(candidate);
+  if (master === undefined || !isMaster(master) || master.configEpoch <= header.configEpoch) return;
+  if (candidate.link !== undefined && candidate.linkUp) sendUpdate(step, candidate.link, master);
+}
+
 function sendUpdate(step: StepContext, link: number, owner: ClusterNode): void {
   step.log("verbose", `A node has old slots configuration, sending an UPDATE message about ${owner.id}`);
   const { id, configEpoch } = owner;

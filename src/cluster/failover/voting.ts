@@ -16,6 +16,7 @@ import {
   type PendingTransfer,
 } from "../node.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
+import { correctStaleEpoch } from "../claims.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { isVoter } from "./majority.ts";
@@ -36,6 +37,7 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   if (refusal !== undefined) {
     step.log("warning", `Failover auth denied to ${sender.id} for epoch ${header.currentEpoch}: ${refusal}`);
     recordDeferredCandidate(step, sender);
+    correctStaleEpoch(step, sender, header);
     return denyIfEpochSpent(step, sender, header);
   }
   if (sender.link === undefined || !sender.linkUp) return; // the vote cannot be sent, so keep it for another candidate
