@@ -27,6 +27,7 @@ export function advanceAddressCheck(step: StepContext): void {
   const { state, nowMs } = step;
   const check = state.addressCheck;
   if (check === undefined || check.phase === "conflict" || nowMs < check.untilMs) return;
+  if (check.phase === "waiting") step.saveNow(); // a restart must not repeat the check once keys are served
   state.addressCheck =
     check.phase === "waiting" ? { phase: "unused", untilMs: nowMs + state.options.nodeTimeoutMs } : undefined;
   step.markTopologyChanged();

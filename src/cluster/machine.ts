@@ -137,7 +137,7 @@ class Machine implements ClusterMachine {
   readonly #routes = new RouteTable();
   readonly #clock: RunningClock;
   readonly #health: Health;
-  /** True if the node has started without nodes.conf. */
+  /** True if the node has started without nodes.conf, or its first run ended during the address check. */
   readonly #isNew: boolean;
   #ticks = 0;
   #healthPending = false;
@@ -176,14 +176,14 @@ class Machine implements ClusterMachine {
     this.#health = new Health(nowMs, wasServing && this.state.nodes.size > 1);
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
-    this.#isNew = self === undefined;
+    this.#isNew = self === undefined || saved.isAddressUnchecked === true;
     if (this.state.solo && saved.conflictPort === options.port)
       this.state.addressCheck = { phase: "conflict" };
     if (mustRecover(this.state)) this.state.recovery = new Map();
     if (saved.competingCandidates !== undefined && options.writeAcks > 0)
       restoreFence(this.#step, saved.competingCandidates);
     this.#routes.refresh(this.state);
-    if (self === undefined) this.#step.saveNow();
+    if (this.#isNew) this.#step.saveNow();
   }
 
   get serveHere(): Uint8Array {

@@ -23,6 +23,7 @@
 // - `shard-<id> 1`: the ID of this node's shard, unless it is the default. Redis 7.0 would take a `shard-id` field
 //   for part of the hostname.
 // - `conflictPort`: the port at which a cluster expects another node than this solo node (see address-check.ts).
+//   `unchecked 1` means that this new solo node is still waiting for a cluster's PINGs.
 //
 // Of the fields that newer servers write after the hostname, only `shard-id` is read.
 import { competingCandidatesOf } from "./failover/write-acks/fencing.ts";
@@ -135,10 +136,11 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}${shardIdText(state)}${conflictText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}${shardIdText(state)}${addressCheckText(state)}\n`;
 }
 
-function conflictText({ addressCheck, options }: ClusterState): string {
+function addressCheckText({ addressCheck, options }: ClusterState): string {
+  if (addressCheck?.phase === "waiting") return " unchecked 1";
   return addressCheck?.phase === "conflict" ? ` conflictPort ${options.port}` : "";
 }
 
@@ -208,6 +210,7 @@ export interface NodesConf {
   /** The ID of this node's shard. */
   readonly shardId?: string;
   readonly conflictPort?: number;
+  readonly isAddressUnchecked?: boolean;
 }
 
 /** nodes.conf is corrupt. The node must not start, because it would forget its votes and slots. */
@@ -255,6 +258,7 @@ function readVariable(vars: Variables, line: number, name: string, text: string)
   else {
     const value = readNumber(line, text, `variable ${name}`);
     if (name === "currentEpoch" || name === "lastVoteEpoch" || name === "conflictPort") vars[name] = value;
+    else if (name === "unchecked") vars.isAddressUnchecked = true;
     else if (name === "rejoining") change().isRejoining = true;
     else if (name.startsWith(SHARD)) vars.shardId = readId(line, name.slice(SHARD.length));
     else if (name.startsWith(TAKER)) change().takers.set(readId(line, name.slice(TAKER.length)), value);

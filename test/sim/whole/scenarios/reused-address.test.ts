@@ -118,3 +118,25 @@ scenario("the dashboard sends no request to another node at a member's address",
   await recreate(cluster, master);
   expect(await portOfMaster()).toBe(0);
 });
+
+scenario("a new node that restarts before the first PING checks its address again", async (sim) => {
+  const { cluster, master, others } = await setUp(sim);
+  const heal = cut(sim, others, [master]);
+  await recreate(cluster, master);
+  master.kill();
+  heal();
+  await cluster.retry(master.start(), "PING");
+  await expectRefusals(master);
+});
+
+scenario("a solo node that has served a key stays established after a power failure", async (sim) => {
+  const { cluster, master, others } = await setUp(sim);
+  const heal = cut(sim, others, [master]);
+  await recreate(cluster, master);
+  await master.must("SET", KEY, "new");
+  master.losePower();
+  heal();
+  await cluster.retry(master.start(), "PING");
+  await sim.until("a PING has arrived", () => master.node!.cluster!.state.received.has("ping"));
+  expect(await master.call("SET", KEY, "newer")).toBe("OK");
+});
