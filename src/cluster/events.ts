@@ -5,6 +5,7 @@ import type { SubscriptionKey } from "./bus/interest.ts";
 import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
+import type { ImportProgress } from "./slot-table.ts";
 
 export type ClusterEvent =
   /** Sent every 100 ms. */
@@ -53,7 +54,11 @@ export type ClusterEvent =
    * This replica has applied keys that its master imported into these slots. The offset in `facts` already
    * includes those keys.
    */
-  | { readonly type: "imported"; readonly slots: readonly number[]; readonly facts: ReplicationFacts }
+  | {
+      readonly type: "imported";
+      readonly slots: ReadonlyMap<number, ImportProgress>;
+      readonly facts: ReplicationFacts;
+    }
   /**
    * The data set is loading. Until `loaded`, the node replies to peers but starts nothing that needs the
    * data.

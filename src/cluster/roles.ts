@@ -28,8 +28,10 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   state.askedSiblingsAtMs = 0;
   const shardMaster = state.shardMasterOf(state.myself);
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
-  // The keys that this node imported stay in its data until a full sync replaces them.
-  for (const slot of state.slots.importing.keys()) state.slots.replicatedImports.add(slot);
+  // Imported keys stay in this node's data until a full sync replaces them. The new master may never have owned them.
+  const { importing, replicatedImports } = state.slots;
+  for (const slot of [...importing.keys(), ...replicatedImports.keys()])
+    replicatedImports.set(slot, "partial");
   // A replica's only migrating slots are those that a recovery has not filled. They stay so after a failover.
   if (!isPromotedReplica || !isReplica(state.myself)) state.slots.migrating.clear();
   state.setReplicaRole(state.myself, master.id);

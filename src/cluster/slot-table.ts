@@ -26,6 +26,9 @@ import {
 import { SlotMap, SlotSet } from "./bus/slot-map.ts";
 import { PassedOffsets } from "./state/passed-offsets.ts";
 
+/** An import is `complete` if the master owned the slot when it logged the keys, as in an atomic migration. */
+export type ImportProgress = "partial" | "complete";
+
 const UNOWNED = 0;
 
 /**
@@ -100,10 +103,10 @@ export class SlotTable {
    */
   readonly unverified = new Map<number, number>();
   /**
-   * Used on a replica: the slots that its master is importing, recognized by imported keys in the replication
-   * stream. A slot is removed once a heartbeat shows that the master owns it.
+   * Used on a replica: the slots into which the replication stream has imported keys. A slot is removed once a
+   * heartbeat shows that the master owns it, or has given it away after a complete import.
    */
-  readonly replicatedImports = new SlotSet();
+  readonly replicatedImports = new SlotMap<ImportProgress>();
   /** Used on a replica: the replication offset at which it applied the last imported key. */
   lastImportOffset = 0;
   readonly passedOffsets = new PassedOffsets();

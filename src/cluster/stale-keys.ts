@@ -30,6 +30,7 @@ import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
 import type { ReplicationFacts } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
+import type { ImportProgress } from "./slot-table.ts";
 
 /**
  * Placeholder in `slots.unverified` until a heartbeat of the master supplies the replication offset that this
@@ -75,13 +76,19 @@ export function openImport(step: StepContext, slot: number, source: NodeId): voi
 }
 
 /** Replica: records that the replication stream has imported keys into these slots. */
-export function noteReplicatedImports(step: StepContext, imported: readonly number[]): void {
+export function noteReplicatedImports(
+  step: StepContext,
+  imported: ReadonlyMap<number, ImportProgress>,
+): void {
   const { myself, replication, slots } = step.state;
-  for (const slot of imported) {
+  for (const [slot, progress] of imported) {
     if (slots.unmarkDeparted(slot)) step.saveWithoutFsync();
-    if (isReplica(myself)) slots.replicatedImports.add(slot);
+    if (isReplica(myself)) slots.replicatedImports.set(slot, progress);
   }
   slots.lastImportOffset = replication.offset;
+  // The master announced its new slots before it logged their arrival, and they can leave before the next tick.
+  const master = step.state.masterOf(myself);
+  if (master !== undefined && [...imported.values()].includes("complete")) ping(step, master);
 }
 
 /**
@@ -118,8 +125,23 @@ function seemsRestarted({ offset, clusterOk }: Header, replication: ReplicationF
   return [!clusterOk, !replication.masterLinkUp, offset < replication.offset].filter(Boolean).length >= 2;
 }
 
-function compareWithMaster({ state: { replication, slots } }: StepContext, header: Header): void {
+/** Ends the replicated imports whose outcome the master's heartbeat shows. */
+function settleImports(step: StepContext, header: Header): void {
+  const { replication, slots } = step.state;
+  if (slots.replicatedImports.size === 0 || header.offset < slots.lastImportOffset) return;
+  const isSameProcess = !seemsRestarted(header, replication);
+  for (const [slot, progress] of slots.replicatedImports) {
+    const isOwned = hasSlot(header.slots, slot);
+    const hasLeft = !isOwned && progress === "complete" && isSameProcess;
+    if (isOwned || hasLeft) slots.replicatedImports.delete(slot);
+    if (hasLeft) markDeparted(step, [slot]);
+  }
+}
+
+function compareWithMaster(step: StepContext, header: Header): void {
+  const { replication, slots } = step.state;
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
+  settleImports(step, header);
   const { offset, slots: claimed } = header;
   // Record the offset that this replica must reach for each slot that the master no longer claims. Keep the
   // lowest such offset: a master that restarts can fall back to a lower offset, and this replica might then
@@ -130,10 +152,6 @@ function compareWithMaster({ state: { replication, slots } }: StepContext, heade
       const isTooOld = offset < Math.min(slots.passedOffsets.of(slot), replication.offset);
       if (!isTooOld && !hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
     }
-  if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;
-  // The master owned the slot after the last imported key, so that import is complete.
-  for (const slot of slots.replicatedImports)
-    if (hasSlot(claimed, slot)) slots.replicatedImports.delete(slot);
 }
 
 /**
@@ -153,7 +171,7 @@ export function verifyMovedSlots(step: StepContext): void {
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
   verifyCaughtUp(step);
   const needsHeartbeat =
-    waiting.length > 0 || [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
+    waiting.length > 0 || [...slots.replicatedImports.keys()].some((slot) => slots.owner(slot) === master);
   if (needsHeartbeat && master.pingSentAtMs === 0) ping(step, master);
 }
 
@@ -176,7 +194,7 @@ export function settleAfterPromotion(step: StepContext): void {
   if (!hasNeverSynced(state)) verifyCaughtUp(step);
   state.lostSlots.clear();
   // A slot that left again right after its import has no departed mark, and the files may still have its keys.
-  for (const slot of slots.replicatedImports)
+  for (const slot of slots.replicatedImports.keys())
     if (slots.owner(slot) !== state.myself && keyspace.countKeysInSlot(slot) === 0) slots.departed.add(slot);
   slots.replicatedImports.clear();
   for (const slot of keyspace.staleSlots?.() ?? []) {

@@ -41,6 +41,7 @@ import type { SoloDatabases } from "./solo-databases.ts";
 import type { NodePubSub, SlotOwnership } from "../pubsub/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 import { pinnedRequestObstacle } from "./pinned-requests.ts";
+import type { ImportProgress } from "../../cluster/slot-table.ts";
 
 interface ClusterParts extends SlotRoutingParts {
   readonly backlog: Backlog;
@@ -80,7 +81,7 @@ export class Cluster implements ClusterApi {
   /** Fixed at start, even if CONFIG SET changes `port`: peers know this port. */
   readonly #busPortNumber: number;
   /** Slots into which the master's stream has imported keys since the machine was last notified. */
-  readonly #imported = new Set<number>();
+  readonly #imported = new Map<number, ImportProgress>();
   #isSaveDue = false;
   #saveError: string | undefined;
   #triedAtMs = 0;
@@ -297,16 +298,16 @@ export class Cluster implements ClusterApi {
     this.bus.feed({ type: "replication", facts: this.parts.effects.replicationFacts() });
   }
 
-  noteImport(slot: number): void {
+  noteImport(slot: number, progress: ImportProgress = "partial"): void {
     this.parts.slotEffects.noteImport(slot);
     if (!this.parts.role.isReplica || this.state.isLoading) return;
     // The machine is notified once per chunk of the stream, when the offset includes the chunk.
     if (this.#imported.size === 0) queueMicrotask(contained(() => this.#reportImports()));
-    this.#imported.add(slot);
+    this.#imported.set(slot, progress);
   }
 
   #reportImports(): void {
-    const slots = [...this.#imported];
+    const slots = new Map(this.#imported);
     this.#imported.clear();
     this.bus.feed({ type: "imported", slots, facts: this.parts.effects.replicationFacts() });
   }

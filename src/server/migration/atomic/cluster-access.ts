@@ -2,6 +2,7 @@
 import type { Answer, ClusterRequest } from "../../../cluster/requests/request.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
 import type { SlotOwnership } from "../../pubsub/pubsub.ts";
+import type { ImportProgress } from "../../../cluster/slot-table.ts";
 
 export interface ClusterAccess {
   readonly state: Readonly<ClusterState>;
@@ -11,5 +12,5 @@ export interface ClusterAccess {
   afterStep(work: () => void): void;
   prepareSave(): void;
   ownershipOf(slot: number): SlotOwnership;
-  noteImport(slot: number): void;
+  noteImport(slot: number, progress?: ImportProgress): void;
 }

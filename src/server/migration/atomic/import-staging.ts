@@ -153,7 +153,7 @@ export class ImportStaging {
         client.database = inStage(record.database, liveDatabase(client.database));
         return;
       case "arrived":
-        for (const slot of record.slots) this.cluster?.noteImport(slot);
+        for (const slot of record.slots) this.cluster?.noteImport(slot, "complete");
         return this.commit(record.slots);
       case "leaving":
         return this.parts.exportTracker.markLeaving(record.slots, record.target);
