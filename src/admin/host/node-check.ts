@@ -28,7 +28,7 @@ export async function checkNode(ask: Ask, address: Address, target: Target): Pro
     const expiry = target.tls && (await findExpiry(ask, target));
     const isUp = isClusterOk(cluster);
     const hasDiskError = problem?.kind === "persistence";
-    const text = expiry ?? (isUp || hasDiskError ? problem?.text : "reports that the cluster is down");
+    const text = expiry?.text ?? (isUp || hasDiskError ? problem?.text : "reports that the cluster is down");
     const okSlots = numberIn(cluster, "cluster_slots_ok");
     const isFailingOver = numberIn(cluster, "cluster_slots_fail") > 0 && 2 * okSlots > SLOT_COUNT;
     const failMessages =
@@ -37,7 +37,7 @@ export async function checkNode(ask: Ask, address: Address, target: Target): Pro
     return {
       address,
       problem: text && `${name} ${text}`,
-      isServing: expiry === undefined && (isUp || isFailingOver),
+      isServing: expiry?.stopsClients !== true && (isUp || isFailingOver),
       hasDiskError,
       failMessages,
     };
@@ -49,16 +49,30 @@ export async function checkNode(ask: Ask, address: Address, target: Target): Pro
   }
 }
 
+interface Expiry {
+  readonly text: string;
+  /** False if only the node's own new connections fail, such as those to a restarted peer. */
+  readonly stopsClients: boolean;
+}
+
 /** The host's open connections outlast a certificate, so their replies do not show that new clients fail. */
-async function findExpiry(ask: Ask, target: Target): Promise<string | undefined> {
+async function findExpiry(ask: Ask, target: Target): Promise<Expiry | undefined> {
   const info = infoFields(String(await ask(target, "INFO", "server")));
   const hasExpired = (role: string): boolean => numberIn(info, `tls_${role}_cert_expires_in_days`) < 0;
-  if (hasExpired("server")) return "has an expired certificate: renew tls-cert-file";
-  if (!hasExpired("ca")) return undefined;
+  if (hasExpired("server"))
+    return { text: "has an expired certificate: renew tls-cert-file", stopsClients: true };
   // A bundle may contain an expired CA that has signed no current certificate.
+  if (hasExpired("ca") && !(await completesHandshake(target))) {
+    const text =
+      "has an expired CA certificate: renew tls-ca-cert-file, or the intermediate in tls-cert-file";
+    return { text, stopsClients: true };
+  }
+  if (!hasExpired("client")) return undefined;
+  return { text: "has an expired client certificate: renew tls-client-cert-file", stopsClients: false };
+}
+
+async function completesHandshake(target: Target): Promise<boolean> {
   const connection = await connectTo(target, HANDSHAKE_TIMEOUT_MS).catch(() => undefined);
   connection?.close();
-  return connection
-    ? undefined
-    : "has an expired CA certificate: renew tls-ca-cert-file, or the intermediate in tls-cert-file";
+  return connection !== undefined;
 }

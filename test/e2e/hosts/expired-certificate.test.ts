@@ -58,4 +58,14 @@ test.skipIf(process.platform !== "linux")("/serving and /ready reply 503 until t
     await install(() => ({ ...pem, ca: pem.ca + unusedCa.pem.cert }));
     await eventually(async () => (await host.probe("/serving")).status === 200);
   }
+
+  const peerCa = new TestCa(dir, { commonName: "peer CA" });
+  await install(() => ({ ...pem, ca: pem.ca + peerCa.pem.cert }));
+  await eventually(() => {
+    const { certFile, keyFile } = peerCa.issue("peer", shortLived()).files;
+    return client.must("CONFIG", "SET", "tls-client-cert-file", certFile, "tls-client-key-file", keyFile);
+  });
+  await eventually(async () => (await host.probe("/ready")).text.includes("expired client certificate"));
+  expect((await host.probe("/ready")).status).toBe(503);
+  expect((await host.probe("/serving")).status).toBe(200);
 });
