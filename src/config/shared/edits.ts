@@ -1,8 +1,9 @@
-// Tracks which lines of a node's files are newer than the cluster's entries. A line becomes newer when it differs from
-// the version of the file that the operator started from. It stays newer until the node adopts an entry for its name.
-import { digestsOf, type Lines, type Reading } from "./lines.ts";
-
-type Digests = readonly (readonly [name: string, digest: string])[];
+// The operator's latest change of a value wins, whether by a command or in a file. So a line of a node's files is newer
+// than the cluster's entry from its edit (`read`) or its save (`save`) until the next command for its name (`supersede`).
+//
+// A line that the operator did not change is no edit. Nodes write to the files too, so `read` compares the files with the
+// version that the operator started from: the previous deployment, or the file that the node has saved.
+import { changedNames, type Digests, digestsOf, hasLine, type Reading, writtenDigest } from "./lines.ts";
 
 /** Release 0.3.0 reads and writes only the first four fields. */
 export interface StoredEdits {
@@ -32,36 +33,34 @@ const versionOf = (lines: Digests, newer: Iterable<string>, stamp: number): File
   stamp,
 });
 
-function changedNames(before: ReadonlyMap<string, string>, after: Lines): Set<string> {
-  const names = [...before.keys(), ...after.keys()];
-  return new Set(names.filter((name) => !after.get(name)?.includes(before.get(name) ?? "")));
-}
-
+/** The edits of either the directives or the users of a node. */
 export class Edits {
-  /** The last version that the operator supplied. A deployment puts a variant of it in place of a saved file. */
+  /** The operator's own copy of the files, without the node's saves. */
   #deployed: FileVersion;
-  /** The version that the node last read or saved. */
+  /** The files as the node last read or saved them. */
   #current: FileVersion;
-  #main: string | undefined;
-  #included: Map<string, string> | undefined;
+  #mainDigest: string;
+  #included: Map<string, string>;
   /** The names that were edited in an included file, behind an older line that CONFIG REWRITE has saved. */
   readonly shadowed: Set<string>;
   /** The edited names that wait for a restart or for ACL LOAD. */
   readonly unloaded = new Set<string>();
 
-  /** @param first the files at the node's start */
-  constructor(first: Reading, stored?: StoredEdits) {
-    const lines = digestsOf(first.lines);
-    const { original = lines, seen = lines, edited = [], saved = [], stamps, included } = stored ?? {};
-    // Without stamps, two differing versions mean that the node has saved the file.
-    const [deployed, current] =
-      stamps ?? (String(original) === String(seen) ? [first.stamp, first.stamp] : [0, 1]);
-    this.#deployed = versionOf(original, edited, deployed);
-    this.#current = versionOf(seen, stamps === undefined ? [...edited, ...saved] : saved, current);
-    this.#included = included && new Map(included);
+  constructor(loaded: Reading, stored?: StoredEdits) {
+    const lines = digestsOf(loaded.lines);
+    const { original = lines, seen = lines, edited = [], saved = [], stamps } = stored ?? {};
+    // Release 0.3.0 stores no stamps. If its two versions differ, the node has saved the file.
+    const [deployedStamp, currentStamp] =
+      stamps ?? (String(original) === String(seen) ? [loaded.stamp, loaded.stamp] : [0, 1]);
+    this.#deployed = versionOf(original, edited, deployedStamp);
+    this.#current = versionOf(seen, stamps === undefined ? [...edited, ...saved] : saved, currentStamp);
+    this.#mainDigest = stored?.main ?? loaded.mainDigest;
+    this.#included = new Map(stored?.included ?? digestsOf(loaded.included));
     this.shadowed = new Set(stored?.shadowed);
-    this.#main = stored?.main;
-    if (included === undefined) this.read(first);
+    if (stamps !== undefined || loaded.kind !== "host") return;
+    // Release 0.3.0 stores no included lines either, so each changed line of a host counts as an edit.
+    for (const name of changedNames(this.#current.lines, loaded.lines)) this.#markEdited(name);
+    this.#setCurrent(loaded, this.newer);
   }
 
   toJSON(): StoredEdits {
@@ -71,8 +70,8 @@ export class Edits {
       seen: [...this.#current.lines],
       saved: [...this.newer],
       stamps: [this.#deployed.stamp, this.#current.stamp],
-      main: this.#main!,
-      included: [...this.#included!],
+      main: this.#mainDigest,
+      included: [...this.#included],
       shadowed: [...this.shadowed],
     };
   }
@@ -83,71 +82,23 @@ export class Edits {
 
   /** Empty if the files have no such line. */
   digestOf(name: string): string {
-    return (this.shadowed.has(name) ? this.#included! : this.#current.lines).get(name) ?? "";
-  }
-
-  /** Returns the names for which the loaded lines apply. A host's copy of the files can lack the latest edits. */
-  load(loaded: Reading): string[] {
-    const inAll = changedNames(this.#current.lines, loaded.lines);
-    const inIncluded = changedNames(this.#included!, loaded.included);
-    this.unloaded.clear();
-    for (const name of this.newer)
-      if ((this.shadowed.has(name) ? inIncluded : inAll).has(name)) this.unloaded.add(name);
-    return [...this.newer].filter((name) => !this.unloaded.has(name));
+    return (this.shadowed.has(name) ? this.#included : this.#current.lines).get(name) ?? "";
   }
 
   /** Records the edits since the last call. */
-  read(file: Reading): void {
-    const changed = changedNames(this.#current.lines, file.lines);
-    const isUntouched = changed.size === 0 && file.stamp === this.#current.stamp;
-    const isDeployment = !file.isHosted && !isUntouched && !this.#stemsFromSave(file);
-    if (isDeployment) this.shadowed.clear();
-    else this.#readIncluded(file);
-    const sinceDeployed = changedNames(this.#deployed.lines, file.lines);
-    const { newer } = this.#current;
-    for (const name of isDeployment ? [...changed, ...sinceDeployed] : changed) {
-      // A host removes a saved line to uncover the operator's line, whose edits #readIncluded has recorded.
-      const isUncovered =
-        file.isHosted &&
-        this.#included !== undefined &&
-        file.lines.get(name)?.[0] === file.included.get(name)?.[0];
-      const isDeployedLine = isUncovered || (isDeployment && !sinceDeployed.has(name));
-      for (const names of [newer, this.unloaded])
-        if (isDeployedLine && !this.#deployed.newer.has(name)) names.delete(name);
-        else names.add(name);
-      if (file.main !== this.#main) this.shadowed.delete(name);
+  read(files: Reading): void {
+    if (this.#isDeployment(files)) this.#readDeployment(files);
+    else {
+      this.#readIncludedFiles(files);
+      this.#readMainFile(files);
     }
-    this.#main = file.main;
-    this.#current = versionOf(digestsOf(file.lines), newer, file.stamp);
-    if (isDeployment) this.#deployed = versionOf(digestsOf(file.lines), newer, file.stamp);
-    this.#included = new Map(digestsOf(file.included));
-  }
-
-  /** True if the operator has edited a file that a node had saved. */
-  #stemsFromSave({ lines, stamp, isAclFile }: Reading): boolean {
-    if (stamp >= this.#current.stamp && stamp > this.#deployed.stamp) return true;
-    // An edit can remove the stamp of an ACL file, so the file stems from the version with more identical lines.
-    const countShared = (version: FileVersion): number =>
-      digestsOf(lines).filter(([name, digest]) => version.lines.get(name) === digest).length;
-    return isAclFile && countShared(this.#current) > countShared(this.#deployed);
-  }
-
-  /** No node writes to an included file, so a change there also belongs to the deployed version. */
-  #readIncluded({ included, isHosted }: Reading): void {
-    const { lines, newer, stamp } = this.#deployed;
-    if (this.#included === undefined || (!isHosted && stamp === this.#current.stamp)) return;
-    for (const name of changedNames(this.#included, included)) {
-      if (!isHosted && lines.get(name) !== this.#included.get(name)) continue; // the operator's main file overrides it
-      if (included.has(name)) lines.set(name, included.get(name)![0]!);
-      else lines.delete(name);
-      for (const names of [newer, this.#current.newer, this.shadowed, this.unloaded]) names.add(name);
-    }
+    this.#included = new Map(digestsOf(files.included));
+    this.#setCurrent(files, this.newer);
   }
 
   /** @param names the names whose running values the node has written. These include changes made on this node alone. */
-  save(file: Reading, names: readonly string[]): void {
-    this.#current = versionOf(digestsOf(file.lines), [...this.newer, ...names], file.stamp);
-    this.#main = file.main;
+  save(files: Reading, names: readonly string[]): void {
+    this.#setCurrent(files, [...this.newer, ...names]);
     this.shadowed.clear();
     this.unloaded.clear();
   }
@@ -158,5 +109,76 @@ export class Edits {
       for (const name of names) if (isCovered(name)) names.delete(name);
     for (const { lines, newer } of [this.#deployed, this.#current])
       for (const [name, digest] of kept) if ((lines.get(name) ?? "") === digest) newer.add(name);
+  }
+
+  /** Returns the names for which the loaded lines apply. A host's copy of the files can lack the latest edits. */
+  load({ lines, included }: Reading): string[] {
+    this.unloaded.clear();
+    for (const name of this.newer)
+      if (!hasLine(this.shadowed.has(name) ? included : lines, name, this.digestOf(name)))
+        this.unloaded.add(name);
+    return [...this.newer].filter((name) => !this.unloaded.has(name));
+  }
+
+  /** True if the files are a new version of the operator's own copy, and not of a file that the node has saved. */
+  #isDeployment({ kind, lines, stamp }: Reading): boolean {
+    const isUntouched =
+      stamp === this.#current.stamp && changedNames(this.#current.lines, lines).length === 0;
+    const hasStampOfSave = stamp >= this.#current.stamp && stamp > this.#deployed.stamp;
+    if (kind === "host" || isUntouched || hasStampOfSave) return false;
+    // An edit can remove the stamp of an ACL file, so the version with more identical lines is its origin.
+    const countIdentical = (version: FileVersion): number =>
+      digestsOf(lines).filter(([name, digest]) => version.lines.get(name) === digest).length;
+    return kind !== "aclfile" || countIdentical(this.#deployed) >= countIdentical(this.#current);
+  }
+
+  /** A deployment discards the node's saves. Only its differences from the previous deployment are edits. */
+  #readDeployment({ lines, stamp }: Reading): void {
+    for (const name of changedNames(this.#current.lines, lines)) this.#markRestored(name);
+    for (const name of changedNames(this.#deployed.lines, lines)) this.#markEdited(name);
+    this.#deployed = versionOf(digestsOf(lines), this.newer, stamp);
+    this.shadowed.clear();
+  }
+
+  /** No node writes to an included file, so an edit there also belongs to the operator's own copy. */
+  #readIncludedFiles({ kind, included }: Reading): void {
+    const { lines, newer, stamp } = this.#deployed;
+    for (const name of changedNames(this.#included, included)) {
+      // The operator's own main file overrides an included file. A saved line does not, and a host has only saved lines.
+      const isOverridden = stamp === this.#current.stamp || lines.get(name) !== this.#included.get(name);
+      if (isOverridden && kind !== "host") continue;
+      if (included.has(name)) lines.set(name, writtenDigest(included, name));
+      else lines.delete(name);
+      newer.add(name);
+      this.shadowed.add(name);
+      this.#markEdited(name);
+    }
+  }
+
+  #readMainFile({ kind, lines, included, mainDigest }: Reading): void {
+    for (const name of changedNames(this.#current.lines, lines)) {
+      // A host removes a saved line to uncover the operator's line.
+      const isUncovered = kind === "host" && writtenDigest(lines, name) === writtenDigest(included, name);
+      if (isUncovered) this.#markRestored(name);
+      else this.#markEdited(name);
+      if (mainDigest !== this.#mainDigest) this.shadowed.delete(name);
+    }
+  }
+
+  #markEdited(name: string): void {
+    this.#current.newer.add(name);
+    this.unloaded.add(name);
+  }
+
+  /** The line of the operator's own copy is back. That line is newer than the entry only if it was newer before. */
+  #markRestored(name: string): void {
+    if (this.#deployed.newer.has(name)) return this.#markEdited(name);
+    this.#current.newer.delete(name);
+    this.unloaded.delete(name);
+  }
+
+  #setCurrent({ lines, stamp, mainDigest }: Reading, newer: Iterable<string>): void {
+    this.#current = versionOf(digestsOf(lines), newer, stamp);
+    this.#mainDigest = mainDigest;
   }
 }

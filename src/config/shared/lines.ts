@@ -5,47 +5,53 @@ import { RuleError } from "../../acl/rule-error.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { digest } from "../../io/hash.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
-import type { Config } from "../config.ts";
+import type { Config, SavedFile } from "../config.ts";
 import { stampOf } from "../rewrite.ts";
 import type { ConfigSnapshot } from "../snapshot.ts";
 
 /** The digests of each line: first as written, then in equivalent spellings, which may depend on the release. */
-export type Lines = ReadonlyMap<string, readonly string[]>;
+type Lines = ReadonlyMap<string, readonly string[]>;
 
+export type Digests = readonly (readonly [name: string, digest: string])[];
+
+/** The directives or the users in a node's files at one time. */
 export interface Reading {
-  /** The digest of the main configuration file. */
-  readonly main: string;
-  /** See `stampOf`. */
-  readonly stamp: number;
-  readonly isHosted: boolean;
+  /** `host`: a configuration file that `slotmesh host` has generated. It includes the operator's lines. */
+  readonly kind: SavedFile | "host";
+  /** The lines that take effect, from the main file or an included file. */
   readonly lines: Lines;
   readonly included: Lines;
-  /** Redis allows no comment in an ACL file. Its stamp is 1 if all lines are as ACL SAVE writes them, and else 0. */
-  readonly isAclFile: boolean;
+  readonly mainDigest: string;
+  /** See `stampOf`. An ACL file allows no comment: its stamp is 1 if all lines are as ACL SAVE writes them, and else 0. */
+  readonly stamp: number;
 }
 
-export const digestsOf = (lines: Lines): [string, string][] =>
+export const digestsOf = (lines: Lines): Digests =>
   Array.from(lines, ([name, [written]]) => [name, written!]);
+
+/** The empty digest stands for the lack of a line. */
+export const writtenDigest = (lines: Lines, name: string): string => lines.get(name)?.[0] ?? "";
+
+export const hasLine = (lines: Lines, name: string, wanted = ""): boolean =>
+  (lines.get(name) ?? [""]).includes(wanted);
+
+export const changedNames = (before: ReadonlyMap<string, string>, after: Lines): string[] =>
+  [...new Set([...before.keys(), ...after.keys()])].filter((name) => !hasLine(after, name, before.get(name)));
 
 const digestOf = (text: string): string => digest("sha256", text).slice(0, 24);
 
-const readingOf = (
-  { all, included, isHosted, text }: ConfigSnapshot,
-  linesOf: (config: Config) => Lines,
-): Reading => ({
-  main: digestOf(text),
-  stamp: stampOf(text),
-  isHosted,
-  lines: linesOf(all),
-  included: linesOf(included),
-  isAclFile: false,
+const readingOf = (snapshot: ConfigSnapshot, linesOf: (config: Config) => Lines): Reading => ({
+  kind: snapshot.isHosted ? "host" : "configuration",
+  lines: linesOf(snapshot.all),
+  included: linesOf(snapshot.included),
+  mainDigest: digestOf(snapshot.text),
+  stamp: stampOf(snapshot.text),
 });
 
-export const readDirectives = (snapshot: ConfigSnapshot): Reading =>
-  readingOf(
-    snapshot,
-    (config) => new Map(Array.from(config.loaded, (name) => [name, [digestOf(config.configuredText(name))]])),
-  );
+const directiveLines = (config: Config): Lines =>
+  new Map(Array.from(config.loaded, (name) => [name, [digestOf(config.configuredText(name))]]));
+
+export const readDirectives = (snapshot: ConfigSnapshot): Reading => readingOf(snapshot, directiveLines);
 
 /** `requirepass` counts as part of the default user's line, unless an ACL file has that line. */
 export function readUsers(
@@ -72,14 +78,12 @@ export function readUsers(
   const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
   for (const line of decodeFile(aclText).split(/[\r\n]+/)) {
     const [keyword, name = "", ...words] = splitUserLine(line).filter(Boolean);
-    if (keyword === "user")
-      lines.set(
-        name,
-        spellingsOf(environment, name, words).map((rules) => digestOf(rules.join(" "))),
-      );
+    if (keyword !== "user") continue;
+    const texts = spellingsOf(environment, name, words).map((rules) => rules.join(" "));
+    lines.set(name, texts.map(digestOf));
   }
   const isSaved = [...lines.values()].every(([written, saved]) => written === saved);
-  return { lines, main: "", included: new Map(), stamp: isSaved ? 1 : 0, isHosted: false, isAclFile: true };
+  return { kind: "aclfile", lines, included: new Map(), mainDigest: "", stamp: isSaved ? 1 : 0 };
 }
 
 /** Returns a user's rules as written and, if they are valid, as a node saves them. */

@@ -26,7 +26,7 @@ import {
   USERS,
   usersOf,
 } from "./entries.ts";
-import { readDirectives, type Reading, readUsers } from "./lines.ts";
+import { readDirectives, type Reading, readUsers, writtenDigest } from "./lines.ts";
 
 const FORMAT = 1;
 
@@ -75,8 +75,7 @@ export class StoredSettings implements SharedOverlay {
   #snapshot: ConfigSnapshot;
   #aclText: string | undefined;
   readonly #passwordFlag: string | undefined;
-  /** False if the node's own `requirepass` applies. */
-  #usesPassword = false;
+  #usesClusterPassword = false;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(private readonly config: Config) {
@@ -90,12 +89,16 @@ export class StoredSettings implements SharedOverlay {
     const { hasPasswordFlag } = this.#load();
     this.#findEdits(readSnapshot(config, true) ?? (this.#snapshot.isHosted ? undefined : this.#snapshot));
     this.#applyDirectives();
+    if (this.#usesClusterPassword) this.#applyPassword(hasPasswordFlag);
+  }
+
+  #applyPassword(hadPasswordFlag = false): void {
     // The removal of --requirepass uncovers the cluster's password. It is no edit of the default user.
-    if (hasPasswordFlag && this.#usesPassword) this.use(REQUIREPASS);
-    if (!this.#usesPassword || this.isEdited(DEFAULT_USER)) return;
+    if (hadPasswordFlag) this.use(REQUIREPASS);
+    if (this.isEdited(DEFAULT_USER)) return;
     // The entry has only a hash, but supervisors and CONFIG REWRITE need the text, which masterauth usually has.
-    const password = ["", config.text("masterauth")].find((text) => this.#isClusterPassword(text));
-    if (password !== undefined) config.override(REQUIREPASS, password);
+    const password = ["", this.config.text("masterauth")].find((text) => this.#isClusterPassword(text));
+    if (password !== undefined) this.config.override(REQUIREPASS, password);
   }
 
   #applyDirectives(): void {
@@ -107,7 +110,7 @@ export class StoredSettings implements SharedOverlay {
         config.override(name, this.#snapshot.included.configuredText(name));
     const own = new Set([...edited, ...config.flagged]);
     const password = catalog.get(REQUIREPASS);
-    this.#usesPassword = password !== undefined && !own.has(REQUIREPASS);
+    this.#usesClusterPassword = password !== undefined && !own.has(REQUIREPASS);
     for (const { name, version } of catalog.entries()) {
       if (!isShareable(name) || name === REQUIREPASS) continue;
       // `config set requirepass` also sets masterauth, which is wrong with another password.
@@ -144,7 +147,7 @@ export class StoredSettings implements SharedOverlay {
   #track(stored?: Content): Record<"directives" | "users", Edits> {
     return {
       directives: new Edits(readDirectives(this.#snapshot), stored?.directives),
-      users: new Edits(this.#users(), stored?.users),
+      users: new Edits(this.#userLines(), stored?.users),
     };
   }
 
@@ -158,7 +161,7 @@ export class StoredSettings implements SharedOverlay {
       : undefined;
   }
 
-  #users(snapshot = this.#snapshot, aclText = this.#aclText): Reading {
+  #userLines(snapshot = this.#snapshot, aclText = this.#aclText): Reading {
     return readUsers(snapshot, aclText, this.#passwordFlag, aclEnvironment(commandTable, this.config));
   }
 
@@ -168,7 +171,7 @@ export class StoredSettings implements SharedOverlay {
     const aclText = this.#readAclFile();
     if (snapshot !== undefined) directives.read(readDirectives(snapshot));
     if ((this.#usersFile === "aclfile" ? aclText : snapshot) !== undefined)
-      users.read(this.#users(snapshot, aclText));
+      users.read(this.#userLines(snapshot, aclText));
   }
 
   /** True if saving the file would discard an edit that the node has not loaded yet. */
@@ -197,7 +200,7 @@ export class StoredSettings implements SharedOverlay {
 
   /** True if a flag or an edit overrides the cluster's `requirepass`. */
   get hasOtherPassword(): boolean {
-    if (this.#usesPassword || this.catalog.get(REQUIREPASS) === undefined) return false;
+    if (this.#usesClusterPassword || this.catalog.get(REQUIREPASS) === undefined) return false;
     return !this.#isClusterPassword(this.config.text(REQUIREPASS));
   }
 
@@ -219,13 +222,14 @@ export class StoredSettings implements SharedOverlay {
     return adopted;
   }
 
+  /** Keeps only the lines that the sender has marked as newer than the entry (`SharedEntry.edited`). */
   #supersedeEdits(entry: SharedEntry): void {
     const edits = this.#edits[isSetting(entry) ? "directives" : "users"];
-    const { lines } = isSetting(entry) ? readDirectives(this.#snapshot) : this.#users();
+    const { lines } = isSetting(entry) ? readDirectives(this.#snapshot) : this.#userLines();
     const isFirst = this.catalog.get(entry.name) === undefined;
     const kept = (entry.edited ?? []).flatMap((text): [string, string][] => {
       const [digest = "", name = ""] = text.split(" ");
-      const hasSameLine = covers(entry, name) && digest === (lines.get(name)?.[0] ?? "");
+      const hasSameLine = covers(entry, name) && digest === writtenDigest(lines, name);
       return hasSameLine && (isFirst || edits.newer.has(name)) ? [[name, digest]] : [];
     });
     edits.supersede((name) => covers(entry, name), kept);
@@ -237,7 +241,7 @@ export class StoredSettings implements SharedOverlay {
   /** Makes the entry of a directive apply. */
   use(name: string): void {
     if (name === REQUIREPASS) {
-      this.#usesPassword = true;
+      this.#usesClusterPassword = true;
       this.#edits.users.supersede((user) => user === DEFAULT_USER);
     } else this.pending.add(name);
   }
@@ -268,7 +272,7 @@ export class StoredSettings implements SharedOverlay {
     const users = new Map(entry === undefined ? files : usersOf(entry, environment));
     users.set(DEFAULT_USER, this.defaultUserOver(files.get(DEFAULT_USER)!, environment, true));
     const included = declaredUsers(environment, this.config, this.config.userLines.included, () => {});
-    for (const name of this.#edits.users.load(this.#users())) {
+    for (const name of this.#edits.users.load(this.#userLines())) {
       const rules = (this.#edits.users.shadowed.has(name) ? included : files).get(name);
       if (rules === undefined) users.delete(name);
       else users.set(name, rules);
@@ -280,7 +284,7 @@ export class StoredSettings implements SharedOverlay {
   defaultUserOver(own: UserRules, environment: AclEnvironment, usesRules: boolean): UserRules {
     const [entry, password] = [DEFAULT_RULES, REQUIREPASS].map((name) => this.catalog.get(name));
     const rules = (usesRules && entry && usersOf(entry, environment).get(DEFAULT_USER)) || own;
-    const hasPassword = this.#usesPassword && supersedes(password!, entry);
+    const hasPassword = this.#usesClusterPassword && supersedes(password!, entry);
     return hasPassword ? rules.with(["resetpass", this.valueOf(REQUIREPASS)]) : rules;
   }
 
@@ -291,49 +295,51 @@ export class StoredSettings implements SharedOverlay {
 
   /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
   onSaved(file: SavedFile, running: Users): void {
-    const { catalog, config } = this;
-    const { directives, users } = this.#edits;
     if (file === "aclfile") this.#aclText = this.#readAclFile() ?? this.#aclText;
-    else {
-      this.#snapshot = readSnapshot(config) ?? this.#snapshot;
-      // The running text is not the cluster's value if the entry is pending, or is only a password's hash.
-      const isSaved = (name: Name): boolean =>
-        this.#snapshot.all.text(name) === config.text(name) &&
-        (name === REQUIREPASS ? this.#isClusterPassword(config.text(name)) : !this.pending.has(name));
-      const names = catalog.entries().map(({ name }) => name);
-      directives.save(readDirectives(this.#snapshot), names.filter(isShareable).filter(isSaved));
-    }
-    if (file === this.#usersFile) {
-      const { all } = this.#snapshot;
-      const declared = declaredUsers(running.environment, all, all.userLines.effective, () => {});
-      const isSaved = (name: string): boolean => {
-        const [line, user] = [declared.get(name), running.get(name)];
-        if (file === "aclfile") return true;
-        return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;
-      };
-      const reading = this.#users();
-      const shared = (catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
-      users.save(reading, [...shared, ...reading.lines.keys()].filter(isSaved));
-    }
+    else this.#onDirectivesSaved();
+    if (file === this.#usersFile) this.#onUsersSaved(running);
     this.onChange();
+  }
+
+  #onDirectivesSaved(): void {
+    const { catalog, config } = this;
+    this.#snapshot = readSnapshot(config) ?? this.#snapshot;
+    // The running text is not the cluster's value if the entry is pending, or is only a password's hash.
+    const isSaved = (name: Name): boolean =>
+      this.#snapshot.all.text(name) === config.text(name) &&
+      (name === REQUIREPASS ? this.#isClusterPassword(config.text(name)) : !this.pending.has(name));
+    const names = catalog.entries().map(({ name }) => name);
+    this.#edits.directives.save(readDirectives(this.#snapshot), names.filter(isShareable).filter(isSaved));
+  }
+
+  #onUsersSaved(running: Users): void {
+    const { all } = this.#snapshot;
+    const declared = declaredUsers(running.environment, all, all.userLines.effective, () => {});
+    const isSaved = (name: string): boolean => {
+      if (this.#usersFile === "aclfile") return true;
+      const [line, user] = [declared.get(name), running.get(name)];
+      return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;
+    };
+    const reading = this.#userLines();
+    const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
+    this.#edits.users.save(reading, [...shared, ...reading.lines.keys()].filter(isSaved));
   }
 
   clear(): void {
     this.catalog.replace([], "local");
     this.pending.clear();
-    this.#usesPassword = false;
+    this.#usesClusterPassword = false;
   }
 
   /** Returns the reason for a failure. */
   write(): string | undefined {
     const entries = this.catalog.entries().map(encodeEntry);
-    const hasPasswordFlag = this.#passwordFlag !== undefined;
     const content = {
       format: FORMAT,
       entries,
       pending: [...this.pending],
       ...this.#tracked,
-      hasPasswordFlag,
+      hasPasswordFlag: this.#passwordFlag !== undefined,
     };
     try {
       if (entries.length > 0) updatePrivateFile(this.path, `${JSON.stringify(content)}\n`);
