@@ -10,6 +10,8 @@ import { STANDARD_INPUT, SYSTEM_SOURCES } from "./start.ts";
 export interface ConfigSnapshot {
   /** All lines, except the flags that set a directive other than `dir`. */
   readonly all: Config;
+  /** The lines of the main file alone. */
+  readonly main: Config;
   /** The lines of included files. */
   readonly included: Config;
   /** The content of the main file. */
@@ -75,10 +77,17 @@ export function readSnapshot(
       [...main, ...others].filter((line) => isOperatorInclude(line) || isNamed(line, "dir")),
     );
     // The command line of a host's node comes from the host, not from the operator.
-    return { all: load(isHosted ? main : [...main, ...others]), included, text, isHosted };
+    const all = load(isHosted ? main : [...main, ...others]);
+    return { all, main: load(main.filter((line) => !isNamed(line, "include"))), included, text, isHosted };
   });
 }
 
 /** The snapshot of a node that is starting. Its source may be a pipe, which can be read only once. */
 export const initialSnapshot = (config: Config): ConfigSnapshot =>
-  readSnapshot(config) ?? { all: config.copyLoaded(), included: new Config(), text: "", isHosted: false };
+  readSnapshot(config) ?? {
+    all: config.copyLoaded(),
+    main: new Config(),
+    included: new Config(),
+    text: "",
+    isHosted: false,
+  };

@@ -12,7 +12,7 @@ export interface StoredEdits {
   readonly seen: Digests;
   readonly saved: readonly string[];
   readonly stamps?: readonly [deployed: number, current: number];
-  readonly main?: string;
+  readonly main?: Digests;
   readonly included?: Digests;
   readonly shadowed?: readonly string[];
 }
@@ -39,7 +39,7 @@ export class Edits {
   #deployed: FileVersion;
   /** The files as the node last read or saved them. */
   #current: FileVersion;
-  #mainDigest: string;
+  #main: Map<string, string>;
   #included: Map<string, string>;
   /** The names that were edited in an included file, behind an older line that CONFIG REWRITE has saved. */
   readonly shadowed: Set<string>;
@@ -54,7 +54,7 @@ export class Edits {
       stamps ?? (String(original) === String(seen) ? [loaded.stamp, loaded.stamp] : [0, 1]);
     this.#deployed = versionOf(original, edited, deployedStamp);
     this.#current = versionOf(seen, stamps === undefined ? [...edited, ...saved] : saved, currentStamp);
-    this.#mainDigest = stored?.main ?? loaded.mainDigest;
+    this.#main = new Map(stored?.main ?? digestsOf(loaded.main));
     this.#included = new Map(stored?.included ?? digestsOf(loaded.included));
     this.shadowed = new Set(stored?.shadowed);
     if (stamps !== undefined || loaded.kind !== "host") return;
@@ -70,7 +70,7 @@ export class Edits {
       seen: [...this.#current.lines],
       saved: [...this.newer],
       stamps: [this.#deployed.stamp, this.#current.stamp],
-      main: this.#mainDigest,
+      main: [...this.#main],
       included: [...this.#included],
       shadowed: [...this.shadowed],
     };
@@ -155,13 +155,13 @@ export class Edits {
     }
   }
 
-  #readMainFile({ kind, lines, included, mainDigest }: Reading): void {
+  #readMainFile({ kind, lines, included, main }: Reading): void {
     for (const name of changedNames(this.#current.lines, lines)) {
       // A host removes a saved line to uncover the operator's line.
       const isUncovered = kind === "host" && writtenDigest(lines, name) === writtenDigest(included, name);
       if (isUncovered) this.#markRestored(name);
       else this.#markEdited(name);
-      if (mainDigest !== this.#mainDigest) this.shadowed.delete(name);
+      if (!hasLine(main, name, this.#main.get(name))) this.shadowed.delete(name);
     }
   }
 
@@ -177,8 +177,8 @@ export class Edits {
     this.unloaded.delete(name);
   }
 
-  #setCurrent({ lines, stamp, mainDigest }: Reading, newer: Iterable<string>): void {
+  #setCurrent({ lines, stamp, main }: Reading, newer: Iterable<string>): void {
     this.#current = versionOf(digestsOf(lines), newer, stamp);
-    this.#mainDigest = mainDigest;
+    this.#main = new Map(digestsOf(main));
   }
 }

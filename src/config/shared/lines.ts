@@ -21,7 +21,7 @@ export interface Reading {
   /** The lines that take effect, from the main file or an included file. */
   readonly lines: Lines;
   readonly included: Lines;
-  readonly mainDigest: string;
+  readonly main: Lines;
   /** See `stampOf`. An ACL file allows no comment: its stamp is 1 if all lines are as ACL SAVE writes them, and else 0. */
   readonly stamp: number;
 }
@@ -44,7 +44,7 @@ const readingOf = (snapshot: ConfigSnapshot, linesOf: (config: Config) => Lines)
   kind: snapshot.isHosted ? "host" : "configuration",
   lines: linesOf(snapshot.all),
   included: linesOf(snapshot.included),
-  mainDigest: digestOf(snapshot.text),
+  main: linesOf(snapshot.main),
   stamp: stampOf(snapshot.text),
 });
 
@@ -83,7 +83,7 @@ export function readUsers(
     lines.set(name, texts.map(digestOf));
   }
   const isSaved = [...lines.values()].every(([written, saved]) => written === saved);
-  return { kind: "aclfile", lines, included: new Map(), mainDigest: "", stamp: isSaved ? 1 : 0 };
+  return { kind: "aclfile", lines, included: new Map(), main: new Map(), stamp: isSaved ? 1 : 0 };
 }
 
 /** Returns a user's rules as written and, if they are valid, as a node saves them. */

@@ -163,3 +163,66 @@ test.each([
   writeFileSync(path, readFileSync(path, "utf8") + line);
   expect(start().users.get("revoked") !== undefined).toBe(isRestored);
 });
+
+test("the operator's main file overrides an edit of an included file", () => {
+  const { dir, start } = machine("include DIR/more.conf\nhz 20\n");
+  writeFileSync(`${dir}/more.conf`, "hz 20\n");
+  start().adopt("hz", "30");
+  writeFileSync(`${dir}/more.conf`, "hz 40\n");
+  expect(start().config.text("hz")).toBe("30");
+});
+
+test.each(["", "# A comment\n", "timeout 5\n"])(
+  "a new password in an included file overrides a saved default user, with %j added to the main file",
+  (added) => {
+    const { dir, edit, start } = machine("include DIR/more.conf\n");
+    writeFileSync(`${dir}/more.conf`, "");
+    const node = start();
+    node.adopt("hz", "20");
+    node.users.set("default", [">old"]);
+    node.rewrite();
+    writeFileSync(`${dir}/more.conf`, "requirepass secret\n");
+    edit(/^/, added);
+    expect(start().users.default.rules.hasPassword("secret")).toBe(true);
+  },
+);
+
+test("a restart does not mistake a saved ACL file for the operator's own copy", () => {
+  const { dir, start } = machine("aclfile DIR/users.acl\n");
+  const path = `${dir}/users.acl`;
+  writeFileSync(path, "user revoked on\n");
+  start().saveUsers();
+  const original = readFileSync(path);
+  const node = start();
+  node.adopt("acl:users");
+  node.saveUsers();
+  start();
+  writeFileSync(path, original);
+  expect(start().users.get("revoked")).toBeUndefined();
+});
+
+test("removing the only added user from a saved ACL file is an edit", () => {
+  const { dir, start } = machine("aclfile DIR/users.acl\n");
+  const path = `${dir}/users.acl`;
+  writeFileSync(path, "");
+  start().saveUsers();
+  const defaultLine = readFileSync(path, "utf8");
+  writeFileSync(path, `${defaultLine}user old on\n`);
+  const node = start();
+  node.adopt("acl:users", "added on");
+  node.saveUsers();
+  writeFileSync(path, defaultLine);
+  expect(start().users.get("added")).toBeUndefined();
+});
+
+test("an edit of a saved line overrides an earlier edit of an included file", () => {
+  const { dir, edit, start } = machine("include DIR/more.conf\n");
+  writeFileSync(`${dir}/more.conf`, "");
+  const node = start();
+  node.adopt("hz", "20");
+  node.rewrite();
+  writeFileSync(`${dir}/more.conf`, "hz 30\n");
+  expect(start().config.text("hz")).toBe("30");
+  edit("hz 20", "hz 40");
+  expect(start().config.text("hz")).toBe("40");
+});
