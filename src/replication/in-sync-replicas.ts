@@ -152,7 +152,7 @@ export class CommitTracker {
 
   /**
    * Computes the next in-sync replica set. Call it when a replica connects or disconnects, or when
-   * `requiredAcks` changes.
+   * `requiredAcks` or the configEpoch changes.
    * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
    * `onAnnounced`.
    */
@@ -162,7 +162,10 @@ export class CommitTracker {
     const old = this.#inSyncReplicas;
     if (sessions.size < requiredAcks)
       for (const [id, session] of old.sessions) if (!sessions.has(id)) sessions.set(id, session);
+    // A candidate whose set has an older epoch must ask every sibling. With one acknowledgement, it does so anyway.
+    const needsNewEpoch = requiredAcks > 1 && old.epoch < this.epoch();
     const isSame =
+      !needsNewEpoch &&
       requiredAcks === old.requiredAcks &&
       sessions.size === old.sessions.size &&
       present.every((replica) => this.#announced.has(replica));

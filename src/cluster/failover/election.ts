@@ -80,6 +80,8 @@ export function driveElection(step: StepContext): void {
         election.retryAtMs === Infinity && // this epoch can still be won
         step.nowMs < election.endAtMs - ASK_EVERY_MS // do not ask just before the deadline: a late vote does not count, but the voter would still deny this replica's siblings afterwards
       ) {
+        // A voter may have corrected the master's configEpoch, after which more siblings must reply.
+        if (!hasEveryWrite(step)) return;
         state.election = { ...election, askedAtMs: step.nowMs };
         askVoters(
           step,

@@ -25,6 +25,10 @@
 // 5. A restarted replica has lost the data in its memory. It neither runs for election nor replies to
 //    candidates until its master lists it as in sync again.
 //
+// 6. If the master's configEpoch is newer than the candidate's list, a sibling may have replaced the master and
+//    handed the shard back. The list then says nothing about the later writes. So the candidate needs a reply from
+//    every listed sibling, which shows that none of them has been promoted.
+//
 // If too few siblings reply, the shard stays down until they return or an operator runs CLUSTER FAILOVER
 // TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate
 // returns or an operator runs CLUSTER FORGET.
@@ -125,14 +129,15 @@ interface RequiredReplies {
 
 function requiredReplies(
   state: ClusterState,
-  { inSyncReplicas, requiredAcks }: AckedWrites,
+  { inSyncReplicas, requiredAcks, epoch }: AckedWrites,
 ): RequiredReplies {
   const isOther = (id: NodeId): boolean => id !== state.myself.id;
   const compared = replicasComparedByMaster(state);
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
   const siblings = inSyncReplicas.filter(isOther);
-  const someCount =
-    Math.max(1, inSyncReplicas.length - requiredAcks + 1) - (inSyncReplicas.length - siblings.length);
+  const mayBeOutdated = epoch < (state.masterOf(state.myself)?.configEpoch ?? 0);
+  const groupSize = mayBeOutdated ? inSyncReplicas.length : inSyncReplicas.length - requiredAcks + 1;
+  const someCount = Math.max(1, groupSize) - (inSyncReplicas.length - siblings.length);
   // Also ask the other candidates that have fenced this replica, even if they are not listed as in sync. Such
   // a candidate may have replaced the master and acknowledged writes of its own.
   const each = competingCandidatesOf(state).filter((id) => !siblings.includes(id));
