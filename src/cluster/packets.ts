@@ -8,7 +8,7 @@ import { handleAuthRequest } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
 import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
-import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
+import { admitPeer, completeHandshake, isExpectedPeer, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
 import { answerProbe, handleProbeReply, isProbeRequest } from "./gossip/probes.ts";
 import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/write-acks/messages.ts";
@@ -251,7 +251,7 @@ function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void 
  * Identifies the sender of a heartbeat on an outbound link. Returns undefined if the heartbeat must be
  * ignored.
  * 1. During a handshake, the link's node has a placeholder id. The node gets the sender's id, or is removed
- *    as a duplicate if that id is already known.
+ *    if that id is already known or is not the expected one.
  * 2. After the handshake, an unexpected id means that another node now has this address.
  */
 function identify(
@@ -266,6 +266,10 @@ function identify(
   if (isInHandshake(node)) {
     if (known !== undefined) {
       updateAddress(step, known, link, header);
+      step.removeNode(node);
+      return undefined;
+    }
+    if (!isExpectedPeer(step, node, header)) {
       step.removeNode(node);
       return undefined;
     }

@@ -116,6 +116,10 @@ export function checkHandshake(step: StepContext, node: ClusterNode): void {
   openLink(step, node);
 }
 
+/** CLUSTER MEET accepts any node at the address. A handshake that answers a peer must reach that peer. */
+export const isExpectedPeer = ({ state }: StepContext, node: ClusterNode, { sender }: Header): boolean =>
+  (node.flags & FLAG_MEET) !== 0 || state.expectedPeers.has(sender);
+
 /** Completes a handshake after the peer has replied on `link` with an id that is new to this node. */
 export function completeHandshake(
   step: StepContext,

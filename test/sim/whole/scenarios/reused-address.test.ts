@@ -5,7 +5,7 @@ import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";
 import { type Directives, fieldsOf, type Server } from "../server.ts";
-import { addReplica, cut, scenario, startCluster, untilPromoted, untilState } from "../steps.ts";
+import { addReplica, cut, scenario, startCluster, untilPromoted, untilState, whilePaused } from "../steps.ts";
 import { keyIn } from "./support/testbed.ts";
 
 const KEY = keyIn(0, "key");
@@ -139,4 +139,20 @@ scenario("a solo node that has served a key stays established after a power fail
   await cluster.retry(master.start(), "PING");
   await sim.until("a PING has arrived", () => master.node!.cluster!.state.received.has("ping"));
   expect(await master.call("SET", KEY, "newer")).toBe("OK");
+});
+
+scenario("a joining node does not meet an empty node in place of the sender of the MEET", async (sim) => {
+  const { cluster, master } = await setUp(sim);
+  const joining = await cluster.startServer();
+  await whilePaused(joining, async () => {
+    await master.must("CLUSTER", "MEET", joining.host, PORT);
+    await sim.sleep(200);
+    await recreate(cluster, master);
+  });
+  await sim.sleep(5000);
+  expect(fieldsOf(await joining.call("CLUSTER", "INFO"))).toMatchObject({
+    cluster_stats_messages_meet_received: "1",
+    cluster_known_nodes: "1",
+  });
+  await expectRefusals(master);
 });
