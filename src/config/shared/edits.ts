@@ -12,7 +12,7 @@ export interface StoredEdits {
   readonly seen: Digests;
   readonly saved: readonly string[];
   readonly stamps?: readonly [deployed: number, current: number];
-  readonly main?: Digests;
+  readonly mainLines?: Digests;
   readonly included?: Digests;
   readonly shadowed?: readonly string[];
 }
@@ -54,7 +54,7 @@ export class Edits {
       stamps ?? (String(original) === String(seen) ? [loaded.stamp, loaded.stamp] : [0, 1]);
     this.#deployed = versionOf(original, edited, deployedStamp);
     this.#current = versionOf(seen, stamps === undefined ? [...edited, ...saved] : saved, currentStamp);
-    this.#main = new Map(stored?.main ?? digestsOf(loaded.main));
+    this.#main = new Map(stored?.mainLines ?? digestsOf(loaded.main));
     this.#included = new Map(stored?.included ?? digestsOf(loaded.included));
     this.shadowed = new Set(stored?.shadowed);
     if (stamps !== undefined || loaded.kind !== "host") return;
@@ -70,7 +70,7 @@ export class Edits {
       seen: [...this.#current.lines],
       saved: [...this.newer],
       stamps: [this.#deployed.stamp, this.#current.stamp],
-      main: [...this.#main],
+      mainLines: [...this.#main],
       included: [...this.#included],
       shadowed: [...this.shadowed],
     };
