@@ -157,8 +157,8 @@ export class KeepingRestore {
   lines(): string[] {
     const remedy =
       this.prefix === undefined
-        ? "To get them under other names, repeat the command with --conflict-prefix restored: and a --match for"
-        : "The new names exist too. Unless an earlier run has written them, choose another --conflict-prefix for";
+        ? "To restore that data under another name, repeat the command with --conflict-prefix restored: and a --match for"
+        : "Each new name exists too. Unless an earlier run has written it, choose another --conflict-prefix for";
     return [
       ...this.renamed.lines((keys) => `Restored ${keys} under another name:`),
       ...this.skipped.lines((keys) => `Warning: The source's data for ${keys} was not restored. ${remedy}:`),

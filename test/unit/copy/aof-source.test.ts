@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Flags } from "../../../src/cli/command-line/flags.ts";
 import { readStopPoint } from "../../../src/cli/copy/stop-point.ts";
+import type { StoredSource } from "../../../src/copy/model.ts";
 import { pathsOfLostNodes } from "../../../src/copy/restore/fill.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
@@ -305,14 +306,16 @@ test("flushes at distant times cause a warning", async () => {
 });
 
 /** Returns what a target with data receives. */
-async function flushedKeys(logs: readonly string[], stop: StopPoint = LAST_FLUSH): Promise<object> {
+async function flushedPart(logs: readonly string[], stop: StopPoint = LAST_FLUSH): Promise<StoredSource> {
   const dir = tempDir(scope);
   const shards = { a: "1 0-5000", b: "2 5001-10000", c: "3 10001-16383" };
   for (const [i, log] of logs.entries())
     cpSync(nodeWith(log, confOf("abc"[i]!, shards)), join(dir, `${i}`), { recursive: true });
   const { flushed } = await openPaths([dir], stop, decoder, new RecordingUi());
-  return Object.fromEntries(await readStrings(flushed!));
+  return flushed!;
 }
+const flushedKeys = async (...args: Parameters<typeof flushedPart>): Promise<object> =>
+  Object.fromEntries(await readStrings(await flushedPart(...args)));
 
 const [FLUSH_1, FLUSH_2] = ["SELECT 1; SET a 1; FLUSHDB", "SELECT 2; SET b 2; FLUSHDB"];
 
@@ -432,7 +435,7 @@ test.each([
   ["two of three shards", [ACCIDENT, OLDER, "@202; SET c old; FLUSHDB; SET c new"]],
   ["a shard, before a FLUSHALL of another", ["@205; SET a 1; FLUSHALL", OLDER]],
 ])("a FLUSHDB of %s that was refilled before the last flush is not undone unasked", async (_, logs) => {
-  expect(await failureOf(flushedKeys(logs))).toMatch(/ambiguous.*--flush-id 1.1: .*--flush-id 2.1: /s);
+  expect(await failureOf(flushedKeys(logs))).toMatch(/ambiguous.*--flush-id 2.1: .*--flush-id 1.1: /s);
   expect(await flushedKeys(logs, { flushIds: ["1.1"] })).toEqual({ a: "1" });
 });
 
@@ -458,6 +461,73 @@ test("a FLUSHALL is undone after a rewrite has removed an earlier one from one A
     keys: { a: "1", b: "1" },
     warnings: [expect.stringContaining("--flush-id")],
   });
+});
+
+const REFILLED = `${FLUSH_3}; SET c live`;
+const SKIP_2 = { flushes: 1, skippedDatabases: new Set([2]) };
+const TWO_FLUSHES = { flushes: 2 };
+
+test("--skip-db keeps the other flushes of a shard as candidates", async () => {
+  const logs = [`@900; ${FLUSH_1}; @910; ${FLUSH_2}`, `@200; ${REFILLED}`];
+  expect(await flushedKeys(logs, SKIP_2)).toEqual({ "db1 a": "1" });
+});
+
+test("a repeated flush does not hide that a shard was refilled before the last flush", async () => {
+  const logs = [ACCIDENT, "@200; SET b old; FLUSHDB; FLUSHDB; SET b new"];
+  expect(await failureOf(flushedKeys(logs))).toContain("ambiguous");
+});
+
+test.each<[string, string[], StopPoint]>([
+  ["was repeated", ["SET a 1; FLUSHDB", "SET b 1; FLUSHDB; FLUSHDB; SET b 2"], LAST_FLUSH],
+  ["is 61 s older than a skipped one", [`@200; ${REFILLED}; @261; ${FLUSH_2}`], SKIP_2],
+  ["is one of three, with a skipped one", [`${FLUSH_1}; ${FLUSH_2}`, REFILLED], { ...SKIP_2, flushes: 2 }],
+  [
+    "is one of three, and 61 s older",
+    [`@200; ${REFILLED}; @260; ${FLUSH_1}`, `@261; ${FLUSH_2}`],
+    TWO_FLUSHES,
+  ],
+  [
+    "is one of four, and older",
+    [`@900; ${FLUSH_1}`, `@901; ${FLUSH_2}`, `@200; ${REFILLED}; ${REFILLED}`],
+    TWO_FLUSHES,
+  ],
+  ["is one of four without timestamps", [`${FLUSH_1}; ${FLUSH_2}`, `${REFILLED}; ${REFILLED}`], TWO_FLUSHES],
+])("--replace needs an ID for a refilled flush that %s", async (_, logs, stop) => {
+  expect((await flushedPart(logs, stop)).flushDoubt).toContain("--flush-id");
+});
+
+test.each<[string, string[], StopPoint]>([
+  ["is 60 s older than a skipped one", [`@200; ${REFILLED}; @260; ${FLUSH_2}`], SKIP_2],
+  ["is not known to precede a skipped one", [REFILLED, FLUSH_2], SKIP_2],
+  [
+    "is one of three, and 60 s older",
+    [`@200; ${REFILLED}; @259; ${FLUSH_1}`, `@260; ${FLUSH_2}`],
+    TWO_FLUSHES,
+  ],
+  ["is one of the two requested", [`${REFILLED}; ${FLUSH_1}`], TWO_FLUSHES],
+  [
+    "is a FLUSHALL after one shard's FLUSHDB",
+    [`${REFILLED}; FLUSHALL; SET a 2`, "SET b 1; FLUSHALL; SET b 2"],
+    LAST_FLUSH,
+  ],
+])("--replace needs no ID for a refilled flush that %s", async (_, logs, stop) => {
+  expect((await flushedPart(logs, stop)).flushDoubt).toBeUndefined();
+});
+
+test("after a rewrite, --replace needs an ID only if the numbers of FLUSHALLs differ", async () => {
+  const rewritten = nodeWith("SET b old; FLUSHALL; SET b live", { rewrittenAt: 150 });
+  const doubtWith = async (log: string): Promise<string | undefined> =>
+    (await openPaths([nodeWith(log), rewritten], LAST_FLUSH, decoder, new RecordingUi())).flushDoubt;
+  expect(await doubtWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL")).toContain("--flush-id");
+  expect(await doubtWith("SET a 1; FLUSHALL")).toBeUndefined();
+});
+
+test("the plan lists the other flushes by time, and counts those that it omits", async () => {
+  const { description } = await flushedPart([`@900; ${`${FLUSH_1};`.repeat(5)}`, `@200; ${FLUSH_2}`]);
+  expect(description).toMatch(
+    /not undone:\n.* 2\.1: .*\n.* 1\.3: .*\n.* 1\.4: .*\n {2}Older flushes that are not listed: 2$/,
+  );
+  expect(description).not.toContain("leaving out");
 });
 
 test("the annotations of replication offsets change no stop point", async () => {

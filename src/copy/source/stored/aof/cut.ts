@@ -180,12 +180,12 @@ function checkTimes(cuts: readonly Cut[], second: number, warnings: string[]): v
     warnings.push(`${timeText(second)} is after the last write, so nothing is left out. ${available}`);
 }
 
-/** The line of a plan. */
-export function cutText({ history, end, flush }: Cut): string {
+/** The line of a plan. With `isOnlyFlushed`, the target keeps the later writes, so none is reported as left out. */
+export function cutText({ history, end, flush }: Cut, isOnlyFlushed: boolean): string {
   const { aof, firstSecond, lastSecond } = history;
   const start = lastSecond === undefined ? "up" : timeText(firstSecond!);
   const times = ` (${start} to ${timeText(lastSecond ?? history.end.file.changedAtSecond)})`;
   const leftOut = `leaving out ${count(history.end.writes - end.writes, "write")}`;
   if (flush === undefined) return `${aof.path}${times}: ${end === history.end ? "to its end" : leftOut}`;
-  return `${aof.path}${times}: up to flush ${flush.id} (${flushText(flush)}), ${leftOut}`;
+  return `${aof.path}${times}: up to flush ${flush.id} (${flushText(flush)})${isOnlyFlushed ? "" : `, ${leftOut}`}`;
 }

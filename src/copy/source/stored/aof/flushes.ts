@@ -63,11 +63,20 @@ const isStaggered = (flush: ClusterFlush): boolean =>
     flush.some(({ second: later = 0 }) => later > Math.max(refillSecond, second + PROGRAM_GAP_SECONDS)),
   );
 
+/** True if `flush` was refilled, and may be too much older than one of `others` to belong to the same accident. */
+const mayBeIntended = (flush: ClusterFlush, others: readonly ClusterFlush[]): boolean =>
+  flush.some(
+    ({ isRefilled, second = -Infinity }) =>
+      isRefilled && others.flat().some((other) => latestSecond(other) - second > MANUAL_GAP_SECONDS),
+  );
+
 export class ClusterFlushes {
   /** By shard, oldest first. */
   readonly #records: readonly (readonly FlushRecord[])[];
   /** Lacks the flushes that are repeats on all of their shards. */
   readonly #flushOf = new Map<FlushRecord, ClusterFlush>();
+  /** The flushes that join the last records of AOFs with different numbers of records. */
+  readonly #guessed = new Set<ClusterFlush>();
   readonly #usedShards: number;
   readonly #pinsDatabases: boolean;
 
@@ -106,11 +115,20 @@ export class ClusterFlushes {
     const all = this.#flushesByShard().filter(({ length }) => length > 0);
     const isSelected = ([record]: ClusterFlush): boolean =>
       record!.databases.some((database) => !skippedDatabases?.has(database));
-    const selected = all.filter((flushes) => flushes.slice(-wanted).some(isSelected));
+    const selected = all.map((flushes) => flushes.filter(isSelected)).filter(({ length }) => length > 0);
+    const skipped = all.flat().filter((flush) => !isSelected(flush));
     const shards = selected.length > 0 ? selected : all;
     const several = wanted > 1 ? this.#lastOfEach(shards, wanted, warnings) : undefined;
     const flushes = several?.flushes.length ? several.flushes : [this.#last(shards)];
-    const doubts = flushes.map((flush) => reportMatch(flush, warnings, notes));
+    const doubts = flushes.map((flush) => {
+      // A later flush may be the accident, although its database is skipped.
+      const later = isSelected(flush)
+        ? skipped.filter((other) =>
+            wanted > 1 ? !this.#precedes(other, flush) : this.#precedes(flush, other),
+          )
+        : [];
+      return reportMatch(flush, this.#guessed.has(flush), warnings, notes) || mayBeIntended(flush, later);
+    });
     return this.#chosen(flushes.flat(), several?.isDoubtful || doubts.includes(true));
   }
 
@@ -126,12 +144,20 @@ export class ClusterFlushes {
     };
   }
 
-  /** Lists the latest flushes of each shard, with the flag that chooses each. */
+  /** Lists the latest flushes of each shard, by time and then by ID, with the flag that chooses each. */
   lines(omitted: readonly FlushRecord[] = []): string[] {
     const latest = new Set(this.#flushesByShard().flatMap((flushes) => flushes.slice(-LISTED_PER_SHARD)));
-    return Array.from(latest, (flush) => flush.filter((record) => !omitted.includes(record)))
+    const older = [...new Set(this.#flushOf.values())].filter(
+      (flush) => !latest.has(flush) && flush.some((record) => !omitted.includes(record)),
+    );
+    const lines = Array.from(latest, (flush) => flush.filter((record) => !omitted.includes(record)))
       .filter((flush) => flush.length > 0)
+      .toSorted(
+        ([a], [b]) =>
+          (a!.second ?? 0) - (b!.second ?? 0) || a!.id.localeCompare(b!.id, "en", { numeric: true }),
+      )
       .map(lineOf);
+    return older.length === 0 ? lines : [...lines, `  Older flushes that are not listed: ${older.length}`];
   }
 
   #find(id: string): FlushRecord {
@@ -183,7 +209,10 @@ export class ClusterFlushes {
       `--flushes counts in each AOF, so the flushes ${idsOf(flushes.flat())} are undone. ${IF_INTENDED}`,
     );
     const unordered = others.filter((flush) => !starts.some((start) => this.#precedes(start, flush)));
-    return { flushes, isDoubtful: unordered.flat().some(({ isRefilled }) => isRefilled) };
+    const isDoubtful =
+      unordered.flat().some(({ isRefilled }) => isRefilled) ||
+      flushes.some((flush) => mayBeIntended(flush, flushes));
+    return { flushes, isDoubtful };
   }
 
   #flushesByShard(): ClusterFlush[][] {
@@ -229,6 +258,7 @@ export class ClusterFlushes {
       }
       const final = finalRecords(burst);
       if (final.length !== this.#usedShards) return this.#match(burst, smallerGaps);
+      this.#guessed.add(final);
       const earlier = burst.filter((record) => !final.includes(record));
       return this.#match(earlier, smallerGaps).concat([final]);
     });
@@ -245,7 +275,7 @@ function lineOf(flush: ClusterFlush): string {
 }
 
 /** Reports that the records are only assumed to be one flush. Returns true if that is too uncertain to overwrite keys. */
-function reportMatch(flush: ClusterFlush, warnings: string[], notes: string[]): boolean {
+function reportMatch(flush: ClusterFlush, isGuessed: boolean, warnings: string[], notes: string[]): boolean {
   const seconds = new Set(flush.map(({ second }) => second));
   const isUntimed = seconds.has(undefined);
   if (flush.length === 1 || (seconds.size === 1 && !isUntimed)) return false;
@@ -258,7 +288,7 @@ function reportMatch(flush: ClusterFlush, warnings: string[], notes: string[]): 
   (isOrdinary ? notes : warnings).push(
     `The flushes ${idsOf(flush)} are undone as one flush, although their times ${isUntimed ? "are unknown" : "differ"}. ${IF_INTENDED}`,
   );
-  return !isAll && isRefilled;
+  return (!isAll || isGuessed) && isRefilled;
 }
 
 /** Returns the records of a shard's last `wanted` flushes. A repeat that directly follows a flush does not count. */

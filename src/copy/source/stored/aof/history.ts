@@ -178,6 +178,8 @@ export class AofHistory {
       databases: [...new Set([...databases, ...flushed])].toSorted((a, b) => a - b),
       isRepeat: isRepeat && flushed.every((database) => this.#emptied.has(database)),
     };
+    // The next write refills the flush that has removed the keys, not its repeat.
+    if (this.#pendingFlush.isRepeat) return;
     for (const database of flushed) this.#emptied.set(database, this.flushes.length);
   }
 }

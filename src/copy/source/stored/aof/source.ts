@@ -153,7 +153,10 @@ class StoredAofs implements StoredSource {
   ) {
     this.#suppliers = new Suppliers(shards, facts.owners, isOnlyFlushed);
     const used = [...this.#suppliers.passes[0]!];
-    const lines = [...used.map(({ cut }) => `  ${printableLine(cutText(cut))}`), ...facts.notes];
+    const lines = [
+      ...used.map(({ cut }) => `  ${printableLine(cutText(cut, isOnlyFlushed))}`),
+      ...facts.notes,
+    ];
     this.description = [count(new Set(used.map(({ cut }) => cut.shard)).size, "AOF"), ...lines].join("\n");
     this.fingerprint = isOnlyFlushed ? `${facts.digest} flushed` : facts.digest;
     this.sizeBytes = sum(used.map(({ rdbPath }) => sizeOf(rdbPath)));
