@@ -447,11 +447,11 @@ export class ClusterState extends PersistedState {
     return this.nodes.size < MAX_NODES;
   }
 
-  handshakeInProgress(ip: string, busPort: number): boolean {
+  handshakeInProgress(ip: string, busPort: number): ClusterNode | undefined {
     for (const node of this.nodes.values()) {
-      if (isInHandshake(node) && node.ip === ip && node.busPort === busPort) return true;
+      if (isInHandshake(node) && node.ip === ip && node.busPort === busPort) return node;
     }
-    return false;
+    return undefined;
   }
 
   /** Records that the outbound link to a node is gone. */

@@ -20,7 +20,15 @@ import {
 import { admitUnknownPing, isMeetForPredecessor } from "../address-check.ts";
 import { applyHeader } from "../claims.ts";
 import { senderAddress, openLink } from "../links.ts";
-import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
+import {
+  addFlags,
+  addressKey,
+  type ClusterNode,
+  dropFlags,
+  isMaster,
+  type NodeAddress,
+  setAddress,
+} from "../node.ts";
 import { endSolo } from "../solo.ts";
 import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
@@ -80,7 +88,11 @@ function expectPeer({ state: { expectedPeers } }: StepContext, idOrAddress: stri
 /** Adds a node that is known by its address only, and connects to it. */
 function startHandshake(step: StepContext, address: NodeAddress, flags: number): boolean {
   const { state } = step;
-  if (state.handshakeInProgress(address.ip, address.busPort)) return true;
+  const pending = state.handshakeInProgress(address.ip, address.busPort);
+  if (pending !== undefined) {
+    addFlags(pending, flags);
+    return true;
+  }
   if (!state.canAddNode) return false;
   const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | flags, step.nowMs);
   setAddress(node, address);

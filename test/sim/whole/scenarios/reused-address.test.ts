@@ -156,3 +156,20 @@ scenario("a joining node does not meet an empty node in place of the sender of t
   });
   await expectRefusals(master);
 });
+
+scenario("CLUSTER MEET joins a reset node while the answer to its earlier MEET is pending", async (sim) => {
+  const { cluster } = await setUp(sim);
+  const [reset, other] = [await cluster.startServer(), await cluster.startServer()];
+  await whilePaused(other, async () => {
+    await reset.must("CLUSTER", "MEET", other.host, PORT);
+    await sim.sleep(200);
+    await reset.must("CLUSTER", "RESET", "HARD");
+    reset.process!.isPaused = true;
+  });
+  await sim.sleep(100);
+  await other.must("CLUSTER", "MEET", reset.host, PORT);
+  reset.process!.isPaused = false;
+  await sim.sleep(5000);
+  for (const server of [reset, other])
+    expect(fieldsOf(await server.call("CLUSTER", "INFO"))["cluster_known_nodes"]).toBe("2");
+});
