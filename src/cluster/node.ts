@@ -106,6 +106,8 @@ export interface ClusterNode {
    * every write that its master confirmed to clients.
    */
   inSyncEpoch: number;
+  /** Set if that declaration holds only as long as the shard has no other replicas than these. */
+  comparedReplicas: readonly NodeId[] | undefined;
   replicationOffset: number;
   replicationOffsetAtMs: number;
   /** Failure reports: the masters that report the node as failing, with the time of their last report. */
@@ -200,6 +202,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     votedFor: undefined,
     pendingTransfers: NO_TRANSFERS,
     inSyncEpoch: 0,
+    comparedReplicas: undefined,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
     reports: undefined,

@@ -157,6 +157,7 @@ function handleModuleMessage(
       return handleOutcomeRequest(step, sender, text);
     case KINDS.inSync:
       sender.inSyncEpoch = header.currentEpoch;
+      sender.comparedReplicas = text === "" ? undefined : text.split(" ", step.state.nodes.size);
       return;
     case KINDS.takeOver:
       return handleTakeOver(step, sender, text);

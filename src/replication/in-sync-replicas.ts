@@ -162,10 +162,8 @@ export class CommitTracker {
     const old = this.#inSyncReplicas;
     if (sessions.size < requiredAcks)
       for (const [id, session] of old.sessions) if (!sessions.has(id)) sessions.set(id, session);
-    // A candidate whose set has an older epoch must ask every sibling. With one acknowledgement, it does so anyway.
-    const needsNewEpoch = requiredAcks > 1 && old.epoch < this.epoch();
     const isSame =
-      !needsNewEpoch &&
+      old.epoch >= this.epoch() && // an election treats a set with an older epoch as outdated
       requiredAcks === old.requiredAcks &&
       sessions.size === old.sessions.size &&
       present.every((replica) => this.#announced.has(replica));

@@ -6,7 +6,7 @@ import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
-import { hasEveryWrite, missingWritesReason, withdraw } from "./write-acks/eligibility.ts";
+import { hasEveryWrite, missingWritesReason, outdatedList, withdraw } from "./write-acks/eligibility.ts";
 import { hasFailed, isReplica, type ClusterNode } from "../node.ts";
 import { electionMs } from "../options.ts";
 import { becomeMaster } from "../roles.ts";
@@ -223,7 +223,8 @@ function askVoters(step: StepContext, master: ClusterNode, voters: readonly Clus
     if (link === undefined) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
-    if (step.state.options.writeAcks > 0) sendToPeer(step, voter, "inSync");
+    if (step.state.options.writeAcks > 0)
+      sendToPeer(step, voter, "inSync", outdatedList(step.state)?.join(" "));
     step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(step.state) });
   }
 }

@@ -77,6 +77,9 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   //    confirmed to clients.
   if (state.options.writeAcks > 0 && sender.inSyncEpoch !== header.currentEpoch)
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
+  const unasked = state.replicasOf(master).find(({ id }) => sender.comparedReplicas?.includes(id) === false);
+  if (state.options.writeAcks > 0 && unasked !== undefined)
+    return `replica ${unasked.id} may have later acknowledged writes (cluster-write-acks); restart the master, or see slotmesh recover`;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";

@@ -27,7 +27,8 @@
 //
 // 6. If the master's configEpoch is newer than the candidate's list, a sibling may have replaced the master and
 //    handed the shard back. The list then says nothing about the later writes. So the candidate needs a reply from
-//    every listed sibling, which shows that none of them has been promoted.
+//    every listed sibling, which shows that none of them has been promoted. The voters check that the shard has
+//    no further replicas (../voting.ts).
 //
 // If too few siblings reply, the shard stays down until they return or an operator runs CLUSTER FAILOVER
 // TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate
@@ -117,6 +118,16 @@ export function hasEveryWrite(step: StepContext): boolean {
 const replicasComparedByMaster = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
   manual.phase === "ready" ? manual.inSyncReplicas : undefined;
 
+/** Returns this candidate's list of in-sync replicas if rule 6 applies to it. */
+export function outdatedList(state: ClusterState): readonly NodeId[] | undefined {
+  const { manual, myself, replication } = state;
+  const isCaughtUp = manual.phase === "ready" && manual.hasAllData;
+  if (replication.acked === undefined || isCaughtUp || replicasComparedByMaster(state) !== undefined)
+    return undefined;
+  const { epoch, inSyncReplicas } = replication.acked;
+  return epoch < (state.masterOf(myself)?.configEpoch ?? 0) ? inSyncReplicas : undefined;
+}
+
 /**
  * The replies that a candidate needs: from all siblings in `each`, and from `someCount` of the siblings in
  * `some`.
@@ -129,13 +140,13 @@ interface RequiredReplies {
 
 function requiredReplies(
   state: ClusterState,
-  { inSyncReplicas, requiredAcks, epoch }: AckedWrites,
+  { inSyncReplicas, requiredAcks }: AckedWrites,
 ): RequiredReplies {
   const isOther = (id: NodeId): boolean => id !== state.myself.id;
   const compared = replicasComparedByMaster(state);
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
   const siblings = inSyncReplicas.filter(isOther);
-  const mayBeOutdated = epoch < (state.masterOf(state.myself)?.configEpoch ?? 0);
+  const mayBeOutdated = outdatedList(state) !== undefined;
   const groupSize = mayBeOutdated ? inSyncReplicas.length : inSyncReplicas.length - requiredAcks + 1;
   const someCount = Math.max(1, groupSize) - (inSyncReplicas.length - siblings.length);
   // Also ask the other candidates that have fenced this replica, even if they are not listed as in sync. Such

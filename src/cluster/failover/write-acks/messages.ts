@@ -34,7 +34,10 @@ export const KINDS = {
   statusReply: 2,
   /** The sender is no longer a candidate. */
   withdraw: 3,
-  /** Sent to a voter before a vote request: the candidate has every acknowledged write. */
+  /**
+   * Sent to a voter before a vote request: the candidate has every acknowledged write. Payload: the ids of the in-sync
+   * replicas if that list may be outdated (eligibility.ts), otherwise empty.
+   */
   inSync: 4,
   /**
    * A restarted master asks a replica to take over. Payload: the ids of the remaining in-sync replicas if all

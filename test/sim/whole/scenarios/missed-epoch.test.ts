@@ -8,65 +8,73 @@ import {
   scenario,
   startCluster,
   untilPromoted,
-  whilePaused,
+  CONFIG_SAVED_MS,
+  killAndRestart,
 } from "../steps.ts";
 
-scenario("a replica that has missed its master's last configEpoch is promoted", async (sim) => {
-  const cluster = await startCluster(sim);
-  const master = cluster.servers[0]!;
-  await master.must("SET", "b", 1);
-  const replica = await addReplica(cluster, master);
-  await cluster.servers[1]!.must("CLUSTER", "BUMPEPOCH");
-  await sim.sleep(1000);
-  cut(sim, [master], [replica]);
-  expect(await master.must("CLUSTER", "BUMPEPOCH")).toStartWith("BUMPED");
-  await sim.sleep(1000);
-  master.losePower();
-  await untilPromoted(sim, replica);
-  expect(await cluster.retry(replica, "GET", "b")).toBe("1");
-});
-
-const TWO_ACKS = { directives: { "cluster-write-acks": 2 } };
-
-for (const movesSlot of [false, true])
+for (const acks of [0, 1])
   scenario(
-    `a replica that has missed a failover and a failback${movesSlot ? " and a migration" : ""} is not promoted`,
+    `a replica that has missed its master's last configEpoch is promoted, with cluster-write-acks ${acks}`,
     async (sim) => {
-      const cluster = await startCluster(sim, TWO_ACKS);
-      const [master, neighbour] = cluster.servers as [Server, Server];
-      const isolated = await addReplica(cluster, master);
-      const sibling = await addReplica(cluster, master);
-      const added = await cluster.joinServer();
-      await sim.sleep(3000);
-      await cluster.retry(master, "SET", "b", "old");
-      const rest = [...cluster.servers, added].filter((server) => server !== isolated);
-      const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
-      await sibling.must("CLUSTER", "FAILOVER");
-      await untilPromoted(sim, sibling);
-      await cluster.retry(added, "CLUSTER", "REPLICATE", sibling.id);
-      await sim.sleep(2500);
-      await master.must("CLUSTER", "FAILOVER");
-      await untilPromoted(sim, master);
-      await cluster.retry(master, "SET", "b", "new");
-      if (movesSlot) {
-        await neighbour.must("CLUSTER", "SETSLOT", 5, "IMPORTING", master.id);
-        for (const server of [neighbour, master])
-          await server.must("CLUSTER", "SETSLOT", 5, "NODE", neighbour.id);
-      }
-      await sim.sleep(1500);
-      const failWithoutSiblings = async () => {
-        master.losePower();
-        await sim.sleep(3000);
-        for (const heal of heals) heal();
-        await sim.sleep(4000);
-      };
-      await whilePaused(sibling, () => whilePaused(added, failWithoutSiblings));
-      expect(isolated.isMaster).toBe(false);
-      await sim.until("a sibling serves the write", async () =>
-        (await Promise.all([sibling, added].map((server) => server.call("GET", "b")))).includes("new"),
-      );
+      const cluster = await startCluster(sim, { directives: { "cluster-write-acks": acks } });
+      const master = cluster.servers[0]!;
+      const replica = await addReplica(cluster, master);
+      await cluster.retry(master, "SET", "b", 1);
+      await cluster.servers[1]!.must("CLUSTER", "BUMPEPOCH");
+      await sim.sleep(1000);
+      cut(sim, [master], [replica]);
+      expect(await master.must("CLUSTER", "BUMPEPOCH")).toStartWith("BUMPED");
+      await sim.sleep(1000);
+      master.losePower();
+      await untilPromoted(sim, replica);
+      expect(await cluster.retry(replica, "GET", "b")).toBe("1");
     },
   );
+
+for (const [acks, variant] of [
+  [1, "to a replica that it does not list"],
+  [2, "to a listed replica"],
+] as const)
+  scenario(`a replica that has missed a temporary failover ${variant} is not promoted`, async (sim) => {
+    const cluster = await startCluster(sim, {
+      directives: { "cluster-write-acks": acks, "cluster-replica-validity-factor": 0 },
+    });
+    const [master, ...voters] = cluster.servers as [Server, Server, Server];
+    const isolated = await addReplica(cluster, master);
+    const siblings = acks === 1 ? [] : [await addReplica(cluster, master)];
+    const added = await cluster.joinServer();
+    siblings.push(added);
+    await sim.sleep(3000);
+    await cluster.retry(master, "SET", "b", "old");
+    const rest = [master, ...voters, ...siblings];
+    const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
+    await master.must("CLIENT", "KILL", "TYPE", "replica");
+    await cluster.retry(added, "CLUSTER", "REPLICATE", master.id);
+    for (const next of [siblings[0]!, master]) {
+      await sim.sleep(2500);
+      await next.must("CLUSTER", "FAILOVER");
+      await untilPromoted(sim, next);
+    }
+    await cluster.retry(master, "SET", "b", "new");
+    // Because of the moved slot, the voters will send the master's new configEpoch to the isolated replica.
+    await voters[0].must("CLUSTER", "SETSLOT", 5, "IMPORTING", master.id);
+    for (const server of [voters[0], master])
+      await server.must("CLUSTER", "SETSLOT", 5, "NODE", voters[0].id);
+    await sim.sleep(CONFIG_SAVED_MS);
+    for (const voter of voters) await killAndRestart(sim, voter);
+    for (const { process } of siblings) process!.isPaused = true;
+    // Without an unlisted replica, only the candidate's own check is left.
+    if (acks > 1) for (const voter of voters) await voter.must("CLUSTER", "FORGET", added.id);
+    master.losePower();
+    await sim.sleep(3000);
+    for (const heal of heals) heal();
+    await sim.sleep(4000);
+    expect(isolated.isMaster).toBe(false);
+    siblings[0]!.process!.isPaused = false;
+    await untilPromoted(sim, siblings[0]!);
+    await cluster.retry(master.start(), "PING");
+    expect(await cluster.retry(siblings[0]!, "GET", "b")).toBe("new");
+  });
 
 scenario(
   "with two acknowledgements, one replica is still enough for a failover after an import",
