@@ -86,7 +86,7 @@ export function noteReplicatedImports(
     if (isReplica(myself)) slots.replicatedImports.set(slot, progress);
   }
   slots.lastImportOffset = replication.offset;
-  // The master announced its new slots before it logged their arrival, and they can leave before the next tick.
+  // The master announced its new slots before it logged their import, and they can leave before the next tick.
   const master = step.state.masterOf(myself);
   if (master !== undefined && [...imported.values()].includes("complete")) ping(step, master);
 }

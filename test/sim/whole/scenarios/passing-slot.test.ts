@@ -1,4 +1,4 @@
-// A slot arrives in a shard and leaves it again at once. A replica that has applied only the arrival has stale keys.
+// A slot arrives in a shard and leaves it again at once. A replica that has applied only the import has stale keys.
 import { expect } from "bun:test";
 import { slotOf } from "../../../support/load/slots.ts";
 import type { Simulation } from "../../io/simulation.ts";
@@ -50,7 +50,7 @@ scenario(
   },
 );
 
-scenario("a promoted replica deletes the keys if it lost its master right after the arrival", async (sim) => {
+scenario("a promoted replica deletes the keys if it lost its master right after the import", async (sim) => {
   const { cluster, first, master, last, replica, keysOnReplica, untilArrived, failOver } = await setUp(sim);
   await migrateSlot(sim, first, master, SLOT);
   await untilArrived();
