@@ -81,7 +81,7 @@ export function driveElection(step: StepContext): void {
         step.nowMs < election.endAtMs - ASK_EVERY_MS // do not ask just before the deadline: a late vote does not count, but the voter would still deny this replica's siblings afterwards
       ) {
         // A voter may have corrected the master's configEpoch, after which more siblings must reply.
-        if (!hasEveryWrite(step)) return;
+        if (outdatedList(state) !== undefined && !hasEveryWrite(step)) return;
         state.election = { ...election, askedAtMs: step.nowMs };
         askVoters(
           step,
