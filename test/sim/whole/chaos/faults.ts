@@ -266,7 +266,9 @@ export class Faults {
     const sim = this.#sim;
     const master = shard.find(({ isMaster }) => isMaster);
     if (master === undefined) return;
-    const isInSync = (): boolean => this.monitor.isInSync(this.cluster.shardOf(master));
+    // The operator may remove the former master as soon as the shard is in sync.
+    const members = this.cluster.shardOf(master);
+    const isInSync = (): boolean => this.monitor.isInSync(members);
     const hasAllWrites = (server: Server): boolean =>
       server !== master && server.node!.replication.offset === master.node!.replication.offset;
     const isDue = (): boolean =>
