@@ -38,9 +38,10 @@ export class RestartCheck {
     const candidates = replicas.filter((node) => !isBarredFromFailover(node) && !isRedisServer(state, node));
     // The requests are repeated, because a replica may have restarted since its reply.
     for (const node of candidates) requestStatus(step, node);
-    const isReplyDue = candidates.some(
-      ({ id, linkUp }) => (linkUp || waitedMs < CONNECT_MS) && !recovery.has(id),
-    );
+    // A replica that has sent a packet since the restart may only be reconnecting.
+    const mayReply = (node: ClusterNode): boolean =>
+      node.linkUp || waitedMs < CONNECT_MS || (node.dataReceivedAtMs !== 0 && !isSuspectedOrFailed(node));
+    const isReplyDue = candidates.some((node) => mayReply(node) && !recovery.has(node.id));
     if (isReplyDue && waitedMs < options.nodeTimeoutMs) return;
 
     const [best] = candidates
