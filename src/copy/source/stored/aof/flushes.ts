@@ -63,12 +63,13 @@ const isStaggered = (flush: ClusterFlush): boolean =>
     flush.some(({ second: later = 0 }) => later > Math.max(refillSecond, second + PROGRAM_GAP_SECONDS)),
   );
 
-/** True if `flush` was refilled, and may be too much older than one of `others` to belong to the same accident. */
-const mayBeIntended = (flush: ClusterFlush, others: readonly ClusterFlush[]): boolean =>
-  flush.some(
-    ({ isRefilled, second = -Infinity }) =>
-      isRefilled && others.flat().some((other) => latestSecond(other) - second > MANUAL_GAP_SECONDS),
+/** True if one of the records was refilled, and may be too much older than one of `others` to belong to the same accident. */
+function mayBeIntended(records: readonly FlushRecord[], others: readonly ClusterFlush[]): boolean {
+  const lastSecond = others.flat().reduce((last, other) => Math.max(last, latestSecond(other)), -Infinity);
+  return records.some(
+    ({ isRefilled, second = -Infinity }) => isRefilled && lastSecond > second + MANUAL_GAP_SECONDS,
   );
+}
 
 export class ClusterFlushes {
   /** By shard, oldest first. */
@@ -138,8 +139,9 @@ export class ClusterFlushes {
       ...chosen.map((record) => lineOf([record])),
       `Add the --flush-id of the flush to undo, or --flush-id ${idsOf(chosen)} to undo them all.`,
     ];
+    const chosenSet = new Set(chosen);
     return {
-      records: this.#records.map((records) => records.filter((record) => chosen.includes(record))),
+      records: this.#records.map((records) => records.filter((record) => chosenSet.has(record))),
       doubt: isDoubtful ? doubt.join("\n") : undefined,
     };
   }
@@ -147,10 +149,11 @@ export class ClusterFlushes {
   /** Lists the latest flushes of each shard, by time and then by ID, with the flag that chooses each. */
   lines(omitted: readonly FlushRecord[] = []): string[] {
     const latest = new Set(this.#flushesByShard().flatMap((flushes) => flushes.slice(-LISTED_PER_SHARD)));
+    const omittedSet = new Set(omitted);
     const older = [...new Set(this.#flushOf.values())].filter(
-      (flush) => !latest.has(flush) && flush.some((record) => !omitted.includes(record)),
+      (flush) => !latest.has(flush) && flush.some((record) => !omittedSet.has(record)),
     );
-    const lines = Array.from(latest, (flush) => flush.filter((record) => !omitted.includes(record)))
+    const lines = Array.from(latest, (flush) => flush.filter((record) => !omittedSet.has(record)))
       .filter((flush) => flush.length > 0)
       .toSorted(
         ([a], [b]) =>
@@ -210,8 +213,7 @@ export class ClusterFlushes {
     );
     const unordered = others.filter((flush) => !starts.some((start) => this.#precedes(start, flush)));
     const isDoubtful =
-      unordered.flat().some(({ isRefilled }) => isRefilled) ||
-      flushes.some((flush) => mayBeIntended(flush, flushes));
+      unordered.flat().some(({ isRefilled }) => isRefilled) || mayBeIntended(flushes.flat(), flushes);
     return { flushes, isDoubtful };
   }
 
