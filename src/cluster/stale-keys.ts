@@ -23,7 +23,7 @@
 // A master may also have keys only because it delays their deletion, after a restart or in lost-slots.ts. It
 // announces such slots as stale in the replication stream, and a promoted replica treats them as unverified.
 import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
-import { hasSlot } from "./bus/slot-bitmap.ts";
+import { hasSlot, rangesOf, rangeText } from "./bus/slot-bitmap.ts";
 import { hasNeverSynced } from "./failover/validity.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
@@ -193,10 +193,7 @@ export function settleAfterPromotion(step: StepContext): void {
   const { slots } = state;
   if (!hasNeverSynced(state)) verifyCaughtUp(step);
   state.lostSlots.clear();
-  // A slot that left again right after its import has no departed mark, and the files may still have its keys.
-  for (const slot of slots.replicatedImports.keys())
-    if (slots.owner(slot) !== state.myself && keyspace.countKeysInSlot(slot) === 0) slots.departed.add(slot);
-  slots.replicatedImports.clear();
+  endReplicatedImports(step);
   for (const slot of keyspace.staleSlots?.() ?? []) {
     if (slots.owner(slot) === state.myself) continue;
     slots.departed.add(slot);
@@ -207,6 +204,26 @@ export function settleAfterPromotion(step: StepContext): void {
   deleteStaleKeys(
     step,
     [...slots.unverified.keys()].filter((slot) => slots.owner(slot) !== undefined),
+  );
+}
+
+/** Handles the slots that the former master imported, but that this promoted replica does not own. */
+function endReplicatedImports(step: StepContext): void {
+  const { keyspace, state } = step;
+  const { slots } = state;
+  const stale = keyspace.staleSlots?.();
+  const doubtful: number[] = [];
+  for (const [slot, progress] of slots.replicatedImports) {
+    if (slots.owner(slot) === state.myself) continue;
+    // A slot that left again right after its import has no departed mark, and the files may still have its keys.
+    if (keyspace.countKeysInSlot(slot) === 0) slots.departed.add(slot);
+    else if (progress === "complete" && stale?.has(slot) !== true) doubtful.push(slot);
+  }
+  slots.replicatedImports.clear();
+  if (doubtful.length === 0) return;
+  step.log(
+    "warning",
+    `This node keeps imported keys in slots that it does not own: ${rangesOf(doubtful).map(rangeText).join(" ")}. If the former master moved those slots on, the keys are outdated. Compare them with the owner's keys (CLUSTER GETKEYSINSLOT) before you run redis-cli --cluster fix or reshard, which would make them visible.`,
   );
 }
 

@@ -62,6 +62,19 @@ scenario("a promoted replica deletes the keys if it lost its master right after 
   expect(await cluster.retry(last, "GET", KEY)).toBe("1");
 });
 
+scenario("a promoted replica warns of the keys if it cannot tell that the slot left", async (sim) => {
+  const { first, master, last, replica, stream, keysOnReplica, untilArrived, failOver } = await setUp(sim);
+  cut(sim, [replica], [master]);
+  await migrateSlot(sim, first, master, SLOT);
+  await untilArrived();
+  stream.silence();
+  cut(sim, [master], [replica]);
+  await migrateSlot(sim, master, last, SLOT);
+  await failOver();
+  expect(await keysOnReplica()).toBe(1);
+  expect(sim.lines.join("\n")).toContain(`keeps imported keys in slots that it does not own: ${SLOT}.`);
+});
+
 scenario("a promoted replica keeps a key that returns by MIGRATE", async (sim) => {
   const { first, master, last, keysOnReplica, untilArrived, failOver } = await setUp(sim);
   await migrateSlot(sim, first, master, SLOT);
