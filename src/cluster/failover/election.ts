@@ -3,7 +3,7 @@
 // with a majority. It then claims its master's slots. If two nodes claim a slot, the greater configEpoch wins.
 import { hasNextEpoch } from "../packet-validation.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
-import { endManual, mayElectManually } from "./manual-failover.ts";
+import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
 import { hasEveryWrite, missingWritesReason, outdatedList, withdraw } from "./write-acks/eligibility.ts";
@@ -137,7 +137,7 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  */
 function reasonNotToRun(step: StepContext, manual: boolean): string | undefined {
   const { options, saveError } = step.state;
-  const dataLossRisk = hasAllData(step) ? undefined : missingWritesReason(step);
+  const dataLossRisk = hasAllData(step.state) ? undefined : missingWritesReason(step);
   if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
   if (dataLossRisk !== undefined) return dataLossRisk;
@@ -146,13 +146,6 @@ function reasonNotToRun(step: StepContext, manual: boolean): string | undefined 
   if (options.validityFactor === 0 || hasRecentData(step, options.validityFactor)) return undefined;
   return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with slotmesh recover, which promotes the most current replica";
 }
-
-/**
- * Returns true if a manual failover has established that this replica has all the data, and no full sync is
- * replacing that data.
- */
-const hasAllData = ({ state: { manual, replication } }: StepContext): boolean =>
-  manual.phase === "ready" && manual.hasAllData && replication.isLoadingFullSync !== true;
 
 function scheduleElection(step: StepContext, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = step;

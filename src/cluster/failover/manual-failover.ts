@@ -22,6 +22,13 @@ export function mayElectManually(state: ClusterState): boolean {
   return state.manual.phase === "ready";
 }
 
+/**
+ * Returns true if a manual failover has established that this replica has all the data, and no full sync is
+ * replacing that data.
+ */
+export const hasAllData = ({ manual, replication }: ClusterState): boolean =>
+  manual.phase === "ready" && manual.hasAllData && replication.isLoadingFullSync !== true;
+
 /** Replica: starts a failover that is coordinated with the master. */
 export function startManual(step: StepContext): void {
   endManual(step);

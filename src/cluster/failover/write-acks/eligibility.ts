@@ -34,7 +34,7 @@
 // TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate
 // returns or an operator runs CLUSTER FORGET.
 import type { NodeId } from "../../bus/message.ts";
-import { startForced } from "../manual-failover.ts";
+import { hasAllData, startForced } from "../manual-failover.ts";
 import { hasNeverSynced } from "../validity.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
 import { electionMs } from "../../options.ts";
@@ -120,9 +120,8 @@ const replicasComparedByMaster = ({ manual }: ClusterState): readonly NodeId[] |
 
 /** Returns this candidate's list of in-sync replicas if rule 6 applies to it. */
 export function outdatedList(state: ClusterState): readonly NodeId[] | undefined {
-  const { manual, myself, replication } = state;
-  const isCaughtUp = manual.phase === "ready" && manual.hasAllData;
-  if (replication.acked === undefined || isCaughtUp || replicasComparedByMaster(state) !== undefined)
+  const { myself, replication } = state;
+  if (replication.acked === undefined || hasAllData(state) || replicasComparedByMaster(state) !== undefined)
     return undefined;
   const { epoch, inSyncReplicas } = replication.acked;
   return epoch < (state.masterOf(myself)?.configEpoch ?? 0) ? inSyncReplicas : undefined;
