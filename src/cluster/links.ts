@@ -84,6 +84,7 @@ export function onLinkLost(step: StepContext, id: number, isRefused = false): vo
   if (node.link === id) {
     const wasStable = node.linkUp && step.nowMs - node.linkCreatedAtMs >= STABLE_LINK_MS;
     state.unlink(node);
+    node.wasLinkRefused = isRefused;
     if (isInHandshake(node)) return;
     if (node.pingSentAtMs === 0) node.pingSentAtMs = step.nowMs;
     if (wasStable) openLink(step, node);

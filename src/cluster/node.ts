@@ -116,6 +116,8 @@ export interface ClusterNode {
   link: LinkId | undefined;
   linkUp: boolean;
   linkCreatedAtMs: number;
+  /** True if the node's bus port refused the last link that was lost: its process was not running. */
+  wasLinkRefused: boolean;
   /** During a handshake: the oldest link, which stays open while the handshake is retried on `link`. */
   earlierLink: LinkId | undefined;
   /** The link that the node uses to send to the local node, once a packet has arrived on it. */
@@ -167,6 +169,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     flags,
     link: undefined,
     linkUp: false,
+    wasLinkRefused: false,
     pingSentAtMs: 0,
     pongReceivedAtMs: 0,
     masterId: null,

@@ -3,8 +3,9 @@
 //
 // A stopped master restarts with old or no data from disk. If it were still the master then, its replica would
 // resync from it and lose the newer data. So its restart waits until the replica has been promoted. The node's own
-// check (cluster/failover/restart.ts) is not enough, because it covers neither Sentinel nor a paused replica. A host
-// has its own rule (admin/host/safe-start.ts), because a replica on another machine may be alive but unreachable.
+// check (cluster/failover/restart.ts) is not enough, because it covers neither Sentinel nor a replica that stays
+// paused. A host has its own rule (admin/host/safe-start.ts), because a replica on another machine may be alive but
+// unreachable.
 import { readInfo } from "../client/info.ts";
 import { type CommandLink, tryQuery } from "../client/command-link.ts";
 import type { Target } from "../client/resp-client.ts";

@@ -6,8 +6,9 @@
 // 2. The master asks those replicas for the position of their last write, because PINGs also advance an offset.
 // 3. The master asks the replica with the latest write to take over, and votes for it.
 //
+// The wait for a reply ends after the node timeout, so that the only survivor of a shard can serve and be backed up.
 // With cluster-write-acks, write-acks/recovery.ts applies instead.
-import { type ClusterNode, isBarredFromFailover, isSuspectedOrFailed } from "../node.ts";
+import { type ClusterNode, hasNoAddress, isBarredFromFailover, isSuspectedOrFailed } from "../node.ts";
 import { isRedisServer } from "../state.ts";
 import type { DataPosition, ReplicaStatus } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
@@ -38,9 +39,8 @@ export class RestartCheck {
     const candidates = replicas.filter((node) => !isBarredFromFailover(node) && !isRedisServer(state, node));
     // The requests are repeated, because a replica may have restarted since its reply.
     for (const node of candidates) requestStatus(step, node);
-    // A replica that has sent a packet since the restart may only be reconnecting.
     const mayReply = (node: ClusterNode): boolean =>
-      node.linkUp || waitedMs < CONNECT_MS || (node.dataReceivedAtMs !== 0 && !isSuspectedOrFailed(node));
+      node.linkUp || waitedMs < CONNECT_MS || mayBeRunning(node);
     const isReplyDue = candidates.some((node) => mayReply(node) && !recovery.has(node.id));
     if (isReplyDue && waitedMs < options.nodeTimeoutMs) return;
 
@@ -48,13 +48,7 @@ export class RestartCheck {
       .filter((node) => !isSuspectedOrFailed(node) && isAhead(recovery.get(node.id), loaded))
       .toSorted((a, b) => b.replicationOffset - a.replicationOffset);
     if (best !== undefined) return this.#yieldTo(step, best);
-    for (const { id, replicationOffset } of replicas) {
-      if ((recovery.get(id)?.lastWrite?.offset ?? replicationOffset) <= loaded.offset) continue;
-      step.log(
-        "warning",
-        `Replica ${id} may have writes that this master lost in its restart, but cannot be promoted. It will resynchronize to this master's data.`,
-      );
-    }
+    for (const node of replicas) warnOfLoss(step, node, loaded);
     endRecovery(step);
   }
 
@@ -67,6 +61,25 @@ export class RestartCheck {
     this.#successor = replica;
     sendToPeer(step, replica, "takeOver");
   }
+}
+
+/** Silence alone proves nothing: after a reboot, the network can come up later than this process. */
+const mayBeRunning = (node: ClusterNode): boolean =>
+  !isSuspectedOrFailed(node) && !node.wasLinkRefused && !hasNoAddress(node);
+
+/** Warns if a replica that is not promoted may have later writes than the master. */
+function warnOfLoss(step: StepContext, replica: ClusterNode, loaded: DataPosition): void {
+  const { id, dataReceivedAtMs, replicationOffset } = replica;
+  if (dataReceivedAtMs === 0)
+    step.log(
+      "warning",
+      `Replica ${id} has not replied since this master's restart. If it has writes that this master's files lack, it will discard them when it resynchronizes.`,
+    );
+  else if ((step.state.recovery?.get(id)?.lastWrite?.offset ?? replicationOffset) > loaded.offset)
+    step.log(
+      "warning",
+      `Replica ${id} may have writes that this master lost in its restart, but cannot be promoted. It will resynchronize to this master's data.`,
+    );
 }
 
 /**

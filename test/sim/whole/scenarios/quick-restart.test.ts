@@ -136,10 +136,42 @@ scenario("a long detached replica does not replace a master whose snapshot has n
   await expectLength(10);
 });
 
-scenario("a restarted master serves without a replica that it cannot reach", async (sim) => {
+for (const peers of ["its replica", "all nodes"])
+  scenario(`a rebooted master waits until its network reaches ${peers}`, async (sim) => {
+    const { cluster, master, replica, expectLength } = await setUp(sim, {
+      directives: { "cluster-node-timeout": 15_000 },
+    });
+    await push(master, 5);
+    const others = peers === "its replica" ? [replica] : cluster.servers.filter((each) => each !== master);
+    const heals = [cut(sim, others, [master]), cut(sim, [master], others)];
+    master.losePower();
+    await start(sim, master);
+    await sim.sleep(4000);
+    for (const heal of heals) heal();
+    await expectLength(5);
+  });
+
+scenario(
+  "a restarted master warns and serves once its replica is silent for the node timeout",
+  async (sim) => {
+    const { master, replica } = await setUp(sim, { directives: UNSYNCED_AOF });
+    await push(master, 5);
+    cut(sim, [replica], [master]);
+    await killAndRestart(sim, master);
+    await sim.sleep(4500);
+    expect(await master.call("LLEN", KEY)).toStartWith("-CLUSTERDOWN");
+    await sim.sleep(1000);
+    expect(await master.call("LLEN", KEY)).toBe(5);
+    expect(sim.lines.join("\n")).toContain(
+      `Replica ${replica.name} has not replied since this master's restart`,
+    );
+  },
+);
+
+scenario("a restarted master does not wait for a replica that is not running", async (sim) => {
   const { master, replica } = await setUp(sim, { directives: UNSYNCED_AOF });
   await push(master, 5);
-  cut(sim, [replica], [master]);
+  replica.kill();
   await killAndRestart(sim, master);
   await sim.sleep(2500);
   expect(await master.call("LLEN", KEY)).toBe(5);
