@@ -19,6 +19,10 @@ const SOCKET_TIMEOUT_MS = 4000;
 const CONCURRENT_JOBS = 3;
 const RECONNECT_DELAY_MS = 100;
 const WORKER_OPTIONS = { drainDelay: 1, lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
+/** BullMQ fails an attempt if the request that completes the job is refused, and by default makes no second one. */
+const JOB_OPTIONS = { attempts: 10 };
+/** The refusals during a failover: the new master has no replica yet, or ioredis has found no master in time. */
+const FAILOVER_REFUSAL = /^(NOREPLICAS |Too many Cluster redirections)/;
 
 interface JobRecord {
   readonly id: string;
@@ -44,11 +48,17 @@ async function readIds(client: RoutedClient, prefix: string): Promise<string[]> 
 }
 
 class QueueWorkload implements Workload {
-  readonly counts = { "completed jobs": 0, "repeated jobs": 0, "uncertain jobs": 0, "restored jobs": 0 };
+  readonly counts = {
+    "completed jobs": 0,
+    "repeated jobs": 0,
+    "refused completions": 0,
+    "uncertain jobs": 0,
+    "restored jobs": 0,
+  };
   readonly #jobs = new Map<string, JobRecord>();
   readonly #admin: RoutedClient;
   readonly #queues: Queue[];
-  readonly #strayRuns: string[] = [];
+  readonly #workerProblems: string[] = [];
   #nextInput = 0;
   #periodIndex = 0;
 
@@ -60,7 +70,9 @@ class QueueWorkload implements Workload {
   ) {
     this.#admin = admin.inDatabase(database);
     scope.defer(() => this.#admin.close());
-    this.#queues = prefixes.map((prefix) => new Queue(NAME, { connection, prefix }));
+    this.#queues = prefixes.map(
+      (prefix) => new Queue(NAME, { connection, prefix, defaultJobOptions: JOB_OPTIONS }),
+    );
     const concurrency = CONCURRENT_JOBS / prefixes.length;
     const workers = prefixes.map(
       (prefix) =>
@@ -71,6 +83,7 @@ class QueueWorkload implements Workload {
           ...WORKER_OPTIONS,
         }),
     );
+    for (const worker of workers) worker.on("failed", (job, error) => this.#onFailedAttempt(job?.id, error));
     // Faults cause connection errors. The checker notices any error that has a lasting effect.
     for (const each of [connection, ...this.#queues, ...workers]) (each as Cluster).on("error", () => {});
     scope.defer(async () => {
@@ -99,15 +112,21 @@ class QueueWorkload implements Workload {
   #run({ id = "", data }: Job<number>): number {
     const job = this.#jobs.get(id);
     if (job?.input === data) job.runs++;
-    else this.#strayRuns.push(`a worker received ${id} with the input ${data}, which is not an open job`);
+    else
+      this.#workerProblems.push(`a worker received ${id} with the input ${data}, which is not an open job`);
     return resultOf(data);
+  }
+
+  #onFailedAttempt(id: string | undefined, { message }: Error): void {
+    if (FAILOVER_REFUSAL.test(message)) this.counts["refused completions"]++;
+    else this.#workerProblems.push(`an attempt of ${id} failed: ${message}`);
   }
 
   async verify({ index }: Period): Promise<void> {
     await untilNoProblems("every job has completed", async () =>
       (await Promise.all(this.prefixes.map((prefix) => this.#findProblems(prefix)))).flat(),
     );
-    assertNone(this.#strayRuns);
+    assertNone(this.#workerProblems);
     const jobs = [...this.#jobs.values()];
     const recent = jobs.filter(({ periodIndex, runs }) => periodIndex === index && runs > 0);
     this.counts["completed jobs"] += recent.length;
@@ -132,7 +151,7 @@ class QueueWorkload implements Workload {
       (job) => job.prefix === prefix && (job.isAcknowledged || job.runs > 0 || completed.has(job.id)),
     );
     const open = expected.filter(({ id }) => !completed.has(id));
-    if (open.length > 0) return open.map(({ id, runs }) => `${id} has not completed, after ${runs} runs`);
+    if (open.length > 0) return Promise.all(open.map((job) => this.#describeOpen(job)));
     const ids = await readIds(admin, prefix);
     if (ids.length !== expected.length)
       return [`${prefix} has ${ids.length} jobs instead of ${expected.length}`];
@@ -144,6 +163,12 @@ class QueueWorkload implements Workload {
         : [`${id} has the result ${result}, after ${runs} runs and ${starts} recorded starts`];
     };
     return (await Promise.all(expected.map(findProblem))).flat();
+  }
+
+  /** The job's fields distinguish a lost job from one that has failed or is stuck. */
+  async #describeOpen({ id, prefix, runs }: JobRecord): Promise<string> {
+    const fields = await this.#admin.must<string[]>("HGETALL", keyOf(prefix, id));
+    return `${keyOf(prefix, id)} has not completed, after ${runs} runs: ${JSON.stringify(fields)}`;
   }
 
   expectInBackup(): (restored: RoutedClient) => Promise<void> {
