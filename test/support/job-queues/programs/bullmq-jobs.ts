@@ -11,7 +11,8 @@ async function report({ data: id }: Job<string>): Promise<string> {
 
 if (process.argv[2] === "worker") new Worker("jobs", report, { connection }).on("error", console.error);
 else {
-  const queue = new Queue("jobs", { connection });
+  // docs/developers/one-address.md advises several attempts with cluster-write-acks.
+  const queue = new Queue("jobs", { connection, defaultJobOptions: { attempts: 10 } });
   for await (const line of createInterface(process.stdin)) {
     const [action, id = ""] = line.split(" ");
     try {
