@@ -77,9 +77,9 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   //    confirmed to clients.
   if (state.options.writeAcks > 0 && sender.inSyncEpoch !== header.currentEpoch)
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
-  const unasked = state.replicasOf(master).find(({ id }) => sender.comparedReplicas?.includes(id) === false);
+  const unasked = findUnasked(step, sender, master);
   if (state.options.writeAcks > 0 && unasked !== undefined)
-    return `replica ${unasked.id} may have later acknowledged writes (cluster-write-acks); restart the master, or see slotmesh recover`;
+    return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node and the master. If that node is lost for good, start the master and then CLUSTER FORGET the node`;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";
@@ -91,6 +91,25 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   return chosen.id === sender.id && chosen.nextCandidate === undefined
     ? undefined
     : "can't vote about this master again so soon";
+}
+
+/**
+ * Returns a member of the shard that a candidate with an outdated in-sync list has not asked (rule 6 in
+ * write-acks/eligibility.ts). A master that was replaced while it was down still appears as a master without slots.
+ */
+function findUnasked(
+  { state }: StepContext,
+  { comparedReplicas }: ClusterNode,
+  master: ClusterNode,
+): ClusterNode | undefined {
+  if (comparedReplicas === undefined) return undefined;
+  // A voter forgets the shard IDs of its peers when it restarts.
+  const mayShareShard = (node: ClusterNode): boolean =>
+    state.shardIdOf(node) === state.shardIdOf(master) || node.dataReceivedAtMs === 0;
+  const formerMasters = state
+    .peers()
+    .filter((node) => isMaster(node) && !isVoter(node) && mayShareShard(node));
+  return [...state.replicasOf(master), ...formerMasters].find(({ id }) => !comparedReplicas.includes(id));
 }
 
 /**

@@ -28,7 +28,7 @@
 // 6. If the master's configEpoch is newer than the candidate's list, a sibling may have replaced the master and
 //    handed the shard back. The list then says nothing about the later writes. So the candidate needs a reply from
 //    every listed sibling, which shows that none of them has been promoted. The voters check that the shard has
-//    no further replicas (../voting.ts).
+//    no further members (../voting.ts).
 //
 // If too few siblings reply, the shard stays down until they return or an operator runs CLUSTER FAILOVER
 // TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate

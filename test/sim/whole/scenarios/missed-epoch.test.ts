@@ -6,10 +6,13 @@ import {
   cut,
   migrateSlot,
   scenario,
+  start,
   startCluster,
   untilPromoted,
   CONFIG_SAVED_MS,
   killAndRestart,
+  untilLogged,
+  whilePaused,
 } from "../steps.ts";
 
 for (const acks of [0, 1])
@@ -75,6 +78,78 @@ for (const [acks, variant] of [
     await cluster.retry(master.start(), "PING");
     expect(await cluster.retry(siblings[0]!, "GET", "b")).toBe("new");
   });
+
+for (const voterState of ["kept running", "restarted"])
+  scenario(
+    `a replica that has missed an interim master does not win, if the voters ${voterState}`,
+    async (sim) => {
+      const cluster = await startCluster(sim, {
+        directives: {
+          "cluster-write-acks": 1,
+          "cluster-replica-validity-factor": 0,
+          appendonly: "yes",
+          appendfsync: "always",
+        },
+      });
+      const [master, ...voters] = cluster.servers as [Server, Server, Server];
+      const isolated = await addReplica(cluster, master);
+      const interim = await cluster.joinServer();
+      await sim.sleep(3000);
+      await cluster.retry(master, "SET", "b", "old");
+      const rest = [master, ...voters, interim];
+      const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
+      await master.must("CLIENT", "KILL", "TYPE", "replica");
+      await cluster.retry(interim, "CLUSTER", "REPLICATE", master.id);
+      await sim.sleep(2500);
+      await interim.must("CLUSTER", "FAILOVER");
+      await untilPromoted(sim, interim);
+      await sim.sleep(2500);
+      await cluster.retry(interim, "SET", "b", "new");
+      await whilePaused(interim, async () => {
+        await untilPromoted(sim, master);
+        await sim.sleep(CONFIG_SAVED_MS);
+        if (voterState === "restarted") for (const voter of voters) await killAndRestart(sim, voter);
+        master.losePower();
+        await sim.sleep(3000);
+        for (const heal of heals) heal();
+        await sim.sleep(15_000);
+        expect(isolated.isMaster).toBe(false);
+      });
+      master.start();
+      await sim.sleep(15_000);
+      const values = [isolated, master, interim].map((server) => server.connect().call("GET", "b"));
+      expect(await Promise.all(values)).toContain("new");
+    },
+  );
+
+for (const remedy of ["start", "forget"])
+  scenario(
+    `the remedy to ${remedy} a missing replica lets its sibling win after a new epoch`,
+    async (sim) => {
+      const cluster = await startCluster(sim, { directives: { "cluster-write-acks": 1 } });
+      const [master, ...voters] = cluster.servers as [Server, Server, Server];
+      const replica = await addReplica(cluster, master);
+      const missing = await addReplica(cluster, master);
+      await sim.sleep(CONFIG_SAVED_MS);
+      missing.kill();
+      await sim.sleep(6000);
+      await cluster.retry(master, "SET", "b", 1);
+      await voters[0].must("CLUSTER", "BUMPEPOCH");
+      await sim.sleep(1000);
+      const heal = cut(sim, [master], [replica]);
+      await master.must("CLUSTER", "BUMPEPOCH");
+      await sim.sleep(CONFIG_SAVED_MS);
+      master.losePower();
+      await untilLogged(sim, voters[0], `node ${missing.name} may have later acknowledged writes`);
+      heal();
+      await start(sim, master);
+      if (remedy === "start") missing.start();
+      else
+        for (const server of [master, ...voters, replica]) await server.must("CLUSTER", "FORGET", missing.id);
+      await untilPromoted(sim, replica);
+      expect((await replica.info("keyspace"))["db0"]).toStartWith("keys=1,");
+    },
+  );
 
 scenario(
   "with two acknowledgements, one replica is still enough for a failover after an import",
