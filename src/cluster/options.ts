@@ -54,6 +54,8 @@ export interface ClusterOptions {
   readonly noFailover: boolean;
   /** True if a node without peers and without slots serves every key (see solo.ts). */
   readonly solo: boolean;
+  /** True for an embedded node whose data ends with the process. */
+  readonly isTemporary?: boolean;
 }
 
 export const DEFAULT_OPTIONS: ClusterOptions = {

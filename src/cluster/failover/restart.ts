@@ -39,8 +39,7 @@ export class RestartCheck {
     const candidates = replicas.filter((node) => !isBarredFromFailover(node) && !isRedisServer(state, node));
     // The requests are repeated, because a replica may have restarted since its reply.
     for (const node of candidates) requestStatus(step, node);
-    const mayReply = (node: ClusterNode): boolean =>
-      node.linkUp || waitedMs < CONNECT_MS || mayBeRunning(node);
+    const mayReply = (node: ClusterNode): boolean => waitedMs < CONNECT_MS || isWorthWaitingFor(step, node);
     const isReplyDue = candidates.some((node) => mayReply(node) && !recovery.has(node.id));
     if (isReplyDue && waitedMs < options.nodeTimeoutMs) return;
 
@@ -63,9 +62,12 @@ export class RestartCheck {
   }
 }
 
-/** Silence alone proves nothing: after a reboot, the network can come up later than this process. */
-const mayBeRunning = (node: ClusterNode): boolean =>
-  !isSuspectedOrFailed(node) && !node.wasLinkRefused && !hasNoAddress(node);
+function isWorthWaitingFor({ state }: StepContext, replica: ClusterNode): boolean {
+  // A test that has paused or partitioned a replica relies on the master serving after the delay of ../health.ts.
+  if (state.options.isTemporary === true && replica.dataReceivedAtMs === 0) return false;
+  // Silence alone proves nothing: after a reboot, the network can come up later than this process.
+  return replica.linkUp || !(isSuspectedOrFailed(replica) || replica.wasLinkRefused || hasNoAddress(replica));
+}
 
 /** Warns if a replica that is not promoted may have later writes than the master. */
 function warnOfLoss(step: StepContext, replica: ClusterNode, loaded: DataPosition): void {

@@ -150,6 +150,7 @@ export class Cluster implements ClusterApi {
     return {
       ...clusterOptionsOf(this.parts.config, this.#busPortNumber),
       settingsVersion: this.#settingsVersion,
+      isTemporary: !this.parts.isDurable,
     };
   }
 

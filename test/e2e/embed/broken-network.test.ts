@@ -23,6 +23,15 @@ async function started(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
 const stateOf = async ({ port }: ClusterMember): Promise<string | undefined> =>
   (await clusterInfo(port))["cluster_state"];
 
+test("a restarted master does not wait a node timeout for its partitioned replica", async () => {
+  const cluster = await started({ config: { appendonly: "yes", "cluster-node-timeout": 3_600_000 } });
+  const master = cluster.ownerOf("key");
+  await must(master, "SET", "key", "before");
+  cluster.partition([cluster.replicaOf("key")!]);
+  await master.restart();
+  await eventually(async () => (await ask(master, "GET", "key")) === "before", "the master serves");
+});
+
 test("a partitioned master is failed over, and becomes a replica after heal()", async () => {
   const cluster = await started();
   const master = cluster.ownerOf("key");
