@@ -395,6 +395,8 @@ test.each([
   ["@260; FLUSHALL", "@200; FLUSHALL", "warnings"],
   ["@201; FLUSHALL", "@200; FLUSHALL", "description"],
   ["FLUSHALL", "FLUSHALL", "description"],
+  ["@200; FLUSHALL", "@200; FLUSHALL", "description"],
+  ["@200; FLUSHDB", "@200; FLUSHDB", "description"],
 ] as const)("that '%s' and '%s' may be separate flushes is in the %s", async (accident, intended, place) => {
   const paths = [nodeWith(`SET a 1; ${accident}`), nodeWith(`SET b old; ${intended}; SET b new`)];
   const id = paths[0]! < paths[1]! ? "1.1" : "2.1";
@@ -472,6 +474,25 @@ test("--skip-db keeps the other flushes of a shard as candidates", async () => {
   expect(await flushedKeys(logs, SKIP_2)).toEqual({ "db1 a": "1" });
 });
 
+test.each([FLUSH_3, `${FLUSH_3}; ${FLUSH_4}`])(
+  "--skip-db does not extend --flushes 2 to another shard's older '%s'",
+  async (older) => {
+    const logs = [`@900; ${FLUSH_1}; ${FLUSH_2}`, `@200; ${older}`];
+    // The restore's selection, not the source, leaves out the keys of database 2.
+    expect(await flushedKeys(logs, { ...SKIP_2, flushes: 2 })).toEqual({ "db1 a": "1", "db2 b": "2" });
+  },
+);
+
+test("a skipped flush is not reported as missing", async () => {
+  const { warnings } = await read(nodeWith(`${FLUSH_1}; ${FLUSH_2}`), { ...SKIP_2, flushes: 2 });
+  expect(warnings).toEqual([]);
+});
+
+test("20,000 flushes are undone between as many skipped ones", async () => {
+  const logs = ["a", "b"].map((key) => `SELECT 0; SET ${key} 1; FLUSHALL; ${FLUSH_2};`.repeat(20_000));
+  expect(await flushedKeys(logs, { ...SKIP_2, flushes: 40_000 })).toEqual({ a: "1", b: "1" });
+});
+
 test("a repeated flush does not hide that a shard was refilled before the last flush", async () => {
   const logs = [ACCIDENT, "@200; SET b old; FLUSHDB; FLUSHDB; SET b new"];
   expect(await failureOf(flushedKeys(logs))).toContain("ambiguous");
@@ -497,6 +518,7 @@ test.each<[string, string[], StopPoint]>([
 });
 
 test.each<[string, string[], StopPoint]>([
+  ["has reached every shard in the same second", ["@200; SET a 1; FLUSHDB", OLDER], LAST_FLUSH],
   ["is 60 s older than a skipped one", [`@200; ${REFILLED}; @260; ${FLUSH_2}`], SKIP_2],
   ["is not known to precede a skipped one", [REFILLED, FLUSH_2], SKIP_2],
   [

@@ -78,6 +78,8 @@ export class ClusterFlushes {
   readonly #flushOf = new Map<FlushRecord, ClusterFlush>();
   /** The flushes that join the last records of AOFs with different numbers of records. */
   readonly #guessed = new Set<ClusterFlush>();
+  /** Repeats are not counted. */
+  readonly #flushCounts: ReadonlyMap<AofHistory, number>;
   readonly #usedShards: number;
   readonly #pinsDatabases: boolean;
 
@@ -91,6 +93,9 @@ export class ClusterFlushes {
         isRefilled: history.refills.has(i),
         refillSecond: history.refills.get(i),
       })),
+    );
+    this.#flushCounts = new Map(
+      histories.map((history) => [history, history.flushes.filter(({ isRepeat }) => !isRepeat).length]),
     );
     this.#usedShards = histories.filter(({ isBaseEmpty, end }) => !isBaseEmpty || end.writes > 0).length;
     this.#pinsDatabases = histories.some(({ hasMigration }) => hasMigration);
@@ -114,23 +119,44 @@ export class ClusterFlushes {
       );
     const { flushes: wanted, skippedDatabases } = choice;
     const all = this.#flushesByShard().filter(({ length }) => length > 0);
-    const isSelected = ([record]: ClusterFlush): boolean =>
+    const hasSelectedDatabase = ([record]: ClusterFlush): boolean =>
       record!.databases.some((database) => !skippedDatabases?.has(database));
+    const isSelected = all.flat().some(hasSelectedDatabase) ? hasSelectedDatabase : () => true;
     const selected = all.map((flushes) => flushes.filter(isSelected)).filter(({ length }) => length > 0);
-    const skipped = all.flat().filter((flush) => !isSelected(flush));
-    const shards = selected.length > 0 ? selected : all;
-    const several = wanted > 1 ? this.#lastOfEach(shards, wanted, warnings) : undefined;
-    const flushes = several?.flushes.length ? several.flushes : [this.#last(shards)];
-    const doubts = flushes.map((flush) => {
+    const lastSkipped = all.flatMap((flushes) => flushes.filter((flush) => !isSelected(flush)).slice(-1));
+    // `--flushes` also counts skipped flushes. Otherwise an older flush of another shard would take their place.
+    const counted = all.filter((flushes) => flushes.slice(-wanted).some(isSelected));
+    const several = wanted > 1 ? this.#lastOfEach(counted, wanted, warnings) : undefined;
+    const flushes = several?.flushes.some(isSelected) ? several.flushes : [this.#last(selected)];
+    const doubts = flushes.filter(isSelected).map((flush) => {
       // A later flush may be the accident, although its database is skipped.
-      const later = isSelected(flush)
-        ? skipped.filter((other) =>
-            wanted > 1 ? !this.#precedes(other, flush) : this.#precedes(flush, other),
-          )
-        : [];
-      return reportMatch(flush, this.#guessed.has(flush), warnings, notes) || mayBeIntended(flush, later);
+      const later = lastSkipped.filter((other) =>
+        wanted > 1 ? !this.#precedes(other, flush) : this.#precedes(flush, other),
+      );
+      return this.#reportMatch(flush, warnings, notes) || mayBeIntended(flush, later);
     });
     return this.#chosen(flushes.flat(), several?.isDoubtful || doubts.includes(true));
+  }
+
+  /** Reports that the records are only assumed to be one flush. Returns true if that is too uncertain to overwrite keys. */
+  #reportMatch(flush: ClusterFlush, warnings: string[], notes: string[]): boolean {
+    if (flush.length === 1) return false;
+    const seconds = new Set(flush.map(({ second }) => second));
+    const isUntimed = seconds.has(undefined);
+    const match = `The flushes ${idsOf(flush)} are undone as one flush`;
+    if (seconds.size === 1 && !isUntimed) {
+      notes.push(`${match}, because they happened in the same second. ${IF_INTENDED}`);
+      return false;
+    }
+    const isAll = isFlushAll(flush[0]!);
+    const isRefilled = flush.some((record) => record.isRefilled);
+    const isUneven = new Set(flush.map(({ history }) => this.#flushCounts.get(history))).size > 1;
+    // Timestamps are off by default, and a shard can take seconds, so a FLUSHALL needs further evidence for a warning.
+    const isOrdinary = isAll && !isStaggered(flush) && !(isUntimed && isUneven && isRefilled);
+    (isOrdinary ? notes : warnings).push(
+      `${match}, although their times ${isUntimed ? "are unknown" : "differ"}. ${IF_INTENDED}`,
+    );
+    return (!isAll || this.#guessed.has(flush)) && isRefilled;
   }
 
   #chosen(chosen: readonly FlushRecord[], isDoubtful: boolean): ChosenFlushes {
@@ -164,7 +190,8 @@ export class ClusterFlushes {
   }
 
   #find(id: string): FlushRecord {
-    const found = this.#records.flat().find((record) => record.id === id);
+    const [shard = 0, position = 0] = id.split(".").map(Number);
+    const found = this.#records[shard - 1]?.[position - 1];
     if (found !== undefined) return found;
     throw new OperatorError(
       [`the AOFs have no flush ${id}. The latest ones are:`, ...this.lines()].join("\n"),
@@ -274,23 +301,6 @@ function lineOf(flush: ClusterFlush): string {
       ? `on ${flush.length} shards`
       : `in ${printableLine(history.aof.path)}, followed by ${count(history.end.writes - writes - 1, "write")}`;
   return `  --flush-id ${idsOf(flush)}: ${flushText(flush[0]!)} ${place}`;
-}
-
-/** Reports that the records are only assumed to be one flush. Returns true if that is too uncertain to overwrite keys. */
-function reportMatch(flush: ClusterFlush, isGuessed: boolean, warnings: string[], notes: string[]): boolean {
-  const seconds = new Set(flush.map(({ second }) => second));
-  const isUntimed = seconds.has(undefined);
-  if (flush.length === 1 || (seconds.size === 1 && !isUntimed)) return false;
-  const isAll = isFlushAll(flush[0]!);
-  const isRefilled = flush.some((record) => record.isRefilled);
-  const isUneven =
-    new Set(flush.map(({ history }) => history.flushes.filter(({ isRepeat }) => !isRepeat).length)).size > 1;
-  // Timestamps are off by default, and a shard can take seconds, so a FLUSHALL needs further evidence for a warning.
-  const isOrdinary = isAll && !isStaggered(flush) && !(isUntimed && isUneven && isRefilled);
-  (isOrdinary ? notes : warnings).push(
-    `The flushes ${idsOf(flush)} are undone as one flush, although their times ${isUntimed ? "are unknown" : "differ"}. ${IF_INTENDED}`,
-  );
-  return (!isAll || isGuessed) && isRefilled;
 }
 
 /** Returns the records of a shard's last `wanted` flushes. A repeat that directly follows a flush does not count. */
