@@ -59,7 +59,8 @@ export function prepareDestination(
 /** True if the target has no keys, or an interrupted run with these options has begun there. */
 export const isEmptyOrRerun = (deployment: Deployment, options: DestinationOptions): Promise<boolean> =>
   withMasters(deployment, async (masters) => {
-    await Promise.all(masters.map((master) => requireMaster(master)));
+    for (const check of [requireMaster, requirePermissions])
+      await Promise.all(masters.map((master) => check(master)));
     const { keys, isRerun } = await readState(masters, options);
     return keys <= 0 || isRerun;
   });

@@ -223,7 +223,9 @@ describe.each(variants(PRODUCTS, 0, 1).filter(hasProduct))("a single %s", (produ
     write(writer);
     await writer.flushed();
     await limitTo(MIB);
-    expect((await prepare(server.target, needs)).planLines.join("\n")).toContain("Warning");
+    expect((await prepare(server.target, needs)).planLines.join("\n")).toMatch(
+      /Warning.*evict.*existing keys/,
+    );
   });
 
   test("the estimate of a compressed payload is near the memory of its value", async () => {

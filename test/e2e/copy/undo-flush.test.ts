@@ -1,10 +1,13 @@
 // Undoes a flush in a cluster that is still in use. test/unit/copy/aof-source.test.ts covers the choice of the flush.
 import { expect, test } from "bun:test";
+import { MARKER_NAME } from "../../../src/copy/target/marker.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { libraryOf } from "../../support/copy/source-keys.ts";
 import { eventually } from "../../support/eventually.ts";
+import { slotOf } from "../../support/load/slots.ts";
+import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 
 const scope = fileScope();
@@ -190,4 +193,25 @@ test("the result has the size of the written keys only", async () => {
   const outputOf = async (flags: string): Promise<string> => (await mustRunCli(undo(server, flags))).output;
   expect(await outputOf("--keep-existing --yes")).toContain("Restored 1 key (6 B");
   expect(await outputOf("--keep-existing --conflict-prefix r: --yes")).toContain("Restored 1 key (4 B");
+});
+
+test("keys return to a slot and a pinned database that have migrated since the flush", async () => {
+  const cluster = await startCluster();
+  const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
+  const clients = [0, 1].map((database) => cluster.clientOf(database));
+  for (const client of clients) await client.must("MSET", "b", "old", "{b}lost", "old");
+  await cluster.onMasters("FLUSHALL");
+  for (const client of clients) await client.must("SET", "b", "new");
+  const slotOfDatabase1 = 545;
+  for (const slot of [slotOf("b"), slotOfDatabase1]) await migrateAtomically(first!, second!, slot);
+  await mustRunCli(undo(cluster, "--keep-existing --yes"));
+  for (const client of clients) expect(await client.must("MGET", "b", "{b}lost")).toEqual(["new", "old"]);
+});
+
+test("the error for a user with a narrow key pattern names the missing key", async () => {
+  const server = await startDeployment(scope, { flags: AOF });
+  await server.client.must("SET", "app:1", "old");
+  await server.onMasters("FLUSHALL");
+  await server.onMasters("ACL", "SETUSER", "default", "resetkeys", "~app:*");
+  expect(reportOf(await runCli(undo(server, "--yes")))["error"]).toContain(MARKER_NAME);
 });

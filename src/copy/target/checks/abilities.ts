@@ -57,16 +57,19 @@ export async function requireDatabases(master: ConnectedMaster, { keysByDatabase
   );
 }
 
-/** A server checks permissions before it checks the slot, so any master can answer for any key. */
-export async function requirePermissions(master: ConnectedMaster, needs: Needs): Promise<void> {
+/**
+ * A server checks permissions before it checks the slot, so any master can answer for any key.
+ * @param needs default: only access to the marker is checked
+ */
+export async function requirePermissions(master: ConnectedMaster, needs?: Needs): Promise<void> {
   const probes: (readonly Part[])[] = [
     ["SET", MARKER_KEY, "", "INVALID"],
     ["GET", MARKER_KEY],
   ];
   // RESTORE is needed unless a first pass has shown that the source has no DUMP payloads.
-  if (needs.bySlot === undefined || needs.newestPayload !== undefined)
+  if (needs !== undefined && (needs.bySlot === undefined || needs.newestPayload !== undefined))
     probes.push(["RESTORE", MARKER_KEY, "invalid", ""]);
-  if ((needs.libraries?.size ?? 0) > 0) probes.push(["FUNCTION", "LOAD", "REPLACE", ""]);
+  if ((needs?.libraries?.size ?? 0) > 0) probes.push(["FUNCTION", "LOAD", "REPLACE", ""]);
   for (const probe of probes) {
     const error = await errorOf(master, ...probe);
     if (isDenial(error))

@@ -109,11 +109,14 @@ export async function checkCapacity(
       `the data does not fit: ${full.master.address} needs an estimated ${sizeText(full.low)} of memory or more, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
         `${evicts(full.memory) ? ", and would evict keys" : ""}.${whole} ${remedy}. If the estimate is too high, pass --skip-memory-check.`,
     );
+  const eviction = isEmpty
+    ? " It may evict keys."
+    : " It may evict keys, including existing keys that the source cannot restore. Raise maxmemory first.";
   const lines = rooms
     .filter(({ high, freeBytes }) => high > freeBytes)
     .map(
       ({ master, memory, low, high, freeBytes }) =>
-        `Warning: ${master.address} needs ${sizeText(low)} to ${sizeText(high)} of memory, and has ${sizeText(freeBytes)} free below its ${limitName(memory)}.${evicts(memory) ? " It may evict keys." : ""}`,
+        `Warning: ${master.address} needs ${sizeText(low)} to ${sizeText(high)} of memory, and has ${sizeText(freeBytes)} free below its ${limitName(memory)}.${evicts(memory) ? eviction : ""}`,
     );
   const unknown = masters.find(({ product }) => product === undefined);
   if (unknown !== undefined) lines.push(`${unknown.address} denies INFO, so its free memory is unknown.`);
