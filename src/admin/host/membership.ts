@@ -6,6 +6,7 @@ import type { Ask } from "../../client/link-pool.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
 import { sendAll } from "../formation/candidates.ts";
 import { coversAllSlots } from "../formation/plan.ts";
+import { mayContainAny } from "../listed-hosts.ts";
 import { idOf, isUnreachable, knows, type NodeLine, type NodeReport, type NodeView } from "../node-view.ts";
 import { canAnnounce, meetingOf, planAddressRepair } from "./addresses.ts";
 import { advanceFormation, initialReplicas, MEETING } from "./formation.ts";
@@ -38,6 +39,7 @@ export class Membership {
   /** The ports of the nodes that the cluster has forgotten. */
   removedPorts: ReadonlySet<number> = new Set();
   #nextPeer = 0;
+  #hasCheckedSeed = false;
 
   constructor(private readonly parts: MembershipParts) {}
 
@@ -131,6 +133,7 @@ export class Membership {
     );
     const mismatch = outside[0] && (await findWeakerSetting(network.ask, outside[0], seed));
     if (mismatch !== undefined) return mismatch;
+    if (outside.length > 0) this.#checkSeed(seed, found);
     await sendAll(
       network.ask,
       outside.map((node) => meetingOf(node, seed)),
@@ -148,6 +151,20 @@ export class Membership {
     record.update({ replacedIds });
     await this.#forget(replaced, seed);
     return "replacing a lost host";
+  }
+
+  /** Only warns, because the silent peers may be new hosts that have not started yet. */
+  #checkSeed(seed: NodeReport, { own, peers, self, silentPeers }: HostSurvey): void {
+    if (this.#hasCheckedSeed) return;
+    this.#hasCheckedSeed = true;
+    if (silentPeers.length === 0 || [...own, ...peers].filter(seesSlots).length > 1) return;
+    const others = [...silentPeers, ...peers, ...(self === undefined ? [] : [self])];
+    const absent = others.filter((peer) => peer !== seed).map(({ address, listed }) => address ?? listed);
+    if (mayContainAny(seed.view, seed.address, absent)) return;
+    this.parts.log.warn(
+      `Joining the cluster of ${addressText(seed.address)}, which lists no other host in --peers as a member. ` +
+        "Unless those hosts are new, it may be another cluster: check it with slotmesh status.",
+    );
   }
 
   /** A host that has a place in the cluster, its own or a predecessor's, does not take that of an unlisted host too. */

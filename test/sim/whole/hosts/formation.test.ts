@@ -150,3 +150,12 @@ scenario("a host does not merge two clusters", async (sim) => {
   for (const host of group.hosts)
     expect(await host.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:1\r");
 });
+
+scenario("a new host warns when it joins a cluster that lacks its other peers", async (sim) => {
+  const group = new SimHosts(sim, { hosts: 3, nodes: 1, replicas: 0 });
+  const [foreign, joining] = group.hosts as [SimHost, SimHost];
+  foreign.peers = [];
+  await foreign.start().untilReady();
+  await joining.start().untilReady();
+  expect(sim.lines.filter((line) => line.includes("no other host in --peers"))).toHaveLength(1);
+});
