@@ -235,11 +235,7 @@ export class ReplicationReplica {
       case "disconnect":
         return this.#disconnect();
       case "rdbStart":
-        this.#loader = new ReplicaLoader(this.loaderParts, effect, this.#synced, (event) => {
-          this.#loader = undefined;
-          this.feed(event);
-        });
-        return;
+        return this.#startLoad(effect);
       case "rdbData":
         return this.#loader?.feed(effect.bytes);
       case "rdbEnd":
@@ -301,6 +297,22 @@ export class ReplicationReplica {
     this.parts.stream.close();
     this.#connection?.close();
     this.#connection = undefined;
+  }
+
+  #startLoad(transfer: ReplicaEffect & { type: "rdbStart" }): void {
+    const { databases } = this.loaderParts.keyspace.keys;
+    const keyCount = databases.total();
+    this.#loader = new ReplicaLoader(this.loaderParts, transfer, this.#synced, (event) => {
+      this.#loader = undefined;
+      const isEmptied = event.type === "loaded" && keyCount > 0 && databases.total() === 0;
+      // Outside a cluster, a master has no ID by which a replica could recognize it.
+      if (isEmptied && this.parts.state.masterId === undefined)
+        this.parts.log.warn(
+          `The full sync has deleted all keys of this replica (${keyCount}), because the master is empty. ` +
+            "If that is unexpected, the master has restarted without its data, or another server has its address.",
+        );
+      this.feed(event);
+    });
   }
 
   #onPartialResync(replId: string | undefined): void {

@@ -1,5 +1,6 @@
 // The masters of the target and their links. Distinguishes a new master, to which slots may move during a copy, from
 // a promoted replica, which may lack writes that its master has acknowledged.
+import { OperatorError } from "../../../client/errors.ts";
 import { readInfo, type Requester } from "../../../client/info.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
@@ -45,8 +46,14 @@ export class TargetMasters {
   async recordRoles(): Promise<void> {
     await Promise.all(this.links.map(async (link) => this.#histories.set(link, await historyOf(link))));
     if (!this.deployment.isCluster) return;
-    const { nodes } = await viewThrough(this.links[0]!);
-    for (const { id, masterId } of nodes)
+    const views = await Promise.all(this.links.map(viewThrough));
+    // The operator may have confirmed the plan long after the survey.
+    for (const [i, { address, nodeId }] of this.deployment.shards.entries())
+      if (views[i]!.myself.id !== nodeId)
+        throw new OperatorError(
+          `${address} is another node than in the plan: check the target with slotmesh status`,
+        );
+    for (const { id, masterId } of views[0]!.nodes)
       if (masterId !== undefined && !this.#byId.has(id)) this.#replicaIds.add(id);
   }
 

@@ -1,11 +1,25 @@
 // A node starts without files at the address of a dead cluster member, like a recreated container.
 import { expect } from "bun:test";
+import { surveyDeployment } from "../../../../src/copy/deployment.ts";
+import { TargetWriter } from "../../../../src/copy/target/writer.ts";
 import { Monitor } from "../../../../src/monitor/monitor.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";
 import { type Directives, fieldsOf, type Server } from "../server.ts";
-import { addReplica, cut, scenario, startCluster, untilPromoted, untilState, whilePaused } from "../steps.ts";
+import {
+  addReplica,
+  attachReplica,
+  cut,
+  killAndRestart,
+  scenario,
+  startCluster,
+  startStandalone,
+  untilCaughtUp,
+  untilPromoted,
+  untilState,
+  whilePaused,
+} from "../steps.ts";
 import { keyIn } from "./support/testbed.ts";
 
 const KEY = keyIn(0, "key");
@@ -172,4 +186,37 @@ scenario("CLUSTER MEET joins a reset node while the answer to its earlier MEET i
   await sim.sleep(5000);
   for (const server of [reset, other])
     expect(fieldsOf(await server.call("CLUSTER", "INFO"))["cluster_known_nodes"]).toBe("2");
+});
+
+scenario("a clock step and a full disk do not end the address check", async (sim) => {
+  const { cluster, master, others } = await setUp(sim);
+  const heal = cut(sim, others, [master]);
+  await recreate(cluster, master);
+  master.volume.capacityBytes = 0;
+  sim.stepClock(master.host, 600_000);
+  const reply = master.call("SET", KEY, "new");
+  await sim.sleep(300);
+  heal();
+  expect(await reply).toStartWith("-CLUSTERDOWN");
+});
+
+scenario("a copy does not write to a node that has replaced a master since the plan", async (sim) => {
+  const { cluster, master } = await setUp(sim);
+  const deployment = await surveyDeployment({ host: master.host, port: PORT });
+  await recreate(cluster, master);
+  await master.must("CLUSTER", "RESET");
+  const outcome = await TargetWriter.open(deployment).then((writer) => writer.close(), String);
+  expect(String(outcome)).toContain(`${master.host}:${PORT} is another node`);
+});
+
+scenario("a standalone replica warns when an empty master replaces its keys", async (sim) => {
+  const master = await startStandalone(sim, 1);
+  const replica = await attachReplica(sim, await startStandalone(sim, 2), master);
+  await master.must("SET", KEY, "old");
+  await untilCaughtUp(sim, replica, master);
+  master.directives = { ...master.directives, dbfilename: "other.rdb" };
+  await killAndRestart(sim, master);
+  await sim.until("the replica is empty", async () => (await replica.call("DBSIZE")) === 0);
+  await untilCaughtUp(sim, replica, master);
+  expect(sim.lines.filter((line) => line.includes("deleted all keys of this replica"))).toHaveLength(1);
 });
