@@ -57,7 +57,7 @@ export function createLayers(
   const migration = createMigration({ ...core, replication });
   const cluster = createCluster({ ...core, replication, migration });
   const search = createSearch({ ...core, replication, migration, cluster });
-  const settings = createSettings({ ...core, cluster });
+  const settings = createSettings({ ...core, replication, cluster });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });
 
   // The two highest layers cover the whole node.

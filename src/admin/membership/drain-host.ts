@@ -18,7 +18,7 @@ import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
 import { requireNoOpenSlots, type SlotSurvey, surveyCluster } from "../reshard/survey.ts";
 import { missingReplicas } from "../reshard/transfer/obstacles.ts";
-import { areEmptied, planEmptying, rejoinWarnings, requireAllAlive } from "./emptying.ts";
+import { areEmptied, planEmptying, rejoinWarnings, reportRemoval, requireAllAlive } from "./emptying.ts";
 
 /**
  * Returns the nodes that have `text` as their IP address or announced hostname, or undefined if `text` has the form
@@ -97,7 +97,7 @@ export async function drainHost(
   await untilStayingInSync(cluster, leaving);
   ui.interruptMessage = undefined; // if only some nodes ran FORGET, gossip would soon add the host back
   await forgetNodes(cluster, leaving);
-  ui.printLine(`${host} has no slots and was removed from the cluster: it can be stopped.`);
+  await reportRemoval(cluster, staying, host, ui);
 }
 
 /**

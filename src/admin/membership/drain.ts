@@ -16,7 +16,7 @@ import type { Options } from "../reshard/operation.ts";
 import { requireCommand } from "../reshard/permissions.ts";
 import { surveyCluster } from "../reshard/survey.ts";
 import { drainHost, findHost } from "./drain-host.ts";
-import { areEmptied, planEmptying, rejoinWarnings, requireAllAlive } from "./emptying.ts";
+import { areEmptied, planEmptying, rejoinWarnings, reportRemoval, requireAllAlive } from "./emptying.ts";
 import { requirePinningReplicas } from "../pinned/guards.ts";
 
 export async function drain(cluster: LiveCluster, options: Options, ui: OperatorUi): Promise<void> {
@@ -57,7 +57,7 @@ export async function drain(cluster: LiveCluster, options: Options, ui: Operator
     ui.interruptMessage = undefined; // ignore Ctrl-C: if only some nodes ran FORGET, gossip would soon add the node back
     await removeNode(cluster, line.id, others, newMasters);
   });
-  ui.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
+  await reportRemoval(cluster, others, name, ui);
 }
 
 /** Assigns the drained node's replicas to other masters, and makes all other nodes forget it. */

@@ -10,6 +10,9 @@ import { SlotMoves } from "../reshard/slot-moves.ts";
 import type { SlotMove } from "../reshard/slot-plan.ts";
 import type { SlotSurvey } from "../reshard/survey.ts";
 import { isValkey } from "../reshard/transfer/dialect.ts";
+import { readSettings } from "../settings/node-settings.ts";
+
+const SECRETS = ["requirepass", "masterauth", "cluster-bus-secret"];
 
 /**
  * Plans to move all slots of these nodes to the other masters of the survey.
@@ -67,4 +70,23 @@ export async function rejoinWarnings(
       ({ id }) =>
         `${nameOf(id)} is Valkey and may rejoin, unless you stop it within its cluster-node-timeout`,
     );
+}
+
+/** Prints the result of a drain, and the names of the secrets that the removed node or host keeps. */
+export async function reportRemoval(
+  cluster: LiveCluster,
+  staying: readonly NodeLine[],
+  name: string,
+  ui: OperatorUi,
+): Promise<void> {
+  const member = staying.find(isAlive);
+  const reading = member && cluster.connectTo(member).then((node) => readSettings(node, ...SECRETS));
+  const settings = await reading?.catch(ignoreNodeFailure);
+  const secrets = SECRETS.filter((secret) => settings?.get(secret));
+  if (secrets.length > 0)
+    ui.printLine(
+      `${name} still has the cluster's ${secrets.join(", ")}. If its machine leaves your control, rotate each secret. ` +
+        `Stop ${name} first, because it would keep accepting the old logins.`,
+    );
+  ui.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
 }

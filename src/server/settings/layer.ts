@@ -7,6 +7,7 @@ import type { BaseLayer } from "../base/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
+import type { ReplicationLayer } from "../replication/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import { SettingsHold } from "./hold.ts";
 import { serveSettings } from "./requests.ts";
@@ -18,6 +19,7 @@ interface LowerLayers {
   readonly connections: ConnectionsLayer;
   readonly writes: WritesLayer;
   readonly execution: ExecutionLayer;
+  readonly replication: ReplicationLayer;
   readonly cluster: ClusterLayer;
 }
 
@@ -57,6 +59,10 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
     settings.applyPending();
     sync.announce();
     hold.update();
+    // A removed replica cannot adopt users once its password is revoked, so its open link must not outlast that login.
+    for (const { client, member } of lower.replication.replication.master.replicas)
+      if (member !== undefined && cluster.state.nodes.get(member.id) === undefined)
+        client.close("the replica is not a member of the cluster, and must log in again");
   });
   links.connect(admission, "settings", hold);
   return {

@@ -1,6 +1,7 @@
 // A cluster whose machines have their configuration on a volume of its own, and operators on further machines.
 import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
 import { addNode } from "../../../../src/admin/membership/add-node.ts";
+import { drain } from "../../../../src/admin/membership/drain.ts";
 import type { OperatorUi } from "../../../../src/admin/operator-ui.ts";
 import { setEverywhere } from "../../../../src/admin/settings/set.ts";
 import { applyUsers } from "../../../../src/admin/users/apply.ts";
@@ -85,6 +86,17 @@ export class SettingsBed {
     );
     shard!.push(added);
     await this.cluster.untilHealthy();
+  }
+
+  /** Runs `slotmesh drain`, and returns its output. */
+  drain(server: Server): Promise<string> {
+    return this.#operate(this.servers[0]!, this.newOperator(), async (target, ui) =>
+      drain(
+        await LiveCluster.connect(target),
+        { node: server.id, by: "slots", weights: new Map(), replicaOf: undefined },
+        ui,
+      ),
+    );
   }
 
   #operate(

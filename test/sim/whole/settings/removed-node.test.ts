@@ -34,3 +34,38 @@ scenario("a removed node does not learn the nodes' next password", async (sim) =
   await bed.servers[0]!.must("CLUSTER", "MEET", removed.host, PORT);
   await sim.until("the node has joined again and has the password", hasPassword("next"));
 });
+
+scenario("drain names the secrets that the removed node keeps", async (sim) => {
+  const bed = await SettingsBed.start(sim);
+  expect(await bed.drain(bed.cluster.shards[2]!.pop()!)).toContain("still has the cluster's masterauth.");
+  for (const server of bed.servers) await server.must("CONFIG", "SET", "masterauth", "");
+  expect(await bed.drain(bed.cluster.shards[1]!.pop()!)).toMatch(/^.* it can be stopped\.$/);
+});
+
+scenario("a removed replica receives no writes after a rotation of the nodes' password", async (sim) => {
+  const bed = await SettingsBed.start(sim, { masters: 1, replicas: 2 });
+  const removed = bed.cluster.shards[0]!.pop()!;
+  const master = bed.servers[0]!;
+  await bed.drain(removed);
+  await bed.apply(usersFile().replace(">node", ">node >next"));
+  await bed.set("masterauth", "next");
+  await sim.sleep(3000);
+  expect(await removed.info("replication")).toMatchObject({ master_link_status: "up" });
+  await bed.apply(usersFile().replace(">node", ">next"));
+  await sim.sleep(6000);
+  await master.must("SET", "key", "new");
+  expect(await master.must("WAIT", 2, 500)).toBe(1);
+  expect(await removed.info("replication")).toMatchObject({ master_link_status: "down" });
+});
+
+scenario("a removed node with a full disk closes the connections of a revoked user", async (sim) => {
+  const bed = await SettingsBed.start(sim);
+  const removed = bed.cluster.shards[2]!.pop()!;
+  await bed.drain(removed);
+  const connection = removed.connect();
+  await connection.must("AUTH", "revoked", "secret");
+  removed.volume.capacityBytes = 0;
+  await bed.apply(usersFile("kept"));
+  await sim.until("the connection is closed", () => connection.isClosed);
+  expect(String((await tryLogin(removed, "revoked"))[0])).toStartWith("-WRONGPASS");
+});
