@@ -33,6 +33,12 @@ export interface PreferredCandidate {
   readonly nextCandidate?: NodeId;
 }
 
+/** The in-sync replicas that a master announced, and its configEpoch at that time. */
+export interface InSyncList {
+  readonly epoch: number;
+  readonly inSyncReplicas: readonly NodeId[];
+}
+
 /** The bus extensions that a peer knows. `redis` is Redis 7.2 and later, or Valkey 7.2. */
 export type BusDialect = "redis7.0" | "redis" | "valkey" | "slotmesh";
 
@@ -106,8 +112,8 @@ export interface ClusterNode {
    * every write that its master confirmed to clients.
    */
   inSyncEpoch: number;
-  /** Set if that declaration holds only as long as the shard has no other replicas than these. */
-  comparedReplicas: readonly NodeId[] | undefined;
+  /** Set if that declaration holds only as long as the shard has no members that this list lacks. */
+  outdatedList: InSyncList | undefined;
   replicationOffset: number;
   replicationOffsetAtMs: number;
   /** Failure reports: the masters that report the node as failing, with the time of their last report. */
@@ -205,7 +211,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     votedFor: undefined,
     pendingTransfers: NO_TRANSFERS,
     inSyncEpoch: 0,
-    comparedReplicas: undefined,
+    outdatedList: undefined,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
     reports: undefined,

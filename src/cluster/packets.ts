@@ -11,7 +11,12 @@ import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/he
 import { admitPeer, completeHandshake, isExpectedPeer, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/gossip-section.ts";
 import { answerProbe, handleProbeReply, isProbeRequest } from "./gossip/probes.ts";
-import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/write-acks/messages.ts";
+import {
+  isSlotmeshMessage,
+  KINDS,
+  type ModuleMessage,
+  parseInSyncList,
+} from "./failover/write-acks/messages.ts";
 import {
   handleStatusRequest,
   handleOutcomeRequest,
@@ -157,7 +162,7 @@ function handleModuleMessage(
       return handleOutcomeRequest(step, sender, text);
     case KINDS.inSync:
       sender.inSyncEpoch = header.currentEpoch;
-      sender.comparedReplicas = text === "" ? undefined : text.split(" ", step.state.nodes.size);
+      sender.outdatedList = parseInSyncList(text, step.state.nodes.size);
       return;
     case KINDS.takeOver:
       return handleTakeOver(step, sender, text);

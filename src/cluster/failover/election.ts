@@ -5,7 +5,7 @@ import { hasNextEpoch } from "../packet-validation.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { ASK_EVERY_MS, sendToPeer } from "./write-acks/messages.ts";
+import { ASK_EVERY_MS, formatInSyncList, sendToPeer } from "./write-acks/messages.ts";
 import { hasEveryWrite, missingWritesReason, outdatedList, withdraw } from "./write-acks/eligibility.ts";
 import { hasFailed, isReplica, type ClusterNode } from "../node.ts";
 import { electionMs } from "../options.ts";
@@ -217,7 +217,7 @@ function askVoters(step: StepContext, master: ClusterNode, voters: readonly Clus
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
     if (step.state.options.writeAcks > 0)
-      sendToPeer(step, voter, "inSync", outdatedList(step.state)?.join(" "));
+      sendToPeer(step, voter, "inSync", formatInSyncList(outdatedList(step.state)));
     step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(step.state) });
   }
 }

@@ -79,7 +79,7 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   const unasked = findUnasked(step, sender, master);
   if (state.options.writeAcks > 0 && unasked !== undefined)
-    return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node and the master. If that node is lost for good, start the master and then CLUSTER FORGET the node`;
+    return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node. Then start the master if it has an AOF, or else run slotmesh recover. If that node is lost and the master is running, CLUSTER FORGET the node`;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";
@@ -99,17 +99,18 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
  */
 function findUnasked(
   { state }: StepContext,
-  { comparedReplicas }: ClusterNode,
+  { outdatedList }: ClusterNode,
   master: ClusterNode,
 ): ClusterNode | undefined {
-  if (comparedReplicas === undefined) return undefined;
+  if (outdatedList === undefined) return undefined;
+  const { epoch, inSyncReplicas } = outdatedList;
   // A voter forgets the shard IDs of its peers when it restarts.
   const mayShareShard = (node: ClusterNode): boolean =>
     state.shardIdOf(node) === state.shardIdOf(master) || node.dataReceivedAtMs === 0;
   const formerMasters = state
     .peers()
-    .filter((node) => isMaster(node) && !isVoter(node) && mayShareShard(node));
-  return [...state.replicasOf(master), ...formerMasters].find(({ id }) => !comparedReplicas.includes(id));
+    .filter((node) => isMaster(node) && !isVoter(node) && node.configEpoch > epoch && mayShareShard(node));
+  return [...state.replicasOf(master), ...formerMasters].find(({ id }) => !inSyncReplicas.includes(id));
 }
 
 /**

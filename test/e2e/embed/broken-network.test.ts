@@ -24,7 +24,9 @@ const stateOf = async ({ port }: ClusterMember): Promise<string | undefined> =>
   (await clusterInfo(port))["cluster_state"];
 
 test("a restarted master does not wait a node timeout for its partitioned replica", async () => {
-  const cluster = await started({ config: { appendonly: "yes", "cluster-node-timeout": 3_600_000 } });
+  const cluster = await started({
+    config: { appendonly: "yes", "cluster-node-timeout": 3_600_000, "shutdown-timeout": 0 },
+  });
   const master = cluster.ownerOf("key");
   await must(master, "SET", "key", "before");
   cluster.partition([cluster.replicaOf("key")!]);

@@ -36,7 +36,7 @@
 import type { NodeId } from "../../bus/message.ts";
 import { hasAllData, startForced } from "../manual-failover.ts";
 import { hasNeverSynced } from "../validity.ts";
-import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
+import { isMaster, isReplica, type ClusterNode, type InSyncList } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { AckedWrites, ClusterState } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
@@ -119,12 +119,11 @@ const replicasComparedByMaster = ({ manual }: ClusterState): readonly NodeId[] |
   manual.phase === "ready" ? manual.inSyncReplicas : undefined;
 
 /** Returns this candidate's list of in-sync replicas if rule 6 applies to it. */
-export function outdatedList(state: ClusterState): readonly NodeId[] | undefined {
+export function outdatedList(state: ClusterState): InSyncList | undefined {
   const { myself, replication } = state;
   if (replication.acked === undefined || hasAllData(state) || replicasComparedByMaster(state) !== undefined)
     return undefined;
-  const { epoch, inSyncReplicas } = replication.acked;
-  return epoch < (state.masterOf(myself)?.configEpoch ?? 0) ? inSyncReplicas : undefined;
+  return replication.acked.epoch < (state.masterOf(myself)?.configEpoch ?? 0) ? replication.acked : undefined;
 }
 
 /**
@@ -208,8 +207,13 @@ export function handleStatusReply(step: StepContext, sender: ClusterNode, text: 
 export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
-  if (state.replication.acked?.isInSync ?? !hasNeverSynced(state))
-    startForced(step, text === "" ? undefined : text.split(" "));
+  if (!(state.replication.acked?.isInSync ?? !hasNeverSynced(state))) return;
+  if (outdatedList(state) !== undefined)
+    step.log(
+      "warning",
+      "The restarted master asks this replica to take over, although this replica has missed a configEpoch. If another node was the master in between, this replica lacks the writes since then.",
+    );
+  startForced(step, text === "" ? undefined : text.split(" "));
 }
 
 /**

@@ -8,7 +8,7 @@
 // - The return of a master that is flagged FAIL (../reinstatement.ts) or has restarted (../restart.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
-import type { ClusterNode } from "../../node.ts";
+import type { ClusterNode, InSyncList } from "../../node.ts";
 import type { AckedWrites } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
 import type { ReplicaStatus } from "../../state/failover.ts";
@@ -35,8 +35,8 @@ export const KINDS = {
   /** The sender is no longer a candidate. */
   withdraw: 3,
   /**
-   * Sent to a voter before a vote request: the candidate has every acknowledged write. Payload: the ids of the in-sync
-   * replicas if that list may be outdated (eligibility.ts), otherwise empty.
+   * Sent to a voter before a vote request: the candidate has every acknowledged write. Payload: the epoch and the
+   * ids of its in-sync list if that list may be outdated (eligibility.ts), otherwise empty.
    */
   inSync: 4,
   /**
@@ -103,6 +103,15 @@ export function sendStatus(
   const isRecent = step.state.hasSyncedWithMaster && hasRecentData(step, RECENT_TIMEOUTS);
   if (lastWrite !== undefined) words.push(lastWrite.replId, lastWrite.offset, isRecent ? 1 : 0);
   sendToPeer(step, node, "statusReply", words.join(" "));
+}
+
+export const formatInSyncList = (list: InSyncList | undefined): string =>
+  list === undefined ? "" : [list.epoch, ...list.inSyncReplicas].join(" ");
+
+export function parseInSyncList(text: string, maxReplicas: number): InSyncList | undefined {
+  if (text === "") return undefined;
+  const [epoch, ...inSyncReplicas] = text.split(" ", maxReplicas + 1);
+  return { epoch: Number(epoch) || 0, inSyncReplicas };
 }
 
 export function parseReplicaStatus(text: string): ReplicaStatus {

@@ -1,5 +1,6 @@
 // A master can take a new configEpoch and keep the same slots, for example after an epoch collision.
 import { expect } from "bun:test";
+import type { Simulation } from "../../io/simulation.ts";
 import type { Server } from "../server.ts";
 import {
   addReplica,
@@ -12,8 +13,16 @@ import {
   CONFIG_SAVED_MS,
   killAndRestart,
   untilLogged,
-  whilePaused,
 } from "../steps.ts";
+
+/** Gives the master a configEpoch that the replica does not learn. Returns a function that reconnects the two. */
+async function missEpoch(sim: Simulation, master: Server, replica: Server, voter: Server) {
+  await voter.must("CLUSTER", "BUMPEPOCH");
+  await sim.sleep(1000);
+  const heal = cut(sim, [master], [replica]);
+  expect(await master.must("CLUSTER", "BUMPEPOCH")).toStartWith("BUMPED");
+  return heal;
+}
 
 for (const acks of [0, 1])
   scenario(
@@ -23,10 +32,7 @@ for (const acks of [0, 1])
       const master = cluster.servers[0]!;
       const replica = await addReplica(cluster, master);
       await cluster.retry(master, "SET", "b", 1);
-      await cluster.servers[1]!.must("CLUSTER", "BUMPEPOCH");
-      await sim.sleep(1000);
-      cut(sim, [master], [replica]);
-      expect(await master.must("CLUSTER", "BUMPEPOCH")).toStartWith("BUMPED");
+      await missEpoch(sim, master, replica, cluster.servers[1]!);
       await sim.sleep(1000);
       master.losePower();
       await untilPromoted(sim, replica);
@@ -79,48 +85,48 @@ for (const [acks, variant] of [
     expect(await cluster.retry(siblings[0]!, "GET", "b")).toBe("new");
   });
 
-for (const voterState of ["kept running", "restarted"])
-  scenario(
-    `a replica that has missed an interim master does not win, if the voters ${voterState}`,
-    async (sim) => {
-      const cluster = await startCluster(sim, {
-        directives: {
-          "cluster-write-acks": 1,
-          "cluster-replica-validity-factor": 0,
-          appendonly: "yes",
-          appendfsync: "always",
-        },
-      });
-      const [master, ...voters] = cluster.servers as [Server, Server, Server];
-      const isolated = await addReplica(cluster, master);
-      const interim = await cluster.joinServer();
-      await sim.sleep(3000);
-      await cluster.retry(master, "SET", "b", "old");
-      const rest = [master, ...voters, interim];
-      const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
-      await master.must("CLIENT", "KILL", "TYPE", "replica");
-      await cluster.retry(interim, "CLUSTER", "REPLICATE", master.id);
-      await sim.sleep(2500);
-      await interim.must("CLUSTER", "FAILOVER");
-      await untilPromoted(sim, interim);
-      await sim.sleep(2500);
-      await cluster.retry(interim, "SET", "b", "new");
-      await whilePaused(interim, async () => {
-        await untilPromoted(sim, master);
-        await sim.sleep(CONFIG_SAVED_MS);
-        if (voterState === "restarted") for (const voter of voters) await killAndRestart(sim, voter);
-        master.losePower();
-        await sim.sleep(3000);
-        for (const heal of heals) heal();
-        await sim.sleep(15_000);
-        expect(isolated.isMaster).toBe(false);
-      });
-      master.start();
-      await sim.sleep(15_000);
-      const values = [isolated, master, interim].map((server) => server.connect().call("GET", "b"));
-      expect(await Promise.all(values)).toContain("new");
-    },
-  );
+scenario(
+  "a master that died before the in-sync list was announced does not block a failover",
+  async (sim) => {
+    const cluster = await startCluster(sim, { directives: { "cluster-write-acks": 1 } });
+    const [first, voter] = cluster.servers as [Server, Server];
+    const [a, b] = [await addReplica(cluster, first), await addReplica(cluster, first)];
+    await sim.sleep(3000);
+    first.kill();
+    await sim.until("a replica is promoted", () => a.isMaster || b.isMaster);
+    const [master, replica] = a.isMaster ? [a, b] : [b, a];
+    await sim.sleep(3000);
+    await cluster.retry(master, "SET", "b", 1);
+    await missEpoch(sim, master, replica, voter);
+    await sim.sleep(CONFIG_SAVED_MS);
+    master.losePower();
+    await untilPromoted(sim, replica);
+    expect((await replica.info("keyspace"))["db0"]).toStartWith("keys=1,");
+  },
+);
+
+scenario("a snapshot of another shard does not overrule a replica that has missed an epoch", async (sim) => {
+  const directives = { "cluster-write-acks": 1, appendonly: "no", "repl-diskless-load": "swapdb" };
+  const cluster = await startCluster(sim, { directives });
+  const [quiet, busy, voter] = cluster.servers as [Server, Server, Server];
+  const moved = await addReplica(cluster, busy);
+  await cluster.retry(busy, "SET", "c", "x".repeat(100_000));
+  await moved.must("SAVE");
+  await moved.must("CLUSTER", "REPLICATE", quiet.id);
+  await sim.sleep(5000);
+  await moved.must("CLUSTER", "FAILOVER");
+  await untilPromoted(sim, moved);
+  await sim.sleep(3000);
+  await cluster.retry(moved, "SET", "b", "acknowledged");
+  const heal = await missEpoch(sim, moved, quiet, voter);
+  await sim.sleep(50);
+  moved.losePower();
+  await quiet.must("CLIENT", "KILL", "TYPE", "master");
+  heal();
+  await start(sim, moved);
+  await untilPromoted(sim, quiet);
+  expect(await cluster.retry(quiet, "GET", "b")).toBe("acknowledged");
+});
 
 for (const remedy of ["start", "forget"])
   scenario(
@@ -134,10 +140,7 @@ for (const remedy of ["start", "forget"])
       missing.kill();
       await sim.sleep(6000);
       await cluster.retry(master, "SET", "b", 1);
-      await voters[0].must("CLUSTER", "BUMPEPOCH");
-      await sim.sleep(1000);
-      const heal = cut(sim, [master], [replica]);
-      await master.must("CLUSTER", "BUMPEPOCH");
+      const heal = await missEpoch(sim, master, replica, voters[0]);
       await sim.sleep(CONFIG_SAVED_MS);
       master.losePower();
       await untilLogged(sim, voters[0], `node ${missing.name} may have later acknowledged writes`);

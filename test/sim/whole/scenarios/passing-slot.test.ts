@@ -62,7 +62,7 @@ scenario("a promoted replica deletes the keys if it lost its master right after 
   expect(await cluster.retry(last, "GET", KEY)).toBe("1");
 });
 
-scenario("a promoted replica warns of the keys if it cannot tell that the slot left", async (sim) => {
+scenario("a promoted replica warns of the keys if it does not know that the slot left", async (sim) => {
   const { first, master, last, replica, stream, keysOnReplica, untilArrived, failOver } = await setUp(sim);
   cut(sim, [replica], [master]);
   await migrateSlot(sim, first, master, SLOT);

@@ -1,0 +1,79 @@
+// With cluster-write-acks, an isolated replica misses an interim master, which acknowledges a write and stalls.
+// The first master is elected again and dies. The isolated replica then returns without that write.
+import { expect } from "bun:test";
+import { LiveCluster } from "../../../../src/admin/live-cluster.ts";
+import { recover } from "../../../../src/admin/recovery/recover.ts";
+import { RecordingUi } from "../../../support/copy/operator-ui.ts";
+import type { Simulation } from "../../io/simulation.ts";
+import { PORT } from "../connection.ts";
+import type { Directives, Server } from "../server.ts";
+import {
+  addReplica,
+  CONFIG_SAVED_MS,
+  cut,
+  killAndRestart,
+  scenario,
+  startCluster,
+  untilLogged,
+  untilPromoted,
+  whilePaused,
+} from "../steps.ts";
+
+const WITH_AOF = { appendonly: "yes", appendfsync: "always" };
+const WITHOUT_AOF = { appendonly: "no" };
+
+/** Returns once the isolated replica has failed to be elected, and the interim master has resumed. */
+async function setUp(sim: Simulation, files: Directives, restartsVoters = false) {
+  const directives = { "cluster-write-acks": 1, "cluster-replica-validity-factor": 0, ...files };
+  const cluster = await startCluster(sim, { directives });
+  const [master, ...voters] = cluster.servers as [Server, Server, Server];
+  const isolated = await addReplica(cluster, master);
+  const interim = await cluster.joinServer();
+  await sim.sleep(3000);
+  await cluster.retry(master, "SET", "b", "old");
+  const rest = [master, ...voters, interim];
+  const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
+  await master.must("CLIENT", "KILL", "TYPE", "replica");
+  await cluster.retry(interim, "CLUSTER", "REPLICATE", master.id);
+  await sim.sleep(2500);
+  await interim.must("CLUSTER", "FAILOVER");
+  await untilPromoted(sim, interim);
+  await sim.sleep(2500);
+  await cluster.retry(interim, "SET", "b", "new");
+  await whilePaused(interim, async () => {
+    await untilPromoted(sim, master);
+    await sim.sleep(CONFIG_SAVED_MS);
+    if (restartsVoters) for (const voter of voters) await killAndRestart(sim, voter);
+    master.losePower();
+    await sim.sleep(3000);
+    for (const heal of heals) heal();
+    await sim.sleep(15_000);
+    expect(isolated.isMaster).toBe(false);
+  });
+  return { cluster, master, isolated, interim };
+}
+
+for (const restartsVoters of [false, true])
+  scenario(
+    `the master's AOF restores the write, with voters that ${restartsVoters ? "restarted" : "kept running"}`,
+    async (sim) => {
+      const { master, isolated, interim } = await setUp(sim, WITH_AOF, restartsVoters);
+      master.start();
+      await sim.sleep(15_000);
+      const values = [isolated, master, interim].map((server) => server.connect().call("GET", "b"));
+      expect(await Promise.all(values)).toContain("new");
+    },
+  );
+
+scenario("without an AOF, recover promotes the interim master", async (sim) => {
+  const { cluster, interim } = await setUp(sim, WITHOUT_AOF);
+  await sim.sleep(3000);
+  await recover(await LiveCluster.connect({ host: interim.host, port: PORT }), undefined, new RecordingUi());
+  expect(await cluster.retry(interim, "GET", "b")).toBe("new");
+});
+
+scenario("the outdated replica warns if a master without an AOF asks it to take over", async (sim) => {
+  const { master, isolated } = await setUp(sim, WITHOUT_AOF);
+  master.start();
+  await untilLogged(sim, isolated, "this replica has missed a configEpoch");
+});
