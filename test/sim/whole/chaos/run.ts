@@ -81,6 +81,10 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
   await untilSolved(sim, RECOVERY_MS, () => writeProblem(cluster, histories));
   await untilSolved(sim, RECOVERY_MS, () => lagProblem(cluster));
+  // This check is not retried, because a master soon reconnects a silent replica, which hides the lag.
+  for (const { host, isMaster } of cluster.servers) if (!isMaster) sim.stepClock(host, -60_000);
+  const lag = await lagProblem(cluster);
+  if (lag !== undefined) throw new Error(`after a clock step, ${lag}`);
   // The cluster has recovered with wrong clocks. A last step takes all clocks past every short expiry.
   for (const { host } of cluster.servers) sim.clockOffsetsMs.set(host, MAX_CLOCK_OFFSET_MS);
   await sim.sleep(SHORT_TTL_MS);
