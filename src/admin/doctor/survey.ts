@@ -78,7 +78,7 @@ export class ClusterSurveyor {
       line,
       facts: { failure: { kind, reason }, rejected: [] },
     });
-    if (line.flags.has("noaddr")) return failed("unreachable", "its address is unknown");
+    if (line.flags.has("noaddr")) return failed("unreachable", "the address is unknown");
     if (!this.#denied.has(line.id)) this.#denied.set(line.id, new Set());
     try {
       const node = await cluster.connectTo(line);
