@@ -79,7 +79,7 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   const unasked = findUnasked(step, sender, master);
   if (state.options.writeAcks > 0 && unasked !== undefined)
-    return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node. Then start the master if it has an AOF, or else run slotmesh recover. If that node is lost and the master is running, CLUSTER FORGET the node`;
+    return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node and run slotmesh recover before you restart the master. If that node is lost and the master is running, CLUSTER FORGET the node`;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";

@@ -10,9 +10,6 @@
 //    from the listed replicas (see eligibility.ts).
 // 2. If no replica is in sync, all replicas have restarted too. The master resumes with the data from its own
 //    disk.
-//
-// A replica that has missed a configEpoch may have missed a failover and a failback. It does not count as in sync
-// if the master's AOF is ahead of it. A snapshot's offset proves nothing, because it may stem from another shard.
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isRedisServer } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
@@ -38,13 +35,7 @@ export function recover(step: StepContext): void {
   const replicas = possibleCandidates(state);
   for (const replica of replicas) requestStatus(step, replica); // ask every replica again, because a replica may have restarted since its reply
   const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isRedisServer(state, replica));
-  const hasAof = step.keyspace.isDurable?.() === true;
-  const mayBeSuperseded = ({ isInSync, epoch }: ReplicaStatus): boolean =>
-    hasAof && isInSync && epoch < state.myself.configEpoch;
-  if (state.isLoading && [...recovery.values()].some(mayBeSuperseded)) return;
-  const isSuperseded = (status: ReplicaStatus): boolean =>
-    mayBeSuperseded(status) && status.offset < (step.keyspace.dataPosition?.()?.offset ?? 0);
-  const inSyncReplicas = [...recovery].filter(([, status]) => status.isInSync && !isSuperseded(status));
+  const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
   if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(step) : undefined;
   if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
   const [best] = inSyncReplicas.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));

@@ -53,27 +53,22 @@ async function setUp(sim: Simulation, files: Directives, restartsVoters = false)
   return { cluster, master, isolated, interim };
 }
 
-for (const restartsVoters of [false, true])
-  scenario(
-    `the master's AOF restores the write, with voters that ${restartsVoters ? "restarted" : "kept running"}`,
-    async (sim) => {
-      const { master, isolated, interim } = await setUp(sim, WITH_AOF, restartsVoters);
-      master.start();
-      await sim.sleep(15_000);
-      const values = [isolated, master, interim].map((server) => server.connect().call("GET", "b"));
-      expect(await Promise.all(values)).toContain("new");
-    },
-  );
+for (const [name, files] of Object.entries({ "with an AOF": WITH_AOF, "without an AOF": WITHOUT_AOF })) {
+  for (const voters of ["kept running", "restarted"])
+    scenario(`recover promotes the interim master ${name}, if the voters ${voters}`, async (sim) => {
+      const { cluster, interim } = await setUp(sim, files, voters === "restarted");
+      await sim.sleep(3000);
+      await recover(
+        await LiveCluster.connect({ host: interim.host, port: PORT }),
+        undefined,
+        new RecordingUi(),
+      );
+      expect(await cluster.retry(interim, "GET", "b")).toBe("new");
+    });
 
-scenario("without an AOF, recover promotes the interim master", async (sim) => {
-  const { cluster, interim } = await setUp(sim, WITHOUT_AOF);
-  await sim.sleep(3000);
-  await recover(await LiveCluster.connect({ host: interim.host, port: PORT }), undefined, new RecordingUi());
-  expect(await cluster.retry(interim, "GET", "b")).toBe("new");
-});
-
-scenario("the outdated replica warns if a master without an AOF asks it to take over", async (sim) => {
-  const { master, isolated } = await setUp(sim, WITHOUT_AOF);
-  master.start();
-  await untilLogged(sim, isolated, "this replica has missed a configEpoch");
-});
+  scenario(`the outdated replica warns if a master ${name} asks it to take over`, async (sim) => {
+    const { master, isolated } = await setUp(sim, files);
+    master.start();
+    await untilLogged(sim, isolated, "this replica has missed a configEpoch");
+  });
+}

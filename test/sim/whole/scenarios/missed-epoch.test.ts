@@ -105,28 +105,37 @@ scenario(
   },
 );
 
-scenario("a snapshot of another shard does not overrule a replica that has missed an epoch", async (sim) => {
-  const directives = { "cluster-write-acks": 1, appendonly: "no", "repl-diskless-load": "swapdb" };
-  const cluster = await startCluster(sim, { directives });
-  const [quiet, busy, voter] = cluster.servers as [Server, Server, Server];
-  const moved = await addReplica(cluster, busy);
-  await cluster.retry(busy, "SET", "c", "x".repeat(100_000));
-  await moved.must("SAVE");
-  await moved.must("CLUSTER", "REPLICATE", quiet.id);
-  await sim.sleep(5000);
-  await moved.must("CLUSTER", "FAILOVER");
-  await untilPromoted(sim, moved);
-  await sim.sleep(3000);
-  await cluster.retry(moved, "SET", "b", "acknowledged");
-  const heal = await missEpoch(sim, moved, quiet, voter);
-  await sim.sleep(50);
-  moved.losePower();
-  await quiet.must("CLIENT", "KILL", "TYPE", "master");
-  heal();
-  await start(sim, moved);
-  await untilPromoted(sim, quiet);
-  expect(await cluster.retry(quiet, "GET", "b")).toBe("acknowledged");
-});
+for (const [file, appendonly] of Object.entries({ "a snapshot": "no", "an AOF": "yes" }))
+  scenario(`${file} of another shard does not overrule a replica that has missed an epoch`, async (sim) => {
+    const directives = { "cluster-write-acks": 1, appendonly, "repl-diskless-load": "swapdb" };
+    const cluster = await startCluster(sim, { directives });
+    const [quiet, busy, voter] = cluster.servers as [Server, Server, Server];
+    const moved = await addReplica(cluster, busy);
+    await cluster.retry(busy, "SET", "c", "x".repeat(100_000));
+    // Only a master records its position in the AOF.
+    for (const next of [moved, busy]) {
+      await sim.sleep(2000);
+      await next.must("CLUSTER", "FAILOVER");
+      await untilPromoted(sim, next);
+      await cluster.retry(next, "SET", "c", 1);
+    }
+    await moved.must("SAVE");
+    await moved.must("CONFIG", "SET", "appendonly", "no");
+    await moved.must("CLUSTER", "REPLICATE", quiet.id);
+    await sim.sleep(5000);
+    await moved.must("CLUSTER", "FAILOVER");
+    await untilPromoted(sim, moved);
+    await sim.sleep(3000);
+    await cluster.retry(moved, "SET", "b", "acknowledged");
+    const heal = await missEpoch(sim, moved, quiet, voter);
+    await sim.sleep(50);
+    moved.losePower();
+    await quiet.must("CLIENT", "KILL", "TYPE", "master");
+    heal();
+    await start(sim, moved);
+    await untilPromoted(sim, quiet);
+    expect(await cluster.retry(quiet, "GET", "b")).toBe("acknowledged");
+  });
 
 for (const remedy of ["start", "forget"])
   scenario(
