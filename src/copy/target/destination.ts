@@ -1,5 +1,6 @@
 // The target of a restore or an import, from the checks before the first write to the count check after the last.
 import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { readOptionalInfo } from "../../client/info.ts";
 import { nowMs } from "../../io/clock.ts";
 import { digest } from "../../io/hash.ts";
 import { randomHex } from "../../io/random.ts";
@@ -52,7 +53,7 @@ export function prepareDestination(
     const lines = [stateLine(state, options)];
     if (!acceptsData(options) && !state.isRerun) await requireNoOtherLibraries(masters, needs, options);
     lines.push(...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0 })));
-    return new Destination(deployment, options, state, lines);
+    return new Destination(deployment, options, state, lines, await readRunId(masters, options));
   });
 }
 
@@ -75,6 +76,7 @@ export class Destination {
     private readonly state: State,
     /** Describes the target's contents, followed by any warnings. */
     readonly planLines: string[],
+    private readonly plannedRunId: string | undefined,
   ) {}
 
   /** True if the target had no keys before the first run. All of its keys then stem from this operation. */
@@ -103,6 +105,10 @@ export class Destination {
       // The operator may have confirmed the plan long after it was made.
       if (this.wasEmpty && this.state.keys === 0 && (await readState(masters, this.options)).keys > 0)
         throw new OperatorError("the target is no longer empty. Nothing was written.");
+      if ((await readRunId(masters, this.options)) !== this.plannedRunId && (await countKeys(masters)) > 0)
+        throw new OperatorError(
+          "the target has restarted or was replaced since the plan. Nothing was written. Run the command again for a new plan.",
+        );
       return await readEvictions(masters);
     });
     const writer = await TargetWriter.open(this.deployment);
@@ -219,6 +225,15 @@ async function readState(masters: readonly ConnectedMaster[], options: Destinati
     runId,
   };
   return { keys, marker, isRerun: false };
+}
+
+/** Identifies a single server whose keys may be overwritten. The writer identifies a cluster's masters by their IDs. */
+async function readRunId(
+  [server]: readonly ConnectedMaster[],
+  { replaces }: DestinationOptions,
+): Promise<string | undefined> {
+  if (!replaces || server === undefined || server.nodeId !== undefined) return undefined;
+  return (await readOptionalInfo(server, "server")).get("run_id");
 }
 
 /** Asks every master, because the marker's slot may be migrating. */

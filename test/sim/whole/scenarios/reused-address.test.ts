@@ -1,6 +1,7 @@
 // A node starts without files at the address of a dead cluster member, like a recreated container.
 import { expect } from "bun:test";
 import { surveyDeployment } from "../../../../src/copy/deployment.ts";
+import { prepareDestination } from "../../../../src/copy/target/destination.ts";
 import { TargetWriter } from "../../../../src/copy/target/writer.ts";
 import { Monitor } from "../../../../src/monitor/monitor.ts";
 import type { Simulation } from "../../io/simulation.ts";
@@ -207,6 +208,21 @@ scenario("a copy does not write to a node that has replaced a master since the p
   await master.must("CLUSTER", "RESET");
   const outcome = await TargetWriter.open(deployment).then((writer) => writer.close(), String);
   expect(String(outcome)).toContain(`${master.host}:${PORT} is another node`);
+});
+
+scenario("--replace does not write to a standalone server that has started since the plan", async (sim) => {
+  const server = await startStandalone(sim, 1);
+  await server.must("SET", KEY, "planned");
+  const destination = await prepareDestination(
+    await surveyDeployment({ host: server.host, port: PORT }),
+    { keysByDatabase: new Map(), bytes: 0 },
+    { replaces: true, fingerprint: "one", operation: "restore" },
+  );
+  await killAndRestart(sim, server);
+  await server.must("SET", KEY, "another application's");
+  const outcome = await destination.begin().then((writer) => writer.close(), String);
+  expect(String(outcome)).toContain("since the plan");
+  expect(await server.must("DBSIZE")).toBe(1);
 });
 
 scenario("a standalone replica warns when an empty master replaces its keys", async (sim) => {
