@@ -82,7 +82,8 @@ export async function reportRemoval(
   const member = staying.find(isAlive);
   const reading = member && cluster.connectTo(member).then((node) => readSettings(node, ...SECRETS));
   const settings = await reading?.catch(ignoreNodeFailure);
-  const secrets = SECRETS.filter((secret) => settings?.get(secret));
+  const secrets =
+    settings === undefined ? ["secrets, if any"] : SECRETS.filter((secret) => settings.get(secret));
   if (secrets.length > 0)
     ui.printLine(
       `${name} still has the cluster's ${secrets.join(", ")}. If its machine leaves your control, rotate each secret. ` +

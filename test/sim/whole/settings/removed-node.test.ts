@@ -42,6 +42,12 @@ scenario("drain names the secrets that the removed node keeps", async (sim) => {
   expect(await bed.drain(bed.cluster.shards[1]!.pop()!)).toMatch(/^.* it can be stopped\.$/);
 });
 
+scenario("drain warns of secrets that its user may not read", async (sim) => {
+  const bed = await SettingsBed.start(sim);
+  for (const server of bed.servers) await server.must("ACL", "SETUSER", "default", "-config");
+  expect(await bed.drain(bed.cluster.shards[2]!.pop()!)).toContain("rotate each secret");
+});
+
 scenario("a removed replica receives no writes after a rotation of the nodes' password", async (sim) => {
   const bed = await SettingsBed.start(sim, { masters: 1, replicas: 2 });
   const removed = bed.cluster.shards[0]!.pop()!;
