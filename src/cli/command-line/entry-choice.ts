@@ -24,6 +24,8 @@ interface HostReport {
   readonly state: (typeof STATES)[number];
   /** Undefined if the host is alone or refuses CLUSTER NODES. */
   readonly view?: NodeView;
+  /** The IDs of the nodes in `view`. */
+  readonly ids?: ReadonlySet<string>;
 }
 
 type Outcome = HostReport | ConnectionError;
@@ -85,7 +87,8 @@ async function outcomeOf(target: Target, open: Open): Promise<Outcome> {
     const state = info.get("cluster_state") === "ok" ? "working" : "member";
     const view = await viewOf(link).catch(ignoreNodeFailure);
     if (view === undefined) return { target, state };
-    return { target, state: (await isRemoved(target, view, open)) ? "removed" : state, view };
+    const ids = new Set(view.nodes.map(({ id }) => id));
+    return { target, state: (await isRemoved(target, view, open)) ? "removed" : state, view, ids };
   } catch (error) {
     if (!(error instanceof OperatorError)) throw error;
     return error instanceof ConnectionError ? error : { target, state: "answering" };
@@ -103,10 +106,8 @@ async function isRemoved(target: Target, { myself, nodes }: NodeView, open: Open
   return await Promise.any(verdicts).catch(() => false);
 }
 
-function sharesNodes(a: HostReport, b: HostReport): boolean {
-  const ids = new Set(a.view?.nodes.map(({ id }) => id));
-  return b.view?.nodes.some(({ id }) => ids.has(id)) === true;
-}
+const sharesNodes = (a: HostReport, b: HostReport): boolean =>
+  a.view?.nodes.some(({ id }) => b.ids?.has(id)) === true;
 
 const countPeers = (report: HostReport, reports: readonly HostReport[]): number =>
   reports.filter((other) => other !== report && sharesNodes(report, other)).length;
