@@ -44,8 +44,7 @@ export function evict(limit: f64, steps: u32): bool {
 /** Call when `evict` has failed. Returns true if keys can be evicted once their transfer has ended. */
 export function isEvictionDelayed(): bool {
   if (evictionRule == EVICT_NONE || !hasTransfers()) return false;
-  for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++)
-    if (candidatesIn(Database.at(index)) != 0) return true;
+  for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) if (candidatesIn(index) != 0) return true;
   return false;
 }
 
@@ -58,8 +57,7 @@ function evictOne(): bool {
 function evictRandom(): bool {
   for (let tries: u32 = 0; tries < <u32>DATABASE_COUNT; tries++) {
     lastDatabase = (lastDatabase + 1) % <u32>DATABASE_COUNT;
-    const db = Database.at(lastDatabase);
-    if (candidatesIn(db) == 0) continue;
+    if (candidatesIn(lastDatabase) == 0) continue;
     clearCandidates();
     sampleKeys(lastDatabase, 1);
     if (evictFromPool()) return true;
@@ -70,7 +68,7 @@ function evictRandom(): bool {
 function evictBest(): bool {
   let hasCandidates = false;
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
-    if (candidatesIn(Database.at(index)) == 0) continue;
+    if (candidatesIn(index) == 0) continue;
     hasCandidates = true;
     sampleKeys(index, samples);
   }

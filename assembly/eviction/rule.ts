@@ -11,17 +11,25 @@ export let evictionRule: u32 = EVICT_NONE;
 export let isVolatile: bool = false;
 /** Number of keys sampled per database for each eviction (maxmemory-samples). */
 export let samples: u32 = 5;
+/** Bit n is set if no key of database n may be evicted (maxmemory-exempt-databases). */
+let exemptDatabases: u32 = 0;
 
-/** Sets the eviction policy. `which` is an EVICT_ constant and `count` is maxmemory-samples. */
-export function setEviction(which: u32, onlyVolatile: bool, count: u32): void {
+/**
+ * Sets the eviction policy. `which` is an EVICT_ constant, `count` is maxmemory-samples, and `exempt` has one
+ * bit per database. Empties the eviction pool, so that the pool never has a key of an exempt database.
+ */
+export function setEviction(which: u32, onlyVolatile: bool, count: u32, exempt: u32): void {
   evictionRule = which;
   isVolatile = onlyVolatile;
   samples = count;
+  exemptDatabases = exempt;
   clearCandidates();
 }
 
 /** Returns the number of keys in a database that are eligible for eviction. */
-export function candidatesIn(db: usize): u32 {
+export function candidatesIn(index: u32): u32 {
+  if (((exemptDatabases >> index) & 1) != 0) return 0;
+  const db = Database.at(index);
   return isVolatile ? Database.expiring(db) : Database.keys(db);
 }
 

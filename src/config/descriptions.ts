@@ -89,6 +89,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   maxmemory: "memory limit for keys and values; 0 = up to memory-ceiling",
   "memory-ceiling": "size of the engine's memory, including its reserve; from 16mb to 4gb",
   "maxmemory-policy": "which keys to evict when maxmemory is reached",
+  "maxmemory-exempt-databases": "databases whose keys are never evicted, such as 1 2",
   "maxmemory-samples": "number of keys sampled for each eviction",
   "maxmemory-eviction-tenacity": "how long eviction may delay a command, from 0 (lowest latency) to 100",
   "lfu-log-factor": "logarithmic factor of the LFU counter; a higher value needs more accesses per increment",

@@ -20,9 +20,11 @@ export interface Directive<V = unknown> {
    * `compat-version 8` lists every directive that has an effect.
    */
   readonly hidden?: "row" | "alias";
+  /** CONFIG REWRITE removes a line with the default value, so that a release without the directive can read the file. */
+  readonly omitsDefault?: true;
 }
 
-export type Options = Partial<Pick<Directive, "alias" | "change" | "watched" | "supported" | "hidden">>;
+export type Options = Partial<Omit<Directive, "kind" | "initial">>;
 
 export function row<V>(
   kind: Kind<V>,

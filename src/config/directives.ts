@@ -40,7 +40,15 @@ import {
   string,
   withSubstitute,
 } from "./kinds.ts";
-import { eventClasses, oomScores, outputLimits, percentiles, savePoints, slotCounts } from "./lists.ts";
+import {
+  databaseNumbers,
+  eventClasses,
+  oomScores,
+  outputLimits,
+  percentiles,
+  savePoints,
+  slotCounts,
+} from "./lists.ts";
 import { PEER_DIRECTIVES } from "./peer-directives.ts";
 import { validateTitleTemplate } from "./title.ts";
 import { isIpv4, isIpv6 } from "../cluster/ip-address.ts";
@@ -190,6 +198,8 @@ const keyspace = {
     ),
     "noeviction",
   ),
+  /** slotmesh only. */
+  "maxmemory-exempt-databases": row(databaseNumbers, "", { hidden: "row", omitsDefault: true }),
   "maxmemory-samples": count(5, 1, INT_MAX),
   "maxmemory-eviction-tenacity": count(10, 0, 100),
   "lfu-log-factor": count(10, 0, INT_MAX),

@@ -1,4 +1,5 @@
 // Value types with their own syntax: save points, output buffer limits, event classes and others.
+import { DATABASE_COUNT } from "../../assembly/abi.ts";
 import { choices, ConfigError, type Kind, parseMemory, listWords, type Setting } from "./kinds.ts";
 
 export interface SavePoint {
@@ -108,6 +109,22 @@ export const percentiles: Kind<readonly number[]> = {
     return { value, text: value.join(" ") };
   },
   lines: (setting) => [setting.text === "" ? '""' : setting.text],
+};
+
+/** Database numbers, or an empty argument for none. The value is sorted and has no duplicates. */
+export const databaseNumbers: Kind<readonly number[]> = {
+  takesMultipleWords: true,
+  parse(words) {
+    const parts = words.filter((word) => word !== "");
+    if (parts.some((part) => !/^[0-9]+$/.test(part) || Number(part) >= DATABASE_COUNT)) {
+      throw new ConfigError(
+        `arguments must be database numbers between 0 and ${DATABASE_COUNT - 1}, separated by spaces`,
+      );
+    }
+    const value = [...new Set(parts.map(Number))].toSorted((a, b) => a - b);
+    return { value, text: value.join(" ") };
+  },
+  lines: ({ text }) => [text || '""'],
 };
 
 /** The event classes of `notify-keyspace-events` that `A` includes, in print order. */

@@ -49,12 +49,8 @@ export function rewriteConfiguration(
   const lastInclude = lineDirectives.lastIndexOf("include");
   const unwritten = new Map<string, string[]>();
   for (const name of Object.keys(DIRECTIVES) as Name[]) {
-    if (
-      includesDefaults ||
-      lineDirectives.includes(name) ||
-      !config.isDefault(name) ||
-      config.included.has(name)
-    )
+    const keepsLine = lineDirectives.includes(name) && !DIRECTIVES[name].omitsDefault;
+    if (includesDefaults || keepsLine || !config.isDefault(name) || config.included.has(name))
       unwritten.set(name, [...config.lines(name)]);
   }
   for (const [name = "", ...words] of sentinelLines) {

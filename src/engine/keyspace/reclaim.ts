@@ -31,9 +31,11 @@ export class Reclaim {
    * Sets the eviction policy for `evict`.
    * @param rule an EVICT_ constant
    * @param samples number of keys sampled for each eviction
+   * @param exempt the databases whose keys are never evicted
    */
-  setEviction(rule: number, onlyVolatile: boolean, samples: number): void {
-    this.memory.wasm.setEviction(rule, onlyVolatile, samples);
+  setEviction(rule: number, onlyVolatile: boolean, samples: number, exempt: readonly number[] = []): void {
+    const exemptBits = exempt.reduce((bits, database) => bits | (1 << database), 0);
+    this.memory.wasm.setEviction(rule, onlyVolatile, samples, exemptBits);
   }
 
   /**

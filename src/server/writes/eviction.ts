@@ -67,7 +67,8 @@ export class Eviction {
   exceededMs = 0;
   #maxMemoryBytes = 0;
   #timeLimitUs = 0;
-  #isVolatile = false;
+  /** False under a volatile policy, and with exempt databases. */
+  #evictsAnyKey = true;
   #overSinceUs: number | undefined;
   /** Memory used by an empty keyspace. Neither eviction nor lazy freeing can get below it. */
   readonly #emptyBytes: number;
@@ -82,6 +83,7 @@ export class Eviction {
     config.watch("lfu-decay-time", (n) => memory.setU32(STATE_LFU_DECAY_MINUTES, Math.min(n, MAX_U32)));
     config.watch("maxmemory-policy", () => this.#applyPolicy());
     config.watch("maxmemory-samples", () => this.#applyPolicy());
+    config.watch("maxmemory-exempt-databases", () => this.#applyPolicy());
   }
 
   /** Updates the LRU or LFU clock, with which the engine stamps accessed keys. */
@@ -140,8 +142,8 @@ export class Eviction {
       const hasMore = this.#evict(this.#excessBytes(requestBytes));
       if (this.#excessBytes(requestBytes) <= 0) return true;
       if (hasMore) continue;
-      // A transfer can stall, and under a volatile policy the data written meanwhile may never be evictable.
-      const mayOvershoot = !this.#isVolatile || this.#excessBytes(0) <= overshootBytes;
+      // A transfer can stall, so limit the data written meanwhile if that data may never be evictable.
+      const mayOvershoot = this.#evictsAnyKey || this.#excessBytes(0) <= overshootBytes;
       const isDelayed = mayOvershoot && keys.reclaim.isEvictionDelayed;
       return isDelayed && ceiling.headroomBytes >= minHeadroomBytes ? undefined : false;
     } while (monotonicUs() < endUs || ceiling.headroomBytes < minHeadroomBytes);
@@ -205,8 +207,10 @@ export class Eviction {
     const policy = config.text("maxmemory-policy");
     const [scope, rule = ""] = policy.split("-");
     const samples = config.number("maxmemory-samples");
-    this.#isVolatile = scope === "volatile";
-    keys.reclaim.setEviction(RULES[rule] ?? EVICT_NONE, this.#isVolatile, samples);
+    const exempt = config.value("maxmemory-exempt-databases");
+    const isVolatile = scope === "volatile";
+    this.#evictsAnyKey = !isVolatile && exempt.length === 0;
+    keys.reclaim.setEviction(RULES[rule] ?? EVICT_NONE, isVolatile, samples, exempt);
     memory.setU32(STATE_LFU, rule === "lfu" ? 1 : 0);
     memory.setU32(STATE_LRM, rule === "lrm" ? 1 : 0);
     this.tick();

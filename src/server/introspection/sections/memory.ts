@@ -18,6 +18,7 @@ export function memoryFields(
   const peak = Math.max(memory.peak, used);
   const dataset = Math.max(0, used - memory.overhead);
   const limit = config.number("maxmemory");
+  const exempt = config.value("maxmemory-exempt-databases").join(",");
   return [
     ["used_memory", used],
     ["used_memory_human", humanBytes(used)],
@@ -51,6 +52,7 @@ export function memoryFields(
     ["maxmemory", limit],
     ["maxmemory_human", humanBytes(limit)],
     ["maxmemory_policy", config.text("maxmemory-policy")],
+    ...(exempt === "" ? [] : [["maxmemory_exempt_databases", exempt] as const]),
     ["allocator_frag_ratio", ratio(memory.engineActive, memory.engineUsed)],
     ["allocator_frag_bytes", memory.engineActive - memory.engineUsed],
     ["allocator_rss_ratio", ratio(memory.engineResident, memory.engineActive)],

@@ -1,6 +1,6 @@
 // Makes room for atomic slot imports. Staged keys cannot be evicted, so an import that is too large would evict
 // all of the node's own keys and then fail. The node therefore evicts only if the rest of the import will fit.
-import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
+import { DATABASE_COUNT, IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
 import type { Config } from "../../../config/config.ts";
 import type { Keys } from "../../../engine/keys.ts";
 import type { Memory } from "../../../engine/memory.ts";
@@ -57,9 +57,14 @@ export class ImportMemory {
 
   #canEvict(size: ImportSize): boolean {
     const { keys } = this.parts.keyspace;
-    if (size.announcedBytes === 0)
-      return keys.pinned.countInStage(IMPORTING_DATABASE) <= keys.pinned.countInStage(0);
-    return (size.canEvict ??= this.#wouldFit());
+    if (size.announcedBytes > 0) return (size.canEvict ??= this.#wouldFit());
+    const ownKeys = this.#evictableDatabases.reduce((sum, each) => sum + keys.databases.size(each), 0);
+    return keys.pinned.countInStage(IMPORTING_DATABASE) <= ownKeys;
+  }
+
+  get #evictableDatabases(): number[] {
+    const exempt = this.parts.config.value("maxmemory-exempt-databases");
+    return Array.from({ length: DATABASE_COUNT }, (_, each) => each).filter((each) => !exempt.includes(each));
   }
 
   #wouldFit(): boolean {
@@ -74,14 +79,18 @@ export class ImportMemory {
         0,
       );
     if (missing > usedBytes - this.#emptyBytes - staged) return false;
-    if (!config.text("maxmemory-policy").startsWith("volatile")) return true;
+    const isVolatile = config.text("maxmemory-policy").startsWith("volatile");
+    const hasExemptKeys = config
+      .value("maxmemory-exempt-databases")
+      .some((each) => keyspace.keys.databases.size(each) > 0);
+    if (!isVolatile && !hasExemptKeys) return true;
     let evictable = 0;
-    for (let each = 0; each <= keyspace.keys.pinned.highest; each++) evictable += this.#expiringBytes(each);
+    for (const each of this.#evictableDatabases) evictable += this.#evictableBytes(each, isVolatile);
     return missing <= evictable;
   }
 
-  /** Estimates the memory of the keys that a volatile policy can evict. */
-  #expiringBytes(sampled: number): number {
+  /** Estimates the memory of a database's keys that the policy can evict. */
+  #evictableBytes(sampled: number, isVolatile: boolean): number {
     const { keys, memory } = this.parts.keyspace;
     const { database, slot } = memory;
     let [bytes, count] = [0, 0];
@@ -92,14 +101,17 @@ export class ImportMemory {
         if (found === undefined) return;
         const key = keys.bytesOf(found);
         memory.slot = keys.slotOf(key);
-        if (!keys.expireAtMs(key)) continue;
+        if (isVolatile && !keys.expireAtMs(key)) continue;
         bytes += keys.inspection.memoryUsage(key, SAMPLED_ELEMENTS) ?? 0;
         count++;
       }
     });
     memory.database = database;
     memory.slot = slot;
-    return (bytes / Math.max(1, count)) * keys.expiry.expiring(sampled);
+    return (
+      (bytes / Math.max(1, count)) *
+      (isVolatile ? keys.expiry.expiring(sampled) : keys.databases.size(sampled))
+    );
   }
 
   /** Frees only keys that are no longer served. Returns true if that was enough. */
