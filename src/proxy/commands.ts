@@ -9,8 +9,8 @@ import { canBeSplit } from "./routing/key-run.ts";
 import { learnedRows } from "./routing/learned-rows.ts";
 import { type Route, routeOf } from "./routing/route.ts";
 import { readReply } from "../resp/reply-reader.ts";
-import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./local-commands.ts";
-import { type PinnedRoute, pinnedRouteOf } from "./pinned-commands.ts";
+import { BARRIER_COMMANDS, type LocalHandler, localHandler } from "./sharded/commands.ts";
+import { type PinnedRoute, pinnedRouteOf } from "./pinned/commands.ts";
 
 interface Routes {
   readonly of: readonly Route[];

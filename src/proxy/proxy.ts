@@ -1,12 +1,12 @@
 // Manages the pools of a configuration file. A reload keeps a pool and its clients wherever possible.
 import { Sequence } from "../io/clock.ts";
 import type { Listener } from "../io/sockets.ts";
-import type { StatsTree } from "./stats-tree.ts";
+import type { StatsTree } from "./upstream/stats-tree.ts";
 import type { PoolSettings } from "./config/settings.ts";
 import { isSameAddress } from "../client/address.ts";
 import type { Log } from "../io/serving/log.ts";
 import { StartError } from "../io/serving/start-error.ts";
-import { reloadChangedCertificates } from "./access/certificates.ts";
+import { reloadChangedCertificates } from "./config/certificates.ts";
 import { Pool } from "./pool.ts";
 
 const usesTls = ({ listenerTls }: PoolSettings): boolean => listenerTls !== undefined;

@@ -4,7 +4,7 @@ import { after, nowMs, pause, steadyMs } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
 import { ConnectionLimit } from "../io/serving/connection-limit.ts";
 import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
-import { aggregateStats, type StatsTree } from "./stats-tree.ts";
+import { aggregateStats, type StatsTree } from "./upstream/stats-tree.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { encodeRequest } from "../resp/encode.ts";
 import {
@@ -15,10 +15,10 @@ import {
 } from "../io/serving/http-response.ts";
 import { listenOnAll } from "../io/serving/listen.ts";
 import { VERSION } from "../config/version.ts";
-import { poolExpiryFields } from "./access/certificates.ts";
+import { poolExpiryFields } from "./config/certificates.ts";
 import type { Pool } from "./pool.ts";
-import type { ProxyShard } from "./shards/shard.ts";
-import { sendRequest } from "./shards/reply-collector.ts";
+import type { ProxyShard } from "./upstream/shard.ts";
+import { sendRequest } from "./upstream/reply-collector.ts";
 
 /** A client that sends nothing for this long receives the statistics without HTTP headers. */
 const REQUEST_WAIT_MS = 100;

@@ -2,7 +2,7 @@
 // distributes the connections. The first process starts the workers and aggregates their statistics.
 import { type Child, onParentMessage, startChild, sendToParent } from "../io/children.ts";
 import { after, pause } from "../io/clock.ts";
-import type { StatsTree } from "./stats-tree.ts";
+import type { StatsTree } from "./upstream/stats-tree.ts";
 import type { Log } from "../io/serving/log.ts";
 
 const RESTART_MS = 1000;

@@ -5,7 +5,7 @@ import { pause } from "../../io/clock.ts";
 import { canBeSplit, type KeyRun, keyRunOf } from "../../proxy/routing/key-run.ts";
 import type { Merge } from "../../proxy/routing/merge.ts";
 import { routeOf } from "../../proxy/routing/route.ts";
-import { errorText, isError } from "../../proxy/shards/reply-collector.ts";
+import { errorText, isError } from "../../proxy/upstream/reply-collector.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { CommandReply } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";

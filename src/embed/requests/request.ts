@@ -1,7 +1,7 @@
 // A request of `command()`, with its row of the command table.
 import { type CommandTable, displayNameOf, type Row, usesConnectionState } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
-import { decodeRequest } from "../../proxy/request-table.ts";
+import { decodeRequest } from "../../proxy/routing/request-table.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { type ClientFlags, type Exchange, exchange } from "./local-client.ts";
 

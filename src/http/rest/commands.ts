@@ -2,7 +2,7 @@
 import { flagBit } from "../../commands/flags.ts";
 import { type CommandTable, type Row, UNKNOWN, usesConnectionState } from "../../commands/table.ts";
 import type { ProxyCommands } from "../../proxy/commands.ts";
-import { forwardToFirstShard, type LocalHandler } from "../../proxy/local-commands.ts";
+import { forwardToFirstShard, type LocalHandler } from "../../proxy/sharded/commands.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Words } from "./json-request.ts";

@@ -1,5 +1,5 @@
 // Runs the commands that have a tail (json-request.ts) without decoding all of their arguments at once.
-import { StreamedRequest } from "../../proxy/shards/streamed-request.ts";
+import { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { bulkBytes, writeAscii } from "../../resp/encode.ts";

@@ -1,13 +1,13 @@
 // A client of the proxy's pool inside this process. It receives its requests from an HTTP connection.
 
 import type { Socket } from "node:net";
-import type { ClientSocket } from "../../proxy/client-socket.ts";
-import { ProxyClient } from "../../proxy/client.ts";
-import type { PendingReply } from "../../proxy/pending-reply.ts";
+import type { ClientSocket } from "../../proxy/connection/client-socket.ts";
+import { ProxyClient } from "../../proxy/connection/client.ts";
+import type { PendingReply } from "../../proxy/connection/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
-import { type ShardLink, type ReplyReceiver, UnreachableError } from "../../proxy/shards/link.ts";
-import { errorText, isError, sendRequest } from "../../proxy/shards/reply-collector.ts";
-import type { StreamedRequest } from "../../proxy/shards/streamed-request.ts";
+import { type ShardLink, type ReplyReceiver, UnreachableError } from "../../proxy/upstream/link.ts";
+import { errorText, isError, sendRequest } from "../../proxy/upstream/reply-collector.ts";
+import type { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";

@@ -6,7 +6,7 @@ import type { KeyFlag } from "../../commands/row.ts";
 import { syntaxText } from "../../commands/syntax.ts";
 import { type CommandTable, displayNameOf, type Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
-import { decodeRequest } from "../../proxy/request-table.ts";
+import { decodeRequest } from "../../proxy/routing/request-table.ts";
 import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { splitWords } from "../../resp/words.ts";

@@ -8,8 +8,8 @@ import { digest } from "../../io/hash.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { wordsOf } from "../request-table.ts";
-import { withCursor } from "../shards/scan-reply.ts";
+import { wordsOf } from "../routing/request-table.ts";
+import { withCursor } from "../upstream/scan-reply.ts";
 import type { OwnerAdapter } from "./request.ts";
 import type { PinnedSession } from "./session.ts";
 

@@ -16,9 +16,9 @@ import {
 } from "../../resp/errors.ts";
 import { openSockets } from "../../io/sockets.ts";
 import type { PinnedClient } from "./client.ts";
-import { type ConnectionProfile, deliverReply, type ShardLink } from "../shards/link.ts";
-import { errorBytes, ignoreReply } from "../shards/reply-collector.ts";
-import type { ProxyShard } from "../shards/shard.ts";
+import { type ConnectionProfile, deliverReply, type ShardLink } from "../upstream/link.ts";
+import { errorBytes, ignoreReply } from "../upstream/reply-collector.ts";
+import type { ProxyShard } from "../upstream/shard.ts";
 import { type DataAccess, PinnedRequest } from "./request.ts";
 import { ClientTracking } from "./tracking.ts";
 import { DBSIZE, WriteOrigins } from "./wait.ts";

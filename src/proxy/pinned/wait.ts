@@ -2,8 +2,8 @@
 // block. The proxy therefore waits on a dedicated connection for everything that the owner has logged so far.
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import type { ShardLink } from "../shards/link.ts";
-import { isError, sendRequest } from "../shards/reply-collector.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import { isError, sendRequest } from "../upstream/reply-collector.ts";
 import type { LinkStamp, PinnedSession } from "./session.ts";
 
 /** Only the owner replies without an error. */

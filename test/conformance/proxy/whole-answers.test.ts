@@ -1,7 +1,7 @@
 // Checks that the proxy never answers for one shard in place of all: a request gets the whole answer or an error.
 import { beforeAll, describe, expect, onTestFinished, spyOn, test } from "bun:test";
 import { startCluster } from "../../../src/embed/index.ts";
-import { ShardLink } from "../../../src/proxy/shards/link.ts";
+import { ShardLink } from "../../../src/proxy/upstream/link.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { slotOf } from "../../support/load/slots.ts";

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
 import { Proxy } from "../../../src/proxy/proxy.ts";
-import { FixedShards } from "../../../src/proxy/shards/fixed-shards.ts";
+import { FixedShards } from "../../../src/proxy/upstream/fixed-shards.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { startShard } from "../../support/proxy/numbered-shards.ts";

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { untilSoon } from "../../../src/io/clock.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
-import { Outbox } from "../../../src/proxy/shards/outbox.ts";
+import { Outbox } from "../../../src/proxy/upstream/outbox.ts";
 
 test("an outbox whose domain ends before the write does not affect other outboxes", async () => {
   const written: string[] = [];

@@ -5,7 +5,7 @@ import { blockMs } from "../../../src/io/clock.ts";
 import { encodeRequest } from "../../../src/resp/encode.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { Log } from "../../../src/io/serving/log.ts";
-import { FixedShards } from "../../../src/proxy/shards/fixed-shards.ts";
+import { FixedShards } from "../../../src/proxy/upstream/fixed-shards.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startRedis } from "../../support/servers.ts";

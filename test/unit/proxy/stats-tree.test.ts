@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { aggregateStats } from "../../../src/proxy/stats-tree.ts";
+import { aggregateStats } from "../../../src/proxy/upstream/stats-tree.ts";
 
 test("counters from several processes are summed, and the latest timestamp wins", () => {
   const first = { total: 2, pool: { client_eof: 1, one: { requests: 5, server_ejected_at: 70 } } };

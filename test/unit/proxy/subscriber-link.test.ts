@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { Log } from "../../../src/io/serving/log.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
-import { SubscriberLink } from "../../../src/proxy/shards/subscriber-link.ts";
-import { ProxyShard } from "../../../src/proxy/shards/shard.ts";
+import { SubscriberLink } from "../../../src/proxy/upstream/pubsub/subscriber-link.ts";
+import { ProxyShard } from "../../../src/proxy/upstream/shard.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePorts } from "../../support/ports.ts";

@@ -1,7 +1,7 @@
 // Splits a replication stream into commands.
 import { OperatorError } from "../../../client/errors.ts";
 import { Args } from "../../../engine/args.ts";
-import { RequestTable } from "../../../proxy/request-table.ts";
+import { RequestTable } from "../../../proxy/routing/request-table.ts";
 import { Decoder, MALFORMED, REQUEST } from "../../../resp/decoder.ts";
 
 const MIN_BUFFER_BYTES = 1 << 16;

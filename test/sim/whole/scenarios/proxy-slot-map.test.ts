@@ -2,7 +2,7 @@
 import { expect } from "bun:test";
 import { Log } from "../../../../src/io/serving/log.ts";
 import { readSettings } from "../../../../src/proxy/config/settings.ts";
-import { ClusterShards } from "../../../../src/proxy/shards/cluster-shards.ts";
+import { ClusterShards } from "../../../../src/proxy/upstream/cluster-shards.ts";
 import { PORT } from "../connection.ts";
 import { cut, scenario, startCluster } from "../steps.ts";
 

@@ -1,0 +1,74 @@
+// Checks a request against the rules of a pool's user. A shard sees only the proxy's own user, so this check
+// also refuses the requests whose effects the proxy cannot determine.
+import { READ, READ_WRITE } from "../../../acl/pattern-set.ts";
+import type { User } from "../../../acl/users.ts";
+import { requestDenied, sortPatternDenied } from "../../../commands/acl/denials.ts";
+import { commandTable } from "../../../commands/families.ts";
+import { PermissionCheck } from "../../../commands/permissions.ts";
+import { findSourceAndStoreKeys, findSourceKey, readSort } from "../../../commands/sort/request.ts";
+import { type Row, UNKNOWN } from "../../../commands/table.ts";
+import type { Args } from "../../../engine/args.ts";
+import { ReplyError, SYNTAX } from "../../../resp/errors.ts";
+import { decodeRequest } from "../../routing/request-table.ts";
+import { hasUnambiguousKeys } from "./key-options.ts";
+
+const unenforceable = (what: string): ReplyError =>
+  new ReplyError(
+    `NOPERM the proxy cannot enforce this user's permissions ${what}: this requires a user with '~* &* +@all'`,
+  );
+const SCRIPT_DENIED = unenforceable("inside a script or function");
+const LEARNED_COMMAND_DENIED = unenforceable("for a command that only the shards know");
+const UNNAMED_KEYS_DENIED = new ReplyError(
+  "NOPERM the proxy cannot limit a search command to some keys: this requires a user with '~* +@search'",
+);
+
+const permissions = new PermissionCheck(commandTable);
+
+/** True for SORT and SORT_RO, whose patterns name keys that no key spec can locate. */
+export const hasSortPatterns = ({ command }: Row): boolean =>
+  command.findKeys === findSourceKey || command.findKeys === findSourceAndStoreKeys;
+
+/**
+ * Returns the error for a restricted user's request, or undefined if the request is allowed.
+ * @param id the ID in the built-in command table, or UNKNOWN
+ * @param isPinned true on a pinned database, whose owner applies the rules inside scripts
+ */
+export function refusalOf(user: User, id: number, args: Args, isPinned = false): ReplyError | undefined {
+  if (id === UNKNOWN) return LEARNED_COMMAND_DENIED;
+  const row = commandTable.rows[id]!;
+  const denial = permissions.denial(user, id, args);
+  if (denial !== undefined) return requestDenied(denial, row);
+  const { runs, findKeys, equivalents } = row.command;
+  if (runs !== undefined && !isPinned) return SCRIPT_DENIED;
+  if (equivalents !== undefined && !canUseAllKeys(user, row)) return UNNAMED_KEYS_DENIED;
+  if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
+  return hasSortPatterns(row) ? sortRefusalOf(user, row, args) : undefined;
+}
+
+/** Checks a queued or blocked request again, after the user's rules have changed. */
+export function refusalOfEncoded(user: User, request: Uint8Array, isPinned = false): ReplyError | undefined {
+  if (!user.isRestricted) return undefined;
+  const args = decodeRequest(request);
+  return refusalOf(user, commandTable.resolveArgs(args), args, isPinned);
+}
+
+/** A shard would limit the command to the keys of its own user, which is the proxy's. */
+function canUseAllKeys({ rules }: User, { id, fullName, command }: Row): boolean {
+  const access = command.flags.includes("write") ? READ_WRITE : READ;
+  return rules.selectors.some(
+    ({ commands, keys }) =>
+      commands.allowed[id] === 1 && commands.trusts(fullName) && keys.includes("*", access),
+  );
+}
+
+function sortRefusalOf(user: User, { id, command }: Row, args: Args): ReplyError | undefined {
+  try {
+    readSort(args, command.flags.includes("write"), (option, _pattern, isFirst) => {
+      if (isFirst && !permissions.canReadAllKeys(user, id, args)) throw sortPatternDenied(option);
+    });
+    return undefined;
+  } catch (error) {
+    if (error instanceof ReplyError) return error;
+    throw error;
+  }
+}

@@ -1,0 +1,156 @@
+// Sends a request to several shards, split by key or whole, and merges their replies.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { joinBytes } from "../../resp/copies.ts";
+import { keyRunOf } from "../routing/key-run.ts";
+import { type Merge, Merger } from "../routing/merge.ts";
+import { releaseBuffer } from "../routing/buffer-pool.ts";
+import { type Parts, writeParts } from "../routing/split.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { type PendingReply } from "../connection/pending-reply.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import type { ReplyReceiver } from "../upstream/link.ts";
+import { errorBytes } from "../upstream/reply-collector.ts";
+
+/** Spreads consecutive clients evenly over the slots: the golden section of their number. */
+const SLOT_STRIDE = 10_125;
+/** The `Parts` of a request that is not split. */
+const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
+
+/** Splits the current multi-key request by partition, and sends each part to its shard. */
+export function split(client: ProxyClient, id: number, merge: Merge): void {
+  const { args, commands, requests } = client.pool;
+  const { table } = commands;
+  const flags = table.flags[id]!;
+  const run = keyRunOf(table, id, args);
+  if (run === undefined) return client.forward(client.partitionOfKeys(id), client.reserveReply(), flags);
+  const count = (run.end - run.first) / run.step;
+  /** The part number by partition, and the partition by part number. */
+  const partAt: (number | undefined)[] = [];
+  const partitions: number[] = [];
+  const ofKey: number[] = [];
+  const keyCounts: number[] = [];
+  for (let n = 0; n < count; n++) {
+    const partition = client.partitionOfArg(run.first + n * run.step);
+    let part = partAt[partition];
+    if (part === undefined) {
+      part = partAt[partition] = partitions.push(partition) - 1;
+      keyCounts.push(0);
+    }
+    ofKey.push(part);
+    keyCounts[part]!++;
+  }
+  if (partitions.length === 1) return client.forward(partitions[0]!, client.reserveReply(), flags);
+  client.pool.fragmentCount += partitions.length;
+  const parts = { ofKey, keyCounts };
+  const fanOut = new FanOutReply(client.reserveReply(), merge, partitions.length, parts);
+  const links = client.linksFor(flags);
+  for (const [part, buffer] of writeParts(requests, run, parts).entries()) {
+    client.sendOn(links, partitions[part]!, fanOut.part(part), buffer.bytes, 0, buffer.end);
+    releaseBuffer(buffer);
+  }
+}
+
+/** Like `sendToAllShards`, but throws a ReplyError unless `fan_out` is enabled. */
+export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
+  if (!client.pool.settings.fansOut)
+    throw new ReplyError(
+      "ERR this command runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it",
+    );
+  sendToAllShards(client, merge);
+}
+
+/** Sends a request that concerns the keys of all shards to a node that can answer for them, or throws a ReplyError. */
+export function sendToAnyNode(client: ProxyClient): void {
+  const { redirects, shards } = client.shardSet;
+  // The node retries for seconds before it replies TRYAGAIN, which would stall a shared connection.
+  if (redirects !== undefined)
+    return client.forwardDedicated((client.id * SLOT_STRIDE) % SLOT_COUNT, false, false);
+  if (shards.length > 1)
+    throw new ReplyError(
+      "ERR this command covers all keys, which the proxy supports only for a cluster or a single shard",
+    );
+  client.forward(0, client.reserveReply());
+}
+
+/** @param skipsUnreachable ignore failed shards unless all fail; only for merges that ignore the order */
+export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
+  const bytes = client.request();
+  const pendingReply = client.reserveReply();
+  client.withAllShards(pendingReply, (all) => {
+    const fanOut = new FanOutReply(pendingReply, merge, all.length, NO_KEYS, skipsUnreachable);
+    for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
+  });
+}
+
+/** Merges the shards' replies once all have arrived. */
+class FanOutReply {
+  readonly #merger = new Merger();
+  /** Size of the parts that wait for slower shards. They count towards the client's output limit. */
+  #bufferedBytes = 0;
+
+  constructor(
+    private readonly pendingReply: PendingReply,
+    private readonly merge: Merge,
+    private count: number,
+    private readonly keys: Parts,
+    private readonly skipsUnreachable = false,
+  ) {}
+
+  part(part: number): ReplyReceiver {
+    return new PartReceiver(this, part);
+  }
+
+  add(reply: Uint8Array, from: number, to: number, part: number): void {
+    const merger = this.#merger;
+    const { client } = this.pendingReply;
+    if (merger.count === 0) client.onReplyStarted();
+    if (client.isDisconnected) return;
+    this.#bufferedBytes += to - from;
+    client.bufferedReplyBytes += to - from;
+    merger.add(reply, from, to, this.skipsUnreachable ? merger.count : part);
+    if (merger.count === this.count) this.#merge();
+  }
+
+  failPart(error: ReplyError, part: number): void {
+    if (!this.skipsUnreachable || this.count === 1) {
+      const bytes = errorBytes(error);
+      return this.add(bytes, 0, bytes.length, part);
+    }
+    this.count--;
+    if (this.#merger.count === this.count) this.#merge();
+  }
+
+  #merge(): void {
+    const merger = this.#merger;
+    this.pendingReply.client.bufferedReplyBytes -= this.#bufferedBytes;
+    try {
+      const [start, end] = merger.merge(this.merge, this.keys);
+      this.pendingReply.take(merger.bytes, start, end, true);
+    } catch (error) {
+      this.pendingReply.fail(new ReplyError(`ERR ${error instanceof Error ? error.message : String(error)}`));
+    }
+    merger.release();
+  }
+}
+
+class PartReceiver implements ReplyReceiver {
+  /** Used only if the reply spans several chunks. */
+  #pieces: Uint8Array[] | undefined;
+
+  constructor(
+    private readonly fanOut: FanOutReply,
+    private readonly part: number,
+  ) {}
+
+  take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
+    if (isLast && this.#pieces === undefined) return this.fanOut.add(bytes, from, to, this.part);
+    (this.#pieces ??= []).push(bytes.slice(from, to));
+    if (!isLast) return;
+    const whole = joinBytes(this.#pieces);
+    this.fanOut.add(whole, 0, whole.length, this.part);
+  }
+
+  fail(error: ReplyError): void {
+    this.fanOut.failPart(error, this.part);
+  }
+}

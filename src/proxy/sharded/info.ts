@@ -1,0 +1,91 @@
+// Implements INFO: the fields that client libraries check on connecting, the masters' totals and their addresses.
+import { moduleFields } from "../../commands/server/built-in-modules.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
+import type { Args } from "../../engine/args.ts";
+import { steadyMs } from "../../io/clock.ts";
+import { processId } from "../../io/process.ts";
+import { runtime } from "../../io/runtime.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
+import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { renderSections, type Section } from "../../resp/info-fields.ts";
+import type { Reply } from "../../resp/reply.ts";
+import { VERSION } from "../../config/version.ts";
+import { poolExpiryFields } from "../config/certificates.ts";
+import { refusalOfEncoded } from "../connection/access/permissions.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import { replyLater } from "./merged-commands.ts";
+import { MasterInfos } from "../upstream/merged/master-infos.ts";
+import { addressText } from "../../client/address.ts";
+
+const DAY_MS = 86_400_000;
+const MERGED_SECTIONS = ["clients", "memory", "persistence", "stats", "cpu", "keyspace"];
+const SUMMED_STATS =
+  `total_commands_processed instantaneous_ops_per_sec total_net_input_bytes total_net_output_bytes
+  instantaneous_input_kbps instantaneous_output_kbps expired_keys evicted_keys keyspace_hits keyspace_misses
+  total_error_replies`.split(/\s+/);
+
+const SELECT_ZERO = encodeRequest(["SELECT", 0]);
+
+/** True if the client cannot leave the database of `redis_db`. Such a client takes that database for database 0. */
+const isConfined = ({ pool, user }: Pick<ProxyClient, "pool" | "user">): boolean =>
+  pool.settings.database !== 0 && refusalOfEncoded(user, SELECT_ZERO) !== undefined;
+
+/** @param masters undefined unless one of the `MERGED_SECTIONS` is requested */
+const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos): readonly Section[] => [
+  [
+    "Server",
+    [
+      ["redis_version", REDIS_VERSIONS[pool.settings.compatVersion]],
+      ["slotmesh_version", VERSION],
+      ["redis_mode", "standalone"],
+      ["runtime", runtime],
+      ["process_id", processId],
+      ["tcp_port", pool.port],
+      ["uptime_in_seconds", Math.floor((steadyMs() - pool.startedAtMs) / 1000)],
+      ["uptime_in_days", Math.floor((steadyMs() - pool.startedAtMs) / DAY_MS)],
+      ...poolExpiryFields(pool.settings),
+    ],
+  ],
+  ["Clients", [["connected_clients", pool.clients.size], ...(masters?.sums("blocked_clients") ?? [])]],
+  ["Memory", masters?.memory(profile.database) ?? []],
+  ["Persistence", [["loading", 0], ...(masters?.sums("rdb_changes_since_last_save", "rdb_saves") ?? [])]],
+  [
+    "Stats",
+    [
+      ["total_connections_received", pool.acceptedCount],
+      ...(masters?.sums(...SUMMED_STATS) ?? []),
+      ["unavailable_shards", masters?.missingCount ?? 0],
+    ],
+  ],
+  ["Replication", [["role", "master"]]],
+  ["CPU", masters?.sums("used_cpu_sys", "used_cpu_user") ?? []],
+  ["Modules", moduleFields(pool.commands.modules)],
+  ["Cluster", [["cluster_enabled", 0]]],
+  // Tools such as `slotmesh import` take a database that this section does not list for empty.
+  ...(masters?.missingCount === 0 && !isConfined({ pool, user })
+    ? [["Keyspace", masters.keyspace()] as const]
+    : []),
+  [
+    "Shards",
+    pool.set.shards.map(({ name, address }, i) => {
+      const addressLabel = address === undefined ? "?" : addressText(address);
+      return [`shard${i}`, { name: fromUnicode(name), addr: fromUnicode(addressLabel) }];
+    }),
+  ],
+];
+
+export function info(client: ProxyClient, args: Args): void {
+  const requested = new Set<string>();
+  for (let i = 1; i < args.count; i++) requested.add(lowerAscii(args.latin1(i)));
+  const wantsAll =
+    requested.size === 0 || ["all", "everything", "default"].some((word) => requested.has(word));
+  const isWanted = (name: string): boolean => wantsAll || requested.has(name.toLowerCase());
+  const write = (reply: Reply, masters?: MasterInfos): void =>
+    reply.verbatim(
+      "txt",
+      bytesOf(renderSections(sectionsOf(client, masters).filter(([name]) => isWanted(name)))),
+    );
+  if (MERGED_SECTIONS.some(isWanted)) replyLater(client, MasterInfos.read(client.shardSet), write);
+  else client.reply(write);
+}

@@ -1,0 +1,220 @@
+// Implements SCAN with one cursor for all shards. routing/shard-scan.ts and routing/slot-scan.ts describe the
+// cursor formats, and why no key is missed.
+import { cursorAt, readOptions } from "../../commands/generic/scan.ts";
+import type { Args } from "../../engine/args.ts";
+import { nowMs, pause } from "../../io/clock.ts";
+import { ShardOrder } from "../routing/shard-scan.ts";
+import {
+  cursorAfter,
+  cursorOf,
+  hasMoved,
+  type OwnSlots,
+  readOwnSlots,
+  type SlotHistory,
+  type SlotScanPosition,
+  slotPositionAt,
+} from "../routing/slot-scan.ts";
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { Reply } from "../../resp/reply.ts";
+import { readReply } from "../../resp/reply-reader.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import { wordsOf } from "../routing/request-table.ts";
+import { deliverReply, DEFAULT_PROFILE, type ShardLink } from "../upstream/link.ts";
+import { withCursor } from "../upstream/scan-reply.ts";
+import type { ShardSet } from "../upstream/shard-set.ts";
+import type { ProxyShard } from "../upstream/shard.ts";
+import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "../upstream/reply-collector.ts";
+import { addressText } from "../../client/address.ts";
+
+/** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
+const MAX_SLOTS_PER_STEP = 1024;
+const SLOT_BATCH_SIZE = 16;
+const ALL_KEYS = 1_000_000_000;
+/** How long to wait for the new owner of a slot that no known master claims. */
+const TOPOLOGY_WAIT_MS = 1000;
+const POLL_INTERVAL_MS = 20;
+
+export function scan(client: ProxyClient, args: Args): void {
+  if (client.transaction.isOpen)
+    return client.transaction.abortWith(
+      new ReplyError("ERR the proxy does not support SCAN inside a transaction"),
+    );
+  const cursor = cursorAt(args, 1, client.pool.settings.compatVersion);
+  const { slots, shards } = client.shardSet;
+  if (slots !== undefined) {
+    const stop = slotPositionAt(cursor, slots, nowMs());
+    if (stop.isListing) return listMoved(client, args, slots, stop);
+    const link = client.links.writes[stop.slot]!;
+    return step(client, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
+  }
+  const order = new ShardOrder(
+    shards.map(({ name, address }) => ({
+      name,
+      address: address === undefined ? "" : addressText(address),
+    })),
+  );
+  const stop = order.positionAt(cursor);
+  if (stop === undefined) return client.reply((reply) => writeKeys(reply, 0n, []));
+  step(client, args, client.links.all[stop.index]!, stop.shardCursor, (local) =>
+    order.cursorAfter(stop, local),
+  );
+}
+
+/**
+ * Runs one SCAN call on a shard.
+ * @param after converts the shard's next cursor to the client's cursor
+ */
+function step(
+  client: ProxyClient,
+  args: Args,
+  link: ShardLink,
+  local: bigint,
+  after: (local: bigint) => bigint,
+): void {
+  const words = wordsOf(args);
+  words[1] = bytesOf(String(local));
+  const pendingReply = client.reserveReply();
+  const receiver = new ReplyCollector((reply) => deliverReply(pendingReply, withCursor(reply, after)));
+  link.send(receiver, encodeRequest(words));
+}
+
+function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void {
+  reply.array(2);
+  reply.bulk(String(cursor));
+  reply.array(keys.length);
+  for (const key of keys) reply.bulkLatin1(key);
+}
+
+/** Lists the keys of slots that have moved since the iteration began. */
+function listMoved(
+  client: ProxyClient,
+  args: Args,
+  slots: SlotHistory<ProxyShard>,
+  stop: SlotScanPosition,
+): void {
+  const { glob, type, count } = readOptions(args, client.pool.settings.compatVersion);
+  const pendingReply = client.reserveReply();
+  const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
+  void movedKeys(client, slots, stop, count)
+    .then(async ({ keys, next }) => {
+      const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
+      const chosen = type === undefined ? matching : await filterByType(client, type, matching);
+      sendReply(client.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
+    })
+    .catch((error: unknown) => {
+      if (!(error instanceof ReplyError)) throw error;
+      pendingReply.fail(error);
+    });
+}
+
+interface Moved {
+  readonly keys: readonly string[];
+  /** The client's next cursor. */
+  readonly next: bigint;
+}
+
+/**
+ * Asks each master for its current slots. The proxy's slot map may be a few seconds old, and a migrating slot
+ * has keys on two masters.
+ */
+async function movedKeys(
+  { shardSet, profile }: ProxyClient,
+  slots: SlotHistory<ProxyShard>,
+  stop: SlotScanPosition,
+  count: number,
+): Promise<Moved> {
+  const { shards, redirects } = shardSet;
+  // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
+  if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
+  const masters = await Promise.all(shards.map(fetchMasterSlots));
+  const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
+  for (const master of masters) for (const slot of master.local.served) owners[slot] = master;
+  const isLost = (_: unknown, slot: number): boolean =>
+    slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
+  // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.
+  if (owners.some(isLost) && (await waitForTopologyChange(shardSet)))
+    return { keys: [], next: cursorOf(stop) };
+  const keys: string[] = [];
+  let slot = stop.slot;
+  for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < MAX_SLOTS_PER_STEP;) {
+    const listings: Promise<readonly string[]>[] = [];
+    for (; slot < SLOT_COUNT && listings.length < SLOT_BATCH_SIZE; slot++) {
+      const owner = owners[slot];
+      if (owner === undefined) continue;
+      const { shard, local } = owner;
+      const to = local.migrating.get(slot);
+      if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.startedAtSeconds))
+        continue;
+      const target = to === undefined ? undefined : redirects?.followRedirect(`ASK ${slot} ${to}`)?.shard;
+      listings.push(keysOf(slot, [shard, target]));
+    }
+    queriedCount += listings.length;
+    for (const key of (await Promise.all(listings)).flat()) keys.push(key);
+  }
+  return { keys, next: slot === SLOT_COUNT ? 0n : cursorOf({ ...stop, slot }) };
+}
+
+/** Returns true if the slot map changes in time. It may never change, because a slot can be unassigned. */
+export async function waitForTopologyChange(set: ShardSet): Promise<boolean> {
+  const { revision } = set;
+  // Counts polls instead of reading the clock, so a stall of this process does not end the wait.
+  for (let ms = 0; ms < TOPOLOGY_WAIT_MS && set.revision === revision; ms += POLL_INTERVAL_MS) {
+    set.redirects?.refreshTopology();
+    await pause(POLL_INTERVAL_MS);
+  }
+  return set.revision !== revision;
+}
+
+interface MasterSlots {
+  readonly shard: ProxyShard;
+  readonly local: OwnSlots;
+}
+
+async function fetchMasterSlots(shard: ProxyShard): Promise<MasterSlots> {
+  return { shard, local: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
+}
+
+/** @param shards the migration's source, then its target; in this order, a moving key cannot be missed */
+async function keysOf(slot: number, shards: readonly (ProxyShard | undefined)[]): Promise<readonly string[]> {
+  const keys: string[] = [];
+  for (const shard of shards)
+    if (shard !== undefined)
+      for (const key of bulksOf(await query(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)))
+        keys.push(key);
+  return keys;
+}
+
+async function filterByType(
+  client: ProxyClient,
+  type: string,
+  keys: readonly string[],
+): Promise<readonly string[]> {
+  const types = await Promise.all(
+    keys.map(
+      (key) =>
+        new Promise<string>((resolve) => {
+          const bytes = bytesOf(key);
+          client.sendOn(
+            client.links.writes,
+            client.shardSet.partitionOf(bytes, 0, bytes.length),
+            new ReplyCollector((reply) => resolve(errorText(reply))),
+            encodeRequest(["TYPE", bytes]),
+          );
+        }),
+    ),
+  );
+  return keys.filter((_, i) => types[i]!.toLowerCase() === type);
+}
+
+const query = (shard: ProxyShard, ...request: readonly Part[]): Promise<Uint8Array> =>
+  queryOn(shard.link(DEFAULT_PROFILE, 0), request);
+
+/** Rejects with a ReplyError on an error reply. */
+async function queryOn(link: ShardLink, request: readonly Part[]): Promise<Uint8Array> {
+  const reply = await sendRequest(link, encodeRequest(request));
+  if (isError(reply)) throw new ReplyError(errorText(reply));
+  return reply;
+}

@@ -1,0 +1,73 @@
+// Implements SELECT. Before the first use of a database, checks that it is pinned or that every reachable shard has it.
+import { intAt } from "../../commands/arguments.ts";
+import type { Args } from "../../engine/args.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
+import type { PendingReply } from "../connection/pending-reply.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import { deliverReply } from "../upstream/link.ts";
+import type { ProxyShard } from "../upstream/shard.ts";
+import { errorText, isError, replyWithin } from "../upstream/reply-collector.ts";
+
+const PING = encodeRequest(["PING"]);
+const OK = bytesOf("+OK\r\n");
+/** The probe result for a shard that fails or does not reply within `PROBE_TIMEOUT_MS`. */
+const UNREACHABLE = "unreached";
+const PROBE_TIMEOUT_MS = 500;
+const TRACKING_IS_ON = new ReplyError(
+  "ERR the proxy tracks keys only in pinned databases: send CLIENT TRACKING OFF before SELECT 0",
+);
+
+export function select(client: ProxyClient, args: Args): void {
+  const database = intAt(args, 1);
+  if (database < 0) throw DATABASE_OUT_OF_RANGE;
+  if (database === 0 && client.pinned?.tracking.isOn === true) throw TRACKING_IS_ON;
+  const { redirects, shards } = client.shardSet;
+  const pendingReply = client.reserveReply();
+  const isKnown = database === 0 || (shards.length === 1 && client.pool.databases.has(database));
+  if (redirects === undefined || redirects.pinning.highest > 0 || isKnown)
+    return selectIfPresent(client, database, pendingReply);
+  client.waitForReply(pendingReply);
+  void redirects.pinning.check().then((hasReplied) => {
+    // After an error reply, some libraries would continue on database 0.
+    if (!hasReplied)
+      client.pool.closeClient(client, `cannot select database ${database}: no master is reachable`);
+    else if (!client.isDisconnected) selectIfPresent(client, database, pendingReply);
+  });
+}
+
+function selectIfPresent(client: ProxyClient, database: number, pendingReply: PendingReply): void {
+  const { redirects, shards } = client.shardSet;
+  const highestPinned = redirects?.pinning.highest ?? 0;
+  if (database <= highestPinned) return switchDatabase(client, database, pendingReply);
+  // The only node of a cluster may be a solo node, which has other databases. The probe below finds out.
+  if (redirects !== undefined && shards.length > 1)
+    return pendingReply.fail(highestPinned > 0 ? DATABASE_OUT_OF_RANGE : SELECT_IN_CLUSTER);
+  const { databases, set } = client.pool;
+  if (databases.has(database)) return switchDatabase(client, database, pendingReply);
+  client.waitForReply(pendingReply);
+  void Promise.all(set.shards.map((shard) => probeDatabase(shard, database))).then((results) => {
+    const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHABLE);
+    if (refusal !== undefined) return pendingReply.fail(new ReplyError(refusal));
+    if (!results.includes(undefined))
+      return pendingReply.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
+    if (!results.includes(UNREACHABLE)) databases.add(database);
+    switchDatabase(client, database, pendingReply);
+  });
+}
+
+/** Returns the shard's error, or undefined if it has the database. A stalled shard must not block SELECT. */
+async function probeDatabase(shard: ProxyShard, database: number): Promise<string | undefined> {
+  const link = shard.openDedicatedLink({ protocol: 2, database });
+  const reply = await replyWithin(PROBE_TIMEOUT_MS, link, PING);
+  shard.closeDedicatedLink(link);
+  if (reply === undefined) return UNREACHABLE;
+  const text = isError(reply) ? errorText(reply) : undefined;
+  return text?.startsWith("ERR shard ") === true ? UNREACHABLE : text;
+}
+
+function switchDatabase(client: ProxyClient, database: number, pendingReply: PendingReply): void {
+  if (client.profile.database !== database) client.changeProfile({ ...client.profile, database });
+  deliverReply(pendingReply, OK);
+}

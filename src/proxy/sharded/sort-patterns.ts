@@ -1,0 +1,34 @@
+// SORT looks up its BY and GET patterns on the shard of its key, where a key of another shard appears to be missing.
+// A cluster node refuses such patterns itself. For independent shards, the proxy finds them.
+import type { SortPattern } from "../../commands/sort/pattern.ts";
+import { readSort } from "../../commands/sort/request.ts";
+import type { Row } from "../../commands/table.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { hasSortPatterns } from "../connection/access/permissions.ts";
+import type { ProxyClient } from "../connection/client.ts";
+
+type KeyPattern = Exclude<SortPattern, string>;
+
+/** Returns true if the current request has a pattern that no hash tag confines to the partition. */
+export function hasUnconfinedPatterns(client: ProxyClient, row: Row, partition: number): boolean {
+  const { shardSet: set, pool } = client;
+  if (set.redirects !== undefined || !hasSortPatterns(row)) return false;
+  const [open, close] = bytesOf(set.settings.spread.hashTag);
+  const isConfined = ({ prefix, suffix }: KeyPattern): boolean => {
+    if (open === undefined || close === undefined) return false;
+    const part = prefix.includes(open) ? prefix : suffix;
+    const at = part.indexOf(open);
+    return (
+      at >= 0 && part.indexOf(close, at + 1) > at + 1 && set.partitionOf(part, 0, part.length) === partition
+    );
+  };
+  try {
+    const { by, gets, isUnsorted } = readSort(pool.args, row.command.flags.includes("write"), () => {});
+    const patterns = isUnsorted ? gets : [by, ...gets];
+    return patterns.some((pattern) => typeof pattern === "object" && !isConfined(pattern));
+  } catch (error) {
+    if (error instanceof ReplyError) return false; // the shard replies with the error
+    throw error;
+  }
+}

@@ -1,0 +1,386 @@
+// Pub/Sub for a pool. The proxy subscribes once for all its clients, on every shard that can publish a message or
+// count its recipients. A topic is a channel, pattern or shard channel; a feed is the subscriber connection to one
+// shard.
+import { withoutSecret } from "../../../client/redirect.ts";
+import { after, monotonicMs, pause, type Timer } from "../../../io/clock.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { Glob } from "../../../resp/glob.ts";
+import type { ConnectionProfile, ShardLogin } from "../link.ts";
+import { isNotificationChannel, NotificationFilter } from "./notification-filter.ts";
+import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./subscriber-link.ts";
+import type { MasterWatcher, ShardSet } from "../shard-set.ts";
+import { bulksOf, errorText, isError } from "../reply-collector.ts";
+import type { ProxyShard } from "../shard.ts";
+
+export interface Subscriber {
+  readonly profile: ConnectionProfile;
+  readonly pinned?: { disconnect(reason: string): void } | undefined;
+  push(message: Uint8Array): void;
+}
+
+/** For a hub that subscribes as another user than the pool's. */
+interface HubOwner {
+  readonly login: ShardLogin;
+  /** Called whenever a feed fails, also after its subscriptions were confirmed. */
+  onFeedFailed(error: ReplyError): void;
+}
+
+interface Topic {
+  readonly kind: TopicKind;
+  readonly name: string;
+  readonly clients: Set<Subscriber>;
+  feeds: readonly SubscriberLink[];
+  /** The feeds whose failure fails a subscription. In a cluster, the one feed whose broadcasts are delivered. */
+  required: readonly SubscriberLink[];
+  /** The feeds that have not confirmed the subscription yet. */
+  readonly unconfirmed: Set<SubscriberLink>;
+  /** Number of consecutive redirects of a shard channel. */
+  redirections: number;
+  /** Called when all responsive feeds have confirmed, or with an error. */
+  waiting: ((error: ReplyError | undefined) => void)[];
+}
+
+/** After a redirect, SSUBSCRIBE is repeated with this delay, up to `MAX_REDIRECTIONS` times. */
+const RESUBSCRIBE_DELAY_MS = 200;
+const MAX_REDIRECTIONS = 25;
+/** How long a client waits for a feed that is not required. The feed still subscribes when its shard recovers. */
+const OPTIONAL_FEED_WAIT_MS = 2000;
+/** A node that was unreachable supplies no broadcasts for this long, if another node can. */
+const AVOID_SOURCE_MS = 5000;
+const WAIT_STEP_MS = 200;
+const POLL_INTERVAL_MS = 5;
+/** The errors that concern one request. Any other error concerns the whole connection. */
+const REQUEST_ERROR = /^(NOPERM|BUSY|CLUSTERDOWN) /;
+const DENIED = /^(NOPERM|NOAUTH|WRONGPASS) /;
+
+const MESSAGES: Readonly<Record<string, TopicKind>> = {
+  message: "channel",
+  pmessage: "pattern",
+  smessage: "shard",
+};
+const CONFIRMATIONS: ReadonlyMap<string, TopicKind> = new Map(
+  TOPIC_KINDS.map((kind) => [VERBS[kind][0], kind]),
+);
+const TOO_MANY_REDIRECTIONS = new ReplyError(
+  "ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot",
+);
+/** A master sends this message unrequested when a shard channel's slot moves away. */
+const SUNSUBSCRIBE = VERBS.shard[1];
+const PUSH = ">".charCodeAt(0);
+
+/** A PUBLISH or SPUBLISH request. */
+export interface PublishRequest {
+  readonly kind: "channel" | "shard";
+  readonly channel: string;
+  readonly partition: number;
+}
+
+export class PubSubHub implements MasterWatcher {
+  readonly #feeds = new Map<ProxyShard, SubscriberLink>();
+  readonly #topics = new Map<string, Topic>();
+  readonly #patterns = new Map<Topic, Glob>();
+  readonly #timeouts = new Set<Timer>();
+  readonly #avoidedUntilMs = new WeakMap<ProxyShard, number>();
+
+  constructor(
+    private set: ShardSet,
+    private readonly owner?: HubOwner,
+  ) {}
+
+  /** Moves subscriptions after a topology change. Subscribes on the new shard before leaving the old one. */
+  reroute(set: ShardSet): void {
+    this.set = set;
+    for (const topic of this.#topics.values()) {
+      const before = topic.feeds;
+      this.#subscribeTopic(topic);
+      for (const feed of before) if (!topic.feeds.includes(feed)) feed.unsubscribe(topic.kind, topic.name);
+    }
+    const used = new Set([...this.#topics.values()].flatMap(({ feeds }) => feeds));
+    for (const [shard, feed] of this.#feeds) {
+      if (used.has(feed)) continue;
+      feed.close();
+      this.#feeds.delete(shard);
+    }
+    this.#resolveConfirmed();
+  }
+
+  async untilSubscribed(shard: ProxyShard): Promise<void> {
+    const feed = this.#feeds.get(shard);
+    if (feed === undefined) return;
+    for (let ms = 0; ms < OPTIONAL_FEED_WAIT_MS && !feed.isUnresponsive; ms += POLL_INTERVAL_MS) {
+      if (![...this.#topics.values()].some(({ unconfirmed }) => unconfirmed.has(feed))) return;
+      await pause(POLL_INTERVAL_MS);
+    }
+  }
+
+  /** Returns how many subscriptions of this hub the shard may count for a message, and how many clients receive it. */
+  countsOf(
+    { kind, channel }: PublishRequest,
+    shard: ProxyShard,
+  ): readonly [counted: number, recipients: number] {
+    const topics = [this.#topics.get(`${kind} ${channel}`)].filter((topic) => topic !== undefined);
+    if (kind === "channel" && this.#patterns.size > 0) {
+      const bytes = bytesOf(channel);
+      for (const [topic, glob] of this.#patterns) if (glob.matches(bytes)) topics.push(topic);
+    }
+    const feed = this.#feeds.get(shard.server);
+    let [counted, recipients] = [0, 0];
+    for (const topic of topics) {
+      if (feed !== undefined && topic.feeds.includes(feed)) counted++;
+      if (isActive(topic, this.set.redirects === undefined ? feed : topic.required[0]))
+        recipients += topic.clients.size;
+    }
+    return [counted, recipients];
+  }
+
+  get feeds(): readonly SubscriberLink[] {
+    return [...this.#feeds.values()];
+  }
+
+  /** Returns the number of a topic's clients, and the nodes that count this hub as one subscriber. */
+  subscriptionOf(kind: TopicKind, name: string): { clientCount: number; nodes: readonly ProxyShard[] } {
+    const topic = this.#topics.get(`${kind} ${name}`);
+    const feeds = topic?.feeds.filter((feed) => isActive(topic, feed)) ?? [];
+    return {
+      clientCount: topic && isActive(topic, topic.required[0]) ? topic.clients.size : 0,
+      nodes: feeds.map(({ shard }) => shard),
+    };
+  }
+
+  /** @param done called once the subscription is active, or with an error */
+  subscribe(
+    client: Subscriber,
+    kind: TopicKind,
+    name: string,
+    done: (error: ReplyError | undefined) => void,
+  ): void {
+    const key = `${kind} ${name}`;
+    let topic = this.#topics.get(key);
+    if (topic === undefined) {
+      topic = {
+        kind,
+        name,
+        clients: new Set(),
+        feeds: [],
+        required: [],
+        unconfirmed: new Set(),
+        redirections: 0,
+        waiting: [],
+      };
+      this.#topics.set(key, topic);
+      if (kind === "pattern") this.#patterns.set(topic, new Glob(bytesOf(name)));
+      this.#subscribeTopic(topic);
+    }
+    topic.clients.add(client);
+    if (isConfirmed(topic)) return done(undefined);
+    topic.waiting.push(done);
+    /** Waits in steps, so that a stall of this process does not use up the limit. */
+    const limitWait = (limitMs: number, onTimeout: (feed: SubscriberLink) => void): void => {
+      const timer = after(Math.min(limitMs, WAIT_STEP_MS), () => {
+        this.#timeouts.delete(timer);
+        if (!topic.waiting.includes(done)) return;
+        if (limitMs > WAIT_STEP_MS) limitWait(limitMs - WAIT_STEP_MS, onTimeout);
+        else topic.unconfirmed.forEach(onTimeout);
+      });
+      this.#timeouts.add(timer);
+    };
+    const { timeoutMs } = this.set.settings;
+    if (timeoutMs > 0) limitWait(timeoutMs, (feed) => feed.abort(`no reply within ${timeoutMs} ms`));
+    if (topic.feeds.length > topic.required.length)
+      limitWait(OPTIONAL_FEED_WAIT_MS, (feed) => this.#stopWaitingFor(feed));
+  }
+
+  #stopWaitingFor(feed: SubscriberLink): void {
+    if (feed.isUnresponsive) return;
+    feed.isUnresponsive = true;
+    this.#resolveConfirmed();
+  }
+
+  #resolveConfirmed(): void {
+    for (const topic of this.#topics.values()) if (isConfirmed(topic)) resolveWaiting(topic, undefined);
+  }
+
+  unsubscribe(client: Subscriber, kind: TopicKind, name: string): void {
+    const topic = this.#topics.get(`${kind} ${name}`);
+    if (topic === undefined || !topic.clients.delete(client) || topic.clients.size > 0) return;
+    this.#topics.delete(`${kind} ${name}`);
+    this.#patterns.delete(topic);
+    if (this.#topics.size === 0) this.set.redirects?.watchers.delete(this);
+    for (const feed of topic.feeds) feed.unsubscribe(kind, name);
+  }
+
+  close(): void {
+    this.set.redirects?.watchers.delete(this);
+    for (const feed of this.#feeds.values()) feed.close();
+    this.#feeds.clear();
+    for (const timer of this.#timeouts) timer.stop();
+  }
+
+  #feedOf({ server: shard }: ProxyShard): SubscriberLink {
+    const known = this.#feeds.get(shard);
+    if (known !== undefined) return known;
+    const filter = new NotificationFilter(shard);
+    const feed: SubscriberLink = new SubscriberLink(
+      shard,
+      (message) => this.#onMessage(feed, filter, message),
+      (reason) => this.#onFeedFailed(feed, new ReplyError(reason)),
+      this.owner?.login,
+    );
+    feed.onLost = () => this.#onFeedLost(feed);
+    this.#feeds.set(shard, feed);
+    return feed;
+  }
+
+  /** A single server's subscriber misses messages only if it is disconnected, and libraries rely on that. */
+  #onFeedLost(feed: SubscriberLink): void {
+    for (const { required, clients } of this.#topics.values())
+      if (required[0] === feed)
+        for (const { pinned } of clients)
+          pinned?.disconnect(`its subscription on ${feed.shard.name} was lost`);
+  }
+
+  /** Takes the broadcasts from another master, so that the subscribers of pinned databases can return at once. */
+  #avoidSource(feed: SubscriberLink): void {
+    const { shard } = feed;
+    if ((this.set.redirects?.pinning.highest ?? 0) === 0 || !this.#feeds.delete(shard)) return;
+    this.#feeds.set(shard, feed);
+    this.#avoidedUntilMs.set(shard, monotonicMs() + AVOID_SOURCE_MS);
+    if ([...this.#topics.values()].some(({ required }) => required[0] === feed)) this.reroute(this.set);
+  }
+
+  #shardsOf(topic: Topic): readonly [required: readonly ProxyShard[], optional: readonly ProxyShard[]] {
+    const { set } = this;
+    const { shards, redirects } = set;
+    const bytes = bytesOf(topic.name);
+    /** The shard to which proxies send PUBLISH, and which counts the recipients. */
+    const owner = set.shardAt(set.partitionOf(bytes, 0, bytes.length));
+    // A transaction, a script or a notification publishes on the shard of its keys.
+    if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
+    if (topic.kind === "shard") return [[owner], []];
+    // Any node supplies a cluster's broadcasts. With the oldest feed, resharding neither loses nor repeats one.
+    const isUsable = (shard: ProxyShard): boolean =>
+      shards.includes(shard) && (this.#avoidedUntilMs.get(shard) ?? 0) <= monotonicMs();
+    const source = [...this.#feeds.keys(), ...shards].find(isUsable) ?? shards[0]!;
+    if (mayReceiveNotifications(topic)) return [[source], [...shards, ...redirects.newMasters]];
+    // A hub with its own login serves one client, which the nodes' PUBSUB NUMSUB must count once.
+    return [[source], this.owner === undefined ? [owner] : []];
+  }
+
+  #subscribeTopic(topic: Topic): void {
+    if (mayReceiveNotifications(topic)) this.set.redirects?.watchers.add(this);
+    const before = topic.feeds;
+    const [required, optional] = this.#shardsOf(topic);
+    topic.required = required.map((shard) => this.#feedOf(shard));
+    topic.feeds = [...new Set([...required, ...optional].map((shard) => this.#feedOf(shard)))];
+    for (const feed of topic.feeds) {
+      if (before.includes(feed)) continue;
+      topic.unconfirmed.add(feed);
+      feed.subscribe(topic.kind, topic.name);
+    }
+    for (const feed of topic.unconfirmed) if (!topic.feeds.includes(feed)) topic.unconfirmed.delete(feed);
+  }
+
+  #onMessage(feed: SubscriberLink, filter: NotificationFilter, message: Uint8Array): void {
+    if (isError(message)) return this.#onError(feed, withoutSecret(errorText(message)));
+    feed.isUnresponsive = false;
+    const [word = "", name = ""] = bulksOf(message, 2);
+    const published = MESSAGES[word];
+    if (published !== undefined)
+      return this.#onPublished(this.#topics.get(`${published} ${name}`), feed, filter, message);
+    const lost = word === SUNSUBSCRIBE ? this.#topics.get(`shard ${name}`) : undefined;
+    if (lost !== undefined && isActive(lost, feed)) {
+      lost.unconfirmed.add(feed);
+      feed.subscribe(lost.kind, name); // the reply is a redirect to the slot's new owner
+    }
+    feed.onConfirmed(word, name);
+    const topic = this.#topicOf(word, name);
+    if (topic !== undefined) confirm(topic, feed);
+  }
+
+  #onPublished(
+    topic: Topic | undefined,
+    feed: SubscriberLink,
+    filter: NotificationFilter,
+    message: Uint8Array,
+  ): void {
+    if (topic === undefined) return;
+    const { redirects } = this.set;
+    if (redirects === undefined || topic.kind === "shard") return deliver(topic, message);
+    const channel = topic.kind === "pattern" ? bulksOf(message, 3)[2]! : topic.name;
+    if (isNotificationChannel(channel)) filter.add(message, redirects, () => deliver(topic, message));
+    else if (feed === topic.required[0]) deliver(topic, message);
+  }
+
+  /** Returns the topic of a subscription request or its confirmation. */
+  #topicOf(verb = "", name = ""): Topic | undefined {
+    return this.#topics.get(`${CONFIRMATIONS.get(verb)} ${name}`);
+  }
+
+  #onError(feed: SubscriberLink, text: string): void {
+    const topic = this.#topicOf(...(feed.takeFailedRequest() ?? []));
+    const error = new ReplyError(text);
+    const isRedirect = this.set.redirects?.followRedirect(text) !== undefined;
+    if (!isRedirect && !REQUEST_ERROR.test(text)) return this.#onFeedFailed(feed, error);
+    if (topic?.unconfirmed.has(feed) !== true) return;
+    // After a redirect, `reroute` subscribes at the slot's new owner. While the nodes still disagree, this node may
+    // turn out to be the owner.
+    if (!DENIED.test(text)) after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(topic, feed));
+    if (isRedirect) {
+      if (++topic.redirections > MAX_REDIRECTIONS) resolveWaiting(topic, TOO_MANY_REDIRECTIONS);
+      return;
+    }
+    if (isFatal(topic, feed, error)) resolveWaiting(topic, error);
+    else if (!DENIED.test(text)) this.#stopWaitingFor(feed);
+    else confirm(topic, feed);
+    this.owner?.onFeedFailed(error);
+  }
+
+  #resubscribe({ kind, name, clients, unconfirmed }: Topic, feed: SubscriberLink): void {
+    if (clients.size > 0 && unconfirmed.has(feed)) feed.subscribe(kind, name);
+  }
+
+  #onFeedFailed(feed: SubscriberLink, error: ReplyError): void {
+    if (!DENIED.test(error.message)) this.#avoidSource(feed);
+    for (const topic of this.#topics.values())
+      if (topic.unconfirmed.has(feed) && isFatal(topic, feed, error)) resolveWaiting(topic, error);
+    this.#stopWaitingFor(feed);
+    this.owner?.onFeedFailed(error);
+  }
+}
+
+/** A shard that is down publishes nothing. A shard that denies access has notifications that would be missing. */
+const isFatal = (topic: Topic, feed: SubscriberLink, { message }: ReplyError): boolean =>
+  topic.required.includes(feed) || (DENIED.test(message) && mayReceiveNotifications(topic));
+
+const mayReceiveNotifications = ({ kind, name }: Topic): boolean =>
+  kind === "pattern" || (kind === "channel" && isNotificationChannel(name));
+
+const isConfirmed = ({ unconfirmed, required }: Topic): boolean =>
+  [...unconfirmed].every((feed) => feed.isUnresponsive && !required.includes(feed));
+
+const isActive = ({ feeds, unconfirmed }: Topic, feed: SubscriberLink | undefined): boolean =>
+  feed?.isConnected === true && feeds.includes(feed) && !unconfirmed.has(feed);
+
+function confirm(topic: Topic, feed: SubscriberLink): void {
+  if (topic.unconfirmed.delete(feed) && isConfirmed(topic)) resolveWaiting(topic, undefined);
+}
+
+function deliver({ clients }: Topic, message: Uint8Array): void {
+  let pushed: Uint8Array | undefined;
+  for (const client of clients) {
+    if (client.profile.protocol === 2) client.push(message);
+    else client.push((pushed ??= asPush(message)));
+  }
+}
+
+function resolveWaiting(topic: Topic, error: ReplyError | undefined): void {
+  topic.redirections = 0;
+  for (const done of topic.waiting.splice(0)) done(error);
+}
+
+function asPush(message: Uint8Array): Uint8Array {
+  const push = message.slice();
+  push[0] = PUSH;
+  return push;
+}

@@ -1,0 +1,152 @@
+// The Pub/Sub connection to one shard, shared by all subscribers of a pool. After a disconnection it
+// reconnects and subscribes again. Messages published in the meantime are lost.
+import { type Failure, RespClient } from "../../../client/resp-client.ts";
+import { after, type Timer } from "../../../io/clock.ts";
+import { TlsError } from "../../../io/tls/errors.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { Fifo } from "../fifo.ts";
+import type { ShardLogin } from "../link.ts";
+import { withoutArguments } from "../../../resp/errors.ts";
+import type { ProxyShard } from "../shard.ts";
+
+export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
+export type TopicKind = (typeof TOPIC_KINDS)[number];
+
+export const VERBS: Readonly<Record<TopicKind, readonly [subscribe: string, unsubscribe: string]>> = {
+  channel: ["subscribe", "unsubscribe"],
+  pattern: ["psubscribe", "punsubscribe"],
+  shard: ["ssubscribe", "sunsubscribe"],
+};
+
+/** Subscribed names by kind, as byte strings. */
+export type Subscriptions = Readonly<Record<TopicKind, Set<string>>>;
+
+export const noSubscriptions = (): Subscriptions => ({
+  channel: new Set(),
+  pattern: new Set(),
+  shard: new Set(),
+});
+
+const CONNECT_TIMEOUT_MS = 2000;
+const RETRY_MS = 100;
+
+export class SubscriberLink {
+  /** True from a failure or a timeout until the shard replies again. */
+  isUnresponsive = false;
+  /** Called when an established connection fails. */
+  onLost: (() => void) | undefined;
+  readonly #subscriptions = noSubscriptions();
+  /** The requests that have no reply yet. */
+  #requests = new Fifo<readonly [verb: string, name: string]>();
+  #client: RespClient<Uint8Array> | undefined;
+  #requestCount = 0;
+  #isReady = false;
+  #isClosed = false;
+  #retry: Timer | undefined;
+
+  /**
+   * @param onMessage receives each message, confirmation and error reply, undecoded
+   * @param onFailure receives an error text if the shard is unreachable or rejects AUTH; the link retries
+   */
+  constructor(
+    readonly shard: ProxyShard,
+    private readonly onMessage: (message: Uint8Array) => void,
+    private readonly onFailure: (error: string) => void,
+    private readonly login?: ShardLogin,
+  ) {
+    shard.masterChangeListeners.add(this.#reconnect);
+  }
+
+  get isConnected(): boolean {
+    return this.#isReady;
+  }
+
+  subscribe(kind: TopicKind, name: string): void {
+    this.#subscriptions[kind].add(name);
+    if (this.#client === undefined) this.#reconnect();
+    else if (this.#isReady) this.#request(VERBS[kind][0], name);
+  }
+
+  unsubscribe(kind: TopicKind, name: string): void {
+    if (this.#subscriptions[kind].delete(name) && this.#isReady) this.#request(VERBS[kind][1], name);
+  }
+
+  #request(verb: string, name: string): void {
+    this.#requestCount++;
+    this.#requests.push([verb, name]);
+    this.#client?.request(verb, bytesOf(name));
+  }
+
+  /** Returns a check that is met once no request that has been sent so far waits for its reply. */
+  createCatchUpCheck(): () => boolean {
+    const count = this.#requestCount;
+    return () => this.#requestCount - this.#requests.count >= count;
+  }
+
+  /** Call for each error reply. Returns the request that caused it. */
+  takeFailedRequest(): readonly [verb: string, name: string] | undefined {
+    return this.#requests.shift();
+  }
+
+  /** Call for each confirmation. A master also sends SUNSUBSCRIBE confirmations without a request. */
+  onConfirmed(verb: string, name: string): void {
+    const { first } = this.#requests;
+    if (first?.[0] === verb && first[1] === name) this.#requests.shift();
+  }
+
+  /** Drops the connection, reports the reason and reconnects later. */
+  abort(reason: string): void {
+    this.#onClosed({ kind: "timeout", reason });
+  }
+
+  close(): void {
+    this.shard.masterChangeListeners.delete(this.#reconnect);
+    this.#isClosed = true;
+    this.#disconnect();
+  }
+
+  #disconnect(): void {
+    this.#retry?.stop();
+    this.#client?.close();
+    this.#client = undefined;
+    this.#requests = new Fifo();
+    this.#isReady = false;
+  }
+
+  readonly #reconnect = (): void => {
+    this.#disconnect();
+    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0))
+      return void (this.isUnresponsive = false);
+    const { address, connectOptions } = this.shard;
+    if (address === undefined) return this.abort("its address is unknown");
+    const target = { ...address, ...connectOptions, ...this.login };
+    this.#client = new RespClient(target, {
+      read: (reader) => reader.nextEncoded(),
+      connectTimeoutMs: CONNECT_TIMEOUT_MS,
+      isAuthOptional: true,
+      connected: () => this.#subscribeAll(),
+      onReply: this.onMessage,
+      closed: (failure) => this.#onClosed(failure),
+    });
+  };
+
+  /** Sends one request per name, so that an error concerns only that name. */
+  #subscribeAll(): void {
+    this.#isReady = true;
+    for (const kind of TOPIC_KINDS)
+      for (const name of this.#subscriptions[kind]) this.#request(VERBS[kind][0], name);
+  }
+
+  #onClosed({ kind, reason, cause }: Failure): void {
+    const wasReady = this.#isReady;
+    this.#disconnect();
+    if (this.#isClosed) return;
+    this.#retry = after(RETRY_MS, this.#reconnect);
+    if (wasReady) this.onLost?.();
+    const isTlsFailure = cause instanceof TlsError || (kind === "closed" && cause !== undefined);
+    if (isTlsFailure || kind === "auth") this.shard.logHandshakeFailure(withoutArguments(reason));
+    if (kind === "auth") this.onFailure(withoutArguments(reason));
+    else if (kind === "connect" || kind === "timeout" || isTlsFailure)
+      this.onFailure(`ERR shard ${this.shard.name}: ${reason}`);
+  }
+}

@@ -1,0 +1,201 @@
+// One backend server of a pool: its address, connections and statistics.
+import { after } from "../../io/clock.ts";
+import { FaultDomain } from "../../io/fault-domain.ts";
+import type { Log } from "../../io/serving/log.ts";
+import type { StatsTree } from "./stats-tree.ts";
+import type { PoolSettings, ShardSettings } from "../config/settings.ts";
+import type { Address } from "../../client/address.ts";
+import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
+import type { Counts, Destination, ConnectionProfile } from "./link.ts";
+import { ShardLink } from "./link.ts";
+
+/** Used if the pool has no `timeout`. */
+const CONNECT_TIMEOUT_MS = 2000;
+const NO_LONGER_MASTER = "this node is no longer the master; the command may have been executed";
+const MASTER_CHANGED = "the master changed; the previous master may have executed the command";
+/** A demoted master that is still alive redirects its pending requests within this time. */
+const DEMOTION_GRACE_MS = 1000;
+/** Any request can cause a handshake, so failures are logged at a limited rate. */
+const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
+
+export const keyOf = ({
+  protocol,
+  database,
+  readsReplicas,
+  login,
+  isReadOnly,
+  scriptUser,
+}: ConnectionProfile): string =>
+  `${protocol} ${database} ${readsReplicas} ${login?.id} ${isReadOnly} ${scriptUser}`;
+
+export class ProxyShard implements Destination {
+  readonly name: string;
+  readonly domain = FaultDomain.current;
+  address: Address | undefined;
+  /** The first shard at the same address. A configuration may list one server under several names. */
+  server: ProxyShard = this;
+  confirmation: Promise<void> | undefined;
+  readonly counts: Counts = {
+    connections: 0,
+    lost: 0,
+    failed: 0,
+    timedOut: 0,
+    refused: 0,
+    requests: 0,
+    requestBytes: 0,
+    responses: 0,
+    responseBytes: 0,
+  };
+  /** Number of ejections, and the Unix time of the last one. */
+  ejectionCount = 0;
+  ejectedAtMs = 0;
+  /** Number of failures since the last reply. */
+  #failures = 0;
+  #handshakeLoggedAtMs = -Infinity;
+  readonly masterChangeListeners = new Set<() => void>();
+  /** By connection profile. */
+  readonly #sharedLinks = new Map<string, readonly ShardLink[]>();
+  readonly #dedicatedLinks = new Set<ShardLink>();
+
+  /** @param onFailureLimit called when the consecutive failures reach the pool's limit */
+  constructor(
+    settings: ShardSettings,
+    readonly pool: PoolSettings,
+    private readonly log: Log,
+    private readonly nowMs: () => number,
+    private readonly onFailureLimit: () => void,
+  ) {
+    this.name = settings.name;
+    this.address = settings.address;
+  }
+
+  get isClusterNode(): boolean {
+    return this.pool.cluster.length > 0;
+  }
+
+  get connectOptions(): ConnectOptions {
+    return connectOptionsOf(this.pool.user, this.pool.password, this.pool.shardTls);
+  }
+
+  get connectTimeoutMs(): number {
+    return this.pool.timeoutMs || CONNECT_TIMEOUT_MS;
+  }
+
+  /**
+   * Returns a shared link.
+   * @param n selects one of the links; any non-negative integer
+   */
+  link(profile: ConnectionProfile, n: number): ShardLink {
+    const key = keyOf(profile);
+    let links = this.#sharedLinks.get(key);
+    if (links === undefined) {
+      links = Array.from(
+        { length: this.pool.connectionCount },
+        () => new ShardLink(this, profile, this.nowMs),
+      );
+      if (profile.login?.isReleased !== true) this.#sharedLinks.set(key, links);
+    }
+    return links[n % links.length]!;
+  }
+
+  /** Closes the shared links of a profile that no client will use again. */
+  release(profile: ConnectionProfile): void {
+    for (const link of this.#sharedLinks.get(keyOf(profile)) ?? []) link.retire();
+    this.#sharedLinks.delete(keyOf(profile));
+  }
+
+  /** Returns a link for a single client, which must release it with `closeDedicatedLink`. */
+  openDedicatedLink(profile: ConnectionProfile): ShardLink {
+    const link = new ShardLink(this, profile, this.nowMs);
+    this.#dedicatedLinks.add(link);
+    return link;
+  }
+
+  closeDedicatedLink(link: ShardLink): void {
+    this.#dedicatedLinks.delete(link);
+    link.end();
+  }
+
+  switchMaster(address: Address): void {
+    this.address = address;
+    this.#failures = 0;
+    for (const link of this.#dedicatedLinks) link.close(MASTER_CHANGED);
+    for (const link of this.#shared()) {
+      link.close(MASTER_CHANGED);
+      link.open();
+    }
+    for (const listener of this.masterChangeListeners) listener();
+  }
+
+  /** Called when a cluster node has lost its slots. If the node is stalled, fails its pending requests. */
+  onDemoted(): void {
+    const atMs = this.nowMs();
+    after(DEMOTION_GRACE_MS, () => {
+      for (const link of this.#all()) link.closeIfStalled(atMs, NO_LONGER_MASTER);
+    });
+  }
+
+  isUnresponsive(forMs: number): boolean {
+    return [...this.#all()].some((link) => link.isUnresponsive(forMs));
+  }
+
+  checkTimeout(): void {
+    if (this.pool.timeoutMs > 0) for (const link of this.#all()) link.checkTimeout(this.pool.timeoutMs);
+  }
+
+  onSuccess(): void {
+    this.#failures = 0;
+  }
+
+  onFailure(): void {
+    if (++this.#failures === this.pool.failureLimit) this.onFailureLimit();
+    if (this.#failures >= this.pool.failureLimit) this.#failures = 0;
+  }
+
+  logHandshakeFailure(reason: string): void {
+    if (this.nowMs() - this.#handshakeLoggedAtMs < HANDSHAKE_LOG_INTERVAL_MS) return;
+    this.#handshakeLoggedAtMs = this.nowMs();
+    this.log.warn(`Pool ${this.pool.name}: cannot use shard ${this.name}: ${reason}`);
+  }
+
+  /** Called when the shard leaves the pool. Pending requests still complete. */
+  retire(): void {
+    for (const link of this.#shared()) link.retire();
+  }
+
+  close(reason?: string): void {
+    for (const link of this.#all()) link.close(reason);
+  }
+
+  /** Returns the counters with Twemproxy's names. */
+  counters(): StatsTree {
+    const { counts } = this;
+    const links = [...this.#all()];
+    const sum = (count: (link: ShardLink) => number): number =>
+      links.reduce((all, link) => all + count(link), 0);
+    return {
+      server_eof: counts.lost,
+      server_err: counts.failed,
+      server_timedout: counts.timedOut,
+      server_connections: counts.connections,
+      server_ejected_at: this.ejectedAtMs * 1000,
+      requests: counts.requests,
+      request_bytes: counts.requestBytes,
+      responses: counts.responses,
+      response_bytes: counts.responseBytes,
+      in_queue: sum((link) => link.unsentCount),
+      in_queue_bytes: sum((link) => link.unsentBytes),
+      out_queue: sum((link) => link.sent.count),
+      out_queue_bytes: sum((link) => link.sent.size),
+    };
+  }
+
+  *#shared(): Generator<ShardLink> {
+    for (const links of this.#sharedLinks.values()) yield* links;
+  }
+
+  *#all(): Generator<ShardLink> {
+    yield* this.#shared();
+    yield* this.#dedicatedLinks;
+  }
+}
