@@ -1,5 +1,4 @@
 // The servers behind the HTTP API: one pool of the proxy, whose connections authenticate as each token's user.
-import { infoFields, releaseIn } from "../../resp/info-fields.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { withLink } from "../../client/command-link.ts";
 import { isErrorReply, NodeReplyError } from "../../client/errors.ts";
@@ -9,10 +8,12 @@ import type { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { commandsWith, knownCommands, type ProxyCommands } from "../../proxy/commands.ts";
 import { Pool, waitUntilLocated } from "../../proxy/pool.ts";
-import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "../../proxy/upstream/link.ts";
+import type { ShardLink } from "../../proxy/upstream/link.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE } from "../../proxy/upstream/profile.ts";
 import { errorText, isError, replyWithin, sendRequest } from "../../proxy/upstream/reply-collector.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { infoFields, releaseIn } from "../../resp/info-fields.ts";
 import { forCluster, forOneServer } from "./commands.ts";
 import { detectCluster, openLink, passwordOf, poolSettings } from "./discovery.ts";
 import type { Credentials, Limits, RestBackend } from "./options.ts";

@@ -1,8 +1,9 @@
 // One request to a cluster. It follows redirects, and waits for a failover if the master is unreachable.
 import { after } from "../../io/clock.ts";
 import type { ProxyClient } from "../../proxy/connection/client.ts";
-import { type ShardLink, type ReplyReceiver, UnreachableError } from "../../proxy/upstream/link.ts";
+import { type ShardLink, UnreachableError } from "../../proxy/upstream/link.ts";
 import { RedirectingRequest, type RetryContext } from "../../proxy/upstream/redirecting-request.ts";
+import type { ReplyReceiver } from "../../proxy/upstream/reply-collector.ts";
 import type { Redirects } from "../../proxy/upstream/shard-set.ts";
 import type { ProxyShard } from "../../proxy/upstream/shard.ts";
 import type { ReplyError } from "../../resp/errors.ts";

@@ -1,41 +1,37 @@
 // A client connection of the proxy. Routes each request by its keys, and sends the replies in request order.
 import type { User } from "../../acl/users.ts";
-import { flagBit } from "../../commands/flags.ts";
 import type { ClientKind } from "../../commands/context.ts";
+import { flagBit } from "../../commands/flags.ts";
 import { notFound, wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { steadyMs } from "../../io/clock.ts";
+import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import { type ConnectionHandler, openSockets } from "../../io/sockets.ts";
 import { Decoder, MALFORMED, REQUEST } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { NO_AUTH, ReplyError, subscribedModeError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
+import { PinnedSession } from "../pinned/session.ts";
+import type { Pool } from "../pool.ts";
+import { commonPartition } from "../routing/common-partition.ts";
+import { sendIfAllowed, sendToAnyNode, split } from "../sharded/fan-out.ts";
+import { unsubscribeAll } from "../sharded/subscribing.ts";
+import { Transaction } from "../sharded/transaction.ts";
+import { Fifo } from "../upstream/fifo.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import { Outbox } from "../upstream/outbox.ts";
+import type { ConnectionProfile } from "../upstream/profile.ts";
+import { noSubscriptions } from "../upstream/pubsub/subscriber-link.ts";
+import { RedirectingRequest } from "../upstream/redirecting-request.ts";
+import { deliverReply, errorBytes, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import type { Links, ShardSet } from "../upstream/shard-set.ts";
+import type { ProxyShard } from "../upstream/shard.ts";
 import { resetUser } from "./access/authentication.ts";
 import { refusalOf } from "./access/permissions.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import type { ClientSocket } from "./client-socket.ts";
-import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
-import { sendIfAllowed, sendToAnyNode, split } from "../sharded/fan-out.ts";
 import { ProxyInput } from "./input.ts";
-import { PinnedSession } from "../pinned/session.ts";
-import type { Pool } from "../pool.ts";
-import { commonPartition } from "../routing/common-partition.ts";
-import { Fifo } from "../upstream/fifo.ts";
-import {
-  type ReplyReceiver,
-  type ConnectionProfile,
-  type ShardLink,
-  deliverReply,
-} from "../upstream/link.ts";
-import { Outbox } from "../upstream/outbox.ts";
-import { RedirectingRequest } from "../upstream/redirecting-request.ts";
-import type { Links, ShardSet } from "../upstream/shard-set.ts";
-import type { ProxyShard } from "../upstream/shard.ts";
-import { errorBytes } from "../upstream/reply-collector.ts";
-import { noSubscriptions } from "../upstream/pubsub/subscriber-link.ts";
-import { unsubscribeAll } from "../sharded/subscribing.ts";
-import { Transaction } from "../sharded/transaction.ts";
+import { PendingReply, type ReplyQueueOwner } from "./pending-reply.ts";
 
 /** While input is suspended, reading from the socket pauses at this many undecoded bytes. */
 const MAX_INPUT_BYTES = 1_048_576;
@@ -597,6 +593,10 @@ export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
     if (this.isSubscribing || this.#pendingReplies.first?.isPartial === true) return;
     this.#pushBytes = 0;
     for (const message of this.#pushes.splice(0)) this.#outbox.put(message, 0, message.length);
+  }
+
+  onGap(reason: string): void {
+    this.pinned?.disconnect(reason);
   }
 
   abortReply(): void {

@@ -1,8 +1,7 @@
 // The reply to one client request. Replies go out in request order, whichever shard replies first: the oldest
 // pending reply is streamed to the client, and later replies are buffered.
 import type { ReplyError } from "../../resp/errors.ts";
-import { type ReplyReceiver, deliverReply } from "../upstream/link.ts";
-import { errorBytes } from "../upstream/reply-collector.ts";
+import { deliverReply, errorBytes, type ReplyReceiver } from "../upstream/reply-collector.ts";
 
 export interface ReplyQueueOwner {
   readonly isDisconnected: boolean;

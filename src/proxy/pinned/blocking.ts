@@ -6,10 +6,17 @@ import { monotonicMs } from "../../io/clock.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import type { PinnedClient } from "./client.ts";
 import { decodeRequest, wordsOf } from "../routing/request-table.ts";
-import { deliverReply, type ReplyReceiver, type ShardLink } from "../upstream/link.ts";
-import { errorText, isError, ReplyCollector, sendRequest } from "../upstream/reply-collector.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import {
+  deliverReply,
+  errorText,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+  sendRequest,
+} from "../upstream/reply-collector.ts";
+import type { PinnedClient } from "./client.ts";
 import { type DataAccess, OwnLinkRequest, PinnedRequest } from "./request.ts";
 import type { PinnedSession } from "./session.ts";
 

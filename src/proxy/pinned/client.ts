@@ -2,10 +2,11 @@
 import type { User } from "../../acl/users.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { ClientSocket } from "../connection/client-socket.ts";
 import type { PoolSettings } from "../config/settings.ts";
+import type { ClientSocket } from "../connection/client-socket.ts";
 import type { PendingReply } from "../connection/pending-reply.ts";
-import type { ConnectionProfile, ShardLink } from "../upstream/link.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import type { ConnectionProfile } from "../upstream/profile.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { PinnedSession } from "./session.ts";
 

@@ -1,8 +1,14 @@
 // A request on a pinned database. It keeps its bytes until the reply begins, because a node may reject it.
 import { joinBytes } from "../../resp/copies.ts";
 import { type ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
-import { deliverReply, type ReplyReceiver, type ShardLink } from "../upstream/link.ts";
-import { errorText, ignoreReply, ReplyCollector } from "../upstream/reply-collector.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import {
+  deliverReply,
+  errorText,
+  ignoreReply,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "../upstream/reply-collector.ts";
 import type { PinnedSession } from "./session.ts";
 
 const MINUS = "-".charCodeAt(0);

@@ -2,8 +2,10 @@
 // A request that has certainly not run is repeated until the slot map names a node that accepts it. If an outcome is
 // unknown, the client is disconnected, as by the crash of a single server: libraries recover from that, but often
 // not from an error reply.
+import { formatScriptUser } from "../../acl/script-user.ts";
 import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
+import { openSockets } from "../../io/sockets.ts";
 import {
   DATABASE_OUT_OF_RANGE,
   LOADING,
@@ -14,15 +16,14 @@ import {
   SELECT_IN_CLUSTER,
   TOO_MANY_CLIENTS,
 } from "../../resp/errors.ts";
-import { openSockets } from "../../io/sockets.ts";
-import type { PinnedClient } from "./client.ts";
-import { type ConnectionProfile, deliverReply, type ShardLink } from "../upstream/link.ts";
-import { errorBytes, ignoreReply } from "../upstream/reply-collector.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import type { ConnectionProfile } from "../upstream/profile.ts";
+import { deliverReply, errorBytes, ignoreReply } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
+import type { PinnedClient } from "./client.ts";
 import { type DataAccess, PinnedRequest } from "./request.ts";
 import { ClientTracking } from "./tracking.ts";
 import { DBSIZE, WriteOrigins } from "./wait.ts";
-import { formatScriptUser } from "../../acl/script-user.ts";
 
 /** How long requests wait for an owner if the pool has no `timeout`: twice the default `cluster-node-timeout`. */
 const OWNER_WAIT_MS = 30_000;
@@ -145,7 +146,13 @@ export class PinnedSession<Client extends PinnedClient = PinnedClient> {
     if (this.#ownLink === undefined) {
       this.#ownLink = this.owner.openDedicatedLink({ ...this.client.profile, scriptUser: this.#scriptUser });
       this.#ownLink.onDisconnected = () => this.tracking.onLost();
-      this.#ownLink.onPush = (message) => this.tracking.onPush(message);
+      this.#ownLink.pushes = {
+        mayBePush: (type) => type === 62,
+        takePush: (message) => {
+          this.tracking.onPush(message);
+          return true;
+        },
+      };
     }
     return this.#ownLink;
   }

@@ -9,11 +9,18 @@ import { after, every, type Timer } from "../../io/clock.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { PinnedClient } from "./client.ts";
-import { deliverReply, type ReplyReceiver, type ShardLink } from "../upstream/link.ts";
-import { errorText, ignoreReply, isError, ReplyCollector } from "../upstream/reply-collector.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import {
+  deliverReply,
+  errorText,
+  ignoreReply,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "../upstream/reply-collector.ts";
 import type { MasterWatcher } from "../upstream/shard-set.ts";
 import { clientWithId } from "./blocking.ts";
+import type { PinnedClient } from "./client.ts";
 import { OwnLinkRequest, type PinnedRequest } from "./request.ts";
 import type { PinnedSession } from "./session.ts";
 

@@ -1,8 +1,15 @@
 // Sends a transaction to the owner of a pinned database. If a node rejects one of its commands, none has run.
 import { encodeRequest } from "../../resp/encode.ts";
 import { withRewrittenElements } from "../routing/exec-reply.ts";
-import { deliverReply, type ReplyReceiver, type ShardLink } from "../upstream/link.ts";
-import { errorText, ignoreReply, isError, ReplyCollector } from "../upstream/reply-collector.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import {
+  deliverReply,
+  errorText,
+  ignoreReply,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "../upstream/reply-collector.ts";
 import {
   type DataAccess,
   type OwnerAdapter,

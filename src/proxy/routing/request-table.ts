@@ -8,7 +8,7 @@ const ARGC = STATE_ARGC >>> 2;
 const ARGV = STATE_ARGV >>> 2;
 /** Number of 32-bit words before the argv table. */
 const HEADER_WORDS = 64;
-const FIRST_CAPACITY = 1024;
+const FIRST_CAPACITY = 16;
 
 export class RequestTable implements RequestMemory, ArgsMemory {
   bytes: Uint8Array = new Uint8Array(0);

@@ -1,15 +1,14 @@
 // Sends a request to several shards, split by key or whole, and merges their replies.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { joinBytes } from "../../resp/copies.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import type { PendingReply } from "../connection/pending-reply.ts";
+import { releaseBuffer } from "../routing/buffer-pool.ts";
 import { keyRunOf } from "../routing/key-run.ts";
 import { type Merge, Merger } from "../routing/merge.ts";
-import { releaseBuffer } from "../routing/buffer-pool.ts";
 import { type Parts, writeParts } from "../routing/split.ts";
-import { ReplyError } from "../../resp/errors.ts";
-import { type PendingReply } from "../connection/pending-reply.ts";
-import type { ProxyClient } from "../connection/client.ts";
-import type { ReplyReceiver } from "../upstream/link.ts";
-import { errorBytes } from "../upstream/reply-collector.ts";
+import { errorBytes, type ReplyReceiver } from "../upstream/reply-collector.ts";
 
 /** Spreads consecutive clients evenly over the slots: the golden section of their number. */
 const SLOT_STRIDE = 10_125;

@@ -9,9 +9,9 @@ import type { ProxyClient } from "../connection/client.ts";
 import { ownerOfDatabase } from "../upstream/merged/master-infos.ts";
 import { currentMasters, failureOf, query, queryTimeoutOf } from "../upstream/merged/queries.ts";
 import { readMergedSettings } from "../upstream/merged/settings.ts";
-import { deliverReply } from "../upstream/link.ts";
-import type { ProxyShard } from "../upstream/shard.ts";
 import type { TopicKind } from "../upstream/pubsub/subscriber-link.ts";
+import { deliverReply } from "../upstream/reply-collector.ts";
+import type { ProxyShard } from "../upstream/shard.ts";
 
 const FEED_WAIT = { intervalMs: 1, timeoutMs: 1000 };
 

@@ -1,8 +1,17 @@
 // Implements SCAN with one cursor for all shards. routing/shard-scan.ts and routing/slot-scan.ts describe the
 // cursor formats, and why no key is missed.
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { addressText } from "../../client/address.ts";
 import { cursorAt, readOptions } from "../../commands/generic/scan.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs, pause } from "../../io/clock.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { readReply } from "../../resp/reply-reader.ts";
+import type { Reply } from "../../resp/reply.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import { wordsOf } from "../routing/request-table.ts";
 import { ShardOrder } from "../routing/shard-scan.ts";
 import {
   cursorAfter,
@@ -11,23 +20,22 @@ import {
   type OwnSlots,
   readOwnSlots,
   type SlotHistory,
-  type SlotScanPosition,
   slotPositionAt,
+  type SlotScanPosition,
 } from "../routing/slot-scan.ts";
-import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { encodeRequest, type Part } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
-import type { Reply } from "../../resp/reply.ts";
-import { readReply } from "../../resp/reply-reader.ts";
-import type { ProxyClient } from "../connection/client.ts";
-import { wordsOf } from "../routing/request-table.ts";
-import { deliverReply, DEFAULT_PROFILE, type ShardLink } from "../upstream/link.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import { DEFAULT_PROFILE } from "../upstream/profile.ts";
+import {
+  bulksOf,
+  deliverReply,
+  errorText,
+  isError,
+  ReplyCollector,
+  sendRequest,
+} from "../upstream/reply-collector.ts";
 import { withCursor } from "../upstream/scan-reply.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
-import { bulksOf, errorText, isError, sendRequest, ReplyCollector } from "../upstream/reply-collector.ts";
-import { addressText } from "../../client/address.ts";
 
 /** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
 const MAX_SLOTS_PER_STEP = 1024;

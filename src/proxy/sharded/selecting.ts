@@ -4,11 +4,10 @@ import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
-import type { PendingReply } from "../connection/pending-reply.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { deliverReply } from "../upstream/link.ts";
+import type { PendingReply } from "../connection/pending-reply.ts";
+import { deliverReply, errorText, isError, replyWithin } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
-import { errorText, isError, replyWithin } from "../upstream/reply-collector.ts";
 
 const PING = encodeRequest(["PING"]);
 const OK = bytesOf("+OK\r\n");

@@ -4,14 +4,13 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { ProxyClient } from "../connection/client.ts";
 import type { PublishRequest } from "../upstream/pubsub/hub.ts";
-import { deliverReply } from "../upstream/link.ts";
-import { errorText, isError, ReplyCollector } from "../upstream/reply-collector.ts";
 import {
   type Subscriptions,
-  type TopicKind,
   TOPIC_KINDS,
+  type TopicKind,
   VERBS,
 } from "../upstream/pubsub/subscriber-link.ts";
+import { deliverReply, errorText, isError, ReplyCollector } from "../upstream/reply-collector.ts";
 
 /** Returns the count for a confirmation. As in Redis, shard channels are counted separately. */
 const countOf = ({ channel, pattern, shard }: Subscriptions, kind: TopicKind): number =>

@@ -20,9 +20,9 @@ import type { ProxyClient } from "../connection/client.ts";
 import { type DataAccess, type OwnerAdapter, OwnLinkRequest, rewriting } from "../pinned/request.ts";
 import type { LinkStamp, PinnedSession } from "../pinned/session.ts";
 import { executePinned, type PinnedCommand } from "../pinned/transaction.ts";
-import type { PublishRequest } from "../upstream/pubsub/hub.ts";
 import { withRewrittenElements } from "../routing/exec-reply.ts";
-import { type ReplyReceiver, type ShardLink, deliverReply } from "../upstream/link.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import type { PublishRequest } from "../upstream/pubsub/hub.ts";
 import {
   ASKING,
   deliverError,
@@ -30,8 +30,16 @@ import {
   TRY_AGAIN_MS,
   whenReady,
 } from "../upstream/redirecting-request.ts";
+import {
+  deliverReply,
+  errorBytes,
+  errorText,
+  ignoreReply,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "../upstream/reply-collector.ts";
 import type { Redirects } from "../upstream/shard-set.ts";
-import { errorBytes, errorText, ignoreReply, isError, ReplyCollector } from "../upstream/reply-collector.ts";
 import { recountOf } from "./subscribing.ts";
 
 const MULTI = encodeRequest(["MULTI"]);

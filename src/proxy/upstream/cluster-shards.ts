@@ -1,22 +1,23 @@
 // The shards of a Redis Cluster, discovered with CLUSTER SLOTS. The proxy's clients need no cluster support.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { type Address, addressText } from "../../client/address.ts";
+import { parseRedirect } from "../../client/redirect.ts";
+import { readSlots, slotOf, type SlotOwners } from "../../client/slots.ts";
 import { after, monotonicMs, nowMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import { readSlots, type SlotOwners, slotOf } from "../../client/slots.ts";
+import type { Log } from "../../io/serving/log.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { PoolSettings } from "../config/settings.ts";
-import { addressText, type Address } from "../../client/address.ts";
-import { parseRedirect } from "../../client/redirect.ts";
-import type { Log } from "../../io/serving/log.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
-import { type ConnectionProfile, DEFAULT_PROFILE, type ShardLink } from "./link.ts";
+import type { ShardLink } from "./link.ts";
 import { Pinning } from "./pinning.ts";
-import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
-import type { ClusterSlots, Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
-import { ShardClock } from "./shard-clock.ts";
-import { keyOf, ProxyShard } from "./shard.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE, keyOf } from "./profile.ts";
 import { ReplyCollector, replyWithin } from "./reply-collector.ts";
+import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
+import { ShardClock } from "./shard-clock.ts";
+import type { ClusterSlots, Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
+import { ProxyShard } from "./shard.ts";
 
 /** The slot map is refreshed periodically and after a redirect or failure, but at a limited rate. */
 const REFRESH_INTERVAL_MS = 5000;

@@ -3,13 +3,13 @@ import { isSameAddress } from "../../client/address.ts";
 import { after, nowMs, type Timer } from "../../io/clock.ts";
 import { md5 } from "../../io/hash.ts";
 import { randomFraction } from "../../io/random.ts";
-import { Distribution } from "../routing/distribution.ts";
-import type { PoolSettings } from "../config/settings.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { ConnectionProfile } from "./link.ts";
+import type { PoolSettings } from "../config/settings.ts";
+import { Distribution } from "../routing/distribution.ts";
+import type { ConnectionProfile } from "./profile.ts";
 import { SentinelDiscovery } from "./sentinel-discovery.ts";
-import type { Links, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
+import type { Links, ShardSet } from "./shard-set.ts";
 import { ProxyShard } from "./shard.ts";
 
 /** How long clients may keep using a shard set that has been replaced. */

@@ -1,65 +1,43 @@
 // A data connection to a shard, which pipelines the requests of many clients. The link connects on demand,
 // also after a disconnection. Requests in flight are never resent, because they may have been executed.
 // Unlike RespClient, a link streams replies to their receivers without buffering or copying them.
+import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
+import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { type Address, addressText, connectTo } from "../../client/address.ts";
+import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import { contained, FaultDomain } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
-import { fromUnicode, bytesOf } from "../../resp/byte-text.ts";
+import { BIND_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
-import { addressText, connectTo, type Address } from "../../client/address.ts";
-import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 import { Fifo } from "./fifo.ts";
 import type { Outbox } from "./outbox.ts";
-import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
+import type { ConnectionProfile } from "./profile.ts";
+import {
+  deliverReply,
+  errorText,
+  ignoreReply,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "./reply-collector.ts";
 import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
-import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
-
-export interface ReplyReceiver {
-  /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
-  take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void;
-  /**
-   * Called instead of the reply, or of its remaining parts.
-   * @param isUnsent true if the request has certainly not reached the shard
-   */
-  fail(error: ReplyError, isUnsent?: boolean): void;
-}
-
-export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
-  receiver.take(reply, 0, reply.length, true);
-}
-
-/** Credentials that replace those of the pool. Without a password, the connection sends no AUTH. */
-export interface ShardLogin {
-  /** Only profiles with the same ID share connections. */
-  readonly id: number;
-  readonly username: string | undefined;
-  readonly password: string | Uint8Array | undefined;
-  /** Once true, a late redirect or retry opens no connection, because nothing would close it. */
-  isReleased?: boolean;
-}
 
 /** A connection attempt failed, so the request was not sent. */
 export class UnreachableError extends ReplyError {}
 
-/** The state of a connection. Only clients with the same profile can share connections. */
-export interface ConnectionProfile {
-  readonly protocol: 2 | 3;
-  readonly database: number;
-  /** Send READONLY, so that cluster replicas serve reads. */
-  readonly readsReplicas?: true;
-  readonly login?: ShardLogin;
-  /** Send READ_ONLY_CLIENT_NAME, so that slotmesh restricts the scripts. */
-  readonly isReadOnly?: boolean;
-  /** The rules that the node applies inside scripts (acl/script-user.ts). */
-  readonly scriptUser?: string | undefined;
+/** Takes the frames that may arrive without a request. */
+export interface PushListener {
+  /** @param type the first byte of a frame */
+  mayBePush(type: number): boolean;
+  /** Returns false if the frame is the reply to the oldest request instead. */
+  takePush(frame: Uint8Array): boolean;
 }
-
-export const DEFAULT_PROFILE: ConnectionProfile = { protocol: 2, database: 0 };
 
 /** A shard's statistics. */
 export interface Counts {
@@ -97,7 +75,8 @@ export interface Destination {
 
 /** Minimum delay between a failed connection attempt and the next attempt. */
 const RETRY_MS = 20;
-const PUSH = ">".charCodeAt(0);
+/** Stands in the queue for a caller of `untilOpen`. */
+const NO_REQUEST = new Uint8Array(0);
 
 interface QueuedRequest {
   readonly bytes: Uint8Array;
@@ -110,8 +89,9 @@ export class ShardLink {
   /** True while a blocking command runs, which disables the timeout. */
   isBlocking = false;
   onDisconnected: (() => void) | undefined;
-  /** Receives the RESP3 push messages between the replies. */
-  onPush: ((message: Uint8Array) => void) | undefined;
+  pushes: PushListener | undefined;
+  /** True if the node has bound the latest connection to its pinned database. */
+  isBound = false;
   /** The receiver of the reply or push message that has arrived in part. */
   #partial: ReplyReceiver | undefined;
   #connection: Connection | undefined;
@@ -187,6 +167,17 @@ export class ShardLink {
   /** Connects before the first request. */
   open(): void {
     if (this.#connection === undefined && this.#queued === undefined) this.#connect();
+  }
+
+  /** True if a request would be written now. */
+  get isOpen(): boolean {
+    return this.#outbox !== undefined;
+  }
+
+  /** Connects if necessary. Rejects with a ReplyError. */
+  untilOpen(): Promise<void> {
+    if (this.isOpen) return Promise.resolve();
+    return new Promise((resolve, reject) => this.send({ take: () => resolve(), fail: reject }, NO_REQUEST));
   }
 
   /** A timeout fails all pending requests and closes, because a late reply would match the wrong request. */
@@ -311,7 +302,8 @@ export class ShardLink {
   }
 
   #handshakeRequests(connection: Connection): readonly (readonly Part[])[] {
-    const { protocol, database, readsReplicas, login, isReadOnly, scriptUser } = this.profile;
+    const { protocol, database, readsReplicas, login, isReadOnly, scriptUser, isPinned, isNoTouch } =
+      this.profile;
     const { username, password } = login ?? this.destination.connectOptions;
     return [
       ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
@@ -322,6 +314,8 @@ export class ShardLink {
       ...(scriptUser === undefined
         ? []
         : [["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser)]]),
+      ...(isPinned === true ? [["CLIENT", "SETINFO", BIND_ATTRIBUTE, "yes"]] : []),
+      ...(isNoTouch === true ? [["CLIENT", "NO-TOUCH", "ON"]] : []),
       ...(readsReplicas === true ? [["READONLY"]] : []),
     ];
   }
@@ -332,8 +326,11 @@ export class ShardLink {
     const bytes = encodeRequest(request);
     const receiver = new ReplyCollector((reply) => {
       if (this.#connection === undefined) return; // the connection was lost
+      if (request[2] === BIND_ATTRIBUTE) this.isBound = !isError(reply);
       if (!isError(reply)) return this.#handshake(outbox, more);
       const reason = withoutArguments(errorText(reply));
+      if (request[2] === BIND_ATTRIBUTE && /^(ERR|NOPERM) /.test(reason))
+        return this.#handshake(outbox, more);
       if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
       const isNameOptional =
         request[3] === READ_ONLY_CLIENT_NAME
@@ -354,7 +351,9 @@ export class ShardLink {
     this.#failure = undefined;
     this.#outbox = outbox;
     this.connectionCount++;
-    for (const { bytes, receiver } of queued) this.send(receiver, bytes);
+    for (const { bytes, receiver } of queued)
+      if (bytes.length === 0) deliverReply(receiver, NO_REQUEST);
+      else this.send(receiver, bytes);
   }
 
   #received(chunk: Uint8Array): void {
@@ -365,8 +364,7 @@ export class ShardLink {
       const end = this.#endOfReply(chunk, at);
       const { first } = this.#inFlight;
       const receiver =
-        this.#partial ??
-        (this.onPush !== undefined && chunk[at] === PUSH ? new ReplyCollector(this.onPush) : first);
+        this.#partial ?? (this.pushes?.mayBePush(chunk[at]!) === true ? this.#pushCollector() : first);
       if (end === undefined || receiver === undefined) {
         this.#counts.failed++;
         return this.close("protocol error: invalid or unexpected reply");
@@ -380,6 +378,12 @@ export class ShardLink {
     }
     this.destination.onSuccess();
     if (this.#isRetired && this.pendingCount === 0) this.close();
+  }
+
+  #pushCollector(): ReplyReceiver {
+    return new ReplyCollector((frame) => {
+      if (!this.pushes!.takePush(frame)) deliverReply(this.#inFlight.shift() ?? ignoreReply, frame);
+    });
   }
 
   #endOfReply(chunk: Uint8Array, from: number): number | undefined {

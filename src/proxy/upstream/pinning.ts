@@ -3,7 +3,7 @@
 import { PINNED_DATABASES_FIELD, PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { DEFAULT_PROFILE } from "./link.ts";
+import { DEFAULT_PROFILE } from "./profile.ts";
 import { ReplyCollector, replyWithin } from "./reply-collector.ts";
 import type { ProxyShard } from "./shard.ts";
 

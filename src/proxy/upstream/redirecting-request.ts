@@ -5,10 +5,10 @@ import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import { type ReplyReceiver, type ShardLink, deliverReply } from "./link.ts";
+import type { ShardLink } from "./link.ts";
+import { deliverReply, errorText, ignoreReply, type ReplyReceiver } from "./reply-collector.ts";
 import type { Redirects, RedirectTarget } from "./shard-set.ts";
 import type { ProxyShard } from "./shard.ts";
-import { errorText, ignoreReply } from "./reply-collector.ts";
 
 export const MAX_REDIRECTS = 16;
 /** TRYAGAIN means that a migration has moved only some of the request's keys, which does not last long. */

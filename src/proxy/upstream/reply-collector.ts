@@ -1,13 +1,30 @@
-// Helpers for the replies that the proxy reads itself instead of streaming them to a client.
+// The receiver of a reply, and helpers for the replies that the proxy reads itself.
 import { waitAtMost } from "../../io/clock.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { errorLine } from "../../resp/reply.ts";
-import type { ReplyReceiver, ShardLink } from "./link.ts";
 
 const LF = 10;
 const WAIT_STEP_MS = 50;
+
+export interface ReplyReceiver {
+  /** Receives the next part of the reply in [from, to). The bytes are valid only during the call. */
+  take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void;
+  /**
+   * Called instead of the reply, or of its remaining parts.
+   * @param isUnsent true if the request has certainly not reached the shard
+   */
+  fail(error: ReplyError, isUnsent?: boolean): void;
+}
+
+export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
+  receiver.take(reply, 0, reply.length, true);
+}
+
+interface RequestSender {
+  send(receiver: ReplyReceiver, request: Uint8Array): void;
+}
 
 export const errorBytes = (error: ReplyError): Uint8Array => bytesOf(errorLine(error.message));
 
@@ -46,13 +63,13 @@ export class ReplyCollector implements ReplyReceiver {
 }
 
 /** Resolves with the complete reply, which may be an error reply. */
-export const sendRequest = (link: ShardLink, request: Uint8Array): Promise<Uint8Array> =>
+export const sendRequest = (link: RequestSender, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
 /** Like `sendRequest`, but resolves with undefined after `timeoutMs`. */
 export async function replyWithin(
   timeoutMs: number,
-  link: ShardLink,
+  link: RequestSender,
   request: Uint8Array,
 ): Promise<Uint8Array | undefined> {
   let reply: Uint8Array | undefined;

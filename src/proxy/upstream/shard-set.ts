@@ -1,9 +1,10 @@
 // The shards of a pool and the mapping of keys to them. A key maps to a partition: a slot in a cluster,
 // otherwise a shard's index. A reload creates a new set, which each client adopts between transactions.
-import type { SlotHistory } from "../routing/slot-scan.ts";
 import type { PoolSettings } from "../config/settings.ts";
-import type { ConnectionProfile, ShardLink } from "./link.ts";
+import type { SlotHistory } from "../routing/slot-scan.ts";
+import type { ShardLink } from "./link.ts";
 import type { Pinning } from "./pinning.ts";
+import type { ConnectionProfile } from "./profile.ts";
 import type { RedirectOrigin } from "./script-redirects.ts";
 import type { ProxyShard } from "./shard.ts";
 

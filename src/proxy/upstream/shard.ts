@@ -1,13 +1,13 @@
 // One backend server of a pool: its address, connections and statistics.
+import type { Address } from "../../client/address.ts";
 import { after } from "../../io/clock.ts";
 import { FaultDomain } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { StatsTree } from "./stats-tree.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
-import type { Address } from "../../client/address.ts";
 import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
-import type { Counts, Destination, ConnectionProfile } from "./link.ts";
-import { ShardLink } from "./link.ts";
+import { type Counts, type Destination, ShardLink } from "./link.ts";
+import { type ConnectionProfile, keyOf } from "./profile.ts";
+import type { StatsTree } from "./stats-tree.ts";
 
 /** Used if the pool has no `timeout`. */
 const CONNECT_TIMEOUT_MS = 2000;
@@ -17,16 +17,6 @@ const MASTER_CHANGED = "the master changed; the previous master may have execute
 const DEMOTION_GRACE_MS = 1000;
 /** Any request can cause a handshake, so failures are logged at a limited rate. */
 const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
-
-export const keyOf = ({
-  protocol,
-  database,
-  readsReplicas,
-  login,
-  isReadOnly,
-  scriptUser,
-}: ConnectionProfile): string =>
-  `${protocol} ${database} ${readsReplicas} ${login?.id} ${isReadOnly} ${scriptUser}`;
 
 export class ProxyShard implements Destination {
   readonly name: string;

@@ -3,7 +3,7 @@ import { waitAtMost } from "../../../io/clock.ts";
 import { byteText } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
-import type { ConnectionProfile } from "../link.ts";
+import type { ConnectionProfile } from "../profile.ts";
 import { replyWithin } from "../reply-collector.ts";
 import type { ShardSet } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";

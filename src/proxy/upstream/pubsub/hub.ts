@@ -6,16 +6,17 @@ import { after, monotonicMs, pause, type Timer } from "../../../io/clock.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { Glob } from "../../../resp/glob.ts";
-import type { ConnectionProfile, ShardLogin } from "../link.ts";
-import { isNotificationChannel, NotificationFilter } from "./notification-filter.ts";
-import { SubscriberLink, type TopicKind, TOPIC_KINDS, VERBS } from "./subscriber-link.ts";
-import type { MasterWatcher, ShardSet } from "../shard-set.ts";
+import type { ConnectionProfile, ShardLogin } from "../profile.ts";
 import { bulksOf, errorText, isError } from "../reply-collector.ts";
+import type { MasterWatcher, ShardSet } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";
+import { isNotificationChannel, NotificationFilter } from "./notification-filter.ts";
+import { SubscriberLink, TOPIC_KINDS, type TopicKind, VERBS } from "./subscriber-link.ts";
 
 export interface Subscriber {
   readonly profile: ConnectionProfile;
-  readonly pinned?: { disconnect(reason: string): void } | undefined;
+  /** Called if the subscriber may have missed a message. */
+  onGap?(reason: string): void;
   push(message: Uint8Array): void;
 }
 
@@ -236,8 +237,7 @@ export class PubSubHub implements MasterWatcher {
   #onFeedLost(feed: SubscriberLink): void {
     for (const { required, clients } of this.#topics.values())
       if (required[0] === feed)
-        for (const { pinned } of clients)
-          pinned?.disconnect(`its subscription on ${feed.shard.name} was lost`);
+        for (const client of clients) client.onGap?.(`its subscription on ${feed.shard.name} was lost`);
   }
 
   /** Takes the broadcasts from another master, so that the subscribers of pinned databases can return at once. */

@@ -1,13 +1,13 @@
 // A keyspace notification is published only on the node of its key, so the proxy subscribes on every master. A
 // PUBLISH to the same channel looks identical, but the cluster broadcasts it. Both arrive once if the proxy accepts
 // such a message only from a node that serves the key.
+import { slotOf } from "../../../client/slots.ts";
 import { pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { readReply } from "../../../resp/reply-reader.ts";
 import { type OwnSlots, readOwnSlots } from "../../routing/slot-scan.ts";
-import { slotOf } from "../../../client/slots.ts";
-import { DEFAULT_PROFILE } from "../link.ts";
+import { DEFAULT_PROFILE } from "../profile.ts";
 import { bulksOf, isError, replyWithin } from "../reply-collector.ts";
 import type { Redirects } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";

@@ -4,9 +4,9 @@ import { type Failure, RespClient } from "../../../client/resp-client.ts";
 import { after, type Timer } from "../../../io/clock.ts";
 import { TlsError } from "../../../io/tls/errors.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
-import { Fifo } from "../fifo.ts";
-import type { ShardLogin } from "../link.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
+import { Fifo } from "../fifo.ts";
+import type { ShardLogin } from "../profile.ts";
 import type { ProxyShard } from "../shard.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
