@@ -2,32 +2,23 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { parseRedirect } from "../../client/redirect.ts";
-import { readSlots, slotOf, type SlotOwners } from "../../client/slots.ts";
+import { slotOf, type SlotOwners } from "../../client/slots.ts";
 import { after, monotonicMs, nowMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { encodeRequest } from "../../resp/encode.ts";
-import { readReply } from "../../resp/reply-reader.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
 import type { ShardLink } from "./link.ts";
 import { Pinning } from "./pinning.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, keyOf } from "./profile.ts";
-import { ReplyCollector, replyWithin } from "./reply-collector.ts";
 import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
 import { ShardClock } from "./shard-clock.ts";
 import type { ClusterSlots, Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
 import { ProxyShard } from "./shard.ts";
+import { SlotMapQueries } from "./slot-map-queries.ts";
 
-/** The slot map is refreshed periodically and after a redirect or failure, but at a limited rate. */
-const REFRESH_INTERVAL_MS = 5000;
-const MIN_REFRESH_INTERVAL_MS = 100;
-/** A node that is silent for this long may be about to fail over, so the map is refreshed more often. */
-const REPLY_TIMEOUT_MS = 1000;
-const FAST_REFRESH_INTERVAL_MS = 500;
 /** For this long after a slot has moved, notifications from its former master may still be in transit. */
 const FORMER_MASTER_MS = 1000;
-const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
 
 interface NewMaster {
   redirectedAtMs: number;
@@ -74,10 +65,8 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly #onSlots = contained((ranges: readonly SlotOwners[], sender: ProxyShard) =>
     this.#handleSlots(ranges, sender),
   );
-  #refreshedAtMs = -Infinity;
-  #isRefreshing = false;
+  readonly #queries: SlotMapQueries;
   #hasStopped = false;
-  #next = 0;
   /** Number of consecutive CLUSTER SLOTS replies that `#handleSlots` has not accepted. */
   #suspectReplyCount = 0;
 
@@ -87,6 +76,10 @@ export class ClusterShards implements ShardSet, Redirects {
     private readonly log: Log,
     private readonly changed: () => void,
   ) {
+    const beforeQuery = (node: ProxyShard): void => {
+      if (this.settings.database !== 0 || this.pinning.wasOn) this.pinning.learnFrom(node);
+    };
+    this.#queries = new SlotMapQueries({ nodes: () => this.nodes, beforeQuery, onSlots: this.#onSlots }, log);
     this.#unassigned = this.#create("for this slot", undefined);
     this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
     this.shards = settings.cluster.map((address) => this.#node(address));
@@ -185,7 +178,11 @@ export class ClusterShards implements ShardSet, Redirects {
 
   async syncMasters(): Promise<void> {
     const { shards } = this;
-    const views = await Promise.all(shards.map((node) => slotsOn(node).catch(() => undefined)));
+    const views = await Promise.all(
+      shards.map(
+        (node) => new Promise<readonly SlotOwners[] | undefined>((done) => this.#queries.query(node, done)),
+      ),
+    );
     if (this.#hasStopped) return;
     const silent = shards.filter((_, i) => views[i] === undefined);
     for (const [i, node] of shards.entries()) {
@@ -210,16 +207,14 @@ export class ClusterShards implements ShardSet, Redirects {
   stop(): void {
     this.#hasStopped = true;
     this.#clock.stop();
+    this.#queries.stop();
     for (const node of this.#destinations) node.close();
     for (const node of this.#retired.keys()) this.#closeRetired(node);
   }
 
   #tick(): void {
-    const nodes = this.#destinations;
-    for (const node of nodes) node.checkTimeout();
-    const isUrgent = this.watchers.size > 0 || nodes.some((node) => node.isUnresponsive(REPLY_TIMEOUT_MS));
-    if (monotonicMs() - this.#refreshedAtMs >= (isUrgent ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS))
-      this.refreshTopology();
+    for (const node of this.#destinations) node.checkTimeout();
+    this.#queries.tick(this.watchers.size > 0);
   }
 
   #chooseReadNode(nodes: readonly ProxyShard[], n: number): ProxyShard {
@@ -262,38 +257,8 @@ export class ClusterShards implements ShardSet, Redirects {
     );
   }
 
-  /** Requests the slot map. Rotates through the nodes, and prefers responsive ones. */
-  refreshTopology(): void {
-    if (this.#isRefreshing) return;
-    this.#isRefreshing = true;
-    const waitMs = Math.max(0, this.#refreshedAtMs + MIN_REFRESH_INTERVAL_MS - monotonicMs());
-    after(waitMs, () => {
-      if (this.#hasStopped) return;
-      this.#refreshedAtMs = monotonicMs();
-      const all = [...this.#nodes.values()];
-      const responsive = all.filter((node) => !node.isUnresponsive(REPLY_TIMEOUT_MS));
-      const nodes = responsive.length === 0 ? all : responsive;
-      const node = nodes[this.#next++ % nodes.length]!;
-      let hasTimedOut = false;
-      const timeout = after(REPLY_TIMEOUT_MS, () => {
-        hasTimedOut = true;
-        this.#isRefreshing = false;
-        this.refreshTopology();
-      });
-      const receiver = new ReplyCollector((reply) => {
-        if (hasTimedOut) return;
-        timeout.stop();
-        this.#isRefreshing = false;
-        try {
-          this.#handleSlots(readSlots(readReply(reply), node.address?.host ?? ""), node);
-        } catch (error) {
-          this.log.write("verbose", `CLUSTER SLOTS failed on node ${node.name}: ${String(error)}`);
-          this.refreshTopology();
-        }
-      });
-      if (this.settings.database !== 0 || this.pinning.wasOn) this.pinning.learnFrom(node);
-      node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
-    });
+  refreshTopology(from?: ProxyShard): void {
+    this.#queries.refresh(from);
   }
 
   /**
@@ -375,10 +340,4 @@ export class ClusterShards implements ShardSet, Redirects {
     this.changed();
     for (const master of added) this.#addNewMaster(master);
   }
-}
-
-/** Rejects unless the node replies with a slot map in time. */
-async function slotsOn(node: ProxyShard): Promise<readonly SlotOwners[]> {
-  const reply = await replyWithin(REPLY_TIMEOUT_MS, node.link(DEFAULT_PROFILE, 0), CLUSTER_SLOTS);
-  return readSlots(reply === undefined ? null : readReply(reply), node.address?.host ?? "");
 }

@@ -75,8 +75,11 @@ export interface Redirects {
    * @param origin required if the error may be the reply of a script
    */
   followRedirect(error: string, origin?: RedirectOrigin): RedirectTarget | undefined;
-  /** Schedules a refresh of the slot map. */
-  refreshTopology(): void;
+  /**
+   * Schedules a refresh of the slot map.
+   * @param from the node to ask, such as the sender of a MOVED error. No other node delays that query.
+   */
+  refreshTopology(from?: ProxyShard): void;
 }
 
 export interface ClusterSlots extends SlotHistory<ProxyShard> {
