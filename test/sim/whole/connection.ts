@@ -1,5 +1,12 @@
 // A RESP client connection on the simulated network. It uses the tests' own parser, not the one in src.
-import { type Argument, encodeRequest, type Plain, plain, ReplyReader } from "../../support/resp.ts";
+import {
+  type Argument,
+  encodeRequest,
+  type Plain,
+  plain,
+  ReplyReader,
+  type Value,
+} from "../../support/resp.ts";
 import type { Socket } from "../io/network.ts";
 import type { Simulation } from "../io/simulation.ts";
 import { failOnReply } from "../../support/unexpected.ts";
@@ -23,6 +30,7 @@ export class Connection {
   isClosed = false;
   /** Replies that no request was waiting for, such as Pub/Sub messages. */
   readonly pushes: Plain[] = [];
+  onPush = (push: Plain): void => void this.pushes.push(push);
   #socket: Socket | undefined;
   #unsent: Buffer = Buffer.alloc(0);
   readonly #waiting: ((reply: Plain) => void)[] = [];
@@ -45,8 +53,8 @@ export class Connection {
       data: (_socket, chunk) => {
         reader.feed(chunk);
         for (let reply = reader.next(); reply !== undefined; reply = reader.next()) {
-          const resolve = reply.value.kind === "push" ? undefined : this.#waiting.shift();
-          if (resolve === undefined) this.pushes.push(decode(reply.value));
+          const resolve = this.isPush(reply.value) ? undefined : this.#waiting.shift();
+          if (resolve === undefined) this.onPush(decode(reply.value));
           else resolve(decode(reply.value));
         }
       },
@@ -56,6 +64,10 @@ export class Connection {
       error: close,
     });
     attempt.ended.catch(close);
+  }
+
+  protected isPush(value: Value): boolean {
+    return value.kind === "push";
   }
 
   /** When the server saw this connection close. Infinity until then, and 0 if the connection never opened. */
