@@ -6,6 +6,7 @@ import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
 import type { ImportProgress } from "./slot-table.ts";
+import type { Handover, StreamPosition } from "./state/handovers.ts";
 
 export type ClusterEvent =
   /** Sent every 100 ms. */
@@ -130,6 +131,18 @@ export type ClusterEffect =
       readonly shard: boolean;
       readonly channel: Uint8Array;
       readonly payload: Uint8Array;
+      readonly publisher: NodeId;
+      readonly position: StreamPosition | undefined;
+    }
+  /** Open a journal for each of these pinned databases, which are about to arrive (see handover.ts). */
+  | { readonly type: "handoverStarted"; readonly handover: Handover; readonly databases: readonly number[] }
+  /** The markers that an atomic slot migration was waiting for have arrived. */
+  | { readonly type: "handoverReady" }
+  | {
+      readonly type: "handoverEnded";
+      readonly id: string;
+      readonly database: number;
+      readonly isTaken: boolean;
     }
   /**
    * `state.knownSubscription` has advanced: the publishing peers now know all local subscriptions up to that

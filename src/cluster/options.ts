@@ -104,6 +104,8 @@ export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
 export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
+  /** Returns true if databases are pinned to slots. Default: false. */
+  pinsDatabases?(): boolean;
   /** Returns false if a MEET from this peer must not end solo mode now. Default: true. */
   admitsPeer?(peer: NodeAddress): boolean;
   /** Returns the slots whose keys the master has announced, in the replication stream, that it will delete. */

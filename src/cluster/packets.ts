@@ -26,7 +26,7 @@ import {
 import { handleInvitation } from "./failover/failover-invitation.ts";
 import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";
-import { handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
+import { driveManual, handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
 import { type BusDialect, hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
 import { handleInterest } from "./bus/pubsub.ts";
@@ -40,6 +40,7 @@ import {
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 import { applyAttributes, attributesFor, dialectOf } from "./gossip/attributes.ts";
+import { countMessage, handleMarker, handleMarkerRequest, handleMarkerSeen } from "./handover.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
@@ -110,13 +111,19 @@ function dispatch(
       if (sender !== undefined) handleInterest(step, link, body);
       return;
     default:
-      if (sender !== undefined) dispatchFromKnown(step, sender, header, body);
+      if (sender !== undefined) dispatchFromKnown(step, link, sender, header, body);
   }
 }
 
 type Other = Exclude<Body, Heartbeat | InterestBody | { type: "unknown" }>;
 
-function dispatchFromKnown(step: StepContext, sender: ClusterNode, header: Header, body: Other): void {
+function dispatchFromKnown(
+  step: StepContext,
+  link: Link,
+  sender: ClusterNode,
+  header: Header,
+  body: Other,
+): void {
   switch (body.type) {
     case "fail":
       return handleFail(step, sender, body.node);
@@ -131,11 +138,13 @@ function dispatchFromKnown(step: StepContext, sender: ClusterNode, header: Heade
       handleInvitation(step, sender, header);
       return handleManualStart(step, sender);
     case "module":
-      return handleModuleMessage(step, sender, header, body);
+      return handleModuleMessage(step, link, sender, header, body);
     case "publish":
     case "publishShard": {
       const { channel, payload } = body;
-      return step.do({ type: "deliver", shard: body.type === "publishShard", channel, payload });
+      const shard = body.type === "publishShard";
+      const position = countMessage(link);
+      return step.do({ type: "deliver", shard, channel, payload, publisher: sender.id, position });
     }
     default:
       body satisfies never;
@@ -145,6 +154,7 @@ function dispatchFromKnown(step: StepContext, sender: ClusterNode, header: Heade
 /** Dispatches the messages that only slotmesh nodes send (see failover/write-acks/messages.ts). */
 function handleModuleMessage(
   step: StepContext,
+  link: Link,
   sender: ClusterNode,
   header: Header,
   message: ModuleMessage,
@@ -176,6 +186,14 @@ function handleModuleMessage(
       return handleReinstate(step, sender);
     case KINDS.voteNotice:
       return handleVoteNotice(step, text);
+    case KINDS.markerRequest:
+      return handleMarkerRequest(step, sender, text);
+    case KINDS.marker:
+      handleMarker(step, link, sender, text);
+      return driveManual(step);
+    case KINDS.markerSeen:
+      handleMarkerSeen(step, text);
+      return driveManual(step);
     case KINDS.deny:
       handleElectionDenied(step, sender, Number(text));
       return handleReservationDenied(step, sender, Number(text));

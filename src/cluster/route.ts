@@ -10,7 +10,10 @@ import { UNFILLED } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
 /** The part of the cluster state that routing reads. */
-export interface RoutingState extends Pick<ClusterState, "solo" | "ok" | "options" | "myself" | "nodes"> {
+export interface RoutingState extends Pick<
+  ClusterState,
+  "solo" | "ok" | "isCurrent" | "options" | "myself" | "nodes"
+> {
   readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
     readonly leaving: { has(slot: number): boolean };
   };
@@ -20,13 +23,22 @@ export interface RoutingState extends Pick<ClusterState, "solo" | "ok" | "option
  * Returns a snapshot of the routing state. Later changes to slot owners, migrating and importing slots, and
  * cluster_state do not affect the snapshot.
  */
-export function copyRoutingState({ solo, ok, options, myself, nodes, slots }: RoutingState): RoutingState {
+export function copyRoutingState({
+  solo,
+  ok,
+  isCurrent,
+  options,
+  myself,
+  nodes,
+  slots,
+}: RoutingState): RoutingState {
   const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.owner(slot));
   const leaving = new Set([...owners.keys()].filter((slot) => slots.leaving.has(slot)));
   const [migrating, importing] = [new Map(slots.migrating), new Map(slots.importing)];
   return {
     solo,
     ok,
+    isCurrent,
     options,
     myself,
     nodes,
@@ -60,6 +72,8 @@ export interface RouteRequest extends Redirectable {
   readonly migrate: boolean;
   /** True for SSUBSCRIBE, SUNSUBSCRIBE and SPUBLISH. */
   readonly shardPubsub: boolean;
+  /** True for Pub/Sub and INFO on a bound connection, which need the owner of a pinned database but no keys. */
+  readonly needsOnlyOwner?: boolean;
   /**
    * Counts the request's keys that exist and that are missing. Called only for a migrating or importing slot.
    */
@@ -97,6 +111,7 @@ export function route(state: RoutingState, request: RouteRequest): Verdict {
 function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undefined {
   if (state.ok) return undefined;
   const { options } = state;
+  if (request.needsOnlyOwner === true) return state.isCurrent ? undefined : { type: "down" };
   if (request.shardPubsub) return options.allowPubsubShardWhenDown ? undefined : { type: "down" };
   if (!options.allowReadsWhenDown) return { type: "down" };
   return request.write ? { type: "downForWrites" } : undefined;
@@ -118,6 +133,7 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
   const { migrating, importing } = state.slots;
   const { slot } = request;
   if (owner === state.myself && state.slots.leaving.has(slot)) return { type: "postponed" };
+  if (request.needsOnlyOwner === true) return undefined;
   const target = owner === state.myself ? migrating.get(slot) : undefined;
   const isImporting = target === undefined && importing.has(slot);
   if (target === undefined && !isImporting) return undefined;
@@ -147,7 +163,8 @@ export function servesAsking({ ok, slots, myself }: RoutingState, slot: number):
 
 function routeStable(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict {
   if (owner === state.myself) return HERE;
-  const mayRead = (request.readonly || request.shardPubsub) && !request.write;
+  const mayRead =
+    (request.readonly || request.shardPubsub) && !request.write && request.needsOnlyOwner !== true;
   return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request, owner);
 }
 
@@ -181,7 +198,7 @@ export function routeBlocked(state: ClusterState, request: BlockedRequest): Fina
   return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request, owner);
 }
 
-function redirect(
+export function redirect(
   state: RoutingState,
   type: "moved" | "ask",
   { slot, client }: Redirectable,

@@ -51,6 +51,7 @@ import type {
 import type { ClusterOptions, Random } from "./options.ts";
 import { SlotTable } from "./slot-table.ts";
 import type { Link, Lookup } from "./state/link.ts";
+import { Handovers } from "./state/handovers.ts";
 
 /** How long a forgotten node stays on the blacklist. Gossip about a blacklisted node is ignored. */
 export const BLACKLIST_MS = 60_000;
@@ -250,6 +251,7 @@ export class ClusterState extends PersistedState {
    */
   lastSubscription = 0;
   knownSubscription = 0;
+  readonly handovers = new Handovers();
   /**
    * Ticks until the last subscription list that this node sent to a peer expires; 0 = no peer has a valid
    * list (see bus/pubsub.ts).

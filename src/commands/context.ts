@@ -194,6 +194,8 @@ export interface Client {
   readsReplica: boolean;
   /** True after CLUSTER RECOVER FILL: the client may use unfilled slots, and its writes need no replica. */
   fillsSlots: boolean;
+  /** The pinned database that the connection is bound to, or 0. */
+  boundDatabase: number;
   /** True after CLIENT CAPA REDIRECT: a standalone replica redirects this client to its master. */
   followsRedirects: boolean;
   /** True after ASKING: the next request may access a slot that is being imported. */
@@ -209,6 +211,14 @@ export interface Client {
   finish(): void;
   /** Closes the connection immediately and logs `reason`. */
   close(reason: string): void;
+}
+
+/** The proxy's connections to a pinned database (resp/bound-connection.ts). The methods throw ReplyError. */
+export interface Bindings {
+  /** 16 bits that identify this process's hash order in SCAN cursors. */
+  readonly scanTag: bigint;
+  bind(client: Client): void;
+  resume(client: Client, ticket: string, reply: Reply): void;
 }
 
 /** The server's subsystems. Each command family declares the interface that it needs, and is listed here. */
@@ -230,6 +240,7 @@ export interface Server {
   readonly blocking: Blocking;
   readonly databases: Databases;
   readonly pubsub: PubSub;
+  readonly bindings: Bindings;
   readonly migration: Migration;
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;

@@ -35,17 +35,22 @@ export class Args {
 
   /** Copies the arguments from index `first` on, as a request that outlives the current one. */
   copy(first = 0): Args {
-    const count = this.count - first;
+    return Args.of(Array.from({ length: this.count - first }, (_, i) => this.view(first + i)));
+  }
+
+  /** Builds a request from copies of its words. */
+  static of(words: readonly Uint8Array[]): Args {
+    const count = words.length;
     const u32 = new Uint32Array(COPY_HEADER_WORDS + count * 2);
     u32[STATE_ARGC >>> 2] = count;
     u32[STATE_ARGV >>> 2] = COPY_HEADER_WORDS * 4;
     let size = 0;
     for (let i = 0; i < count; i++) {
       u32[COPY_HEADER_WORDS + i * 2] = size;
-      size += u32[COPY_HEADER_WORDS + i * 2 + 1] = this.length(first + i);
+      size += u32[COPY_HEADER_WORDS + i * 2 + 1] = words[i]!.length;
     }
     const copy = new Args({ bytes: new Uint8Array(size), u32 });
-    for (let i = 0; i < count; i++) copy.buffer.set(this.view(first + i), copy.ptr(i));
+    for (let i = 0; i < count; i++) copy.buffer.set(words[i]!, copy.ptr(i));
     return copy;
   }
 

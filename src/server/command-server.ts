@@ -34,11 +34,12 @@ export function createCommandServer(lower: LowerLayers, { admin }: Introspection
   const { databases } = lower.persistence;
   const { replication } = lower.replication;
   const { migration, slotMigrations } = lower.migration;
-  const { cluster, slotStats } = lower.cluster;
+  const { bindings, cluster, slotStats } = lower.cluster;
 
   return {
     table,
     acl,
+    bindings,
     blocking,
     pubsub,
     tracking,

@@ -55,7 +55,7 @@ export function createLayers(
   const core = { base, connections, writes, pubsub, execution, persistence };
   const replication = createReplication(core);
   const migration = createMigration({ ...core, replication });
-  const cluster = createCluster({ ...core, replication, migration });
+  const cluster = createCluster({ ...core, access, replication, migration });
   const search = createSearch({ ...core, replication, migration, cluster });
   const settings = createSettings({ ...core, replication, cluster });
   const sentinel = sentinelRole?.createSentinel({ base, connections, pubsub });

@@ -473,6 +473,9 @@ export class World implements WorldContext {
         return this.feed(node, { type: "resolved", name: effect.name, ips: [] });
       case "disownSlotKeys":
       case "fenceAcks":
+      case "handoverStarted":
+      case "handoverReady":
+      case "handoverEnded":
       case "epochReserved":
       case "subscriptionsKnown":
       case "routesChanged":

@@ -18,6 +18,8 @@ import type { BusMessage, InterestBody } from "./message.ts";
 import { covers, type SubscriptionKey, channelKey, withSubscription } from "./interest.ts";
 import type { Link } from "../state/link.ts";
 import type { StepContext } from "../step-context.ts";
+import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
+import { expireNumbering } from "../handover.ts";
 
 /** How long the publisher may use a summary, counted from its request. */
 const LEASE_MS = 1000;
@@ -38,6 +40,8 @@ const PUBSUB_MESSAGE_BYTES = 256;
 
 export interface PubSubMessage {
   readonly shard: boolean;
+  /** The slot of a shard channel. Set only if databases are pinned. */
+  readonly slot?: number | undefined;
   readonly channel: Uint8Array;
   readonly payload: Uint8Array;
 }
@@ -46,17 +50,23 @@ export interface PubSubMessage {
 
 /**
  * Sends a Pub/Sub message to the nodes that may have subscribers. A shard channel's message goes only to
- * nodes in this shard.
+ * the channel's shard and to the owners of pinned databases, whose bound connections may use any channel.
  */
-export function publish(step: StepContext, { shard, channel, payload }: PubSubMessage): void {
+export function publish(step: StepContext, { shard, slot, channel, payload }: PubSubMessage): void {
   const { state } = step;
-  const shardMaster = state.shardMasterOf(state.myself);
+  state.handovers.publishedCount++;
+  const shardMaster = slot === undefined ? state.shardMasterOf(state.myself) : state.slots.owner(slot);
+  const pinnedOwners = slot === undefined ? undefined : PINNED_SLOTS.map((each) => state.slots.owner(each));
   const hash = channelKey(channel, shard);
   const nowMs = state.clock.leaseMs;
   let message: BusMessage | undefined;
   for (const node of state.peers()) {
     const link = node.linkUp ? state.links.get(node.link!) : undefined;
-    if (link === undefined || (shard && state.shardMasterOf(node) !== shardMaster)) continue;
+    if (link === undefined) continue;
+    expireNumbering(step, node, link);
+    const maySkip = link.forwardsAllUntilMs === undefined;
+    if (maySkip && shard && state.shardMasterOf(node) !== shardMaster && !pinnedOwners?.includes(node))
+      continue;
     const peerInterest = (link.peerInterest ??= { askedAtMs: 0, bytes: 0, answer: undefined });
     peerInterest.bytes += PUBSUB_MESSAGE_BYTES + payload.length;
     if (peerInterest.bytes >= ASK_BYTES && !isWithin(RENEW_MS, peerInterest.askedAtMs, nowMs)) {
@@ -65,7 +75,7 @@ export function publish(step: StepContext, { shard, channel, payload }: PubSubMe
       step.send(link.id, { type: "interestRequest", askedAtMs: nowMs });
     }
     const { answer } = peerInterest;
-    if (answer !== undefined && isWithin(LEASE_MS, answer.askedAtMs, nowMs)) {
+    if (maySkip && answer !== undefined && isWithin(LEASE_MS, answer.askedAtMs, nowMs)) {
       const { interest } = answer;
       if (!covers(interest, hash) && (shard || !covers(interest, channel))) continue;
     }

@@ -17,6 +17,8 @@ import type { StepContext } from "../step-context.ts";
 import { isVoter, votesNeeded, votersOf, canStillWin, backoffMs, distinctEpoch } from "./majority.ts";
 import { hasRecentData } from "./validity.ts";
 import { electionDelayMs, mastersAhead, retryDelayMs } from "./election-delay.ts";
+import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
+import { endHandover } from "../handover.ts";
 
 /**
  * Advances this replica's election. Called after every event, because any event may allow the election to
@@ -291,6 +293,7 @@ export function takeOver(step: StepContext, configEpoch: number): void {
   state.lastVoteEpoch = state.currentEpoch;
   state.askedSiblingsAtMs = 0; // with cluster-write-acks, this prevents a later `withdraw` message, which would let the siblings acknowledge the old master's writes again
   const claimed = old.slots.slice();
+  endHandover(step, PINNED_SLOTS, hasAllData(step.state));
   becomeMaster(step);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
   settleAfterPromotion(step);

@@ -9,6 +9,8 @@ import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { type ClusterState, isOffsetFinal } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
+import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
+import { endHandover, prepareHandover } from "../handover.ts";
 
 /** The master pauses writes for longer than the failover timeout, so that it has time to learn the result. */
 const PAUSE_TIMEOUTS = 2;
@@ -53,9 +55,11 @@ export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[
 
 function askMaster(step: StepContext, endAtMs: number): void {
   const { state, nowMs } = step;
-  state.manual = { phase: "waiting", endAtMs, askedAtMs: nowMs };
   const master = state.masterOf(state.myself);
-  if (master?.link !== undefined) step.send(master.link, { type: "mfStart" });
+  const pinnedSlots = PINNED_SLOTS.filter((slot) => state.slots.owner(slot) === master);
+  const isPrepared = master === undefined || prepareHandover(step, pinnedSlots, master.id);
+  state.manual = { phase: "waiting", endAtMs, askedAtMs: isPrepared ? nowMs : -Infinity };
+  if (isPrepared && master?.link !== undefined) step.send(master.link, { type: "mfStart" });
 }
 
 /** Master: handles MFSTART, a replica's request to pause writes. */
@@ -109,7 +113,7 @@ export function checkCaughtUp(step: StepContext): void {
   step.log("notice", "All master replication stream processed, manual failover can start.");
 }
 
-/** Called at every tick. Times out the failover, or repeats MFSTART. */
+/** Called at every tick, and when a handover advances. Times out the failover, or sends MFSTART. */
 export function driveManual(step: StepContext): void {
   expireManual(step);
   const { manual } = step.state;
@@ -143,5 +147,6 @@ export function ageManual(step: StepContext, stalledMs: number): void {
 export function endManual(step: StepContext): void {
   const { state } = step;
   if (state.manual.phase === "yielding") step.do({ type: "resumeWrites" });
+  else if (state.manual.phase !== "idle") endHandover(step, PINNED_SLOTS, false);
   state.manual = { phase: "idle" };
 }

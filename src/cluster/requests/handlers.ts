@@ -28,6 +28,7 @@ import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
 import type { StepContext } from "../step-context.ts";
 import { withdraw } from "../failover/write-acks/eligibility.ts";
+import { endHandover, prepareHandover } from "../handover.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
@@ -45,8 +46,15 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
   // the check for a save error below. The migration's target has taken the slots or not, whether or not this
   // node can save nodes.conf, so this node must be able to act on that outcome.
   if (request.type === "giveSlots") return giveSlots(step, request);
-  if (request.type === "reserveEpoch") return reserveEpoch(step, request.slots, request.from);
-  if (request.type === "cancelReservations") return cancelReservations(step, request.slots, request.from);
+  if (request.type === "reserveEpoch") {
+    const isPrepared = prepareHandover(step, request.slots, request.from);
+    const answer = reserveEpoch(step, request.slots, request.from);
+    return isPrepared ? answer : refuse("The handover of a pinned database is not prepared yet");
+  }
+  if (request.type === "cancelReservations") {
+    endHandover(step, request.slots, false);
+    return cancelReservations(step, request.slots, request.from);
+  }
   if (request.type === "releaseSlots" && !request.isInDoubt) return releaseSlots(step, request);
   // An error reply must mean that nothing changed, so take a checkpoint to roll back to if the save fails.
   const { saveError } = step.state;

@@ -27,6 +27,7 @@ import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refus
 import { isReserved, reserveEpoch } from "./reservations.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
+import { endHandover } from "../handover.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
@@ -147,6 +148,7 @@ export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"
   // The source deletes its keys once it learns of this, so the new ownership must survive a power failure.
   step.beginDurableChange();
   useEpoch(step, epoch);
+  endHandover(step, slots, true);
   for (const slot of slots) {
     state.slots.close(slot);
     state.slots.assign(slot, state.myself);

@@ -71,6 +71,8 @@ export type ClusterRequest =
   | {
       readonly type: "publish";
       readonly shard: boolean;
+      /** The slot of a shard channel. Set only if databases are pinned. */
+      readonly slot?: number | undefined;
       readonly channel: Uint8Array;
       readonly payload: Uint8Array;
     };

@@ -2,6 +2,7 @@
 import type { Interest } from "../bus/interest.ts";
 import type { Header, LinkId, NodeId } from "../bus/message.ts";
 import type { BusAddress, ClusterNode } from "../node.ts";
+import type { StreamPosition } from "./handovers.ts";
 
 /** Publisher's state for one link: the last request and the peer's subscription summary. */
 export interface PeerInterest {
@@ -75,4 +76,8 @@ export interface Link {
    */
   peerInterest?: PeerInterest;
   advertised?: AdvertisedInterest;
+  /** Set while the peer numbers this node's Pub/Sub messages, so that none may be skipped (see ../handover.ts). */
+  forwardsAllUntilMs?: number | undefined;
+  /** The peer's last Pub/Sub message, while the peer forwards all of them. */
+  position?: StreamPosition | undefined;
 }

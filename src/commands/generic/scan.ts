@@ -8,6 +8,7 @@ import type { Reply, Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../../resp/glob.ts";
+import { slotAt } from "../../engine/keyspace/databases.ts";
 
 /** Collects matching keys as address-length pairs, to avoid allocating an object per key. */
 class Found {
@@ -87,6 +88,13 @@ export function readScanOptions(args: Args, readOther: (index: number) => void):
   return { pattern, glob: pattern && new Glob(pattern), count, type };
 }
 
+/** On a bound connection, a cursor is the engine's cursor * TAG_RANGE + the tag of the process. */
+const TAG_RANGE = 0x1_0000n;
+
+/** Every process scans the hash slots in the same order, so a foreign cursor restarts only its current slot. */
+const untag = (cursor: bigint, tag: bigint): bigint =>
+  cursor % TAG_RANGE === tag ? cursor / TAG_RANGE : BigInt(slotAt(cursor / TAG_RANGE));
+
 /**
  * SCAN. COUNT limits the work per call, not the number of results: keys that the filters reject count too.
  * Expired keys that match the pattern are deleted.
@@ -107,11 +115,12 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
     }
     found.add(key);
   };
-  const next = ctx.keys.databases.scan(cursor, count, visit, true);
+  const tag = ctx.client.boundDatabase === 0 ? undefined : ctx.server.bindings.scanTag;
+  const next = ctx.keys.databases.scan(tag === undefined ? cursor : untag(cursor, tag), count, visit, true);
   // Redis looks up each key for the TYPE filter, which counts as a keyspace hit.
   ctx.keys.databases.noteHits(lookups);
   reply.array(2);
-  reply.bulk(next.toString());
+  reply.bulk(String(tag === undefined || next === 0n ? next : next * TAG_RANGE + tag));
   found.write(reply);
   for (const key of expired) ctx.keys.has(key);
 }

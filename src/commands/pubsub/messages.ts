@@ -65,7 +65,8 @@ const publishTo =
     if (cluster === undefined) ctx.relay();
     else if (cluster.state.nodes.size > 1) {
       const [channel, payload] = [args.bytes(1), args.bytes(2)];
-      cluster.ask({ type: "publish", shard: kind === "shard", channel, payload });
+      const slot = kind === "shard" && ctx.keys.pinned.isOn ? ctx.keys.slotOf(channel) : undefined;
+      cluster.ask({ type: "publish", shard: kind === "shard", slot, channel, payload });
     }
     reply.integer(count);
   };

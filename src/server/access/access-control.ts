@@ -90,6 +90,7 @@ export class NodeAccessControl implements AccessControl {
   }
 
   restrictScripts(client: Client, text: string): void {
+    if (text === "") return void (connectionOf(client).scriptUser = undefined);
     try {
       // The rules could exceed those of a restricted user, so its scripts get no permission.
       const rules = client.user.isRestricted ? client.user.name : text;

@@ -42,8 +42,12 @@ import type { NodePubSub, SlotOwnership } from "../pubsub/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 import { pinnedRequestObstacle } from "./pinned-requests.ts";
 import type { ImportProgress } from "../../cluster/slot-table.ts";
+import type { BoundConnections } from "./bound/connections.ts";
+import type { Journals } from "./bound/journals.ts";
 
 interface ClusterParts extends SlotRoutingParts {
+  readonly bindings: BoundConnections;
+  readonly journals: Journals;
   readonly backlog: Backlog;
   readonly tls: NodeTls;
   readonly directory: string;
@@ -104,6 +108,7 @@ export class Cluster implements ClusterApi {
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.pinned.countInSlot(slot),
       isEmpty: () => (keys.pinned.isOn ? keys.pinned.countInStage(0) : keys.databases.size(0)) === 0,
+      pinsDatabases: () => keys.pinned.isOn,
       admitsPeer: (peer) => parts.soloDatabases.admitsPeer(peer),
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),
@@ -269,6 +274,10 @@ export class Cluster implements ClusterApi {
     // After these requests the node may soon serve any slot, so no deletion may remain pending.
     if (request.type === "replicate" || request.type === "reset") this.parts.slotEffects.finishDeletions();
     const { answer, effects } = this.#machine.ask(request, steadyMs());
+    if (request.type === "publish" && this.parts.journals.isActive) {
+      const { stream, publishedCount } = this.state.handovers;
+      this.parts.journals.onMessage(request, this.id, { stream: stream!, number: publishedCount });
+    }
     const error = this.bus.perform(effects);
     if (error !== undefined) return saveFailedError(error);
     if (request.type === "reset" && !("error" in answer)) this.wasReset.emit();
@@ -366,6 +375,8 @@ export class Cluster implements ClusterApi {
   }
 
   #beforeTick(): ReplicationFacts {
+    this.parts.journals.expire();
+    if (!this.state.ok) this.parts.bindings.update(); // no effect reports that the majority is lost too
     this.parts.soloDatabases.meetWaitingPeers(({ ip, port, busPort }) =>
       this.ask({ type: "meet", ip, port, busPort }),
     );

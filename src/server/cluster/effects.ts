@@ -16,8 +16,12 @@ import type { ExecutionFrame } from "../writes/frame.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { ClusterView, SlotEffects } from "./slot-effects.ts";
 import type { SoloDatabases } from "./solo-databases.ts";
+import type { BoundConnections } from "./bound/connections.ts";
+import type { Journals } from "./bound/journals.ts";
 
 interface EffectParts {
+  readonly bindings: BoundConnections;
+  readonly journals: Journals;
   readonly cron: Cron;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
@@ -33,11 +37,21 @@ interface EffectParts {
   readonly soloDatabases: SoloDatabases;
 }
 
+const OWNERSHIP_EFFECTS: ReadonlySet<NodeEffect["type"]> = new Set([
+  "emptyKeyspace",
+  "disownSlotKeys",
+  "replicateFrom",
+  "resumeWrites",
+  "routesChanged",
+]);
+
 export class ClusterEffects {
   constructor(private readonly parts: EffectParts) {}
 
   execute(effect: Exclude<NodeEffect, { type: "resolve" }>, cluster: ClusterView): void {
-    const { cron, databases, frame, log, pauses, pubsub, replication, slotEffects } = this.parts;
+    const { cron, databases, frame, journals, log, pauses, pubsub, replication, slotEffects } = this.parts;
+    // A ticket must precede the replies and invalidations that a lost slot causes.
+    if (OWNERSHIP_EFFECTS.has(effect.type)) this.parts.bindings.update();
     switch (effect.type) {
       case "log":
         return log.write(effect.level, effect.text);
@@ -69,9 +83,15 @@ export class ClusterEffects {
       case "resumeWrites":
         return pauses.end("failover");
       case "deliver":
-        return void pubsub.publish(effect.shard ? "shard" : "channel", effect.channel, effect.payload);
+        if (journals.isActive) journals.onMessage(effect, effect.publisher, effect.position);
+        return pubsub.publishFromPeer(effect, effect.position);
+      case "handoverStarted":
+        return journals.onHandoverStarted(effect.handover, effect.databases);
+      case "handoverEnded":
+        return journals.onHandoverEnded(effect.id, effect.database, effect.isTaken);
       case "subscriptionsKnown":
         return pubsub.onSubscriptionsConfirmed();
+      case "handoverReady":
       case "epochReserved":
         return this.parts.slotMigrations.wake();
       default:

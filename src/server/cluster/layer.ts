@@ -17,10 +17,14 @@ import { SlotEffects } from "./slot-effects.ts";
 import { NodeSlotStats } from "./slot-stats.ts";
 import { SoloDatabases } from "./solo-databases.ts";
 import { ConfigError } from "../../config/kinds.ts";
+import type { AccessLayer } from "../access/layer.ts";
+import { BoundConnections } from "./bound/connections.ts";
+import { Journals } from "./bound/journals.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
   readonly connections: ConnectionsLayer;
+  readonly access: AccessLayer;
   readonly writes: WritesLayer;
   readonly pubsub: PubSubLayer;
   readonly execution: ExecutionLayer;
@@ -30,6 +34,8 @@ interface LowerLayers {
 }
 
 export interface ClusterLayer {
+  readonly bindings: BoundConnections;
+  readonly journals: Journals;
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
   readonly disownedKeys: SlotKeyInvalidator;
@@ -50,6 +56,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   const { exportTracker, importStaging, migration, slotDeletions, slotMigrations } = lower.migration;
   const { master, state } = replication;
 
+  const { bindings, journals } = createBindings(lower);
   const disownedKeys = new SlotKeyInvalidator({ keys, memory }, feed);
   const slotStats = new NodeSlotStats({ blockedClients, cron, keys, reply });
   const slotEffects = new SlotEffects({
@@ -80,6 +87,8 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
     state,
   });
   const effects = new ClusterEffects({
+    bindings,
+    journals,
     cron,
     databases,
     frame,
@@ -96,6 +105,8 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   });
   const openCluster = (): Cluster =>
     new Cluster({
+      bindings,
+      journals,
       backlog,
       config,
       directory,
@@ -135,6 +146,7 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   });
 
   links.connect(admission, "address", cluster && new AddressGate(cluster, gates, table));
+  links.connect(bindings, "cluster", cluster);
   links.connect(clients, "bus", cluster?.bus);
   links.connect(pubsub, "cluster", cluster);
   links.connect(pubsub, "slotStats", slotStats);
@@ -144,5 +156,33 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
   links.connect(aof, "bus", cluster?.bus);
   links.connect(state, "cluster", cluster);
   links.connect(slotMigrations, "cluster", cluster);
-  return { cluster, disownedKeys, slotStats, soloDatabases };
+  return { bindings, cluster, disownedKeys, journals, slotStats, soloDatabases };
+}
+
+function createBindings(lower: LowerLayers): { bindings: BoundConnections; journals: Journals } {
+  const { config, links, table } = lower.base;
+  const { clients } = lower.connections;
+  const { acl } = lower.access;
+  const { blockedClients, notifications, pubsub, tracking } = lower.pubsub;
+  const { transactions } = lower.execution;
+
+  const journals = new Journals(lower.writes.feed);
+  const bindings = new BoundConnections({
+    acl,
+    blockedClients,
+    clients,
+    config,
+    journals,
+    pubsub,
+    table,
+    tracking,
+    transactions,
+  });
+
+  notifications.published.on((database, channel, payload) =>
+    journals.onNotification(database, channel, payload),
+  );
+  transactions.replacing.on((database) => journals.onReplaced(database));
+  links.declare(bindings, "cluster");
+  return { bindings, journals };
 }

@@ -73,9 +73,11 @@ export class SlotEffects {
       slotDeletions.finish(served);
       importStaging.finishDeletions(served);
     });
+    // A bound connection's watches follow the database, and no key changes while its slot is leaving.
     this.parts.transactions.routesChanged(
-      (slot) =>
-        state.slots.leaving.has(slot) || state.slots.owner(slot) !== state.shardMasterOf(state.myself),
+      (slot, isBound) =>
+        (state.slots.leaving.has(slot) && !isBound) ||
+        state.slots.owner(slot) !== state.shardMasterOf(state.myself),
     );
     routing.routesChanged();
     this.parts.slotStats.routesChanged(state);

@@ -48,7 +48,7 @@ export class SlotRouting implements SlotAuthority {
   }
 
   refusal(
-    { slot, isCrossSlot, isPinned, id, flags, eachKey }: SlotRequest,
+    { slot, isCrossSlot, isPinned, needsOnlyOwner, id, flags, eachKey }: SlotRequest,
     client: ClientConnection,
   ): RouteRejection | undefined {
     const { config, table, keys, memory } = this.parts;
@@ -63,6 +63,7 @@ export class SlotRouting implements SlotAuthority {
       slot,
       client,
       isPinned,
+      needsOnlyOwner,
       crossSlot: isCrossSlot,
       multipleKeys: hasDifferentKeys(memory, eachKey),
       write: (flags & flagBit.write) !== 0,

@@ -11,6 +11,7 @@ import { Decoder } from "../../resp/decoder.ts";
 import { NEEDS_AUTH, NEEDS_SCRIPT_FLAGS, NEEDS_UNSUBSCRIBED, REDIRECT_GATES } from "../base/gates.ts";
 import type { Logs } from "./logs.ts";
 import type { Transaction } from "./transaction.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 
 type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
@@ -35,6 +36,12 @@ export abstract class ClientSession {
   libraryName = "";
   libraryVersion = "";
   database = 0;
+  /** The pinned database that the connection is bound to (cluster/bound/), or 0. */
+  boundDatabase = 0;
+  /** The reply to every request, once the connection's state has left with its database. */
+  movedError: ReplyError | undefined;
+  /** By stream: the number of the last Pub/Sub message that a former owner of the database has delivered. */
+  delivered: ReadonlyMap<string, number> | undefined;
   #protocol: 2 | 3 = 2;
   /** The RESP version of the current reply. A script has its own. */
   replyProtocol: 2 | 3 = 2;

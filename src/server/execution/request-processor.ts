@@ -48,6 +48,7 @@ export class RequestProcessor {
     const { decoder, transaction } = client;
     const id = runner.prepareRequest(client, decoder.argc, knownId);
     client.lastCommand = id; // even if the request is then rejected or postponed
+    if (client.movedError !== undefined) return this.parts.output.error(client.movedError.message);
     if (id === UNKNOWN) return errors.rejectUnknown(client);
     if (!table.acceptsCount(id, decoder.argc)) return errors.reject(client, id, wrongArity(table, id));
     let needs = gates.needs[id]!;

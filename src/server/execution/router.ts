@@ -43,6 +43,8 @@ export interface SlotRequest {
   readonly isCrossSlot: boolean;
   /** True if `slot` is that of the client's pinned database. */
   readonly isPinned: boolean;
+  /** True if the request needs the owner of that database, but none of its keys. */
+  readonly needsOnlyOwner: boolean;
   /** The command id; that of EXEC for a transaction. */
   readonly id: number;
   /** The command's flag bits. For a transaction, those of all its commands. */
@@ -55,6 +57,8 @@ export class Router {
   readonly #onlyKey: Uint8Array;
   /** By command id: 1 if the command uses the selected database. A shard channel is in no database. */
   readonly #usesDatabase: Uint8Array;
+  /** By command id: 1 if a bound connection runs the command on its database's owner. */
+  readonly #followsBinding: Uint8Array;
   readonly #keyPositions = new KeyPositions();
 
   constructor(
@@ -68,6 +72,9 @@ export class Router {
   ) {
     this.hasKeys = table.hasKeys;
     this.#onlyKey = table.onlyKey;
+    this.#followsBinding = Uint8Array.from(table.rows, ({ group, fullName }) =>
+      group === "pubsub" || fullName === "info" ? 1 : 0,
+    );
     this.#usesDatabase = Uint8Array.from(table.rows, ({ id, group, command }) =>
       command.usesDatabase === true || (table.hasKeys[id] === 1 && group !== "pubsub") ? 1 : 0,
     );
@@ -75,11 +82,15 @@ export class Router {
 
   /** True if the command needs `route`. */
   isRouted(id: number, client: ClientConnection): boolean {
-    return this.hasKeys[id] === 1 || this.pinned.slotOf(client.database) !== undefined;
+    return (
+      this.hasKeys[id] === 1 || this.pinned.slotOf(client.database || client.boundDatabase) !== undefined
+    );
   }
 
-  /** Returns the slot of the client's pinned database if the command uses that database. */
+  /** Returns the slot of the client's pinned database if the command uses that database or follows it. */
   pinnedSlot(id: number, client: ClientConnection): number | undefined {
+    if (client.boundDatabase !== 0 && this.#followsBinding[id] === 1)
+      return this.pinned.slotOf(client.boundDatabase);
     if (client.database === 0 || this.#usesDatabase[id] === 0 || client.isMaster) return undefined;
     return this.pinned.slotOf(client.database);
   }
@@ -128,9 +139,12 @@ export class Router {
   ): RouteRejection | undefined {
     const authority = this.authority!;
     if (this.hasKeys[id] === 1) this.locate(id, hashSlot);
-    if (authority.serveHere[slot] === 1) return this.pinned.obstacle;
+    const needsOnlyOwner = this.#followsBinding[id] === 1;
+    const obstacle = needsOnlyOwner ? undefined : this.pinned.obstacle;
+    if (authority.serveHere[slot] === 1) return obstacle;
     return (
-      authority.refusal({ ...this.#request(slot, false, id), isPinned: true }, client) ?? this.pinned.obstacle
+      authority.refusal({ ...this.#request(slot, false, id), isPinned: true, needsOnlyOwner }, client) ??
+      obstacle
     );
   }
 
@@ -192,7 +206,13 @@ export class Router {
     if (authority.serveHere[slot] === 1 && !isCrossSlot) return isPinned ? this.pinned.obstacle : undefined;
     const eachKey = (visit: KeyVisitor): void =>
       this.eachRequest(id, transaction, (queued) => void this.eachKey(queued, visit));
-    return authority.refusal({ slot, isCrossSlot, isPinned, id, flags: transaction.flags, eachKey }, client);
+    let needsOnlyOwner = isPinned && client.boundDatabase !== 0 && client.watchedCount === 0;
+    if (needsOnlyOwner)
+      this.eachRequest(id, transaction, (queued) => (needsOnlyOwner &&= this.#usesDatabase[queued] === 0));
+    return authority.refusal(
+      { slot, isCrossSlot, isPinned, needsOnlyOwner, id, flags: transaction.flags, eachKey },
+      client,
+    );
   }
 
   /**
@@ -262,6 +282,7 @@ export class Router {
       slot,
       isCrossSlot,
       isPinned: false,
+      needsOnlyOwner: false,
       id,
       flags: this.declared.of(id),
       eachKey: (visit) => void this.eachKey(id, visit),

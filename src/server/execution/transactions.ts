@@ -9,6 +9,7 @@ import type { RouteRejection, Router } from "./router.ts";
 import { Transaction } from "../connections/transaction.ts";
 import { Watches } from "./watches.ts";
 import type { Parts } from "./parts.ts";
+import { Emitter } from "../base/emitter.ts";
 
 /** How a command is treated after MULTI. */
 const QUEUED = 0;
@@ -25,7 +26,9 @@ interface TransactionParts extends Parts<
 }
 
 export class NodeTransactions implements Transactions {
-  readonly #watches: Watches;
+  readonly watches: Watches;
+  /** Emitted before a database, or every database, gets other contents without key events. */
+  readonly replacing = new Emitter<[database: number | undefined]>();
   /** By command id: one of the constants above. */
   readonly #roles: Uint8Array;
   readonly #selectsDatabase: Uint8Array;
@@ -34,8 +37,8 @@ export class NodeTransactions implements Transactions {
 
   constructor(private readonly parts: TransactionParts) {
     const { table, requests, keys, feed } = parts;
-    this.#watches = new Watches(requests.memory, keys, () => feed.refresh());
-    feed.add(this.#watches);
+    this.watches = new Watches(requests.memory, keys, () => feed.refresh());
+    feed.add(this.watches);
     this.#roles = Uint8Array.from(table.rows, ({ command: { duringMulti } }) =>
       duringMulti === undefined ? QUEUED : ROLES[duringMulti],
     );
@@ -60,33 +63,38 @@ export class NodeTransactions implements Transactions {
   }
 
   watch(client: Client, args: Args, index: number): void {
-    this.#watches.add(connectionOf(client), args.at(index));
+    this.watches.add(connectionOf(client), args.at(index));
   }
 
   unwatch(client: Client): void {
     const connection = connectionOf(client);
-    this.#watches.drop(connection);
+    this.watches.drop(connection);
     connection.isDirty = false;
   }
 
   beforeFlush(database?: number): void {
-    this.#watches.beforeFlush(database);
+    this.watches.beforeFlush(database);
   }
 
   beforeSwap(a: number, b: number): void {
-    this.#watches.beforeSwap(a, b);
+    this.watches.beforeSwap(a, b);
+    for (const database of [a, b]) this.replacing.emit(database);
   }
 
   /** Called before a full sync replaces the data. */
   beforeReplace(): void {
-    this.#watches.beforeReplace();
+    this.watches.beforeReplace();
+    this.replacing.emit(undefined);
   }
 
   /** Fails the watches in the pinned databases whose changes this node may no longer see. */
-  routesChanged(isElsewhere: (slot: number) => boolean): void {
+  routesChanged(isElsewhere: (slot: number, isBound: boolean) => boolean): void {
     const { pinned } = this.parts.keys;
     if (pinned.isOn)
-      this.#watches.beforeReplace((database) => database !== 0 && isElsewhere(pinned.slotOf(database)!));
+      this.watches.beforeReplace(
+        (database, client) =>
+          database !== 0 && isElsewhere(pinned.slotOf(database)!, client.boundDatabase === database),
+      );
   }
 
   /** If the client's batch is still running, the dispatcher calls this again after the batch. */
@@ -162,16 +170,16 @@ export class NodeTransactions implements Transactions {
   }
 
   watchedKeys(): Iterable<Uint8Array> {
-    return this.#watches.watchedKeys();
+    return this.watches.watchedKeys();
   }
 
   get watchedKeyCount(): number {
-    return this.#watches.keyCount;
+    return this.watches.keyCount;
   }
 
   /** Unwatches all keys and returns false if one changed. Throws if a queued request was rejected. */
   mayRun(client: ClientConnection, transaction: Transaction): boolean {
-    this.#watches.recheck(client);
+    this.watches.recheck(client);
     const { isDirty } = client;
     this.unwatch(client);
     if (transaction.isAborted) throw TRANSACTION_ABORTED;

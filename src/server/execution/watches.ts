@@ -2,7 +2,7 @@
 // already expired before WATCH is not a change.
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { byteText } from "../../resp/byte-text.ts";
+import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { KeyListener } from "../writes/key-feed.ts";
@@ -16,6 +16,9 @@ interface Watch {
   /** The key was still stored at WATCH, but had expired. */
   readonly hadExpired: boolean;
 }
+
+/** A watched key, one character per byte, and whether it existed at WATCH. */
+export type SavedWatch = readonly [key: string, existed: boolean];
 
 const qualifyKey = (database: number, key: string): string => `${database} ${key}`;
 
@@ -49,13 +52,26 @@ export class Watches implements KeyListener {
 
   add(client: ClientConnection, key: Slice): void {
     if (client.isDirty) return; // EXEC will fail anyway
-    const bytes = this.memory.copy(key);
-    const { database } = client;
+    this.#add(client, client.database, this.memory.copy(key));
+  }
+
+  /** Returns the client's watches for the database's next owner, or null if EXEC must fail there. */
+  save(client: ClientConnection, database: number): SavedWatch[] | null {
+    const watches = this.#byClient.get(client.id) ?? [];
+    if (client.isDirty || watches.some((watch) => watch.database !== database)) return null;
+    return watches.map(({ key, existed }) => [byteText(key), existed]);
+  }
+
+  restore(client: ClientConnection, database: number, saved: readonly SavedWatch[]): void {
+    for (const [key, existed] of saved) this.#add(client, database, bytesOf(key), existed);
+  }
+
+  #add(client: ClientConnection, database: number, bytes: Uint8Array, existedAtWatch?: boolean): void {
     const qualifiedKey = qualifyKey(database, byteText(bytes));
     const clientWatches = this.#byClient.get(client.id) ?? [];
     const keyWatches = this.#byKey.get(qualifiedKey) ?? [];
     if (keyWatches.some((watch) => watch.client === client)) return;
-    const existed = this.keys.hasIn(database, bytes, LOOKUP_PEEK);
+    const existed = existedAtWatch ?? this.keys.hasIn(database, bytes, LOOKUP_PEEK);
     const hadExpired = !existed && this.keys.isStored(database, bytes);
     const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
     keyWatches.push(watch);
@@ -116,10 +132,11 @@ export class Watches implements KeyListener {
     }
   }
 
-  /** @param isAffected Default: all databases. */
-  beforeReplace(isAffected?: (database: number) => boolean): void {
+  /** @param isAffected Default: all watches. */
+  beforeReplace(isAffected?: (database: number, client: ClientConnection) => boolean): void {
     for (const watches of Array.from(this.#byKey.values()))
-      if (isAffected?.(watches[0]!.database) !== false) this.#markDirtyIf(watches, () => true);
+      for (const { database, client } of watches)
+        if (isAffected?.(database, client) !== false) this.#markDirty(client);
   }
 
   #exists({ database, key }: Watch): boolean {

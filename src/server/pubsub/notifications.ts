@@ -9,6 +9,7 @@ import type { Config } from "../../config/config.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodePubSub } from "./pubsub.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
+import { Emitter } from "../base/emitter.ts";
 
 const CLASS_MASK = 0xff00;
 
@@ -28,6 +29,7 @@ export class Notifications {
   isInTransaction = false;
   /** During a script, the caller's notifications precede the reply. */
   isBeforeReply = false;
+  readonly published = new Emitter<[database: number, channel: Uint8Array, payload: Uint8Array]>();
 
   constructor(
     private readonly memory: Memory,
@@ -55,12 +57,14 @@ export class Notifications {
     const position = this.#positionOf(kind, replyOffset);
     const name = bytesOf(event);
     if (this.#classes.includes("K")) {
-      const head = bytesOf(`__keyspace@${database}__:`);
-      this.pubsub.publish("channel", joinBytes([head, key]), name, position);
+      const channel = joinBytes([bytesOf(`__keyspace@${database}__:`), key]);
+      this.pubsub.publish("channel", channel, name, position);
+      this.published.emit(database, channel, name);
     }
     if (this.#classes.includes("E")) {
       const channel = bytesOf(`__keyevent@${database}__:${event}`);
       this.pubsub.publish("channel", channel, key, position);
+      this.published.emit(database, channel, key);
     }
   }
 

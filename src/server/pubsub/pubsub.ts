@@ -2,7 +2,7 @@
 // matching pattern, and all recipients share the encoding.
 //
 // When a slot leaves this node, the subscribers of its sharded channels are unsubscribed, so that they
-// subscribe at the new owner. A promoted replica keeps its subscriptions.
+// subscribe at the new owner. A promoted replica keeps its subscriptions, and so does a bound connection.
 import {
   type Interest,
   buildInterest,
@@ -21,6 +21,8 @@ import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import { ChannelNames } from "./channel-names.ts";
 import { MessageWriter } from "./message-writer.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
+import type { PubSubMessage } from "../../cluster/bus/pubsub.ts";
+import type { StreamPosition } from "../../cluster/state/handovers.ts";
 
 type Subscribers = Set<ClientConnection>;
 
@@ -34,7 +36,19 @@ export const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const typeByte = (protocol: 2 | 3): string => (protocol === 3 ? ">" : "*");
 /** The start of a message, after the type byte. */
 const HEADS = { channel: `3\r\n${bulk("message")}`, shard: `3\r\n${bulk("smessage")}` } as const;
+const patternHead = (pattern: string): string => `4\r\n${bulk("pmessage")}${bulk(pattern)}`;
 const NO_PATTERNS: readonly Pattern[] = [];
+
+/** Encodes a message for one subscription of one client. */
+export function encodeMessage(
+  protocol: 2 | 3,
+  [kind, name]: readonly [SubscriptionKind, string],
+  channel: string,
+  payload: string,
+): Uint8Array {
+  const head = kind === "pattern" ? patternHead(name) : HEADS[kind];
+  return bytesOf(typeByte(protocol) + head + bulk(channel) + bulk(payload));
+}
 
 interface Pattern {
   readonly glob: Glob;
@@ -87,6 +101,8 @@ export class NodePubSub implements PubSub {
   /** Cached until the subscriptions change. */
   #interest: Interest | undefined;
   readonly #message: MessageWriter;
+  /** Set while a numbered message of another node is delivered. */
+  #numbered: StreamPosition | undefined;
 
   constructor(private readonly parts: PubSubParts) {
     this.#message = new MessageWriter(parts.pushes);
@@ -156,6 +172,13 @@ export class NodePubSub implements PubSub {
     return this.#publish(kind, byteText(channel), patterns, payload, 0, payload.length, position);
   }
 
+  /** Delivers another node's message, except to the clients that have received it from a former owner. */
+  publishFromPeer({ shard, channel, payload }: PubSubMessage, numbered: StreamPosition | undefined): void {
+    this.#numbered = numbered;
+    this.publish(shard ? "shard" : "channel", channel, payload);
+    this.#numbered = undefined;
+  }
+
   publishRequest(kind: "channel" | "shard", args: Args): number {
     if (!this.#hasSubscriptions(kind)) return 0;
     const name = this.#channelNames.read(args, 1);
@@ -217,7 +240,7 @@ export class NodePubSub implements PubSub {
       channelSlot.ownership = this.#ownershipOf(channelSlot.slot);
       if (!isLost(before, channelSlot.ownership)) continue;
       for (const client of this.#subscribers.shard.get(name) ?? [])
-        this.push(client, this.unsubscribe(client, "shard", name));
+        if (client.boundDatabase === 0) this.push(client, this.unsubscribe(client, "shard", name));
     }
   }
 
@@ -238,7 +261,7 @@ export class NodePubSub implements PubSub {
     const subscribers: Subscribers = new Set();
     if (kind === "pattern") {
       const glob = new Glob(bytesOf(name));
-      this.#patterns.set(name, { glob, head: `4\r\n${bulk("pmessage")}${bulk(name)}`, subscribers });
+      this.#patterns.set(name, { glob, head: patternHead(name), subscribers });
       return subscribers;
     }
     this.#subscribers[kind].set(name, subscribers);
@@ -280,7 +303,10 @@ export class NodePubSub implements PubSub {
     /** Range of the encoding for the other protocol version, written on demand. */
     let otherFrom = -1;
     let otherTo = -1;
+    const numbered = this.#numbered;
     for (const client of subscribers) {
+      if (numbered !== undefined && numbered.number <= (client.delivered?.get(numbered.stream) ?? 0))
+        continue;
       if (protocol === undefined) {
         protocol = client.protocol;
         from = this.#message.write(typeByte(protocol), head);

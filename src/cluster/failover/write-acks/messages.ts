@@ -1,11 +1,12 @@
 // Cluster bus messages that only slotmesh nodes exchange. They are sent as MODULE messages, which
-// redis-server counts and ignores. They serve three features:
+// redis-server counts and ignores. They serve four features:
 //
 // - Failover with cluster-write-acks, where a write is acknowledged only after enough replicas have it. A
 //   "candidate" is a replica that tries to replace its master.
 // - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
 //   asks the masters to vote for that epoch, so that no election can use the same one.
 // - The return of a master that is flagged FAIL (../reinstatement.ts) or has restarted (../restart.ts).
+// - The handover of pinned databases (../../handover.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode, InSyncList } from "../../node.ts";
@@ -64,6 +65,12 @@ export const KINDS = {
   reinstate: 11,
   /** The sender has voted for a replica of the receiver. Payload: `candidateId validMs`. */
   voteNotice: 12,
+  /** The target of a handover asks for a `marker`. Payload: `handoverId sourceId database...`. */
+  markerRequest: 13,
+  /** Payload: `handoverId targetId stream number`. An empty payload ends the numbering on the link. */
+  marker: 14,
+  /** The source of a handover has received a `marker`. Payload: `handoverId publisherId`. */
+  markerSeen: 15,
 } as const;
 
 export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {

@@ -100,9 +100,13 @@ export class FastPath {
   }
 
   /** Returns false if something must see each request, or if the client's state changes what a request does. */
-  isOpen({ asking, isMaster, replyMode, transaction }: ClientConnection, { timer }: CommandRunner): boolean {
+  isOpen(
+    { asking, isMaster, movedError, replyMode, transaction }: ClientConnection,
+    { timer }: CommandRunner,
+  ): boolean {
     const { memory, observer, tracking } = this.parts;
     if (transaction !== undefined || asking || replyMode !== (isMaster ? "off" : "on")) return false;
+    if (movedError !== undefined) return false;
     if (isMaster && memory.ceiling.isNear) return false; // values may have to shrink between the requests
     if (tracking.isActive || timer.samplesEachCall) return false;
     return !observer.isTimingEachCall && !observer.hasMonitors && observer.hotKeys === undefined;

@@ -1,0 +1,31 @@
+// The state of ../handover.ts.
+import type { NodeId } from "../bus/message.ts";
+
+/** The Pub/Sub messages that one process publishes form a stream, and are numbered from 1. */
+export interface StreamPosition {
+  readonly stream: string;
+  readonly number: number;
+}
+
+/** A planned transfer of pinned databases to this node. */
+export interface Handover {
+  readonly id: string;
+  readonly source: NodeId;
+  readonly startedAtMs: number;
+  /** The peers whose marker has not yet reached this node, and the source. */
+  readonly awaitedHere: Set<NodeId>;
+  readonly awaitedAtSource: Set<NodeId>;
+  /** By stream: the number after which this node receives every message. */
+  readonly starts: Map<string, number>;
+}
+
+export class Handovers {
+  /** The name of this process's stream. It is chosen at the first handover. */
+  stream: string | undefined;
+  publishedCount = 0;
+  startedCount = 0;
+  /** By database. */
+  readonly incoming = new Map<number, Handover>();
+  /** By database: the id of the latest handover that has this node as its source. */
+  readonly outgoing = new Map<number, string>();
+}

@@ -1,0 +1,182 @@
+// Binds the proxy's connections to a pinned database, gives them a ticket when the database leaves this node, and
+// restores their state from a former owner's ticket. docs/contributors/proxy.md describes the protocol.
+import { streamPositions } from "../../../cluster/handover.ts";
+import { redirect, refusalText } from "../../../cluster/route.ts";
+import type { ClusterState } from "../../../cluster/state.ts";
+import type { Bindings, Client } from "../../../commands/context.ts";
+import type { CommandTable } from "../../../commands/table.ts";
+import type { Config } from "../../../config/config.ts";
+import { Args } from "../../../engine/args.ts";
+import { PINNED_SLOTS, pinnedSlotOf } from "../../../engine/pinned-slots.ts";
+import { randomHex } from "../../../io/random.ts";
+import { MOVED_PUSH } from "../../../resp/bound-connection.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import type { Reply } from "../../../resp/reply.ts";
+import type { NodeAccessControl } from "../../access/access-control.ts";
+import { type ClientConnection, connectionOf } from "../../connections/client.ts";
+import type { Clients } from "../../connections/clients.ts";
+import type { NodeTransactions } from "../../execution/transactions.ts";
+import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
+import { bulk, encodeMessage, type NodePubSub } from "../../pubsub/pubsub.ts";
+import type { KeyTracking } from "../../pubsub/tracking.ts";
+import type { Departure } from "./journal.ts";
+import type { Journals } from "./journals.ts";
+import { cannotResume, parseTicket, SUBSCRIBE_COMMANDS, type Subscription, type Ticket } from "./ticket.ts";
+
+const NOT_PINNED = new ReplyError("ERR only a connection that has selected a pinned database can be bound");
+const NOT_FRESH = new ReplyError(
+  "ERR a connection with a transaction, subscriptions or watched keys cannot be bound or resumed",
+);
+
+interface BoundParts {
+  readonly acl: NodeAccessControl;
+  readonly blockedClients: BlockedClients;
+  readonly clients: Clients;
+  readonly config: Config;
+  readonly journals: Journals;
+  readonly pubsub: NodePubSub;
+  readonly table: CommandTable;
+  readonly tracking: KeyTracking;
+  readonly transactions: NodeTransactions;
+}
+
+const needsTicket = ({ subscriptions, watchedCount, isDirty }: ClientConnection): boolean =>
+  subscriptions !== undefined || watchedCount > 0 || isDirty;
+
+export class BoundConnections implements Bindings {
+  /** Upward link. Undefined outside cluster mode. */
+  cluster: { readonly state: Readonly<ClusterState> } | undefined;
+  /** The state at the last `update`. */
+  readonly #owned = new Set<number>();
+  #wasCutOff = false;
+  #scanTag: bigint | undefined;
+
+  constructor(private readonly parts: BoundParts) {}
+
+  get scanTag(): bigint {
+    return (this.#scanTag ??= BigInt(`0x${randomHex(2)}`));
+  }
+
+  bind(client: Client): void {
+    const connection = connectionOf(client);
+    const isPinning = this.cluster !== undefined && this.parts.config.flag("cluster-pinned-databases");
+    if (!isPinning || pinnedSlotOf(client.database) === undefined) throw NOT_PINNED;
+    if (client.boundDatabase === client.database) return;
+    if (needsTicket(connection) || client.cannotBlock) throw NOT_FRESH;
+    client.boundDatabase = client.database;
+  }
+
+  /** Call when slot ownership or the cluster's health may have changed, before any client gets a reply about it. */
+  update(): void {
+    const { state } = this.cluster!;
+    for (const [index, slot] of PINNED_SLOTS.entries()) {
+      if (state.solo || state.slots.owner(slot) === state.myself) this.#owned.add(index + 1);
+      else if (this.#owned.delete(index + 1)) this.#onLost(index + 1);
+    }
+    const isCutOff = !state.solo && !state.ok && !state.isCurrent;
+    if (isCutOff && !this.#wasCutOff)
+      for (const client of this.parts.clients.all())
+        if (client.boundDatabase !== 0 && (client.subscriptions ?? client.tracking) !== undefined)
+          client.close(
+            "this node is cut off from the cluster, so its pinned database may have another owner",
+          );
+    this.#wasCutOff = isCutOff;
+  }
+
+  #onLost(database: number): void {
+    const { state } = this.cluster!;
+    const { outgoing } = state.handovers;
+    const departure = {
+      ...this.#unplannedDeparture(database),
+      handover: outgoing.get(database) ?? "",
+      positions: streamPositions(state),
+    };
+    outgoing.delete(database);
+    this.parts.journals.onDeparture(database, departure);
+    for (const client of this.parts.clients.all())
+      if (client.boundDatabase === database && (needsTicket(client) || client.tracking !== undefined))
+        this.#redirect(client, departure);
+  }
+
+  #unplannedDeparture(database: number): Departure {
+    const owner = this.cluster!.state.slots.owner(pinnedSlotOf(database)!);
+    return { owner: owner?.id, handover: "", positions: undefined };
+  }
+
+  /** Moves the client's state into a ticket, and refuses all its later requests. */
+  #redirect(client: ClientConnection, departure: Departure): void {
+    const { blockedClients, pubsub, tracking, transactions } = this.parts;
+    const { state } = this.cluster!;
+    const owner = state.nodes.get(departure.owner ?? "");
+    if (owner === undefined) return client.close("its pinned database has no owner");
+    if (client.isExecuting) return client.close("its pinned database moved during its script or transaction");
+    const slot = pinnedSlotOf(client.boundDatabase)!;
+    const moved = refusalText(redirect(state, "moved", { slot, client }, owner))!;
+    const ticket = JSON.stringify(this.#ticketFor(client, departure));
+    tracking.stop(client);
+    transactions.discard(client);
+    pubsub.unsubscribeAll(client);
+    pubsub.push(client, bytesOf(`>3\r\n${bulk(MOVED_PUSH)}${bulk(moved)}${bulk(ticket)}`));
+    client.movedError = new ReplyError(moved);
+    if (client.isBlockedOnKeys) blockedClients.unblockWithError(client, client.movedError);
+  }
+
+  #ticketFor(client: ClientConnection, { handover, positions }: Departure): Ticket {
+    const { boundDatabase: database, delivered, subscriptions } = client;
+    // An earlier owner may have delivered messages that have not reached this node yet.
+    const latest = ([stream, number]: [string, number]): [string, number] => [
+      stream,
+      Math.max(number, delivered?.get(stream) ?? 0),
+    ];
+    return {
+      database,
+      handover,
+      positions:
+        positions === undefined || subscriptions === undefined ? null : Array.from(positions, latest),
+      subscriptions: (["channel", "pattern", "shard"] as const).flatMap((kind) =>
+        Array.from(subscriptions?.[kind] ?? [], (name): Subscription => [kind, name]),
+      ),
+      watches: this.parts.transactions.watches.save(client, database),
+    };
+  }
+
+  resume(caller: Client, text: string, reply: Reply): void {
+    const { journals, pubsub, transactions } = this.parts;
+    const client = connectionOf(caller);
+    const database = client.boundDatabase;
+    if (database === 0) throw cannotResume("the connection is not bound");
+    if (needsTicket(client) || client.cannotBlock) throw NOT_FRESH;
+    const ticket = parseTicket(text, database);
+    const { subscriptions, watches } = ticket;
+    for (const [kind, name] of subscriptions) this.#authorize(client, SUBSCRIBE_COMMANDS[kind], name);
+    for (const [key] of watches ?? []) this.#authorize(client, "watch", key);
+    const journal = journals.find(ticket.handover, database);
+    const isSubscriber = subscriptions.length > 0;
+    if (isSubscriber && journal === undefined)
+      throw cannotResume("this node has no journal of the transfer, which was unplanned or too long ago");
+    if (isSubscriber && this.#wasCutOff) throw cannotResume("this node is cut off from the cluster");
+    const missed = isSubscriber ? journal!.messagesAfter(ticket) : [];
+
+    reply.ok();
+    if (watches === null || watches.some(([key]) => journal?.mayHaveChanged(key) ?? true))
+      client.isDirty = true;
+    else transactions.watches.restore(client, database, watches);
+    client.delivered = isSubscriber ? new Map(ticket.positions) : undefined;
+    for (const [kind, name] of subscriptions) pubsub.subscribe(client, kind, name);
+    for (const { subscription, channel, payload } of missed)
+      pubsub.push(client, encodeMessage(client.protocol, subscription, channel, payload));
+    if (typeof journal?.phase === "object") this.#redirect(client, journal.phase);
+    else if (!this.#owned.has(database)) this.#redirect(client, this.#unplannedDeparture(database));
+  }
+
+  /** Throws a ReplyError unless the client could send the request itself. */
+  #authorize(client: ClientConnection, command: string, name: string): void {
+    const { acl, table } = this.parts;
+    const row = table.named(command);
+    if (row === undefined || !table.isCallable(row)) throw cannotResume(`'${command}' is disabled`);
+    if (!client.user.isRestricted) return;
+    const refusal = acl.refusal(client, row.id, Args.of([bytesOf(command), bytesOf(name)]));
+    if (refusal !== undefined) throw refusal;
+  }
+}

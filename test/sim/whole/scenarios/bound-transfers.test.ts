@@ -1,0 +1,231 @@
+// The subscriptions and watches of a bound connection follow its database to the next owner.
+import { expect } from "bun:test";
+import type { Connection } from "../connection.ts";
+import { bind, follow, hasMoved, RESUME, ticketOf } from "./support/bound.ts";
+import { fill, moveDatabase, pinned, run, select, SLOT } from "./support/pinned.ts";
+import { bedScenario, keyIn, type Testbed } from "./support/testbed.ts";
+
+const MOVED = expect.stringMatching(/^-MOVED 545 /);
+const SHARD_CHANNEL = keyIn(16_000, "");
+const TRANSACTION = "MULTI, PING, EXEC";
+
+async function bindAndRun(bed: Testbed, requests: string): Promise<Connection> {
+  const connection = await bind(bed, "m0");
+  await connection.mustAll(requests.split(", ").map((line) => line.split(" ")));
+  return connection;
+}
+
+/** Publishes on the nodes during `transfer`. One subscriber follows each ticket at once, and one only at the end. */
+async function expectExactDelivery(
+  bed: Testbed,
+  names: string[],
+  transfer: () => Promise<void>,
+): Promise<void> {
+  const subscribe = `SUBSCRIBE news, PSUBSCRIBE n*, SSUBSCRIBE ${SHARD_CHANNEL}`;
+  let [prompt, late] = [await bindAndRun(bed, subscribe), await bindAndRun(bed, subscribe)];
+  const phase = { isPublishing: true, isFollowing: true };
+  const publish = async (name: string, command: string, channel: string): Promise<string[]> => {
+    const [connection, sent] = [bed.server(name).connect(), [] as string[]];
+    for (; phase.isPublishing; await bed.sim.sleep(10)) {
+      sent.push(`${name} ${sent.length}`);
+      await connection.mustAll([
+        [command, channel, sent.at(-1)!],
+        ["PUBLISH", "unused", "x"],
+      ]);
+    }
+    return sent;
+  };
+  const keepFollowing = async (): Promise<void> => {
+    for (; phase.isFollowing; await bed.sim.sleep(5))
+      if (hasMoved(prompt)) prompt = await follow(bed, prompt);
+  };
+  const publishers = names.map((name) => publish(name, "PUBLISH", "news"));
+  const shardPublisher = publish("m2", "SPUBLISH", SHARD_CHANNEL);
+  const follower = bed.sim.spawn(keepFollowing());
+  await bed.sim.sleep(400); // the publishers obtain leases
+  await transfer();
+  do {
+    late = await follow(bed, late);
+    await bed.sim.sleep(50);
+  } while (hasMoved(late));
+  phase.isPublishing = false;
+  await bed.sim.sleep(500);
+  phase.isFollowing = false;
+  await follower;
+  for (const { pushes } of [prompt, late]) {
+    const received = (type: string, name: string): string[] =>
+      (pushes as string[][])
+        .filter((push) => push[0] === type && push.at(-1)!.startsWith(name))
+        .map((push) => push.at(-1)!);
+    for (const [i, name] of names.entries())
+      for (const type of ["message", "pmessage"]) expect(received(type, name)).toEqual(await publishers[i]!);
+    expect(received("smessage", "m2")).toEqual(await shardPublisher);
+  }
+}
+
+for (const [from, to] of [
+  ["m2", "m0"],
+  ["m2", "m1"],
+  ["m0", "m1"],
+  ["m1", "m0"],
+  ["r2a", "m1"],
+] as const)
+  bedScenario(
+    `moves keep each message once, with a slow link from ${from} to ${to}`,
+    pinned([0, 0, 1]),
+    (bed) =>
+      expectExactDelivery(bed, bed.names, async () => {
+        bed.delayBus(from, to, 150);
+        await moveDatabase(bed, "m0", "m1");
+        await moveDatabase(bed, "m1", "m0");
+        await moveDatabase(bed, "m0", "m1");
+        await moveDatabase(bed, "m1", "m2");
+      }),
+  );
+
+for (const acks of [0, 1])
+  bedScenario(
+    `planned failovers keep each message once, with ${acks} write acks`,
+    pinned([1 + acks, 0, 0], { "cluster-write-acks": acks }),
+    (bed) =>
+      expectExactDelivery(bed, bed.names, async () => {
+        bed.delayBus("m2", "m0", 150);
+        for (const name of ["r0a", "m0"]) {
+          await bed.untilSynced(name, 5000);
+          await bed.must(name, "CLUSTER FAILOVER");
+          await bed.until(() => bed.isMaster(name), 5000);
+          await bed.untilAgreed(5000);
+        }
+      }),
+  );
+
+bedScenario("a failover on shutdown keeps each message once", pinned([1, 0, 0]), (bed) =>
+  expectExactDelivery(bed, ["r0a", "m1"], async () => void (await bed.call("m0", "SHUTDOWN FAILOVER"))),
+);
+
+bedScenario("a watch fails only if its key changes", pinned([0, 0, 0]), async (bed) => {
+  await bindAndRun(bed, "MSET same 1 before 1 between 1 after 1, SET expires 1 PX 3000");
+  const keys = ["same", "missing", "before", "between", "transient", "after", "expires"];
+  const watchers = await Promise.all(keys.map((key) => bindAndRun(bed, `WATCH ${key}`)));
+  await bindAndRun(bed, "SET before 1");
+  await moveDatabase(bed, "m0", "m1");
+  await run(await bind(bed, "m1"), "SET between 1, SET transient 1, DEL transient");
+  await moveDatabase(bed, "m1", "m0");
+  const resumed = await Promise.all(watchers.map(async (each) => follow(bed, await follow(bed, each))));
+  await bindAndRun(bed, "SET after 1");
+  await bed.sim.sleep(3000);
+  const results = await Promise.all(resumed.map(async (each) => (await run(each, TRANSACTION))[2]));
+  expect(results).toEqual([["PONG"], ["PONG"], null, null, null, null, null]);
+  expect(await run(watchers[0]!, `GET a, GET a, ${TRANSACTION}, UNWATCH, RESET, NOPE`)).toEqual(
+    Array(8).fill(MOVED),
+  );
+});
+
+for (const change of ["FLUSHDB", "SELECT 2, SET a 2, SWAPDB 1 2"])
+  bedScenario(`${change} after the transfer fails a watch`, pinned([0, 0, 0]), async (bed) => {
+    const watcher = await bindAndRun(bed, "SET a 1, WATCH a");
+    await moveDatabase(bed, "m0", "m1");
+    await run(await select(bed, "m1"), change);
+    expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
+  });
+
+bedScenario(
+  "a failover sends the ticket before it redirects a blocked pop",
+  pinned([1, 0, 0]),
+  async (bed) => {
+    const watcher = await bindAndRun(bed, "SET a 1, WATCH a");
+    const cache = await bindAndRun(bed, "HELLO 3, CLIENT TRACKING ON, GET a");
+    const popped = watcher.call("BLPOP", "list", 0);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    expect([await popped, hasMoved(watcher)]).toEqual([MOVED, true]);
+    expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", ["PONG"]]);
+    expect((await follow(bed, cache)).pushes).toEqual([]);
+  },
+);
+
+bedScenario(
+  "only real changes cause notifications",
+  pinned([0, 0, 0], { "notify-keyspace-events": "KAn" }),
+  async (bed) => {
+    await fill(await bind(bed, "m0"), 300);
+    const subscriber = await bindAndRun(bed, "PSUBSCRIBE __key*");
+    await moveDatabase(bed, "m0", "m1");
+    await (await bind(bed, "m1")).must("INCR", "key:1");
+    await moveDatabase(bed, "m1", "m0");
+    await bindAndRun(bed, "DEL key:2");
+    const { pushes } = await follow(bed, await follow(bed, subscriber));
+    await bed.sim.sleep(1000);
+    expect(pushes).toEqual([
+      ["pmessage", "__key*", "__keyspace@1__:key:1", "incrby"],
+      ["pmessage", "__key*", "__keyspace@1__:key:2", "del"],
+    ]);
+  },
+);
+
+const UNCOVERED: Record<string, (bed: Testbed) => Promise<unknown>> = {
+  "a forced failover": (bed) => bed.must("r0a", "CLUSTER FAILOVER FORCE"),
+  "the journal's expiry": (bed) => moveDatabase(bed, "m0", "m1").then(() => bed.sim.sleep(11_000)),
+};
+for (const [name, transfer] of Object.entries(UNCOVERED))
+  bedScenario(`${name} refuses a subscriber and fails a watch`, pinned([1, 0, 0]), async (bed) => {
+    const [subscriber, watcher] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "WATCH a")];
+    await transfer(bed);
+    const ticket = await ticketOf(bed, subscriber);
+    expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(/^-ERR .*no journal/);
+    expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
+  });
+
+bedScenario(
+  "a peer that sends no marker stops neither the move nor a watch",
+  pinned([0, 0, 1]),
+  async (bed) => {
+    const [subscriber, watcher] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "WATCH a")];
+    await bed.must("r2a", "DEBUG DROP-CLUSTER-PACKET-FILTER 9");
+    await moveDatabase(bed, "m0", "m1");
+    expect(await (await bind(bed, "m1")).call(...RESUME, await ticketOf(bed, subscriber))).toMatch(
+      /did not number/,
+    );
+    expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", ["PONG"]]);
+  },
+);
+
+bedScenario(
+  "publishers filter again after a handover, and the next one is exact",
+  pinned([0, 0, 0]),
+  async (bed) => {
+    await moveDatabase(bed, "m0", "m1");
+    await moveDatabase(bed, "m1", "m0");
+    await bed.sim.sleep(31_000);
+    await expectExactDelivery(bed, bed.names, async () => {
+      const count = bed.state("m1").received.get("publish");
+      await bed.sim.sleep(50);
+      expect(bed.state("m1").received.get("publish")).toBe(count);
+      await moveDatabase(bed, "m0", "m1");
+    });
+  },
+);
+
+bedScenario("a ticket is validated and grants no permission", pinned([0, 0, 0]), async (bed) => {
+  const old = await bindAndRun(bed, "WATCH a, SUBSCRIBE c");
+  await moveDatabase(bed, "m0", "m1");
+  const [ticket, next] = [await ticketOf(bed, old), await bind(bed, "m1")];
+  const damage = [
+    { database: 2 },
+    { watches: [1] },
+    { positions: {} },
+    { subscriptions: [["constructor", "c"]] },
+  ];
+  for (const text of [
+    "",
+    "null",
+    "1",
+    ...damage.map((each) => JSON.stringify({ ...JSON.parse(ticket), ...each })),
+  ])
+    expect(await next.call(...RESUME, text)).toMatch(/^-ERR cannot resume: the ticket/);
+  expect(await (await select(bed, "m1")).call(...RESUME, ticket)).toMatch(/not bound/);
+  for (const rule of ["-subscribe", "-watch", "resetkeys", "resetchannels", "-get"]) {
+    await bed.must("m1", `ACL SETUSER app reset on nopass +@all ~a &c ${rule}`);
+    await next.must("AUTH", "app", "x");
+    expect(await next.call(...RESUME, ticket)).toMatch(rule === "-get" ? /^OK/ : /^-NOPERM/);
+  }
+});
