@@ -15,7 +15,14 @@ import {
   hasSlot,
   type SlotRange,
 } from "../cluster/bus/slot-bitmap.ts";
-import { type Info, isClusterOk, numberedIn, type Product, releaseIn } from "../resp/info-fields.ts";
+import {
+  attributesIn,
+  type Info,
+  isClusterOk,
+  numberedIn,
+  type Product,
+  releaseIn,
+} from "../resp/info-fields.ts";
 import { printableLine } from "../resp/printable.ts";
 import { withHint } from "../admin/text/connection-hints.ts";
 import { count } from "../admin/text/numbers.ts";
@@ -56,6 +63,8 @@ export interface CopiedShard extends SlotLayout, Pick<NodeLine, "slots" | "openS
   /** Undefined if the user may not run INFO. */
   readonly product: Product | undefined;
   readonly version: string | undefined;
+  /** Set if the server is the proxy. It replaces advice about permissions, which cannot enable what the proxy lacks. */
+  readonly proxyRemedy?: string | undefined;
   /** Set by `withClocks`. */
   readonly clock?: ClockOffset | undefined;
 }
@@ -81,10 +90,13 @@ export function ownershipOf(shard: CopiedShard): (database: number, key: Uint8Ar
   return (database, key) => hasSlot(owned, keySlot(shard, database, key));
 }
 
+export const proxyRemedyOf = ({ shards }: Deployment): string | undefined => shards[0]?.proxyRemedy;
+
 /** Such as `127.0.0.1:8001 (slotmesh 0.2.0, 3 masters)`. */
 export function deploymentText({ entry, isCluster, shards }: Deployment): string {
   const products = shards.flatMap(({ product, version }) => (product ? `${product} ${version}` : []));
-  const size = isCluster ? count(shards.length, "master") : "single server";
+  const kind = shards[0]?.proxyRemedy === undefined ? "single server" : "proxy";
+  const size = isCluster ? count(shards.length, "master") : kind;
   const unassigned = SLOT_COUNT - countRanges(shards.flatMap(({ slots }) => slots));
   const gaps = unassigned > 0 ? [count(unassigned, "unassigned slot")] : [];
   return `${entry.host}:${entry.port} (${[...new Set(products), size, ...gaps].join(", ")})`;
@@ -108,9 +120,16 @@ export async function surveyDeployment(entry: Target, options: SurveyOptions = {
   if (kind === "sentinel") throw sentinelError(address, info);
   const shards = kind === "cluster" ? await surveyMasters(entry, product, options) : undefined;
   const slots = { slots: [ALL_SLOTS], openSlots: [], migratingSlots: [] };
-  const single: CopiedShard = { nodeId: undefined, address, target, ...slots, product, version };
+  const proxyRemedy = kind === "proxy" ? proxyRemedyFor(address, info) : undefined;
+  const single: CopiedShard = { nodeId: undefined, address, target, ...slots, product, version, proxyRemedy };
   if (shards === undefined) return { entry: target, isCluster: false, shards: [single] };
   return { entry: { ...target, wantsNodeAddresses: true }, isCluster: true, shards };
+}
+
+function proxyRemedyFor(address: string, info: Info): string {
+  const node = attributesIn(info, "shard0").get("addr");
+  const example = node ? `, such as ${printableLine(node)}` : "";
+  return `${address} is a proxy. If it serves a cluster, name a node instead${example}.`;
 }
 
 function sentinelError(address: string, info: Info): OperatorError {

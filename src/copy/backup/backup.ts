@@ -9,7 +9,7 @@ import { count, sum } from "../../admin/text/numbers.ts";
 import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { isLoadingError } from "../../admin/live-cluster.ts";
 import { localClockWarnings, withClocks } from "../clocks.ts";
-import { type Deployment, surveyDeployment } from "../deployment.ts";
+import { type Deployment, proxyRemedyOf, surveyDeployment } from "../deployment.ts";
 import { warningLine } from "../model.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { LinkLost } from "../source/link-input.ts";
@@ -58,6 +58,8 @@ export async function backUp(options: BackupOptions, ui: OperatorUi): Promise<Ba
   try {
     requireUnused(options.directory);
     const deployment = await survey(options);
+    const proxyRemedy = proxyRemedyOf(deployment);
+    if (proxyRemedy !== undefined) throw new OperatorError(`a backup needs PSYNC, but ${proxyRemedy}`);
     const plan = await planBackup(deployment, options.directory);
     ui.printLine(plan.text);
     const warnings = localClockWarnings(

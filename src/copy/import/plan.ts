@@ -5,7 +5,7 @@ import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { addCount, count, sum } from "../../admin/text/numbers.ts";
 import { assumeClocks, ExpiryShift, withClocks } from "../clocks.ts";
 import { withMasters } from "../connected-masters.ts";
-import { type Deployment, deploymentText, surveyDeployment } from "../deployment.ts";
+import { type Deployment, deploymentText, proxyRemedyOf, surveyDeployment } from "../deployment.ts";
 import { requireFollowable } from "../follow/psync/requirements.ts";
 import { requireTracking } from "../follow/tracking/changed-keys.ts";
 import { TRACKING_LIMITS } from "../follow/tracking/replicator.ts";
@@ -14,7 +14,7 @@ import { warningLine } from "../model.ts";
 import { type Skipped, skippedLines } from "../omissions.ts";
 import { Selection } from "../selection.ts";
 import { KeyListing } from "../source/live/key-listing.ts";
-import { LIBRARIES_DENIED, readLibraries } from "../source/live/libraries.ts";
+import { librariesDenied, readLibraries } from "../source/live/libraries.ts";
 import { type LiveMasters, withLiveMasters } from "../source/live/masters.ts";
 import { canPsync } from "../source/psync.ts";
 import { DATABASES_DENIED } from "../source/scan.ts";
@@ -28,7 +28,7 @@ import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
 import { checkRerun } from "./rerun.ts";
-import { INDEXES_DENIED, indexesLeftOut, mayHaveIndexes, readIndexNames } from "../source/live/indexes.ts";
+import { indexesDenied, indexesLeftOut, mayHaveIndexes, readIndexNames } from "../source/live/indexes.ts";
 import { indexPlanLines, requireSearch } from "../target/indexes.ts";
 
 export interface ImportPlan extends Sides {
@@ -98,8 +98,8 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   if (emptiesTarget) await checkRerun(sides);
 
   const denials = [
-    ...(isDenied ? [LIBRARIES_DENIED] : []),
-    ...(isSearchDenied ? [INDEXES_DENIED] : []),
+    ...(isDenied ? [librariesDenied(surveyed)] : []),
+    ...(isSearchDenied ? [indexesDenied(surveyed)] : []),
     ...(keyStats.hasAllDatabases ? [] : [DATABASES_DENIED]),
   ];
   const keys = sum(needs.keysByDatabase.values());
@@ -108,7 +108,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       ? []
       : [`${shift.text} Expiry times are shifted, so that they keep their remaining time.`]),
     ...(method === "scan" ? denials : []),
-    ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(indexNames)] : []),
+    ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(surveyed, indexNames)] : []),
     ...(isListed ? selection.matchWarnings(keys) : []),
   ];
   const lines = [
@@ -156,7 +156,7 @@ async function chooseMethod(
   }
   if (forced === "psync")
     throw new OperatorError(
-      "the source refuses PSYNC. Allow +psync +replconf for the user, or omit --method psync.",
+      `the source refuses PSYNC. ${proxyRemedyOf(source) ?? "Allow +psync +replconf for the user, or omit --method psync."}`,
     );
   if (await refusesDump(source)) return { method: "scan", reason: `${plain} PSYNC and DUMP` };
   return { method: "scan", reason: "SCAN with DUMP, because the source refuses PSYNC" };

@@ -5,7 +5,7 @@ import type { KeySink, KeySource } from "../model.ts";
 import { Selection } from "../selection.ts";
 import { KeyReader, type ReaderOptions } from "./key-reader.ts";
 import { KeyListing } from "./live/key-listing.ts";
-import { LIBRARIES_DENIED, readLibraries } from "./live/libraries.ts";
+import { librariesDenied, readLibraries } from "./live/libraries.ts";
 import { type LiveMasters, withLiveMasters } from "./live/masters.ts";
 import type { ValueDecoder } from "./values.ts";
 
@@ -45,7 +45,7 @@ export function scanSource(
     const libraries = selection.includesLibraries
       ? await readLibraries(masters.all)
       : new Map<string, string>();
-    if (libraries === undefined) warnings.add(LIBRARIES_DENIED);
+    if (libraries === undefined) warnings.add(librariesDenied(deployment));
     for (const code of libraries?.keys() ?? []) sink.library(bytesOf(code));
     listing = new KeyListing(masters, selection);
     listing.onHiddenKey = () => sink.skipped?.("hiddenKeys");
@@ -57,7 +57,7 @@ export function scanSource(
   return {
     warnings,
     get lacksLibraries(): boolean {
-      return warnings.has(LIBRARIES_DENIED);
+      return warnings.has(librariesDenied(deployment));
     },
     get hasExactExpiries(): boolean {
       return reader?.hasExactExpiries ?? true;

@@ -125,13 +125,15 @@ export function noteLines(
 
 export function verdictLine({ A, B }: Record<SideName, Side>, outcome: Outcome): string {
   const isPartial = [A, B].some(({ source }) => (source.warnings?.size ?? 0) > 0);
+  const hasProxy = [A, B].some(({ shards }) => shards?.[0]?.proxyRemedy !== undefined);
   if (isEqual(outcome) && matchWarnings(A, outcome.counts).length > 0) return "Nothing was compared.";
   const hasWarnings = Object.values(outcome.counts).some(({ warnings }) => warnings.length > 0);
-  const limit = isPartial
-    ? ", as far as the users may read them"
-    : hasWarnings
-      ? ", within the limits above"
-      : "";
+  const limit =
+    isPartial && !hasProxy
+      ? ", as far as the users may read them"
+      : isPartial || hasWarnings
+        ? ", within the limits above"
+        : "";
   if (isEqual(outcome)) return `A and B are equal${limit}.`;
   const { differingKeys, isCountExact, listedKeys, libraries, indexes } = outcome;
   const subjects = [

@@ -2,7 +2,7 @@
 // no CONFIG, and over RESP3 no Pub/Sub permission either. An invalidation does not name the key's database.
 import { OperatorError } from "../../../client/errors.ts";
 import { byteText } from "../../../resp/byte-text.ts";
-import type { Deployment } from "../../deployment.ts";
+import { type Deployment, proxyRemedyOf } from "../../deployment.ts";
 import { createReadingLink } from "../../source/live/link.ts";
 import type { CommandLink } from "../../../client/command-link.ts";
 import { isError } from "../../../client/replies.ts";
@@ -25,10 +25,10 @@ export class ChangedKeys {
 
   /** Starts connecting. */
   constructor(
-    { shards }: Deployment,
+    private readonly source: Deployment,
     private readonly maxBytes = MAX_BYTES,
   ) {
-    this.#links = shards.map(({ target }) => createReadingLink(target));
+    this.#links = source.shards.map(({ target }) => createReadingLink(target));
     for (const link of this.#links) link.onPush = (message) => this.#onPush(message);
   }
 
@@ -42,6 +42,9 @@ export class ChangedKeys {
 
   /** Rejects with an OperatorError if a master refuses tracking. */
   async start(): Promise<void> {
+    const remedy =
+      proxyRemedyOf(this.source) ??
+      "Allow +client|tracking, or stop the writers and import without --follow.";
     const startOn = async (link: CommandLink): Promise<void> => {
       const replies = await link.pipeline([
         ["HELLO", 3],
@@ -50,7 +53,7 @@ export class ChangedKeys {
       const refusal = replies.find(isError);
       if (refusal !== undefined)
         throw new OperatorError(
-          `--follow needs PSYNC or CLIENT TRACKING, and ${link.address} refuses tracking: ${refusal.message}. Allow +client|tracking, or stop the writers and import without --follow.`,
+          `--follow needs PSYNC or CLIENT TRACKING, and ${link.address} refuses tracking: ${refusal.message}. ${remedy}`,
         );
     };
     await Promise.all(this.#links.map(startOn));

@@ -1,6 +1,7 @@
 // Lists the search indexes of a live deployment. No command returns an exact definition: FT.INFO omits options.
 import { indexesText } from "../../../rdb/indexes/stored-index.ts";
 import { readOptionalInfo } from "../../../client/info.ts";
+import { type Deployment, proxyRemedyOf } from "../../deployment.ts";
 import type { Master } from "./masters.ts";
 import { isError, isUnknownCommand, itemsOf, textOf } from "../../../client/replies.ts";
 
@@ -12,11 +13,11 @@ export async function readIndexNames([master]: readonly Master[]): Promise<strin
   return isError(reply) ? undefined : itemsOf(reply).map(textOf).toSorted();
 }
 
-export const indexesLeftOut = (names: readonly string[]): string =>
-  `SCAN cannot read the definition of the ${indexesText(names)}. Repeat FT.CREATE on the target, or allow PSYNC.`;
+export const indexesLeftOut = (source: Deployment, names: readonly string[]): string =>
+  `SCAN cannot read the definition of the ${indexesText(names)}. Repeat FT.CREATE on the target, or use PSYNC. ${proxyRemedyOf(source) ?? "Allow it with +psync +replconf."}`;
 
 export const mayHaveIndexes = async ({ link }: Master): Promise<boolean> =>
   (await readOptionalInfo(link, "search")).get("search_number_of_indexes") !== "0";
 
-export const INDEXES_DENIED =
-  "Search indexes are left out, if there are any. To list them, allow FT._LIST with +ft._list.";
+export const indexesDenied = (source: Deployment): string =>
+  `Search indexes are left out, if there are any. ${proxyRemedyOf(source) ?? "To list them, allow FT._LIST with +ft._list."}`;

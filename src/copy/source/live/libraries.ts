@@ -1,9 +1,10 @@
 // Reads the function libraries of a live deployment.
+import { type Deployment, proxyRemedyOf } from "../../deployment.ts";
 import type { Master } from "./masters.ts";
 import { isRefusal, isUnknownCommand, librariesIn } from "../../../client/replies.ts";
 
-export const LIBRARIES_DENIED =
-  "Function libraries are left out, because the server denies FUNCTION LIST. Allow it with +function|list.";
+export const librariesDenied = (source: Deployment): string =>
+  `Function libraries are left out, because the server denies FUNCTION LIST. ${proxyRemedyOf(source) ?? "Allow it with +function|list."}`;
 
 /**
  * Returns the names of the distinct libraries of all masters, by their code as a byte string. Two libraries have the same name if

@@ -72,6 +72,10 @@ export async function requirePermissions(master: ConnectedMaster, needs?: Needs)
   if ((needs?.libraries?.size ?? 0) > 0) probes.push(["FUNCTION", "LOAD", "REPLACE", ""]);
   for (const probe of probes) {
     const error = await errorOf(master, ...probe);
+    if (probe[0] === "FUNCTION" && master.proxyRemedy !== undefined && error.includes("proxy"))
+      throw new OperatorError(
+        `the source has function libraries, but ${master.proxyRemedy} Otherwise, ${WITHOUT_LIBRARIES}.`,
+      );
     if (isDenial(error))
       throw new OperatorError(
         `${master.address} denies ${probe[0]}: ${error}. The user needs +@write, +get and access to the copied keys and to ${MARKER_NAME}, which marks an unfinished copy.`,
@@ -110,8 +114,9 @@ export async function requireValueSupport(master: ConnectedMaster, needs: Needs)
 export async function differingLibraries(master: ConnectedMaster, { libraries }: Needs): Promise<string[]> {
   if (libraries === undefined || libraries.size === 0) return [];
   const reply = await master.askBytes("FUNCTION", "LIST", "WITHCODE").catch((error: unknown) => {
+    const remedy = master.proxyRemedy === undefined ? "Grant it, or" : `${master.proxyRemedy} Otherwise,`;
     if (error instanceof NodeReplyError)
-      error.message += `. The command shows whether a library would be overwritten. Grant it, or ${WITHOUT_LIBRARIES}.`;
+      error.message += `. The command shows whether a library would be overwritten. ${remedy} ${WITHOUT_LIBRARIES}.`;
     throw error;
   });
   const present = librariesIn(reply);
