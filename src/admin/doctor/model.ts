@@ -25,6 +25,7 @@ export const FINDING_IDS = [
   "replica-lacks-type",
   "databases-not-pinned",
   "database-stranded",
+  "database-evictable",
   "writes-refused",
   "writes-at-risk",
   "fewer-replicas",

@@ -17,6 +17,7 @@ export const TIMEOUT_MS = 5000;
 /** slotmesh returns these directives only if CONFIG GET names them. */
 const HIDDEN_DIRECTIVES = [
   "memory-ceiling",
+  "maxmemory-exempt-databases",
   "cluster-host-state",
   "cluster-manual-failover-timeout",
   "set-max-listpack-entries",

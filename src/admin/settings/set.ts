@@ -17,6 +17,7 @@ import {
   SHARED_CREDENTIALS,
 } from "./credentials.ts";
 import { displayedValue, normalizedValue, sharedDirective } from "./directive.ts";
+import { evictionWarnings } from "./eviction-warning.ts";
 import {
   hasUnloadedEdits,
   readSettings,
@@ -85,14 +86,17 @@ class SettingChange {
     const { failures, nodeCount } = this.#rollout;
     const changes = await this.#plan();
     const lines = describeChanges(new Map(changes.map((each) => [each.server.address, describe(each)])));
+    const servers = this.servers.isCluster ? changes.map(({ server }) => server) : [];
+    const risks = await evictionWarnings(servers, request.name, request.value);
     if (lines.length > 0) {
       const warnings = await this.#checkPeerLogins(changes);
-      const plan = [...lines, ...failures, ...this.#notes(changes), ...warnings].join("\n");
+      const plan = [...lines, ...failures, ...this.#notes(changes), ...warnings, ...risks].join("\n");
       if (await ui.confirm(plan, `Change ${count(changes.length, "node")}?`)) await this.#execute(changes);
     } else if (changes.length > 0) {
       ui.printLine(
         `${request.name} already has this value on ${countOf(changes.length, nodeCount, "node")}.`,
       );
+      for (const line of risks) ui.printLine(line);
       if (request.ifUnchanged === "save") await this.#execute(changes);
       if (request.ifUnchanged === "store") (await this.#store(changes))?.report(this.#rollout, ui);
     }

@@ -12,11 +12,14 @@ const ELECTION_MS = 1000;
 export function guaranteeLines(valuesOf: ValuesOf, isCluster: boolean): string[] {
   const lacksTimestamps =
     valuesOf("appendonly").includes("yes") && valuesOf("aof-timestamp-enabled").includes("no");
+  const exception = valuesOf("maxmemory-exempt-databases").some(Boolean)
+    ? " outside its maxmemory-exempt-databases"
+    : "";
   return [
     ...(isCluster ? [failoverLoss(valuesOf), failoverTime(valuesOf)] : []),
     diskLoss(valuesOf, isCluster ? "a whole shard" : "the server"),
     ...(valuesOf("maxmemory-policy").some((policy) => policy !== "noeviction")
-      ? ["A full node evicts keys. With maxmemory-policy noeviction, it refuses writes instead."]
+      ? [`A full node evicts keys${exception}. With maxmemory-policy noeviction, it refuses writes instead.`]
       : []),
     ...(lacksTimestamps
       ? ["restore --until cannot go back to a time without aof-timestamp-enabled yes."]

@@ -1,6 +1,7 @@
 // Checks how close the nodes and their hosts are to their limits of memory and connections.
-import { numberedIn, numberIn } from "../../../resp/info-fields.ts";
+import { keyCountsIn, numberIn } from "../../../resp/info-fields.ts";
 import { percent } from "../../text/numbers.ts";
+import { evictableIn, exemptIn } from "../../pinned/eviction.ts";
 import { groupBy } from "../../placement/model.ts";
 import { type NodeFacts, servingShards, type DoctorSurvey } from "../facts.ts";
 import type { Severity } from "../model.ts";
@@ -28,12 +29,17 @@ const limitBytes = (node: NodeFacts): number =>
 const configuredBytes = ({ info }: NodeFacts): number =>
   Math.min(numberIn(info, "maxmemory") || Infinity, numberIn(info, "memory_ceiling") || Infinity);
 
-const evictsAnyKey = ({ info }: NodeFacts): boolean =>
-  info?.get("maxmemory_policy")?.startsWith("allkeys-") === true;
+const hasExemptKeys = ({ info }: NodeFacts): boolean =>
+  exemptIn(info).some((database) => keyCountsIn(info).has(database));
+
+/** True under an `allkeys` policy, unless only exempt keys remain. */
+const isCache = (node: NodeFacts): boolean =>
+  node.info?.get("maxmemory_policy")?.startsWith("allkeys-") === true &&
+  (!hasExemptKeys(node) || evictableIn(node.info, exemptIn(node.info)).length > 0);
 
 const evictsSomeKeys = ({ info }: NodeFacts): boolean =>
   info?.get("maxmemory_policy")?.startsWith("volatile-") === true &&
-  [...numberedIn(info, "db").values()].some((database) => numberIn(database, "expires") > 0);
+  evictableIn(info, exemptIn(info)).some((database) => numberIn(database, "expires") > 0);
 
 interface Use {
   readonly node: NodeFacts;
@@ -75,7 +81,7 @@ function* checkMasters(nodes: readonly NodeFacts[], isCluster: boolean): Iterabl
       const fraction = usedBytes(node) / limitBytes(node);
       const severity = severityAt(fraction);
       // A cache is meant to be full.
-      const eased = evictsAnyKey(node) ? "note" : evictsSomeKeys(node) ? "warning" : severity;
+      const eased = isCache(node) ? "note" : evictsSomeKeys(node) ? "warning" : severity;
       return { node, fraction, severity: severity && eased };
     });
   for (const { severity, nodes: full, peak } of bySeverity(uses))
@@ -97,7 +103,8 @@ function* checkReplicas(survey: DoctorSurvey): Iterable<Draft> {
       .filter((node) => configuredBytes(node) < configuredBytes(master))
       .map((node): Use => {
         const fraction = usedBytes(master) / limitBytes(node);
-        const canShrink = evictsAnyKey(node) && usedBytes(master) < SERIOUS_USE * ceilingBytes(node);
+        const canShrink =
+          isCache(node) && !hasExemptKeys(node) && usedBytes(master) < SERIOUS_USE * ceilingBytes(node);
         const severity = severityAt(fraction);
         return { node, fraction, severity: severity && canShrink ? "warning" : severity };
       }),

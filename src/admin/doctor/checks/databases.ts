@@ -1,11 +1,14 @@
-// Checks whether every node has pinned databases, and whether their keys are where clients look for them.
+// Checks whether every node has pinned databases, whether their keys are where clients look for them, and
+// whether those keys can be evicted.
 import {
   databasesIn,
   highestPinnedIn,
+  isPinning,
   missingSetting,
   pinnedKeysIn,
   PINNING_REMEDY,
 } from "../../pinned/databases.ts";
+import { EXEMPT_DIRECTIVE, exemptIn, findEvictionRisk } from "../../pinned/eviction.ts";
 import type { DoctorSurvey, NodeFacts } from "../facts.ts";
 import { type Draft, listOf, SAVE_COPY, subject } from "./draft.ts";
 
@@ -37,4 +40,22 @@ export function* checkDatabases({ isCluster, nodes }: DoctorSurvey): Iterable<Dr
     remedy: `After a move, wait until the former owner has deleted its copy. If the finding remains, the keys may be the only copy. ${SAVE_COPY}`,
     nodes: stranded,
   };
+  const risk = findEvictionRisk(
+    nodes
+      .filter(({ info }) => isPinning(info))
+      .map(({ address, info }) => ({
+        address,
+        policy: info?.get("maxmemory_policy"),
+        exempt: exemptIn(info),
+        used: [...pinnedKeysIn(info).keys()],
+      })),
+  );
+  if (risk === undefined) return;
+  const outdated = nodes.filter(({ settings }) => settings?.has(EXEMPT_DIRECTIVE) === false);
+  const upgrade =
+    outdated.length > 0
+      ? `First upgrade ${listOf(outdated.map(({ address }) => address))} to a current slotmesh. `
+      : "";
+  // Never serious, because a pinned database may be a cache.
+  yield { id: "database-evictable", severity: "warning", ...risk, remedy: upgrade + risk.remedy };
 }

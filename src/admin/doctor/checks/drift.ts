@@ -19,6 +19,7 @@ const RISKS: { readonly [N in Name]?: readonly [severity: Severity, consequence:
   appendonly: ["warning", "A failover changes how much a crash loses."],
   appendfsync: ["warning", "A failover changes how much a power failure loses."],
   "maxmemory-policy": ["warning", "A failover changes whether a full node evicts keys or refuses writes."],
+  "maxmemory-exempt-databases": ["warning", "A failover or a move changes which keys can be evicted."],
   "min-replicas-to-write": ["warning", "A failover changes when writes are refused."],
   "proto-max-bulk-len": ["warning", "A node can reject a value that another node has accepted."],
   "notify-keyspace-events": ["warning", "A failover changes which events subscribers receive."],
@@ -32,6 +33,7 @@ const SAFE_VALUES: Readonly<Record<string, string>> = {
   appendonly: "yes",
   appendfsync: "always",
   "maxmemory-policy": "noeviction",
+  "maxmemory-exempt-databases": "all of these databases",
 };
 
 /** The settings that identify a node, or that depend on its role or its machine. Other checks cover the limits. */

@@ -4,6 +4,7 @@ import { readInfo, type Requester } from "../../../client/info.ts";
 import { type Info, numberedIn, numberIn } from "../../../resp/info-fields.ts";
 import { fieldsOf } from "../../../resp/reply-reader.ts";
 import type { LiveNode } from "../../live-cluster.ts";
+import { evictableIn, exemptIn } from "../../pinned/eviction.ts";
 
 /** The ceiling of a slotmesh release that does not report `memory_headroom`. */
 const ADDRESS_SPACE_BYTES = 2 ** 32;
@@ -34,7 +35,8 @@ export async function readMemory(node: Requester): Promise<NodeMemory> {
   const addressSpaceBytes = isSlotmesh ? ADDRESS_SPACE_BYTES : Infinity;
   const [scope] = (fields?.get("maxmemory_policy") ?? "").split("-");
   const canEvict =
-    scope === "allkeys" || (scope === "volatile" && mayHaveExpiringKeys(await read("keyspace")));
+    scope === "allkeys" ||
+    (scope === "volatile" && mayHaveExpiringKeys(await read("keyspace"), exemptIn(fields)));
   return {
     usedBytes,
     datasetBytes: number("used_memory_dataset"),
@@ -47,9 +49,11 @@ export async function readMemory(node: Requester): Promise<NodeMemory> {
 }
 
 /** An empty node may receive keys that expire. */
-function mayHaveExpiringKeys(keyspace: Info | undefined): boolean {
-  const databases = [...numberedIn(keyspace, "db").values()];
-  return databases.length === 0 || databases.some((database) => database.get("expires") !== "0");
+function mayHaveExpiringKeys(keyspace: Info | undefined, exempt: readonly number[]): boolean {
+  const databases = evictableIn(keyspace, exempt);
+  return (
+    numberedIn(keyspace, "db").size === 0 || databases.some((database) => database.get("expires") !== "0")
+  );
 }
 
 /** Returns true if the node applies its `maxmemory` while it is a replica, which is not the default. */

@@ -25,6 +25,8 @@ export const usersFile = (...names: readonly string[]): string =>
   OWN_USERS + names.map((name) => `user ${name} on >secret ~* &* +@all\n`).join("");
 
 export class SettingsBed {
+  /** True to include the plans in the output of operations. */
+  showsPlans = false;
   #operatorCount = 0;
 
   private constructor(
@@ -109,7 +111,10 @@ export class SettingsBed {
     const ui: OperatorUi = {
       interruptMessage: undefined,
       cleanUp: async () => {},
-      confirm: async () => true,
+      confirm: async (plan) => {
+        if (this.showsPlans) lines.push(plan);
+        return true;
+      },
       printLine: (line) => void lines.push(line),
       showProgress: () => {},
     };

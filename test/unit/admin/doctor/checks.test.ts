@@ -119,6 +119,12 @@ const lacking = (isCertain: boolean): DoctorSurvey => ({
 const pinned = (changes: Changes): DoctorSurvey =>
   safe({ all: { info: { cluster_pinned_databases: 15 } }, ...changes });
 
+const lru = (exempt?: string): Values => ({
+  maxmemory_policy: "allkeys-lru",
+  maxmemory_exempt_databases: exempt,
+});
+const evicting = (values: Values): DoctorSurvey => pinned({ "a:1": WITH_DATABASE, "b:2": { info: values } });
+
 const UNPINNED: Change = { info: { cluster_pinned_databases: undefined } };
 const WITH_DATABASE: Change = { info: { role: "master", db1: "keys=3,expires=0" } };
 const DOWN: Change = { failure: { kind: "unreachable", reason: "no answer" } };
@@ -264,6 +270,19 @@ const CASES: Record<FindingId, readonly Case[]> = {
     ["Valkey's sharded databases", safe({ "b:2": WITH_DATABASE })],
     ["keys on another master", pinned({ "b:2": WITH_DATABASE }), "warning", "b:2"],
   ],
+  "database-evictable": [
+    ["noeviction", evicting({ maxmemory_policy: "noeviction" })],
+    ["no pinned databases", info("a:1", lru())],
+    [
+      "nothing is exempt or in use yet",
+      pinned({ all: { info: { cluster_pinned_databases: 15, ...lru() } } }),
+      "warning",
+      ALL,
+    ],
+    ["a volatile policy", evicting({ maxmemory_policy: "volatile-ttl" }), "warning", "b:2"],
+    ["other databases are exempt", evicting(lru("2,11")), "warning", "b:2"],
+    ["the database in use is exempt", evicting(lru("1,2"))],
+  ],
   "writes-refused": [
     ["1 of 2 replicas", acks("ab bca cab", 2), "serious", "a:1"],
     [
@@ -318,6 +337,13 @@ const CASES: Record<FindingId, readonly Case[]> = {
       "serious",
       "a:1",
     ],
+    [
+      "a cache beside exempt keys",
+      info("a:1", { ...FULL, ...lru("1"), db0: "keys=9", db1: "keys=9" }),
+      "note",
+      "a:1",
+    ],
+    ["only exempt keys", info("a:1", { ...FULL, ...lru("1"), db1: "keys=9" }), "serious", "a:1"],
     ["a replica ignores maxmemory", info("b:1", FULL)],
   ],
   "replica-too-small": [
@@ -624,4 +650,19 @@ test.each<[Values, string]>([
     "cluster-node-timeout": 2000,
   };
   expect(reportText(diagnose(safe({ all: { settings: strict }, "b:1": { settings } })))).toContain(text);
+});
+
+test("the remedy for an evictable database starts with the nodes that lack the directive", () => {
+  const remedyOf = (changes: Changes) => {
+    const all = {
+      info: { cluster_pinned_databases: 15, ...lru("2") },
+      settings: { "maxmemory-exempt-databases": "2" },
+    };
+    const { findings } = diagnose(safe({ all, "a:1": WITH_DATABASE, ...changes }));
+    return findings.find(({ id }) => id === "database-evictable")?.remedy;
+  };
+  expect(remedyOf({})).toMatch(/^Exempt .* maxmemory-exempt-databases "1 2"$/);
+  expect(remedyOf({ "b:1": { settings: { "maxmemory-exempt-databases": undefined } } })).toStartWith(
+    "First upgrade b:1 ",
+  );
 });
