@@ -6,6 +6,7 @@ const LAYERS = {
     client proxy server admin copy monitor launch http embed cli tooling`,
   "src/server": `base connections access writes pubsub execution persistence replication migration cluster catalogs
     search settings sentinel introspection lifecycle`,
+  "src/proxy": "routing config upstream connection sharded pinned",
   assembly: `base heap wire formats table tree quicklist entrylog kinds keyspace eviction prefetch pipeline string
     bitmap hyperloglog keys list hash set zset geo stream rdb extended search host debug lua`,
 };
@@ -52,7 +53,7 @@ export default {
     forbid("cycle-across-folders", { path: "^(src.*)/[^/]+$" }, { circular: true, pathNot: "^$1/[^/]+$" }),
     forbid(
       "import-cycle",
-      { path: "^src/(admin|cli|client|copy|embed|launch|monitor)/" },
+      { path: "^src/(admin|cli|client|copy|embed|launch|monitor|proxy)/" },
       { circular: true },
     ),
     forbid("unresolved-import", {}, { couldNotResolve: true, path: "^\\." }),

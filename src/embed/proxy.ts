@@ -73,8 +73,9 @@ export class EmbeddedProxy {
 
   /** A reset of the nodes cannot reach the state that the proxy keeps for its clients. */
   disconnectStatefulClients(): void {
+    this.#pool.scripts.clear();
     for (const client of this.#pool.clients)
-      if (client.subscriptionCount > 0 || client.transaction.isActive || client.pinned?.tracking.isOn)
+      if (client.subscriptions.count > 0 || client.isInTransaction || client.tracking !== undefined)
         client.close();
   }
 

@@ -1,34 +1,37 @@
 // A pool is one listening address, its clients, and the shards behind it.
-import { pollUntil } from "../io/time/polling.ts";
 import { Users } from "../acl/users.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
 import { after, steadyMs, waitAtMost } from "../io/clock.ts";
-import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
-import type { StatsTree } from "./upstream/stats-tree.ts";
-import { encodeRequest } from "../resp/encode.ts";
-import { ReplyError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
-import { Reply } from "../resp/reply.ts";
-import { formatAddress } from "../io/serving/addresses.ts";
 import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
-import type { ListenSettings, PoolSettings } from "./config/settings.ts";
 import type { Log } from "../io/serving/log.ts";
+import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
+import { pollUntil } from "../io/time/polling.ts";
 import type { TlsListenOptions } from "../io/tls/acceptor.ts";
 import { handshakeFailureLogger } from "../io/tls/failure-log.ts";
+import { encodeRequest } from "../resp/encode.ts";
+import { ReplyError, TOO_MANY_CLIENTS } from "../resp/errors.ts";
+import { GrowingBytes } from "../resp/growing-bytes.ts";
+import { Reply } from "../resp/reply.ts";
+import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
+import { ACL_ENVIRONMENT } from "./config/acl-environment.ts";
+import type { ListenSettings, PoolSettings } from "./config/settings.ts";
 import { certificateUserOf } from "./connection/access/authentication.ts";
 import { applyUsers } from "./connection/access/user-changes.ts";
-import { ACL_ENVIRONMENT } from "./config/acl-environment.ts";
-import { ProxyClient } from "./connection/client.ts";
-import { commandsWith, knownCommands, type ProxyCommands } from "./commands.ts";
-import { PartialAnswers } from "./sharded/partial-answers.ts";
-import { PubSubHub } from "./upstream/pubsub/hub.ts";
-import { GrowingBytes } from "../resp/growing-bytes.ts";
+import { type ClientOrigin, ProxyClient } from "./connection/client.ts";
 import { RequestTable } from "./routing/request-table.ts";
+import { SessionSwitch } from "./sessions.ts";
+import { PartialAnswers } from "./sharded/partial-answers.ts";
+import type { SessionPool } from "./sharded/router.ts";
+import { StatsServer } from "./stats.ts";
 import { ClusterShards } from "./upstream/cluster-shards.ts";
 import { FixedShards, RETIRED_MS } from "./upstream/fixed-shards.ts";
-import type { ShardSet } from "./upstream/shard-set.ts";
+import { PubSubHub } from "./upstream/pubsub/hub.ts";
+import { Recipients } from "./upstream/pubsub/recipients.ts";
 import { errorBytes, ReplyCollector } from "./upstream/reply-collector.ts";
-import { StatsServer } from "./stats.ts";
+import { ScriptCache } from "./upstream/script-cache.ts";
+import type { ShardSet } from "./upstream/shard-set.ts";
+import type { StatsTree } from "./upstream/stats-tree.ts";
 
 /** How long startup waits for a COMMAND reply. Parsing it later would stall clients for about 50 ms. */
 const COMMAND_DISCOVERY_WAIT_MS = 500;
@@ -42,19 +45,21 @@ const POLL_INTERVAL_MS = 5;
 const KEEP_ALIVE_S = 300;
 const COMMAND = encodeRequest(["COMMAND"]);
 
-export class Pool {
+export class Pool implements SessionPool {
   readonly startedAtMs = steadyMs();
   commands: ProxyCommands = knownCommands;
   set: ShardSet;
   readonly hub: PubSubHub;
+  readonly notificationHub: PubSubHub;
+  readonly recipients: Recipients;
+  readonly scripts = new ScriptCache();
   readonly partialAnswers: PartialAnswers;
-  /** `hub`, and the hubs that subscribe as other users. */
   readonly hubs = new Set<PubSubHub>();
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
-  /** The databases that all shards are known to have. */
   readonly databases = new Set<number>();
   readonly clients = new Set<ProxyClient>();
+  readonly lingering = new Set<ProxyClient>();
   readonly users = new Users(ACL_ENVIRONMENT);
   readonly pendingHandshakes = { count: 0 };
   readonly #stats: StatsServer;
@@ -65,7 +70,6 @@ export class Pool {
   readonly #retired = new Set<ShardSet>();
   #hasStopped = false;
   acceptedCount = 0;
-  /** Number of parts that multi-key requests were split into. */
   fragmentCount = 0;
   /** Numbers of client connections that closed cleanly, and that closed with an error. */
   #endedCount = 0;
@@ -73,13 +77,15 @@ export class Pool {
 
   constructor(
     public settings: PoolSettings,
-    private readonly log: Log,
+    readonly log: Log,
     workerCounters: (pool: string) => Promise<readonly StatsTree[]>,
   ) {
     this.users.replaceAll(settings.users);
     this.#stats = new StatsServer(this, () => workerCounters(this.settings.name));
     this.set = this.#createShardSet(settings);
     this.hubs.add((this.hub = new PubSubHub(this.set)));
+    this.hubs.add((this.notificationHub = new PubSubHub(this.set)));
+    this.recipients = new Recipients(this.hubs, this.notificationHub);
     this.partialAnswers = new PartialAnswers(log);
   }
 
@@ -148,10 +154,7 @@ export class Pool {
     if (next === before) return;
     this.set = next;
     this.databases.clear();
-    this.hub.reroute(next);
-    for (const { pinned } of this.clients)
-      if (pinned?.tracking.isOn === true)
-        pinned.disconnect("a reload has changed the shards, so tracking has ended");
+    for (const hub of this.hubs) hub.reroute(next);
     before.retire();
     this.#retired.add(before);
     after(RETIRED_MS, () => this.#retired.delete(before), false);
@@ -179,20 +182,9 @@ export class Pool {
     this.#hasStopped = true;
     for (const listener of this.#listeners) listener.stop();
     this.#stats.stop();
-    for (const client of this.clients) client.connection.close();
-    this.hub.close();
+    for (const client of [...this.clients, ...this.lingering]) client.close();
+    for (const hub of this.hubs) hub.close();
     for (const set of [this.set, ...this.#retired]) set.stop();
-  }
-
-  closeForOutputLimit(client: ProxyClient, unread: number): void {
-    this.closeClient(client, `output buffer limit exceeded with ${unread} unread bytes`);
-  }
-
-  closeClient({ id, connection }: ProxyClient, reason: string): void {
-    if (connection.isClosed) return;
-    const address = formatAddress(connection.remoteAddress, connection.remotePort);
-    this.log.warn(`Closing client ${id} at ${address}: ${reason}`);
-    connection.close();
   }
 
   onClientClosed(client: ProxyClient, isCleanClose: boolean): void {
@@ -219,7 +211,6 @@ export class Pool {
     };
   }
 
-  /** Encodes a reply, or the ReplyError that `write` throws. The next call overwrites the returned bytes. */
   encodeReply(protocol: 2 | 3, write: (reply: Reply) => void): Uint8Array {
     const buffer = this.#buffer;
     const reply = this.#reply;
@@ -268,8 +259,13 @@ export class Pool {
       return undefined;
     }
     if (this.settings.keepsAlive) connection.keepAlive(KEEP_ALIVE_S);
-    const user = certificateUserOf(connection, this.settings, this.users);
-    const client = new ProxyClient(++this.acceptedCount, connection, this, user);
+    const origin: ClientOrigin = {
+      id: ++this.acceptedCount,
+      connection,
+      profile: { protocol: 2, database: this.settings.database },
+      certificateUser: certificateUserOf(connection, this.settings, this.users),
+    };
+    const client = new ProxyClient(origin, this, (created) => new SessionSwitch(created, this));
     this.clients.add(client);
     return client;
   }

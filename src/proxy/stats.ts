@@ -1,24 +1,24 @@
 // Serves a pool's `stats_port`. `GET /health` is a health check for failover between proxies. Any other
 // request, or a connection that sends nothing, receives the statistics in Twemproxy's format.
+import { VERSION } from "../config/version.ts";
 import { after, nowMs, pause, steadyMs } from "../io/clock.ts";
 import { machineName } from "../io/process.ts";
 import { ConnectionLimit } from "../io/serving/connection-limit.ts";
-import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
-import { aggregateStats, type StatsTree } from "./upstream/stats-tree.ts";
-import { byteText } from "../resp/byte-text.ts";
-import { encodeRequest } from "../resp/encode.ts";
 import {
-  sendAndClose,
   formatHttpResponse,
   type HttpRequest,
   parseRequestLine,
+  sendAndClose,
 } from "../io/serving/http-response.ts";
 import { listenOnAll } from "../io/serving/listen.ts";
-import { VERSION } from "../config/version.ts";
+import type { Connection, ConnectionHandler, Listener } from "../io/sockets.ts";
+import { byteText } from "../resp/byte-text.ts";
+import { encodeRequest } from "../resp/encode.ts";
 import { poolExpiryFields } from "./config/certificates.ts";
-import type { Pool } from "./pool.ts";
-import type { ProxyShard } from "./upstream/shard.ts";
+import type { SessionPool } from "./sharded/router.ts";
 import { sendRequest } from "./upstream/reply-collector.ts";
+import type { ProxyShard } from "./upstream/shard.ts";
+import { aggregateStats, type StatsTree } from "./upstream/stats-tree.ts";
 
 /** A client that sends nothing for this long receives the statistics without HTTP headers. */
 const REQUEST_WAIT_MS = 100;
@@ -31,7 +31,7 @@ export class StatsServer {
 
   /** @param workerCounters returns the pool's counters from the other worker processes */
   constructor(
-    private readonly pool: Pool,
+    private readonly pool: Pick<SessionPool, "set" | "settings" | "startedAtMs"> & { counters(): StatsTree },
     private readonly workerCounters: () => Promise<readonly StatsTree[]>,
   ) {}
 

@@ -24,8 +24,7 @@ export interface FilterableClient extends Readonly<WithLibrary> {
   readonly localAddress: string;
   readonly name: string;
   readonly createdAtMs: number;
-  /** The proxy does not record this time, and rejects the IDLE filter. */
-  readonly lastActiveAtMs?: number;
+  readonly lastActiveAtMs: number;
   readonly followsRedirects?: boolean;
   /** Closes the connection after the pending replies have been sent. */
   finish(): void;
@@ -189,9 +188,9 @@ function isOlderThan(seconds: bigint | undefined, { nowMs, compatVersion }: Clie
   throw compatVersion === "8" ? new ReplyError(`ERR maxage ${reason}`) : SYNTAX;
 }
 
-function isIdleFor(seconds: bigint | undefined, { nowMs, caller }: Clients): Filter {
-  if (seconds === undefined || seconds < 1 || caller.lastActiveAtMs === undefined) throw SYNTAX;
-  return ({ lastActiveAtMs = nowMs }) => (nowMs - lastActiveAtMs) / 1000 >= seconds;
+function isIdleFor(seconds: bigint | undefined, { nowMs }: Clients): Filter {
+  if (seconds === undefined || seconds < 1) throw SYNTAX;
+  return ({ lastActiveAtMs }) => (nowMs - lastActiveAtMs) / 1000 >= seconds;
 }
 
 function usesDatabase(database: bigint | undefined, clients: Clients): Filter {

@@ -1,29 +1,30 @@
 // One request to a cluster. It follows redirects, and waits for a failover if the master is unreachable.
 import { after } from "../../io/clock.ts";
-import type { ProxyClient } from "../../proxy/connection/client.ts";
+import { ShardRouter } from "../../proxy/sharded/router.ts";
 import { type ShardLink, UnreachableError } from "../../proxy/upstream/link.ts";
 import { RedirectingRequest, type RetryContext } from "../../proxy/upstream/redirecting-request.ts";
 import type { ReplyReceiver } from "../../proxy/upstream/reply-collector.ts";
 import type { Redirects } from "../../proxy/upstream/shard-set.ts";
 import type { ProxyShard } from "../../proxy/upstream/shard.ts";
+import { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 
 /** After a failover, the slot map names the old master until its next refresh. */
 export const RELOCATE_INTERVAL_MS = 150;
 export const MAX_RELOCATIONS = 10;
 
-export class ClusterRequest implements ReplyReceiver, RetryContext {
+class ClusterRequest implements ReplyReceiver, RetryContext {
   #relocations = 0;
 
   constructor(
-    private readonly client: ProxyClient,
+    private readonly router: ShardRouter,
     private readonly slot: number,
     private readonly request: Uint8Array,
     private readonly receiver: ReplyReceiver,
   ) {}
 
   get redirects(): Redirects {
-    return this.client.shardSet.redirects!;
+    return this.router.set.redirects!;
   }
 
   send(link: ShardLink): void {
@@ -31,16 +32,16 @@ export class ClusterRequest implements ReplyReceiver, RetryContext {
   }
 
   #sendAgain(): void {
-    const { isDisconnected, shardSet } = this.client;
-    if (!isDisconnected) this.send(this.linkTo(shardSet.shardAt(this.slot)));
+    const { client, set } = this.router;
+    if (!client.isDisconnected) this.send(this.linkTo(set.shardAt(this.slot)));
   }
 
   linkTo(shard: ProxyShard): ShardLink {
-    return shard.link(this.client.profile, this.client.id);
+    return this.router.sharedLinkTo(shard);
   }
 
   claimRetry(): boolean {
-    return !this.client.isDisconnected;
+    return !this.router.client.isDisconnected;
   }
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
@@ -51,5 +52,31 @@ export class ClusterRequest implements ReplyReceiver, RetryContext {
     if (!(error instanceof UnreachableError) || ++this.#relocations > MAX_RELOCATIONS)
       this.receiver.fail(error);
     else after(RELOCATE_INTERVAL_MS, () => this.#sendAgain());
+  }
+}
+
+export class HttpRouter extends ShardRouter {
+  /** In a cluster, the requests of one `PoolClient.run` are independent of each other, so a retry breaks no order. */
+  override createRetryGuard(): () => boolean {
+    return () => !this.client.isDisconnected;
+  }
+
+  override sendOn(
+    links: readonly ShardLink[],
+    index: number,
+    receiver: ReplyReceiver,
+    bytes: Uint8Array,
+    from = 0,
+    to = bytes.length,
+  ): void {
+    if (this.set.redirects === undefined || links === this.links.all)
+      super.sendOn(links, index, receiver, bytes, from, to);
+    else
+      new ClusterRequest(
+        this,
+        index,
+        bytes instanceof StreamedRequest ? bytes : bytes.slice(from, to),
+        receiver,
+      ).send(links[index]!);
   }
 }

@@ -2,7 +2,9 @@
 import { flagBit } from "../../commands/flags.ts";
 import { type CommandTable, type Row, UNKNOWN, usesConnectionState } from "../../commands/table.ts";
 import type { ProxyCommands } from "../../proxy/commands.ts";
-import { forwardToFirstShard, type LocalHandler } from "../../proxy/sharded/commands.ts";
+import { ANSWERED_BY_OWNER } from "../../proxy/pinned/commands.ts";
+import { forwardToFirstShard } from "../../proxy/sharded/commands.ts";
+import type { ShardedHandler } from "../../proxy/sharded/session.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Words } from "./json-request.ts";
@@ -65,26 +67,29 @@ export function refusalOf(table: CommandTable, row: Row, isReadOnly: boolean): R
 
 /** A single server receives every command unchanged, also inside a transaction. */
 export function forOneServer(commands: ProxyCommands): ProxyCommands {
-  const { table, routes, localHandlers } = commands;
+  const { table, routes, handlers } = commands;
   const kept = new Set(["multi", "exec", SET_INFO].map((name) => table.named(name)?.id ?? UNKNOWN));
   return {
     ...commands,
     routes: { ...routes, of: table.rows.map(() => ({ type: "whole" })) },
-    localHandlers: localHandlers.map((handler, id) => (kept.has(id) ? handler : undefined)),
+    handlers: handlers.map((handler, id) => (kept.has(id) ? handler : undefined)),
   };
 }
 
 export function forCluster(commands: ProxyCommands): ProxyCommands {
-  const { table, routes, localHandlers } = commands;
-  const handlerOf = ({ id, fullName }: Row): LocalHandler | undefined => {
-    const handler = localHandlers[id];
+  const { table, routes, handlers } = commands;
+  const handlerOf = ({ id, fullName }: Row): ShardedHandler | undefined => {
+    const handler = handlers[id];
     if (ANY_MASTER.test(fullName)) return forwardToFirstShard;
     if (!fullName.startsWith("acl|") && (handler !== undefined || routes.of[id]!.type !== "refused"))
       return handler;
     const error = new ReplyError(
       `ERR '${fullName}' applies to one node of the cluster: send it directly to that node`,
     );
-    return (client) => client.transaction.abortWith(error);
+    return ({ client }) => client.reject(error);
   };
-  return { ...commands, localHandlers: table.rows.map(handlerOf) };
+  const pinnedRoutes = commands.pinnedRoutes.map((route, id) =>
+    ANY_MASTER.test(table.rows[id]!.fullName) ? ANSWERED_BY_OWNER : route,
+  );
+  return { ...commands, handlers: table.rows.map(handlerOf), pinnedRoutes };
 }

@@ -1,4 +1,5 @@
 // Runs the commands that have a tail (json-request.ts) without decoding all of their arguments at once.
+import { isPinnedIn } from "../../proxy/upstream/merged/master-infos.ts";
 import { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
 import { lowerAscii } from "../../resp/ascii.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -43,7 +44,7 @@ export function runStreamed(client: PoolClient, { words, text }: RequestStep): P
 /** Like `runStreamed`, but a command such as MGET is split if its keys are in several slots. */
 export async function runLong(client: PoolClient, step: RequestStep): Promise<string> {
   const { words, splitStep } = step;
-  if (splitStep === 0 || client.pinned !== undefined || hasOneSlot(client, step))
+  if (splitStep === 0 || isPinnedIn(client.pool.set, client.profile.database) || hasOneSlot(client, step))
     return await runStreamed(client, step);
   // If a key has no value, no part may run.
   if ((words.length + words.tail!.count - 1) % splitStep !== 0)
@@ -57,8 +58,8 @@ export async function runLong(client: PoolClient, step: RequestStep): Promise<st
   return `${replies[0]![0]}${sum}\r\n${replies.map((reply) => reply.slice(reply.indexOf("\n") + 1)).join("")}`;
 }
 
-function hasOneSlot({ shardSet }: PoolClient, { words, splitStep }: RequestStep): boolean {
-  const slotOf = (key: string): number => shardSet.partitionOf(bytesOf(key), 0, key.length);
+function hasOneSlot({ pool }: PoolClient, { words, splitStep }: RequestStep): boolean {
+  const slotOf = (key: string): number => pool.set.partitionOf(bytesOf(key), 0, key.length);
   const slot = slotOf(words[1]!);
   for (const slice of slicesOf(words))
     if (slice.some((key, i) => i % splitStep === 0 && key !== words[1] && slotOf(key) !== slot)) return false;

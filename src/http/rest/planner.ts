@@ -91,10 +91,10 @@ export class Planner {
     const { pool } = this.backend;
     if (fullName === "scan" || fullName === "script|exists") return Infinity;
     if (!isCluster(pool)) return 0;
-    const { table, routes, localHandlers } = pool.commands;
+    const { table, routes, handlers } = pool.commands;
     const { id } = table.named(fullName)!;
     const { type } = routes.of[id]!;
-    if (localHandlers[id] !== undefined || type === "everywhere") return Infinity;
+    if (handlers[id] !== undefined || type === "everywhere") return Infinity;
     if (type === "split") return table.hasPlainKeys[id] === 1 && table.lastKey[id] === -1 ? 0 : Infinity;
     if (table.hasPlainKeys[id] === 1 || keys.length === 0) return 0;
     // The keys of a script or of ZUNION follow their number.

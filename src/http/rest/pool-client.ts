@@ -3,17 +3,17 @@
 import type { Socket } from "node:net";
 import type { ClientSocket } from "../../proxy/connection/client-socket.ts";
 import { ProxyClient } from "../../proxy/connection/client.ts";
-import type { PendingReply } from "../../proxy/connection/pending-reply.ts";
 import type { Pool } from "../../proxy/pool.ts";
+import { SessionSwitch } from "../../proxy/sessions.ts";
 import { type ShardLink, UnreachableError } from "../../proxy/upstream/link.ts";
-import { errorText, isError, type ReplyReceiver, sendRequest } from "../../proxy/upstream/reply-collector.ts";
+import { errorText, isError, sendRequest } from "../../proxy/upstream/reply-collector.ts";
 import type { StreamedRequest } from "../../proxy/upstream/streamed-request.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { HttpError } from "../http-error.ts";
 import type { LoginProfile } from "./backend.ts";
-import { ClusterRequest } from "./cluster-request.ts";
+import { HttpRouter } from "./cluster-request.ts";
 import { splitReplies } from "./resp-text.ts";
 
 const REDIRECT = /-(?:MOVED|ASK) \d/;
@@ -28,6 +28,7 @@ class InnerSocket implements ClientSocket {
   readonly path = undefined;
   readonly localAddress = "";
   readonly localPort = 0;
+  readonly descriptor = -1;
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly queuedBytes = 0;
@@ -63,6 +64,7 @@ class InnerSocket implements ClientSocket {
 }
 
 export class PoolClient extends ProxyClient {
+  declare readonly pool: Pool;
   /** The size of the replies to the current HTTP request. */
   replyBytes = 0;
   /** The first error with which a server has refused to queue a command of the current transaction. */
@@ -78,7 +80,11 @@ export class PoolClient extends ProxyClient {
 
   constructor(http: Socket, pool: Pool, profile: LoginProfile) {
     const socket = new InnerSocket(http);
-    super(profile.login.id, socket, pool, undefined, profile);
+    super(
+      { id: profile.login.id, connection: socket, profile },
+      pool,
+      (client) => new SessionSwitch(client, pool, HttpRouter),
+    );
     socket.onClosed = () => {
       this.closed();
       this.#reject?.(this.#closeReason());
@@ -113,14 +119,9 @@ export class PoolClient extends ProxyClient {
     return this.#streamed ?? super.request();
   }
 
-  override forward(partition: number, receiver: ReplyReceiver, flags = 0): void {
-    if (this.#streamed === undefined) super.forward(partition, receiver, flags);
-    else this.sendOn(this.linksFor(flags), partition, receiver, this.#streamed);
-  }
-
   #closeReason(): HttpError {
     const limit = this.pool.settings.outputLimitBytes;
-    return this.replyBytes + this.bufferedReplyBytes > limit
+    return this.replyBytes + this.replies.bufferedBytes > limit
       ? new HttpError(
           413,
           `ERR max reply size exceeded: the limit is ${limit} bytes; commands have been executed`,
@@ -141,14 +142,14 @@ export class PoolClient extends ProxyClient {
     return splitReplies(replies)
       .map((reply) => {
         if (reply.search(REDIRECT) !== 0) return reply;
-        this.wasRedirected = this.shardSet.redirects === undefined;
+        this.wasRedirected = this.pool.set.redirects === undefined;
         return SLOT_HAS_MOVED;
       })
       .join("");
   }
 
-  override onReplyComplete(pendingReply: PendingReply): void {
-    super.onReplyComplete(pendingReply);
+  override onReplyComplete(): void {
+    super.onReplyComplete();
     if (--this.#missingCount > 0) return;
     this.#resolve?.(this.#withoutRedirects(this.#replies));
     this.#replies = "";
@@ -173,24 +174,5 @@ export class PoolClient extends ProxyClient {
 
   override onQueued(reply: Uint8Array): void {
     if (isError(reply)) this.queueError ??= this.#withoutRedirects(byteText(reply)).slice(1, -2);
-  }
-
-  /** In a cluster, the requests of one `run` are independent of each other, so a retry breaks no order. */
-  override createRetryGuard(): () => boolean {
-    return () => !this.isDisconnected;
-  }
-
-  override sendOn(
-    links: readonly ShardLink[],
-    index: number,
-    receiver: ReplyReceiver,
-    bytes: Uint8Array,
-    from = 0,
-    to = bytes.length,
-  ): void {
-    if (this.shardSet.redirects === undefined || links === this.links.all)
-      super.sendOn(links, index, receiver, bytes, from, to);
-    else
-      new ClusterRequest(this, index, this.#streamed ?? bytes.slice(from, to), receiver).send(links[index]!);
   }
 }

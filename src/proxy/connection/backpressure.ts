@@ -1,6 +1,6 @@
 // Decides when the proxy stops taking requests from a client, which bounds the memory that the client uses.
-import type { Connection } from "../../io/sockets.ts";
 import type { ShardLink } from "../upstream/link.ts";
+import type { ReplyQueue } from "./reply-queue.ts";
 
 /** Input is suspended while more bytes than this are queued for the client or for one of its shards. */
 export const BACKPRESSURE_BYTES = 16_777_216;
@@ -11,18 +11,24 @@ const MIN_PENDING_REPLIES = 64;
 const INITIAL_REPLY_ESTIMATE_BYTES = 65_536;
 
 export class Backpressure {
-  requestCount = 0;
-  replyBytes = 0;
   /** A link of this client that has queued more than `BACKPRESSURE_BYTES` of requests. */
-  slowLink: ShardLink | undefined;
+  #slowLink: ShardLink | undefined;
 
-  isNeeded(pendingCount: number, client: Pick<Connection, "queuedBytes">): boolean {
+  constructor(private readonly replies: ReplyQueue) {}
+
+  /** Call after sending a request. */
+  onSent(link: ShardLink): void {
+    if (link.queuedBytes > BACKPRESSURE_BYTES) this.#slowLink = link;
+  }
+
+  isNeeded(): boolean {
+    const { outlet, pendingCount, reservedCount, sentBytes } = this.replies;
     // Only a reply triggers the next check, and other clients may keep the shard busy indefinitely.
-    if (pendingCount === 0 || (this.slowLink?.queuedBytes ?? 0) <= BACKPRESSURE_BYTES)
-      this.slowLink = undefined;
-    if (this.slowLink !== undefined || client.queuedBytes > BACKPRESSURE_BYTES) return true;
+    if (pendingCount === 0 || (this.#slowLink?.queuedBytes ?? 0) <= BACKPRESSURE_BYTES)
+      this.#slowLink = undefined;
+    if (this.#slowLink !== undefined || outlet.unsentBytes > BACKPRESSURE_BYTES) return true;
     if (pendingCount < MIN_PENDING_REPLIES) return false;
-    const average = (INITIAL_REPLY_ESTIMATE_BYTES + this.replyBytes) / (this.requestCount - pendingCount + 1);
+    const average = (INITIAL_REPLY_ESTIMATE_BYTES + sentBytes) / (reservedCount - pendingCount + 1);
     return pendingCount >= Math.min(MAX_PENDING_REPLIES, BACKPRESSURE_BYTES / average);
   }
 }

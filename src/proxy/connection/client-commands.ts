@@ -9,37 +9,68 @@ import { setClientName, setLibraryInfo } from "../../commands/connection/clients
 import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
 
+/** Has the fields of Redis 7.0, because libraries parse them. The proxy lacks the buffers whose sizes are 0. */
 function describe(client: ProxyClient): string {
-  const { connection, profile, subscriptions, transaction } = client;
+  const { connection, loop, profile, replies, subscriptions, transaction, unsentBytes } = client;
+  const secondsSince = (atMs: number): number => Math.floor((steadyMs() - atMs) / 1000);
   const fields: readonly (readonly [string, string | number])[] = [
     ["id", client.id],
     ["addr", client.address],
     ["laddr", client.localAddress],
+    ["fd", connection.descriptor],
     ["name", client.name],
-    ["age", Math.floor((steadyMs() - client.createdAtMs) / 1000)],
+    ["age", secondsSince(client.createdAtMs)],
+    ["idle", secondsSince(client.lastActiveAtMs)],
     ["flags", flagsOf(client)],
     ["db", profile.database],
-    ["sub", subscriptions.channel.size],
-    ["psub", subscriptions.pattern.size],
-    ["ssub", subscriptions.shard.size],
-    ["multi", transaction.queuedCount],
-    ["omem", connection.queuedBytes],
+    ["sub", subscriptions.names.channel.size],
+    ["psub", subscriptions.names.pattern.size],
+    ["ssub", subscriptions.names.shard.size],
+    ["multi", transaction?.queue.length ?? -1],
+    ["qbuf", loop.bufferedBytes],
+    ["qbuf-free", 0],
+    ["argv-mem", loop.blockedRequest?.length ?? 0],
+    ["multi-mem", transaction?.sizeBytes ?? 0],
+    ["rbs", 0],
+    ["rbp", 0],
+    ["obl", replies.bufferedBytes],
+    ["oll", replies.pendingCount],
+    ["omem", unsentBytes],
+    ["tot-mem", client.inputBytes + replies.bufferedBytes + unsentBytes],
+    ["events", unsentBytes > 0 ? "rw" : "r"],
+    ["cmd", client.lastCommand?.fullName ?? "NULL"],
     ["user", client.user.name],
+    ["redir", client.tracking?.redirect ?? -1],
     ["resp", profile.protocol],
-    ...libraryFields(client),
+    ...libraryFields(client, client.pool.settings.compatVersion),
   ];
   return `${fields.map(([name, value]) => `${name}=${value}`).join(" ")}\n`;
 }
 
-function flagsOf(client: ProxyClient): string {
+function flagsOf({ kind, loop, profile, tracking, transaction }: ProxyClient): string {
   let flags = "";
-  if (client.kind === "pubsub") flags += "P";
-  if (client.transaction.isOpen) flags += "x";
-  if (client.blockedRequest !== undefined) flags += "b";
+  if (kind === "pubsub") flags += "P";
+  if (transaction !== undefined) flags += "x";
+  if (loop.blockedRequest !== undefined) flags += "b";
+  if (tracking !== undefined) flags += "t";
+  if (tracking?.isBroken === true) flags += "R";
+  if (tracking?.scope === "broadcast") flags += "B";
+  if (profile.isNoTouch === true) flags += "T";
   return flags === "" ? "N" : flags;
+}
+
+const AMBIGUOUS_ID = new ReplyError(
+  "ERR a client ID is ambiguous in a proxy with several workers: set 'workers: 1' in the proxy configuration",
+);
+
+/** Throws a ReplyError if the ID may belong to a client of another process. */
+export function clientWithId({ pool }: ProxyClient, id: number): ProxyClient | undefined {
+  if (pool.settings.workerCount > 1) throw AMBIGUOUS_ID;
+  return [...pool.clients].find((client) => client.id === id);
 }
 
 const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> => ({

@@ -8,6 +8,7 @@ export type ClientSocket = Pick<
   | "localAddress"
   | "localPort"
   | "path"
+  | "descriptor"
   | "isClosed"
   | "queuedBytes"
   | "probeEof"

@@ -2,10 +2,11 @@
 import { integerAt } from "../../commands/arguments.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
-import { monotonicMs } from "../../io/clock.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
+import { clientWithId } from "../connection/client-commands.ts";
 import { decodeRequest, wordsOf } from "../routing/request-table.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import {
@@ -16,21 +17,23 @@ import {
   type ReplyReceiver,
   sendRequest,
 } from "../upstream/reply-collector.ts";
-import type { PinnedClient } from "./client.ts";
-import { type DataAccess, OwnLinkRequest, PinnedRequest } from "./request.ts";
-import type { PinnedSession } from "./session.ts";
+import { OWNER_PROBE } from "./own-requests.ts";
+import { type DataAccess, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";
+import { type PinnedSession, pinnedSessionsOf } from "./session.ts";
 
 const CLIENT_ID = encodeRequest(["CLIENT", "ID"]);
 /** A request that is rejected later than this was blocked, so the database had an owner in the meantime. */
 const BLOCKED_MS = 500;
-const AMBIGUOUS_ID = new ReplyError(
-  "ERR a client ID is ambiguous in a proxy with several workers: set 'workers: 1' in the proxy configuration",
-);
+const UNBLOCK_RETRY_MS = 10;
+const TIMEOUT_FIRST = new Set(["blmpop", "bzmpop"]);
 
 /** The position and unit of the timeout, and for a stream command the position of the first key. */
-function layoutOf({ group, command }: Row, args: Args): { at: number; unitMs: number; streamsAt?: number } {
+function layoutOf(
+  { fullName, group, command }: Row,
+  args: Args,
+): { at: number; unitMs: number; streamsAt?: number } {
   if (group !== "stream") {
-    const at = command.syntax?.startsWith("timeout") === true ? 1 : args.count - 1;
+    const at = TIMEOUT_FIRST.has(fullName) ? 1 : args.count - 1;
     return { at, unitMs: command.keys === undefined ? 1 : 1000 };
   }
   let [at, i] = [0, 1];
@@ -41,7 +44,8 @@ function layoutOf({ group, command }: Row, args: Args): { at: number; unitMs: nu
   return { at, unitMs: 1, streamsAt: i + 1 };
 }
 
-class BlockingRequest extends OwnLinkRequest {
+class BlockingRequest extends PinnedRequest {
+  override needsOwnLink = true;
   /** The reply to CLIENT ID on the connection of the current attempt. */
   nodeClientId!: Promise<Uint8Array>;
   readonly #startedAtMs = monotonicMs();
@@ -50,8 +54,13 @@ class BlockingRequest extends OwnLinkRequest {
   /** By the position of a `$` argument: the stream's key, and its last ID when the request first blocked. */
   readonly #streams = new Map<number, { readonly key: Uint8Array; lastId?: string }>();
 
-  constructor(session: PinnedSession, receiver: ReplyReceiver, access: DataAccess, row: Row) {
-    super(session, receiver, access, session.client.blockedRequest!);
+  constructor(
+    private readonly session: PinnedSession,
+    receiver: ReplyReceiver,
+    access: DataAccess,
+    row: Row,
+  ) {
+    super(session.queue, receiver, PLAIN_COMMANDS[access], session.client.loop.blockedRequest!);
     const { args } = session.client.pool;
     const { streamsAt = args.count } = (this.#layout = layoutOf(row, args));
     const count = access === "read" ? (args.count - streamsAt) >> 1 : 0;
@@ -87,12 +96,12 @@ class BlockingRequest extends OwnLinkRequest {
     return encodeRequest(words);
   }
 
-  protected override isRejection(error: string): boolean {
-    return error === ROLE_CHANGED.message || super.isRejection(error);
+  protected override rejectionIn(error: string): string | undefined {
+    return error === ROLE_CHANGED.message ? error : super.rejectionIn(error);
   }
 
   override take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
-    if (monotonicMs() - this.#sentAtMs! > BLOCKED_MS) this.session.endOutage();
+    if (monotonicMs() - this.#sentAtMs! > BLOCKED_MS) this.session.queue.endOutage();
     super.take(bytes, from, to, isLast);
   }
 }
@@ -108,38 +117,50 @@ export function block(
   verify?: (reply: Uint8Array) => Promise<Uint8Array>,
 ): void {
   const { client } = session;
-  if (client.connection.probeEof()) return client.finish();
-  session.checkSocketLimit();
-  client.connection.resumeInput();
-  const pendingReply = client.reserveDedicatedReply();
-  client.blockedRequest = client.request();
+  if (layoutOf(row, client.pool.args).at === 0) return session.forward(PLAIN_COMMANDS[access]); // without BLOCK
+  session.owner.checkSocketLimit();
+  const pendingReply = client.loop.block(client.request());
+  if (pendingReply === undefined) return;
   const receiver =
     verify &&
     new ReplyCollector((reply) => void verify(reply).then((bytes) => deliverReply(pendingReply, bytes)));
-  if (access === "keyless") session.confirmOwner();
-  session.submit(new BlockingRequest(session, receiver ?? pendingReply, access, row));
+  const request = new BlockingRequest(session, receiver ?? pendingReply, access, row);
+  // Any node would run a request without keys.
+  if (row.command.keys === undefined) session.queue.submitOwn(encodeRequest(OWNER_PROBE));
+  session.submit(request);
 }
 
-/** Throws a ReplyError if the ID may belong to a client of another process. */
-export function clientWithId({ pool }: PinnedClient, id: number): PinnedClient | undefined {
-  if (pool.settings.workerCount > 1) throw AMBIGUOUS_ID;
-  return [...pool.clients].find((client) => client.id === id);
-}
-
-export function unblock(session: PinnedSession, args: Args): void {
-  const { client } = session;
+export function unblock({ client, queue }: PinnedSession, args: Args): void {
   const target = clientWithId(client, Number(integerAt(args, 2)));
-  if (target?.blockedRequest !== undefined && target.pinned === undefined)
+  const blocked = target?.loop.blockedRequest;
+  const session =
+    target && pinnedSessionsOf(target).find(({ database }) => database.index === target.profile.database);
+  if (blocked !== undefined && session === undefined)
     throw new ReplyError("ERR the proxy can unblock only the clients of pinned databases");
-  const blocked = target?.pinned?.lastSent;
   const words: Part[] = wordsOf(args);
-  const pendingReply = client.reserveDedicatedReply();
-  void Promise.resolve(blocked instanceof BlockingRequest ? blocked.nodeClientId : undefined).then((id) => {
-    // No client has the ID 0, so a node only validates that request.
-    const isBlocked = id !== undefined && !isError(id) && target?.pinned?.lastSent === blocked;
-    words[2] = isBlocked ? errorText(id) : 0;
-    if (isBlocked)
-      target!.pinned!.owner.link(client.profile, client.id).send(pendingReply, encodeRequest(words));
-    else session.submit(new PinnedRequest(session, pendingReply, "keyless", encodeRequest(words)));
-  });
+  const pendingReply = client.reserveAwaitedReply();
+  const isBlocked = (): boolean => blocked !== undefined && target!.loop.blockedRequest === blocked;
+  const attempt = async (): Promise<void> => {
+    // The blocked request may be on its way to an owner.
+    while (isBlocked() && !client.isDisconnected) {
+      const reply = await unblockOnOwner(session!, words);
+      if (reply !== undefined && errorText(reply) !== "0") return deliverReply(pendingReply, reply);
+      await pause(UNBLOCK_RETRY_MS);
+    }
+    // No client has the ID 0, so the owner only validates the request.
+    queue.submitOwn(encodeRequest(words.with(2, 0)), pendingReply);
+  };
+  void attempt();
+}
+
+/** Resolves to undefined if the session's request is not on a node. */
+async function unblockOnOwner(
+  { owner, queue }: PinnedSession,
+  words: readonly Part[],
+): Promise<Uint8Array | undefined> {
+  const { lastSent } = queue;
+  const { sharedLink } = owner;
+  const id = lastSent instanceof BlockingRequest ? await lastSent.nodeClientId : undefined;
+  if (id === undefined || isError(id) || queue.lastSent !== lastSent) return undefined;
+  return await sendRequest(sharedLink, encodeRequest(words.with(2, errorText(id))));
 }

@@ -1,139 +1,193 @@
-// Decides how the proxy handles each command on a pinned database.
-import { caching, getRedirection, trackingInfo } from "../../commands/connection/tracking.ts";
+// Decides how the proxy handles each command on a pinned database. The owner answers, unless the command concerns the
+// client's connection, administers a node or crosses shards.
+import { caching, getRedirection, readTracking, trackingInfo } from "../../commands/connection/tracking.ts";
 import type { Row } from "../../commands/table.ts";
+import { stateAfter } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
-import { NOT_IN_TRANSACTION, ReplyError } from "../../resp/errors.ts";
-import type { ProxyClient } from "../connection/client.ts";
-import { sendToAllShards } from "../sharded/fan-out.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import { SYNTAX } from "../../resp/errors.ts";
+import { clientWithId, type Writer } from "../connection/client-commands.ts";
+import {
+  CONNECTION_COMMANDS,
+  CONNECTION_WRITERS,
+  QUEUED_FOR_SHARD,
+  replying,
+} from "../connection/commands.ts";
+import type { Merge } from "../routing/merge.ts";
+import { wordsOf } from "../routing/request-table.ts";
 import type { Route } from "../routing/route.ts";
+import { SAME_ON_ALL_SHARDS } from "../sharded/commands.ts";
+import { sendToAllShards } from "../sharded/fan-out.ts";
+import { select } from "../sharded/selecting.ts";
+import type { ShardLink } from "../upstream/link.ts";
 import { ignoreReply } from "../upstream/reply-collector.ts";
-import { publish, recountOf } from "../sharded/subscribing.ts";
+import { type ReplyRewrite, rewriting } from "../upstream/rewriting.ts";
 import { block, unblock } from "./blocking.ts";
-import { AdaptedRequest, type DataAccess, type OwnerAdapter, PinnedRequest } from "./request.ts";
-import { scanAdapter } from "./scan.ts";
-import type { PinnedSession } from "./session.ts";
+import { planConfigGet, planInfo } from "./info.ts";
+import { OWNER_PROBE } from "./own-requests.ts";
+import { PING } from "./owner-check.ts";
+import { PUBSUB_ROUTES } from "./pubsub-commands.ts";
+import { type DataAccess, PLAIN_COMMANDS } from "./request.ts";
+import { planScan } from "./scan.ts";
+import { type PinnedRoute, type PinnedSession, pinnedSessionsOf, type Planner } from "./session.ts";
 
-type PinnedHandler = (session: PinnedSession<ProxyClient>, args: Args, row: Row) => void;
+export const ANSWERED_BY_OWNER: PinnedRoute = { plan: PLAIN_COMMANDS.read };
 
-export interface PinnedRoute {
-  /** Undefined if the command is handled as on database 0. */
-  readonly handle: PinnedHandler | undefined;
-  /** True if the command waits for all earlier replies. */
-  readonly isBarrier: boolean;
-  /** True if CLIENT CACHING applies to a later command instead. */
-  readonly keepsCaching: boolean;
-}
-
-const SHARD_CHANNEL_IN_TRANSACTION = new ReplyError(
-  "ERR a shard channel does not belong to a pinned database: use PUBLISH, or send SPUBLISH outside the transaction",
-);
-
-/** Sends the current request to the owner, or queues it inside MULTI. */
-export function forwardPinned(
-  session: PinnedSession<ProxyClient>,
-  access: DataAccess,
-  adapt?: OwnerAdapter,
-): void {
-  const { client } = session;
-  const { transaction, decoder } = client;
-  if (transaction.isOpen) return transaction.addPinned(access, adapt);
-  const reply = client.reserveReply();
-  if (adapt !== undefined) return session.submit(new AdaptedRequest(session, reply, access, adapt));
-  // Decoded input is never overwritten, so the request needs no copy.
-  session.submit(
-    client.isRequestInInput
-      ? new PinnedRequest(session, reply, access, client.pool.requests.bytes, decoder.start, decoder.at)
-      : new PinnedRequest(session, reply, access, client.request()),
-  );
-}
-
-const read: PinnedHandler = (session) => forwardPinned(session, "read");
-const write: PinnedHandler = (session) => forwardPinned(session, "write");
-const keyless: PinnedHandler = (session) => forwardPinned(session, "keyless");
-
-const outsideTransaction =
-  (handle: PinnedHandler, error = NOT_IN_TRANSACTION): PinnedHandler =>
-  (session, args, row) =>
-    session.client.transaction.isOpen
-      ? session.client.transaction.abortWith(error)
-      : handle(session, args, row);
-
-const withTrackingState = (handle: typeof caching): PinnedHandler =>
-  outsideTransaction(({ client, tracking }, args) =>
-    client.reply((reply) => handle({ client: { tracking: tracking.state } }, args, reply)),
-  );
-
-const wait: PinnedHandler = (session, _args, row) => {
-  const { client, writes } = session;
-  if (client.transaction.isOpen)
-    forwardPinned(session, "keyless", () => ({ rewrite: (reply) => writes.report(reply) }));
-  else block(session, row, "keyless", (reply) => writes.verify(reply));
+/** Runs or refuses the command as on database 0. */
+const AS_SHARDED: PinnedRoute = {
+  handle({ client, sharded }, _args, row) {
+    sharded.handle(row);
+    client.loop.awaitLatestReply();
+  },
+  isBarrier: true,
+  isLocal: true,
 };
 
-function publishOnOwner(session: PinnedSession<ProxyClient>, args: Args): void {
-  const channel = args.latin1(1);
-  forwardPinned(session, "keyless", () => ({
-    rewrite: recountOf(session.client, { kind: "channel", channel, partition: session.slot }, session.slot),
-  }));
-}
+/** Inside a transaction, the owner runs PING in the command's place. */
+const planLocal =
+  (write: Writer): Planner =>
+  ({ client }, args) => ({
+    access: "read",
+    adapt: () => ({
+      request: PING,
+      rewrite: () => client.encode((reply) => write(client, args, reply)).slice(),
+    }),
+  });
 
-/** The other masters also load the script, for database 0 and for a move. One that fails later replies NOSCRIPT. */
-function loadScript(session: PinnedSession<ProxyClient>, args: Args): void {
-  const { client } = session;
-  const request = client.request();
-  client.pool.partialAnswers.inspect(args.latin1(2), client.pool.commands.table);
-  const rewrite = (reply: Uint8Array): Uint8Array => {
-    for (const shard of client.shardSet.shards)
-      if (shard !== session.owner)
+const local = (write: Writer): PinnedRoute => ({
+  plan: planLocal(write),
+  handle: ({ client }, args) => replying(write)(client, args),
+  isBarrier: true,
+  isLocal: true,
+});
+
+const planScript =
+  (access: DataAccess): Planner =>
+  ({ pool, sharded }, args, row) => {
+    const scripts = sharded.router.observeScripts(row, args);
+    const adapt = (link: ShardLink): object => {
+      pool.scripts.loadOn(link, scripts);
+      return {};
+    };
+    return { access, adapt };
+  };
+
+/** Scripts belong to no database, so the other masters get the request too. The client does not wait for them. */
+const planScriptChange: Planner = ({ client, database, owner, pool, sharded }, args, row) => {
+  const request = encodeRequest(wordsOf(args));
+  if (row.fullName === "script|load") pool.partialAnswers.inspect(args.latin1(2), pool.commands.table);
+  sharded.router.observeScripts(row, args);
+  const rewrite: ReplyRewrite = (reply) => {
+    for (const shard of database.set.shards)
+      if (shard !== owner.node)
         shard.link({ ...client.profile, database: 0 }, client.id).send(ignoreReply, request);
     return reply;
   };
-  forwardPinned(session, "keyless", () => ({ rewrite }));
-}
+  return { access: "read", adapt: () => ({ rewrite }) };
+};
 
-/** The commands without keys that need not wait for earlier replies. */
-const PIPELINED = new Map<string, PinnedHandler | undefined>([
-  ...["ping", "echo", "multi", "discard", "unwatch"].map((name) => [name, undefined] as const),
-  ...["dbsize", "keys", "randomkey"].map((name) => [name, read] as const),
-  ...["lolwut", "script|exists", "script|show", "function|list", "function|dump", "function|stats"].map(
-    (name) => [name, keyless] as const,
-  ),
-  ["flushdb", write],
-  ["scan", (session, args) => forwardPinned(session, "read", scanAdapter(session, args))],
-  ["publish", publishOnOwner],
-  ["script|load", loadScript],
-  ["client|caching", withTrackingState(caching)],
-]);
+const WAIT: PinnedRoute = {
+  plan: ({ owner, queue, writes }) => {
+    queue.submitOwn(encodeRequest(OWNER_PROBE)); // any node would answer WAIT
+    return { access: "read", adapt: () => ({ rewrite: (reply) => writes.report(owner, reply) }) };
+  },
+  handle: (session, _args, row) =>
+    block(session, row, "read", (reply) => session.writes.verify(session.owner, reply)),
+  isBarrier: true,
+};
 
-const BARRIERS = new Map<string, PinnedHandler>([
-  ["wait", wait],
-  ["waitaof", wait],
-  ["swapdb", write],
-  ["watch", (session) => session.client.transaction.watchPinned(session)],
-  [
-    "spublish",
-    outsideTransaction(({ client }, args) => publish("shard")(client, args), SHARD_CHANNEL_IN_TRANSACTION),
-  ],
-  ["client|unblock", outsideTransaction(unblock)],
-  ["client|tracking", outsideTransaction(({ tracking }, args) => tracking.configure(args))],
-  ["client|trackinginfo", withTrackingState(trackingInfo)],
-  ["client|getredir", withTrackingState(getRedirection)],
-]);
-
-/** @param route the command's route on database 0 */
-export function pinnedRouteOf({ fullName, group, command: { flags, runs } }: Row, route: Route): PinnedRoute {
-  const keepsCaching = fullName.startsWith("client|");
-  const pipelined = (handle?: PinnedHandler): PinnedRoute => ({ handle, isBarrier: false, keepsCaching });
-  const barrier = (handle?: PinnedHandler): PinnedRoute => ({ handle, isBarrier: true, keepsCaching });
-  if (PIPELINED.has(fullName)) return pipelined(PIPELINED.get(fullName));
-  if (BARRIERS.has(fullName)) return barrier(BARRIERS.get(fullName));
-  // Scripts and functions belong to no database, and any master may become the owner.
-  if (route.type === "everywhere" && group === "scripting")
-    return barrier(outsideTransaction(({ client }) => sendToAllShards(client, route.merge)));
-  if ((route.type !== "whole" && route.type !== "split") || flags.includes("pubsub")) return barrier();
-  const access = flags.includes("readonly") ? "read" : runs === undefined ? "write" : "script";
-  if (!flags.includes("blocking")) return pipelined((session) => forwardPinned(session, access));
-  return barrier((session, _args, row) =>
-    session.client.transaction.isOpen ? forwardPinned(session, access) : block(session, row, access),
+function setTracking(session: PinnedSession, args: Args): void {
+  const { client } = session;
+  const request = readTracking(args, client.tracking, (id) => clientWithId(client, id) !== undefined);
+  if (request === undefined) {
+    client.tracking = undefined;
+    for (const { tracking } of pinnedSessionsOf(client)) tracking.stop();
+    return client.reply((reply) => reply.ok());
+  }
+  session.owner.checkSocketLimit();
+  const target = request.redirect === 0 ? client : clientWithId(client, request.redirect)!;
+  client.tracking = { ...stateAfter(request, client.tracking), target };
+  for (const each of pinnedSessionsOf(client)) each.startChecks();
+  // The owner has enabled tracking when it answers the next request.
+  session.queue.submitOwn(
+    PING,
+    rewriting(client.reserveAwaitedReply(), () => client.encode((reply) => reply.ok())),
   );
 }
+
+const setNoTouch: Writer = (client, args, reply) => {
+  if (!args.is(2, "ON") && !args.is(2, "OFF")) throw SYNTAX;
+  client.profile = { ...client.profile, isNoTouch: args.is(2, "ON") };
+  reply.ok();
+};
+
+const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
+  ...PUBSUB_ROUTES,
+  ...[...CONNECTION_WRITERS].map(([name, write]) => [name, local(write)] as const),
+  [
+    "select",
+    {
+      plan: PLAIN_COMMANDS.read,
+      handle: ({ sharded }, args) => select(sharded.router, args),
+      isBarrier: true,
+      isLocal: true,
+    },
+  ],
+  ["watch", { handle: (session) => session.startWatch(), isBarrier: true }],
+  ["scan", { plan: planScan }],
+  ["info", { plan: planInfo, isBarrier: true }],
+  ["config|get", { plan: planConfigGet }],
+  ["wait", WAIT],
+  ["waitaof", WAIT],
+  ["script|load", { plan: planScriptChange }],
+  ["script|flush", { plan: planScriptChange, isBarrier: true }],
+  ["client|unblock", { handle: unblock, isBarrier: true }],
+  ["client|no-touch", { ...local(setNoTouch), plan: undefined }],
+  ["client|tracking", { handle: setTracking, isBarrier: true, isLocal: true }],
+  [
+    "client|caching",
+    { handle: ({ client }, args) => client.reply((reply) => caching({ client }, args, reply)) },
+  ],
+  ["client|trackinginfo", local((client, args, reply) => trackingInfo({ client }, args, reply))],
+  ["client|getredir", local((client, args, reply) => getRedirection({ client }, args, reply))],
+]);
+
+/** The commands without keys that the owner answers. All others administer a node or concern all shards. */
+const KEYLESS_ON_OWNER =
+  /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|role|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list|stats))$/;
+
+/** @param route the command's route on database 0 */
+export function pinnedRouteOf({ fullName, group, command }: Row, route: Route): PinnedRoute {
+  const special = ROUTES.get(fullName) ?? connectionRouteOf(fullName);
+  if (special !== undefined) return special;
+  if (SAME_ON_ALL_SHARDS.test(fullName)) return ANSWERED_BY_OWNER;
+  const { flags, runs } = command;
+  const hasKeys = route.type === "whole" || route.type === "split";
+  if (!hasKeys && !KEYLESS_ON_OWNER.test(fullName))
+    return route.type === "everywhere" && group === "scripting" ? changingFunctions(route.merge) : AS_SHARDED;
+  const isRead = hasKeys ? flags.includes("readonly") : !flags.includes("write");
+  const access = isRead ? "read" : runs === undefined ? "write" : "script";
+  const plan = group === "scripting" ? planScript(access) : PLAIN_COMMANDS[access];
+  if (!flags.includes("blocking")) return { plan };
+  return { plan, handle: (session, _args, row) => block(session, row, access), isBarrier: true };
+}
+
+function connectionRouteOf(fullName: string): PinnedRoute | undefined {
+  const handle = CONNECTION_COMMANDS.get(fullName);
+  if (handle === undefined) return undefined;
+  return {
+    plan: QUEUED_FOR_SHARD.has(fullName) ? PLAIN_COMMANDS.read : undefined,
+    handle: ({ client }, args) => handle(client, args),
+    isBarrier: ["auth", "hello", "reset"].includes(fullName),
+    isLocal: fullName !== "exec",
+  };
+}
+
+/** Functions belong to no database, and any master may become the owner. */
+const changingFunctions = (merge: Merge): PinnedRoute => ({
+  ...AS_SHARDED,
+  handle({ sharded: { router } }, _args, row) {
+    router.updateLinks(row);
+    sendToAllShards(router, row, merge);
+  },
+});

@@ -1,258 +1,239 @@
-// Sends one client's requests to the owner of its pinned database, in order. All requests in flight use one link.
-// A request that has certainly not run is repeated until the slot map names a node that accepts it. If an outcome is
-// unknown, the client is disconnected, as by the crash of a single server: libraries recover from that, but often
-// not from an error reply.
-import { formatScriptUser } from "../../acl/script-user.ts";
-import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
-import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
-import { openSockets } from "../../io/sockets.ts";
+// The session of a pinned database. Its client sees only what a single Redis could show it: replies and pushes in
+// that server's order, or a closed connection.
+import type { Row } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
+import { NOT_IN_TRANSACTION, SELECT_IN_TRANSACTION, WATCH_INSIDE_MULTI } from "../../resp/errors.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import type { Session } from "../connection/session.ts";
+import { cannotQueue, type QueuedRequest } from "../connection/transaction.ts";
+import { decodeRequest } from "../routing/request-table.ts";
+import type { SessionPool } from "../sharded/router.ts";
+import type { ShardedSession } from "../sharded/session.ts";
+import { UNWATCH } from "../sharded/transaction.ts";
+import { isPinnedIn } from "../upstream/merged/master-infos.ts";
 import {
-  DATABASE_OUT_OF_RANGE,
-  LOADING,
-  NO_REPLICAS,
-  READ_ONLY_REPLICA,
-  type ReplyError,
-  ROLE_CHANGED,
-  SELECT_IN_CLUSTER,
-  TOO_MANY_CLIENTS,
-} from "../../resp/errors.ts";
-import type { ShardLink } from "../upstream/link.ts";
-import type { ConnectionProfile } from "../upstream/profile.ts";
-import { deliverReply, errorBytes, ignoreReply } from "../upstream/reply-collector.ts";
-import type { ProxyShard } from "../upstream/shard.ts";
-import type { PinnedClient } from "./client.ts";
-import { type DataAccess, PinnedRequest } from "./request.ts";
-import { ClientTracking } from "./tracking.ts";
-import { DBSIZE, WriteOrigins } from "./wait.ts";
+  deliverReply,
+  ignoreReply,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "../upstream/reply-collector.ts";
+import { rewriting } from "../upstream/rewriting.ts";
+import { PinnedDatabase } from "./database.ts";
+import { OwnerCheck, PING } from "./owner-check.ts";
+import { type LinkStates, Owner } from "./owner.ts";
+import { OwnerQueue } from "./request-queue.ts";
+import { type OwnerCommand, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";
+import { OwnerSubscriptions } from "./subscriptions.ts";
+import { OwnerTracking } from "./tracking.ts";
+import { OwnerWatch, type QueuedCommand, TransactionRequest } from "./transaction.ts";
+import type { WriteOrigins } from "./wait.ts";
 
-/** How long requests wait for an owner if the pool has no `timeout`: twice the default `cluster-node-timeout`. */
-const OWNER_WAIT_MS = 30_000;
-const MIN_RETRY_MS = 5;
-const MAX_RETRY_MS = 100;
-/** For this long after a failover, NOREPLICAS means that the replicas are still attaching. */
-const REPLICA_WAIT_MS = 10_000;
-/** The texts are specific, because a script that has run may return its own error with one of these codes. */
-const NOT_SERVING =
-  /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
-const ACCESS_DENIED = /\b(WRONGPASS|NOAUTH|NOPERM) /;
-const NO_DATABASE = new Set([SELECT_IN_CLUSTER.message, DATABASE_OUT_OF_RANGE.message]);
+/** Describes how the owner runs a request. Inside MULTI, it is called at EXEC. */
+export type Planner = (session: PinnedSession, args: Args, row: Row) => OwnerCommand;
 
-/** Identifies a connection to an owner. State that a request has left there is lost with either. */
-export interface LinkStamp {
-  readonly link: ShardLink;
-  readonly connection: number;
-  readonly term?: number;
+export interface PinnedRoute {
+  /** Undefined if the command cannot be part of a transaction. */
+  readonly plan?: OwnerCommand | Planner | undefined;
+  /** Handles the request outside MULTI. Default: the owner runs `plan`. May throw a ReplyError. */
+  readonly handle?: (session: PinnedSession, args: Args, row: Row) => void;
+  /** True if the command waits for all earlier replies. */
+  readonly isBarrier?: boolean;
+  /** True if the reply does not come from the owner. */
+  readonly isLocal?: boolean;
 }
 
-export class PinnedSession<Client extends PinnedClient = PinnedClient> {
-  slot = 0;
-  owner!: ProxyShard;
-  sharedLink!: ShardLink;
-  readonly tracking: ClientTracking = new ClientTracking(this);
-  readonly writes: WriteOrigins = new WriteOrigins(this);
-  /** The latest request, while any is in flight. */
-  lastSent: PinnedRequest | undefined;
-  /** Incremented when the owner, the database, the protocol or the user changes. */
-  #term = 0;
-  #movedAtMs = 0;
-  #profile: ConnectionProfile | undefined;
-  /** The client's rules, as the links pass them to the owner. */
-  #scriptUser: string | undefined;
-  #ownLink: ShardLink | undefined;
-  /** The link of the latest request. */
-  #link!: ShardLink;
-  #inFlightCount = 0;
-  /** The requests that are repeated once none is in flight, oldest first. */
-  #rejected: PinnedRequest[] = [];
-  /** The unsent requests, oldest last. */
-  #waiting: PinnedRequest[] = [];
-  /** Defined from a rejection until the next reply. Meanwhile, one request at a time is sent. */
-  #outage: { readonly sinceMs: number; cause: string } | undefined;
-  #retry: Timer | undefined;
+export interface PinnedCommands {
+  /** By command ID. */
+  readonly pinnedRoutes: readonly PinnedRoute[];
+}
 
-  constructor(readonly client: Client) {}
+export type PinnedPool = SessionPool & { readonly commands: PinnedCommands };
 
-  get hasRejected(): boolean {
-    return this.#rejected.length > 0;
+const sessionsByClient = new WeakMap<ProxyClient, Set<PinnedSession>>();
+
+export const pinnedSessionsOf = (client: ProxyClient): readonly PinnedSession[] => [
+  ...(sessionsByClient.get(client) ?? []),
+];
+
+export class PinnedSession implements Session, LinkStates {
+  readonly client: ProxyClient;
+  readonly database: PinnedDatabase;
+  readonly owner: Owner;
+  readonly queue: OwnerQueue;
+  readonly watch = new OwnerWatch();
+  readonly subscriptions: OwnerSubscriptions;
+  readonly tracking: OwnerTracking;
+  readonly #ownerCheck: OwnerCheck;
+  /** The number of the client's replies when `catchUp` last postponed a request. */
+  #caughtUpAt = -1;
+  /** The CLIENT CACHING request that applies to the current command. */
+  #caching: Uint8Array | undefined;
+
+  /** @param sharded runs the commands that concern all shards */
+  constructor(
+    readonly sharded: ShardedSession,
+    readonly pool: PinnedPool,
+    readonly writes: WriteOrigins,
+  ) {
+    const client = (this.client = sharded.client);
+    this.database = PinnedDatabase.of(sharded.router.set, client.profile.database);
+    this.owner = new Owner(client, this.database, this);
+    this.queue = new OwnerQueue(client, this.owner, writes);
+    this.subscriptions = new OwnerSubscriptions(client, pool, this.database, this.queue, this);
+    this.tracking = new OwnerTracking(client, (reason) => this.owner.closeOwnLink(reason));
+    this.#ownerCheck = new OwnerCheck(this.owner);
+    sharded.subscriber.disconnectsOnGap = true;
+    sessionsByClient.set(client, new Set([...pinnedSessionsOf(client), this]));
+    if (client.tracking !== undefined) this.startChecks();
   }
 
-  /** Call with the client's latest request. */
+  get isWatching(): boolean {
+    return this.watch.state !== "none";
+  }
+
+  get receivesPushes(): boolean {
+    return this.subscriptions.isActive || this.tracking.isActive;
+  }
+
+  handle(row: Row): void {
+    const { client } = this;
+    const { args, commands } = this.pool;
+    const route = commands.pinnedRoutes[row.id]!;
+    if (client.transaction !== undefined && row.command.duringMulti === undefined)
+      return this.#enqueue(row, route);
+    if (route.isBarrier === true && client.replies.pendingCount > 0) return client.loop.drain();
+    // A local reply must not overtake the pushes that the owner has already sent.
+    if (route.isLocal === true && this.receivesPushes && !this.catchUp()) return;
+    if (client.transaction === undefined && (this.tracking.isActive || this.#caching !== undefined))
+      this.#caching = row.container?.fullName === "client" ? undefined : this.tracking.takeCaching();
+    if (route.handle !== undefined) route.handle(this, args, row);
+    else this.forward(typeof route.plan === "function" ? route.plan(this, args, row) : route.plan!);
+  }
+
+  #enqueue(row: Row, { plan }: PinnedRoute): void {
+    if (row.command.flags.includes("no_multi")) throw NOT_IN_TRANSACTION;
+    if (plan === undefined) throw cannotQueue(row);
+    if (row.command.selectsDatabase === true && !this.pool.args.equals(1, String(this.database.index)))
+      throw SELECT_IN_TRANSACTION;
+    this.client.queue(row);
+  }
+
+  /** Returns true if the owner has replied since the current request arrived. Otherwise postpones the request. */
+  catchUp(): boolean {
+    const { loop, replies } = this.client;
+    if (this.#caughtUpAt === replies.reservedCount) return true;
+    this.#caughtUpAt = replies.reservedCount;
+    loop.postponeUntil(new Promise((resolve) => this.queue.submitOwn(PING, new ReplyCollector(resolve))));
+    return false;
+  }
+
+  /** Sends the current request to the owner. */
+  forward(command: OwnerCommand, receiver: ReplyReceiver = this.client.replies.reserve()): void {
+    const { client, queue } = this;
+    const { decoder } = client.loop;
+    // Decoded input is never overwritten, so the request needs no copy.
+    this.submit(
+      client.isRequestInInput
+        ? new PinnedRequest(queue, receiver, command, this.pool.requests.bytes, decoder.start, decoder.at)
+        : new PinnedRequest(queue, receiver, command, client.request()),
+    );
+  }
+
   submit(request: PinnedRequest): void {
-    request.caching = this.tracking.caching;
-    if (this.#waiting.length === 0 && this.#prepare(request)) return this.#send(request);
-    this.#waiting.unshift(request);
-    this.client.waitForLatestReply();
-    this.advance();
+    request.caching = this.#caching;
+    this.queue.submit(request);
   }
 
-  /** Makes the next keyless request run on the real owner, even if the slot map is outdated. */
-  confirmOwner(): void {
-    this.submit(new PinnedRequest(this, ignoreReply, "read", DBSIZE));
+  #submitOnOwnLink(receiver: ReplyReceiver, bytes: Uint8Array): void {
+    const request = new PinnedRequest(this.queue, receiver, PLAIN_COMMANDS.read, bytes);
+    request.needsOwnLink = true;
+    this.queue.submit(request);
   }
 
-  /** Sends the waiting requests as far as their order permits, and first restores tracking if it was lost. */
-  advance(): void {
-    if (this.tracking.isOn && this.#inFlightCount === 0 && this.#retry === undefined) {
-      this.locate();
-      const setup = this.tracking.takeSetup();
-      if (setup !== undefined) return this.#send(setup);
-    }
-    while (this.#waiting.length > 0 && this.#prepare(this.#waiting.at(-1)!)) this.#send(this.#waiting.pop()!);
-  }
-
-  /** Returns true if the request can be sent now. */
-  #prepare(request: PinnedRequest): boolean {
-    if (this.#retry !== undefined || this.client.isDisconnected) return false;
-    this.locate();
-    if (this.tracking.needsSetup) return false;
-    if (this.lastSent === undefined) return true;
-    if (formatScriptUser(this.client.user) !== this.#scriptUser) return false;
-    // A former owner would run a keyless request although it redirects the requests before it.
-    if (request.access === "keyless" && this.lastSent.access !== "keyless") return false;
-    return this.#outage === undefined && this.#linkOf(request) === this.#link;
-  }
-
-  #send(request: PinnedRequest): void {
-    const link = (this.#link = this.#linkOf(request));
-    this.#inFlightCount++;
-    this.lastSent = request;
-    link.isBlocking = false;
-    request.transmit(link);
-    this.client.checkBacklog(link);
-  }
-
-  /** Adopts the owner in the slot map, unless a request is in flight. The address in a redirect is never used. */
-  locate(): void {
-    if (this.#inFlightCount > 0) return;
-    const { shardSet, profile, id } = this.client;
-    const slot = pinnedSlotOf(profile.database)!;
-    const owner = shardSet.shardAt(slot);
-    const movedAtMs = shardSet.slots!.movedAtSteadyMs[slot]!;
-    const scriptUser = formatScriptUser(this.client.user);
-    const isSameClient = profile === this.#profile && scriptUser === this.#scriptUser;
-    if (owner === this.owner && movedAtMs === this.#movedAtMs && isSameClient) return;
-    this.#closeOwnLink();
-    this.#term++;
-    this.slot = slot;
-    this.owner = owner;
-    this.#movedAtMs = movedAtMs;
-    this.#profile = profile;
-    this.#scriptUser = scriptUser;
-    this.sharedLink = owner.link({ ...profile, scriptUser }, id);
-  }
-
-  #linkOf(request: PinnedRequest): ShardLink {
-    if (!request.needsOwnLink && !this.tracking.isOn) return this.sharedLink;
-    if (this.#ownLink === undefined) {
-      this.#ownLink = this.owner.openDedicatedLink({ ...this.client.profile, scriptUser: this.#scriptUser });
-      this.#ownLink.onDisconnected = () => this.tracking.onLost();
-      this.#ownLink.pushes = {
-        mayBePush: (type) => type === 62,
-        takePush: (message) => {
-          this.tracking.onPush(message);
-          return true;
-        },
-      };
-    }
-    return this.#ownLink;
-  }
-
-  /** Throws a ReplyError if a dedicated connection would exceed the socket limit. */
-  checkSocketLimit(): void {
-    if (this.#ownLink === undefined && openSockets.isAtLimit) throw TOO_MANY_CLIENTS;
-  }
-
-  #closeOwnLink(): void {
-    const link = this.#ownLink;
-    this.#ownLink = undefined;
-    if (link !== undefined) this.owner.closeDedicatedLink(link);
-  }
-
-  /** Returns the stamp of the connection that is delivering a reply. */
-  stamp(): LinkStamp {
-    return { link: this.#link, connection: this.#link.connectionCount, term: this.#term };
-  }
-
-  isCurrent({ link, connection, term }: LinkStamp): boolean {
-    return term === this.#term && connection === link.nextConnection;
-  }
-
-  isRejection(error: string, access: DataAccess): boolean {
-    // A script may pass on these two errors of its first write, after it has published a message.
-    if (error === READ_ONLY_REPLICA.message) return access !== "script";
-    if (error === NO_REPLICAS.message && access !== "script")
-      return this.hasRejected || steadyMs() - this.#movedAtMs < REPLICA_WAIT_MS;
-    return error.startsWith(`MOVED ${this.slot} `) || error === LOADING.message || NOT_SERVING.test(error);
-  }
-
-  /** Called before the end of a reply reaches the client, which may then submit its next request. */
-  onReplied(request: PinnedRequest): void {
-    if (--this.#inFlightCount === 0) this.lastSent = undefined;
-    if (request.access === "write" || request.access === "script") this.writes.record(this.#link);
-    this.endOutage();
-  }
-
-  endOutage(): void {
-    this.#outage = undefined;
-  }
-
-  onDelivered(): void {
-    if (this.#waiting.length > 0) this.advance();
-  }
-
-  onRejected(request: PinnedRequest, cause: string): void {
-    if (this.client.isDisconnected) return;
-    const outage = (this.#outage ??= { sinceMs: monotonicMs(), cause });
-    outage.cause = cause;
-    if (!this.tracking.isSetup(request)) this.#rejected.push(request);
-    if (--this.#inFlightCount > 0) return;
-    this.lastSent = undefined;
-    this.#waiting = this.#waiting.concat(this.#rejected.splice(0).toReversed());
-    const waitedMs = monotonicMs() - outage.sinceMs;
-    if (waitedMs > (this.client.pool.settings.timeoutMs || OWNER_WAIT_MS))
-      return this.disconnect(`no node has accepted its request for ${Math.round(waitedMs)} ms: ${cause}`);
-    this.#scheduleRetry(Math.min(MAX_RETRY_MS, MIN_RETRY_MS + waitedMs / 4));
-    if (cause === ROLE_CHANGED.message) this.#closeOwnLink(); // the node is about to close it
-    this.client.shardSet.redirects!.refreshTopology();
-  }
-
-  #scheduleRetry(delayMs: number): void {
-    this.#retry = after(delayMs, () => {
-      const { client } = this;
-      // A client that has given up may have repeated the request on another connection.
-      if (client.connection.probeEof()) return client.close();
-      if (client.shardSet.redirects!.subscribed !== undefined) return this.#scheduleRetry(MIN_RETRY_MS);
-      this.#retry = undefined;
-      this.advance();
+  /** Handles WATCH. No reply may be pending. */
+  startWatch(): void {
+    const { client, watch } = this;
+    if (client.transaction !== undefined) throw WATCH_INSIDE_MULTI;
+    this.owner.checkSocketLimit();
+    const receiver = rewriting(client.reserveAwaitedReply(), (reply) => {
+      if (!isError(reply) && watch.state === "none") watch.state = "active";
+      return reply;
     });
+    this.#submitOnOwnLink(receiver, client.request());
+    this.startChecks();
   }
 
-  /** Called if a node has run a request after it has rejected an earlier one. */
-  onOvertaking(request: PinnedRequest): void {
-    const { cause } = this.#outage!;
-    if (request.access === "read") this.onRejected(request, cause);
-    else this.disconnect(`a node has run only the later part of its pipeline: ${cause}`);
+  unwatch(): void {
+    const { owner, watch } = this;
+    if (watch.state === "none") return;
+    watch.state = "none";
+    if (owner.hasOwnLink) this.#submitOnOwnLink(ignoreReply, UNWATCH);
   }
 
-  onFailed(request: PinnedRequest, error: ReplyError, isUnsent: boolean): void {
-    if (!isUnsent) return this.disconnect(error.message);
-    if (NO_DATABASE.has(error.message)) void this.client.shardSet.redirects!.pinning.check();
-    else if (!ACCESS_DENIED.test(error.message)) return this.onRejected(request, error.message);
-    deliverReply(request, errorBytes(error));
+  execute(requests: readonly QueuedRequest[]): void {
+    const { client, owner } = this;
+    const watch = this.isWatching ? this.watch : undefined;
+    const pendingReply = client.replies.reserve();
+    const queued = requests.map(({ row, bytes }): QueuedCommand => {
+      const { plan, isLocal } = this.pool.commands.pinnedRoutes[row.id]!;
+      if (isLocal === true) client.loop.awaitLatestReply();
+      return { bytes, command: typeof plan === "function" ? plan(this, decodeRequest(bytes), row) : plan! };
+    });
+    const endWatch = (reply: Uint8Array): Uint8Array => {
+      this.watch.state = "none";
+      return reply;
+    };
+    const request = new TransactionRequest(this, rewriting(pendingReply, watch && endWatch), queued, watch);
+    request.needsOwnLink = watch !== undefined;
+    if (watch !== undefined) client.loop.awaitLatestReply();
+    if (client.refusalOfTransactions === undefined) return this.submit(request);
+    client.loop.awaitLatestReply();
+    owner.locate();
+    void client
+      .refusalOfTransactions(owner.sharedLink)
+      .then((refusal) =>
+        refusal === undefined ? this.submit(request) : deliverReply(pendingReply, refusal),
+      );
   }
 
-  disconnect(reason: string): void {
-    this.client.flush();
-    this.client.pool.closeClient(this.client, `database ${this.client.profile.database}: ${reason}`);
+  /** Takes the state to the owner without waiting for a request of the client. */
+  restoreState(): void {
+    if (this.queue.isEmpty) this.queue.submitOwn(PING);
   }
 
-  /** Called when the client disconnects or leaves the pinned databases. */
+  /** Call with each request that leaves state on the owner. */
+  startChecks(): void {
+    if (!this.client.isDisconnected) this.database.addCheck(this.#check);
+  }
+
+  readonly #check = (): void => {
+    const { database, owner, queue } = this;
+    if (!owner.hasState && queue.isEmpty) return database.removeCheck(this.#check);
+    if (this.receivesPushes && (this.pool.set !== database.set || !isPinnedIn(database.set, database.index)))
+      return this.abandon();
+    if (owner.hasState) this.#ownerCheck.run();
+    if (this.tracking.needsSetup) this.restoreState();
+  };
+
+  leave(): void {
+    if (!this.owner.hasState && this.queue.isEmpty) this.owner.closeOwnLink("another database is selected");
+  }
+
+  /** Called if a reload has replaced the shards, or the database is no longer pinned. */
+  abandon(): void {
+    if (this.receivesPushes)
+      this.queue.disconnect("the shards have changed, or the database is no longer pinned");
+    this.release();
+  }
+
   release(): void {
-    this.#retry?.stop();
-    this.#retry = this.#outage = undefined;
-    this.#waiting = [];
-    this.#rejected = [];
-    this.tracking.stop();
-    this.#closeOwnLink();
+    sessionsByClient.get(this.client)!.delete(this);
+    this.database.removeCheck(this.#check);
+    this.queue.close();
+    this.subscriptions.release();
+    // Otherwise the proxy may have closed the client, so the target of REDIRECT must not keep its cache.
+    if (!this.client.isDisconnected) this.tracking.stop();
+    this.owner.closeOwnLink("the session has ended");
   }
 }

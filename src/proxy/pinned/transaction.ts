@@ -1,115 +1,101 @@
-// Sends a transaction to the owner of a pinned database. If a node rejects one of its commands, none has run.
-import { encodeRequest } from "../../resp/encode.ts";
-import { withRewrittenElements } from "../routing/exec-reply.ts";
+// Implements WATCH and EXEC on a pinned database. If a node rejects one command of a transaction, none has run.
+import { abortedBy, ReplyError } from "../../resp/errors.ts";
+import type { ProxyClient } from "../connection/client.ts";
+import { EXEC, MULTI, UNWATCH } from "../sharded/transaction.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import {
-  deliverReply,
+  errorBytes,
   errorText,
   ignoreReply,
   isError,
   ReplyCollector,
   type ReplyReceiver,
 } from "../upstream/reply-collector.ts";
-import {
-  type DataAccess,
-  type OwnerAdapter,
-  PinnedRequest,
-  type ReplyRewrite,
-  rewriting,
-} from "./request.ts";
-import type { LinkStamp, PinnedSession } from "./session.ts";
+import { rewriteOfExec, rewriting } from "../upstream/rewriting.ts";
+import type { LinkState, Owner } from "./owner.ts";
+import type { OwnerQueue } from "./request-queue.ts";
+import { type OwnerCommand, PinnedRequest } from "./request.ts";
 
-const MULTI = encodeRequest(["MULTI"]);
-const EXEC = encodeRequest(["EXEC"]);
-const UNWATCH = encodeRequest(["UNWATCH"]);
 const ABORT_PREFIX = /^EXECABORT Transaction discarded because of: /;
 
-export interface PinnedCommand {
-  readonly request: Uint8Array;
-  readonly access: DataAccess;
-  readonly adapt?: OwnerAdapter | undefined;
+export interface QueuedCommand {
+  readonly bytes: Uint8Array;
+  readonly command: OwnerCommand;
 }
 
-/** A transaction counts as a read only if it can be repeated without any effect. */
-function accessOf(commands: readonly PinnedCommand[]): DataAccess {
-  if (commands.every(({ access }) => access === "keyless")) return "keyless";
-  return commands.every(({ access }) => access === "read") ? "read" : "write";
-}
+export class OwnerWatch implements LinkState {
+  /** "lost" means that the owner no longer watches the keys, so EXEC must reply as if one had changed. */
+  state: "none" | "active" | "lost" = "none";
 
-class TransactionRequest extends PinnedRequest {
-  /** The errors of the current attempt before EXEC. */
-  #errors: Uint8Array[] = [];
-  #wasSent = false;
-
-  constructor(
-    session: PinnedSession,
-    private readonly target: ReplyReceiver,
-    private readonly commands: readonly PinnedCommand[],
-    private readonly watch: LinkStamp | undefined,
-  ) {
-    super(session, target, accessOf(commands), EXEC);
+  get isActive(): boolean {
+    return this.state === "active";
   }
 
-  override get needsOwnLink(): boolean {
-    return this.watch !== undefined;
+  onLost(): void {
+    if (this.isActive) this.state = "lost";
+  }
+}
+
+function combine(queued: readonly QueuedCommand[]): OwnerCommand {
+  const kinds = new Set(queued.map(({ command }) => command.access));
+  const waits = queued.flatMap(({ command }) => command.after ?? []);
+  return {
+    access: kinds.has("write") || kinds.has("script") ? "write" : kinds.has("message") ? "message" : "read",
+    after: waits.length === 0 ? undefined : Promise.all(waits),
+  };
+}
+
+export class TransactionRequest extends PinnedRequest {
+  /** The errors of the current attempt before EXEC. */
+  #errors: Uint8Array[] = [];
+
+  /** @param watch undefined for a transaction without WATCH */
+  constructor(
+    private readonly session: {
+      readonly client: ProxyClient;
+      readonly owner: Owner;
+      readonly queue: OwnerQueue;
+    },
+    target: ReplyReceiver,
+    private readonly queued: readonly QueuedCommand[],
+    private readonly watch: OwnerWatch | undefined,
+  ) {
+    super(session.queue, target, combine(queued), EXEC);
   }
 
   override transmit(link: ShardLink): void {
-    const { session, watch } = this;
-    // A rejected EXEC also ends the watch.
-    if (watch !== undefined && (this.#wasSent || !session.isCurrent(watch))) return this.#abort(link);
-    this.#wasSent = true;
     this.#errors = [];
-    const rewrites = new Map<number, ReplyRewrite>();
-    const onQueued = (reply: Uint8Array): void => void (isError(reply) && this.#errors.push(reply));
+    if (this.watch?.isActive === false) {
+      this.receiver = rewriting(this.target, () => this.session.client.encode((reply) => reply.nullArray()));
+      return link.send(this, UNWATCH);
+    }
+    const adapted = this.queued.map(({ command }) => command.adapt?.(link));
+    this.receiver = rewriting(this.target, rewriteOfExec(adapted.map((each) => each?.rewrite)));
+    const onQueued = (reply: Uint8Array): void => {
+      if (isError(reply)) this.#errors.push(reply);
+    };
     this.sendCaching(link);
     link.send(ignoreReply, MULTI);
-    for (const [i, command] of this.commands.entries()) {
-      const { request = command.request, rewrite } = command.adapt?.() ?? {};
-      if (rewrite !== undefined) rewrites.set(i, rewrite);
-      link.send(new ReplyCollector(onQueued), request);
-    }
-    this.receiver =
-      rewrites.size === 0
-        ? this.target
-        : rewriting(this.target, (reply) => withRewrittenElements(reply, rewrites));
+    for (const [i, { bytes }] of this.queued.entries())
+      link.send(new ReplyCollector(onQueued), adapted[i]?.request ?? bytes);
     link.send(this, EXEC);
   }
 
-  /** Replies as if a watched key had changed. A later WATCH may have used the current connection. */
-  #abort(link: ShardLink): void {
-    const { pool, profile } = this.session.client;
-    this.receiver = rewriting(this.target, () =>
-      pool.encodeReply(profile.protocol, (reply) => reply.nullArray()),
-    );
-    link.send(this, UNWATCH);
+  /** A rejected EXEC also ends the watch, unless the node has handed it over before. */
+  override onRejected(): void {
+    if (!this.session.owner.hasMoved) this.watch?.onLost();
   }
 
-  protected override isRejection(error: string): boolean {
+  protected override rejectionIn(error: string): string | undefined {
     // Without EXECABORT, the node may have refused MULTI and run the commands one by one.
     const queueErrors = error.startsWith("EXECABORT ") ? this.#errors.map(errorText) : [];
-    if ([error.replace(ABORT_PREFIX, ""), ...queueErrors].some((text) => super.isRejection(text)))
-      return true;
+    const cause = [error.replace(ABORT_PREFIX, ""), ...queueErrors].find((text) => super.rejectionIn(text));
+    if (cause !== undefined) return cause;
     for (const reply of this.#errors) this.session.client.onQueued?.(reply);
-    return false;
+    // The client has received QUEUED for each command, so EXEC must name the cause.
+    const [first] = queueErrors;
+    if (first !== undefined)
+      this.receiver = rewriting(this.target, () => errorBytes(abortedBy(new ReplyError(first))));
+    return undefined;
   }
-}
-
-export function executePinned(
-  session: PinnedSession,
-  commands: readonly PinnedCommand[],
-  watch: LinkStamp | undefined,
-): void {
-  const { client } = session;
-  const pendingReply = client.reserveReply();
-  const request = new TransactionRequest(session, pendingReply, commands, watch);
-  if (request.access === "keyless") session.confirmOwner();
-  if (client.refusalOfTransactions === undefined) return session.submit(request);
-  client.waitForLatestReply();
-  session.locate();
-  void client
-    .refusalOfTransactions(session.sharedLink)
-    .then((refusal) =>
-      refusal === undefined ? session.submit(request) : deliverReply(pendingReply, refusal),
-    );
 }

@@ -1,14 +1,15 @@
 // Sends a request to several shards, split by key or whole, and merges their replies.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import type { Row } from "../../commands/table.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { ProxyClient } from "../connection/client.ts";
-import type { PendingReply } from "../connection/pending-reply.ts";
+import type { PendingReply } from "../connection/reply-queue.ts";
 import { releaseBuffer } from "../routing/buffer-pool.ts";
 import { keyRunOf } from "../routing/key-run.ts";
 import { type Merge, Merger } from "../routing/merge.ts";
 import { type Parts, writeParts } from "../routing/split.ts";
 import { errorBytes, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import type { ShardRouter } from "./router.ts";
 
 /** Spreads consecutive clients evenly over the slots: the golden section of their number. */
 const SLOT_STRIDE = 10_125;
@@ -16,12 +17,13 @@ const SLOT_STRIDE = 10_125;
 const NO_KEYS: Parts = { ofKey: [], keyCounts: [] };
 
 /** Splits the current multi-key request by partition, and sends each part to its shard. */
-export function split(client: ProxyClient, id: number, merge: Merge): void {
-  const { args, commands, requests } = client.pool;
+export function split(router: ShardRouter, id: number, merge: Merge): void {
+  const { args, commands, requests } = router.pool;
   const { table } = commands;
   const flags = table.flags[id]!;
   const run = keyRunOf(table, id, args);
-  if (run === undefined) return client.forward(client.partitionOfKeys(id), client.reserveReply(), flags);
+  if (run === undefined)
+    return router.forward(router.partitionOfKeys(id), router.client.replies.reserve(), flags);
   const count = (run.end - run.first) / run.step;
   /** The part number by partition, and the partition by part number. */
   const partAt: (number | undefined)[] = [];
@@ -29,7 +31,7 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
   const ofKey: number[] = [];
   const keyCounts: number[] = [];
   for (let n = 0; n < count; n++) {
-    const partition = client.partitionOfArg(run.first + n * run.step);
+    const partition = router.partitionOfArg(run.first + n * run.step);
     let part = partAt[partition];
     if (part === undefined) {
       part = partAt[partition] = partitions.push(partition) - 1;
@@ -38,46 +40,48 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
     ofKey.push(part);
     keyCounts[part]!++;
   }
-  if (partitions.length === 1) return client.forward(partitions[0]!, client.reserveReply(), flags);
-  client.pool.fragmentCount += partitions.length;
+  if (partitions.length === 1) return router.forward(partitions[0]!, router.client.replies.reserve(), flags);
+  router.pool.fragmentCount += partitions.length;
   const parts = { ofKey, keyCounts };
-  const fanOut = new FanOutReply(client.reserveReply(), merge, partitions.length, parts);
-  const links = client.linksFor(flags);
+  const fanOut = new FanOutReply(router.client.replies.reserve(), merge, partitions.length, parts);
+  const links = router.linksFor(flags);
   for (const [part, buffer] of writeParts(requests, run, parts).entries()) {
-    client.sendOn(links, partitions[part]!, fanOut.part(part), buffer.bytes, 0, buffer.end);
+    router.sendOn(links, partitions[part]!, fanOut.part(part), buffer.bytes, 0, buffer.end);
     releaseBuffer(buffer);
   }
 }
 
 /** Like `sendToAllShards`, but throws a ReplyError unless `fan_out` is enabled. */
-export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
-  if (!client.pool.settings.fansOut)
+export function sendIfAllowed(router: ShardRouter, row: Row, merge: Merge): void {
+  if (!router.pool.settings.fansOut)
     throw new ReplyError(
-      "ERR this command runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it",
+      `ERR '${row.fullName}' runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it`,
     );
-  sendToAllShards(client, merge);
+  sendToAllShards(router, row, merge);
 }
 
 /** Sends a request that concerns the keys of all shards to a node that can answer for them, or throws a ReplyError. */
-export function sendToAnyNode(client: ProxyClient): void {
-  const { redirects, shards } = client.shardSet;
+export function sendToAnyNode(router: ShardRouter, row: Row): void {
+  const { redirects, shards } = router.set;
   // The node retries for seconds before it replies TRYAGAIN, which would stall a shared connection.
   if (redirects !== undefined)
-    return client.forwardDedicated((client.id * SLOT_STRIDE) % SLOT_COUNT, false, false);
+    return router.forwardDedicated((router.client.id * SLOT_STRIDE) % SLOT_COUNT, false, false);
   if (shards.length > 1)
     throw new ReplyError(
-      "ERR this command covers all keys, which the proxy supports only for a cluster or a single shard",
+      `ERR '${row.fullName}' covers all keys, which the proxy supports only for a cluster or a single shard`,
     );
-  client.forward(0, client.reserveReply());
+  router.forward(0, router.client.replies.reserve());
 }
 
 /** @param skipsUnreachable ignore failed shards unless all fail; only for merges that ignore the order */
-export function sendToAllShards(client: ProxyClient, merge: Merge, skipsUnreachable = false): void {
-  const bytes = client.request();
-  const pendingReply = client.reserveReply();
-  client.withAllShards(pendingReply, (all) => {
+export function sendToAllShards(router: ShardRouter, row: Row, merge: Merge, skipsUnreachable = false): void {
+  const bytes = router.client.request();
+  const scripts = router.observeScripts(row);
+  const pendingReply = router.client.replies.reserve();
+  router.withAllShards((all) => {
     const fanOut = new FanOutReply(pendingReply, merge, all.length, NO_KEYS, skipsUnreachable);
-    for (const part of all.keys()) client.sendOn(all, part, fanOut.part(part), bytes);
+    for (const part of all.keys())
+      router.sendOn(all, part, fanOut.part(part), bytes, 0, bytes.length, scripts);
   });
 }
 
@@ -101,11 +105,11 @@ class FanOutReply {
 
   add(reply: Uint8Array, from: number, to: number, part: number): void {
     const merger = this.#merger;
-    const { client } = this.pendingReply;
-    if (merger.count === 0) client.onReplyStarted();
-    if (client.isDisconnected) return;
+    const { queue } = this.pendingReply;
+    if (merger.count === 0) queue.checkOutputLimit();
+    if (queue.outlet.isDisconnected) return;
     this.#bufferedBytes += to - from;
-    client.bufferedReplyBytes += to - from;
+    queue.bufferedBytes += to - from;
     merger.add(reply, from, to, this.skipsUnreachable ? merger.count : part);
     if (merger.count === this.count) this.#merge();
   }
@@ -121,7 +125,7 @@ class FanOutReply {
 
   #merge(): void {
     const merger = this.#merger;
-    this.pendingReply.client.bufferedReplyBytes -= this.#bufferedBytes;
+    this.pendingReply.queue.bufferedBytes -= this.#bufferedBytes;
     try {
       const [start, end] = merger.merge(this.merge, this.keys);
       this.pendingReply.take(merger.bytes, start, end, true);

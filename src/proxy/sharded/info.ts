@@ -1,22 +1,23 @@
 // Implements INFO: the fields that client libraries check on connecting, the masters' totals and their addresses.
+import { addressText } from "../../client/address.ts";
 import { moduleFields } from "../../commands/server/built-in-modules.ts";
-import { lowerAscii } from "../../resp/ascii.ts";
+import { VERSION } from "../../config/version.ts";
 import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { processId } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
+import { lowerAscii } from "../../resp/ascii.ts";
 import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSIONS } from "../../resp/compatibility.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { renderSections, type Section } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { VERSION } from "../../config/version.ts";
 import { poolExpiryFields } from "../config/certificates.ts";
 import { refusalOfEncoded } from "../connection/access/permissions.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { replyLater } from "./merged-commands.ts";
 import { MasterInfos } from "../upstream/merged/master-infos.ts";
-import { addressText } from "../../client/address.ts";
+import { replyLater } from "./merged-commands.ts";
+import type { ShardRouter } from "./router.ts";
 
 const DAY_MS = 86_400_000;
 const MERGED_SECTIONS = ["clients", "memory", "persistence", "stats", "cpu", "keyspace"];
@@ -28,11 +29,11 @@ const SUMMED_STATS =
 const SELECT_ZERO = encodeRequest(["SELECT", 0]);
 
 /** True if the client cannot leave the database of `redis_db`. Such a client takes that database for database 0. */
-const isConfined = ({ pool, user }: Pick<ProxyClient, "pool" | "user">): boolean =>
+const isConfined = ({ pool, user }: ProxyClient): boolean =>
   pool.settings.database !== 0 && refusalOfEncoded(user, SELECT_ZERO) !== undefined;
 
 /** @param masters undefined unless one of the `MERGED_SECTIONS` is requested */
-const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos): readonly Section[] => [
+export const proxySectionsOf = ({ pool, client }: ShardRouter, masters?: MasterInfos): readonly Section[] => [
   [
     "Server",
     [
@@ -48,7 +49,7 @@ const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos)
     ],
   ],
   ["Clients", [["connected_clients", pool.clients.size], ...(masters?.sums("blocked_clients") ?? [])]],
-  ["Memory", masters?.memory(profile.database) ?? []],
+  ["Memory", masters?.memory() ?? []],
   ["Persistence", [["loading", 0], ...(masters?.sums("rdb_changes_since_last_save", "rdb_saves") ?? [])]],
   [
     "Stats",
@@ -63,9 +64,7 @@ const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos)
   ["Modules", moduleFields(pool.commands.modules)],
   ["Cluster", [["cluster_enabled", 0]]],
   // Tools such as `slotmesh import` take a database that this section does not list for empty.
-  ...(masters?.missingCount === 0 && !isConfined({ pool, user })
-    ? [["Keyspace", masters.keyspace()] as const]
-    : []),
+  ...(masters?.missingCount === 0 && !isConfined(client) ? [["Keyspace", masters.keyspace()] as const] : []),
   [
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {
@@ -75,17 +74,22 @@ const sectionsOf = ({ pool, profile, user }: ProxyClient, masters?: MasterInfos)
   ],
 ];
 
-export function info(client: ProxyClient, args: Args): void {
+/** Returns a function that is true for the names of the sections that an INFO request asks for. */
+export function sectionFilterOf(args: Args): (name: string) => boolean {
   const requested = new Set<string>();
   for (let i = 1; i < args.count; i++) requested.add(lowerAscii(args.latin1(i)));
   const wantsAll =
     requested.size === 0 || ["all", "everything", "default"].some((word) => requested.has(word));
-  const isWanted = (name: string): boolean => wantsAll || requested.has(name.toLowerCase());
+  return (name) => wantsAll || requested.has(name.toLowerCase());
+}
+
+export function info(router: ShardRouter, args: Args): void {
+  const isWanted = sectionFilterOf(args);
   const write = (reply: Reply, masters?: MasterInfos): void =>
     reply.verbatim(
       "txt",
-      bytesOf(renderSections(sectionsOf(client, masters).filter(([name]) => isWanted(name)))),
+      bytesOf(renderSections(proxySectionsOf(router, masters).filter(([name]) => isWanted(name)))),
     );
-  if (MERGED_SECTIONS.some(isWanted)) replyLater(client, MasterInfos.read(client.shardSet), write);
-  else client.reply(write);
+  if (MERGED_SECTIONS.some(isWanted)) replyLater(router.client, MasterInfos.read(router.set), write);
+  else router.client.reply(write);
 }

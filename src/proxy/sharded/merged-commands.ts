@@ -6,14 +6,21 @@ import { ReplyError } from "../../resp/errors.ts";
 import { fieldsOf, type ReplyValue } from "../../resp/reply-reader.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { ownerOfDatabase } from "../upstream/merged/master-infos.ts";
 import { currentMasters, failureOf, query, queryTimeoutOf } from "../upstream/merged/queries.ts";
-import { readMergedSettings } from "../upstream/merged/settings.ts";
+import { type DirectivePairs, readMergedSettings } from "../upstream/merged/settings.ts";
 import type { TopicKind } from "../upstream/pubsub/subscriber-link.ts";
 import { deliverReply } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
+import type { ShardRouter } from "./router.ts";
 
 const FEED_WAIT = { intervalMs: 1, timeoutMs: 1000 };
+const OPTIONAL_NODE_WAIT_MS = 500;
+
+/** The replies of the nodes to a PUBSUB request. */
+export type NodeAnswers = readonly (readonly [ProxyShard, ReplyValue])[];
+
+/** Reads the current request, and returns the function that writes its reply. */
+type PubSubQuery = (router: ShardRouter, args: Args) => (reply: Reply, answers: NodeAnswers) => void;
 
 /** Replies once `result` has settled, and suspends the client's input until then. */
 export function replyLater<T>(
@@ -21,33 +28,38 @@ export function replyLater<T>(
   result: Promise<T>,
   write: (reply: Reply, value: T) => void,
 ): void {
-  const pendingReply = client.reserveDedicatedReply();
+  const pendingReply = client.reserveAwaitedReply();
   void result.then(
     (value) =>
       deliverReply(
         pendingReply,
-        client.pool.encodeReply(client.profile.protocol, (reply) => write(reply, value)),
+        client.encode((reply) => write(reply, value)),
       ),
     (error: unknown) =>
       pendingReply.fail(error instanceof ReplyError ? error : new ReplyError(`ERR ${reasonOf(error)}`)),
   );
 }
 
-function configGet(client: ProxyClient): void {
-  const { shardSet, profile } = client;
-  const settings = readMergedSettings(shardSet, client.request(), () =>
-    ownerOfDatabase(shardSet, profile.database),
-  );
-  replyLater(client, settings, (reply, pairs) => {
-    reply.map(pairs.length);
-    for (const text of pairs.flat()) reply.bulkLatin1(text);
-  });
+export function writeDirectives(reply: Reply, pairs: DirectivePairs): void {
+  reply.map(pairs.length);
+  for (const text of pairs.flat()) reply.bulkLatin1(text);
 }
 
-/** Subscribers connect to any node of a cluster, including its replicas. An unreachable node has none. */
-async function askAllNodes(client: ProxyClient): Promise<readonly (readonly [ProxyShard, ReplyValue])[]> {
-  const { shardSet: set, pool, profile } = client;
-  const request = client.request();
+export function configGet({ client, set }: ShardRouter): void {
+  replyLater(client, readMergedSettings(set, client.request()), writeDirectives);
+}
+
+/**
+ * Subscribers connect to any node of a cluster, including its replicas. An unreachable node has none.
+ * @param required the only node whose failure fails the request. Default: all nodes.
+ */
+export async function askAllNodes(
+  { client, pool, set }: ShardRouter,
+  request: Uint8Array,
+  required?: ProxyShard,
+): Promise<NodeAnswers> {
+  const { profile } = client;
+  const isOptional = (node: ProxyShard): boolean => node !== (required ?? node);
   // A client's UNSUBSCRIBE is confirmed before the nodes have received the proxy's.
   const checks = [...pool.hubs].flatMap((hub) => hub.feeds.map((feed) => feed.createCatchUpCheck()));
   await pollUntil(() => checks.every((hasCaughtUp) => hasCaughtUp()), FEED_WAIT);
@@ -56,38 +68,46 @@ async function askAllNodes(client: ProxyClient): Promise<readonly (readonly [Pro
     ? []
     : [...new Set([...masters, ...(set.redirects?.servingNodes ?? [])])];
   const replies = await Promise.all(
-    nodes.map((node) => query(node, request, queryTimeoutOf(set), profile.login && profile)),
+    nodes.map((node) =>
+      query(
+        node,
+        request,
+        isOptional(node) ? OPTIONAL_NODE_WAIT_MS : queryTimeoutOf(set),
+        profile.login && profile,
+      ),
+    ),
   );
   const isUnreachable = (reply: ReplyValue | undefined): boolean =>
     reply instanceof ReplyError && reply.message.startsWith("ERR shard ");
   return nodes.flatMap((node, i) => {
     const reply = replies[i];
     if (isUnreachable(reply) && !replies.every(isUnreachable)) return [];
-    if (reply === undefined || reply instanceof ReplyError) throw failureOf(node, reply);
-    return [[node, reply] as const];
+    if (reply !== undefined && !(reply instanceof ReplyError)) return [[node, reply] as const];
+    if (isOptional(node)) return [];
+    throw failureOf(node, reply);
   });
 }
 
-function channels(client: ProxyClient): void {
-  replyLater(client, askAllNodes(client), (reply, answers) => {
-    const names = new Set(answers.flatMap(([, listed]) => listed).map(String));
-    reply.array(names.size);
-    for (const name of names) reply.bulkLatin1(name);
-  });
-}
+const channels: PubSubQuery = () => (reply, answers) => {
+  const names = new Set(answers.flatMap(([, listed]) => listed).map(String));
+  reply.array(names.size);
+  for (const name of names) reply.bulkLatin1(name);
+};
 
 const sum = (counts: readonly number[]): number => counts.reduce((a, b) => a + b, 0);
 
 /** A node counts a hub once, however many clients the hub has. */
 const subscriberCounts =
-  (kind: TopicKind) =>
-  (client: ProxyClient, args: Args): void => {
+  (kind: TopicKind): PubSubQuery =>
+  ({ pool, set }, args) => {
     const names = Array.from({ length: args.count - 2 }, (_, i) => args.latin1(i + 2));
-    replyLater(client, askAllNodes(client), (reply, answers) => {
+    return (reply, answers) => {
       const counts = answers.map(([node, pairs]) => [node, fieldsOf(pairs)] as const);
       reply.array(names.length * 2);
       for (const name of names) {
-        const own = [...client.pool.hubs].map((hub) => hub.subscriptionOf(kind, name));
+        const own = [...pool.hubs].map((hub) => hub.subscriptionOf(kind, name));
+        // These clients also subscribe on the owners of their databases.
+        const doubleCount = pool.notificationHub.subscriptionOf(kind, name).clientCount;
         const others = counts.map(([node, byName]) =>
           Math.max(
             0,
@@ -95,25 +115,21 @@ const subscriberCounts =
           ),
         );
         // With independent shards, another proxy subscribes on each of them.
-        const otherCount = client.shardSet.redirects === undefined ? Math.max(0, ...others) : sum(others);
+        const otherCount = set.redirects === undefined ? Math.max(0, ...others) : sum(others);
         reply.bulkLatin1(name);
-        reply.integer(otherCount + sum(own.map(({ clientCount }) => clientCount)));
+        reply.integer(otherCount + sum(own.map(({ clientCount }) => clientCount)) - doubleCount);
       }
-    });
+    };
   };
 
-/** NUMPAT counts distinct patterns, and every proxy subscribes to its patterns on every master. */
-function patternCount(client: ProxyClient): void {
-  replyLater(client, askAllNodes(client), (reply, answers) =>
-    reply.integer(Math.max(0, ...answers.map(([, count]) => Number(count) || 0))),
-  );
-}
+/** NUMPAT counts distinct patterns, and every hub subscribes to its patterns on every master. */
+const patternCount: PubSubQuery = () => (reply, answers) =>
+  reply.integer(Math.max(0, ...answers.map(([, count]) => Number(count) || 0)));
 
-export const MERGED_COMMANDS: Readonly<Record<string, (client: ProxyClient, args: Args) => void>> = {
-  "config|get": configGet,
-  "pubsub|channels": channels,
-  "pubsub|shardchannels": channels,
-  "pubsub|numsub": subscriberCounts("channel"),
-  "pubsub|shardnumsub": subscriberCounts("shard"),
-  "pubsub|numpat": patternCount,
-};
+export const PUBSUB_QUERIES: ReadonlyMap<string, PubSubQuery> = new Map([
+  ["pubsub|channels", channels],
+  ["pubsub|shardchannels", channels],
+  ["pubsub|numsub", subscriberCounts("channel")],
+  ["pubsub|shardnumsub", subscriberCounts("shard")],
+  ["pubsub|numpat", patternCount],
+]);

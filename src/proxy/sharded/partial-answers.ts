@@ -7,7 +7,8 @@ import { digest } from "../../io/hash.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { ProxyClient } from "../connection/client.ts";
+import type { ClientPool } from "../connection/client.ts";
+import type { ShardSet } from "../upstream/shard-set.ts";
 import { hasUnconfinedPatterns } from "./sort-patterns.ts";
 
 /** Matches a comment, a string, or a call with a literal command name. Only the call has groups. */
@@ -28,6 +29,12 @@ function keyspaceCallOf(source: string, table: CommandTable): string | undefined
   return undefined;
 }
 
+interface RequestRouter {
+  readonly pool: ClientPool;
+  readonly set: ShardSet;
+  crossSlotError(subject: string): ReplyError;
+}
+
 export class PartialAnswers {
   /** The result of `keyspaceCallOf` by SHA1, for the scripts that have such a call. */
   readonly #keyspaceCalls = new Map<string, string>();
@@ -44,12 +51,12 @@ export class PartialAnswers {
   }
 
   /** Checks the current request, which runs on the partition. Throws a ReplyError to refuse it. */
-  check(client: ProxyClient, row: Row, partition: number): void {
-    const { name, refusesPartial } = client.pool.settings;
-    if (client.shardSet.shards.length === 1 || (this.#hasWarned && !refusesPartial)) return;
-    const error = hasUnconfinedPatterns(client, row, partition)
-      ? client.crossSlotError("the key of SORT and the keys of its patterns")
-      : this.#scriptError(client, row);
+  check(router: RequestRouter, row: Row, partition: number): void {
+    const { name, refusesPartial } = router.pool.settings;
+    if (router.set.shards.length === 1 || (this.#hasWarned && !refusesPartial)) return;
+    const error = hasUnconfinedPatterns(router.set, router.pool.args, row, partition)
+      ? router.crossSlotError("the key of SORT and the keys of its patterns")
+      : this.#scriptError(router, row);
     if (error === undefined) return;
     if (refusesPartial) throw error;
     this.#hasWarned = true;
@@ -59,7 +66,7 @@ export class PartialAnswers {
   }
 
   #scriptError(
-    { pool: { args, commands } }: ProxyClient,
+    { pool: { args, commands } }: RequestRouter,
     { command: { runs } }: Row,
   ): ReplyError | undefined {
     if (runs === undefined || args.number(2) !== 0) return undefined;

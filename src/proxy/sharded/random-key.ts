@@ -3,17 +3,16 @@ import { randomFraction } from "../../io/random.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import type { ProxyClient } from "../connection/client.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { sendRequest } from "../upstream/reply-collector.ts";
+import type { ShardRouter } from "./router.ts";
 
 const DBSIZE = encodeRequest(["DBSIZE"]);
 
-export function randomKey(client: ProxyClient): void {
-  const request = client.request();
-  const pendingReply = client.reserveReply();
-  client.waitForReply(pendingReply);
-  client.withAllShards(pendingReply, async (all) => {
+export function randomKey(router: ShardRouter): void {
+  const request = router.client.request();
+  const pendingReply = router.client.reserveAwaitedReply();
+  router.withAllShards(async (all) => {
     const sizes = await Promise.all(all.map(sizeOf));
     const error = sizes.find((size) => size instanceof ReplyError);
     if (error !== undefined) return pendingReply.fail(error);

@@ -10,7 +10,6 @@ import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { ProxyClient } from "../connection/client.ts";
 import { wordsOf } from "../routing/request-table.ts";
 import { ShardOrder } from "../routing/shard-scan.ts";
 import {
@@ -36,6 +35,7 @@ import {
 import { withCursor } from "../upstream/scan-reply.ts";
 import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
+import type { ShardRouter } from "./router.ts";
 
 /** Maximum number of slots listed per SCAN call, and the number of slots queried concurrently. */
 const MAX_SLOTS_PER_STEP = 1024;
@@ -45,18 +45,14 @@ const ALL_KEYS = 1_000_000_000;
 const TOPOLOGY_WAIT_MS = 1000;
 const POLL_INTERVAL_MS = 20;
 
-export function scan(client: ProxyClient, args: Args): void {
-  if (client.transaction.isOpen)
-    return client.transaction.abortWith(
-      new ReplyError("ERR the proxy does not support SCAN inside a transaction"),
-    );
-  const cursor = cursorAt(args, 1, client.pool.settings.compatVersion);
-  const { slots, shards } = client.shardSet;
+export function scan(router: ShardRouter, args: Args): void {
+  const cursor = cursorAt(args, 1, router.pool.settings.compatVersion);
+  const { slots, shards } = router.set;
   if (slots !== undefined) {
     const stop = slotPositionAt(cursor, slots, nowMs());
-    if (stop.isListing) return listMoved(client, args, slots, stop);
-    const link = client.links.writes[stop.slot]!;
-    return step(client, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
+    if (stop.isListing) return listMoved(router, args, slots, stop);
+    const link = router.links.writes[stop.slot]!;
+    return step(router, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
   }
   const order = new ShardOrder(
     shards.map(({ name, address }) => ({
@@ -65,8 +61,8 @@ export function scan(client: ProxyClient, args: Args): void {
     })),
   );
   const stop = order.positionAt(cursor);
-  if (stop === undefined) return client.reply((reply) => writeKeys(reply, 0n, []));
-  step(client, args, client.links.all[stop.index]!, stop.shardCursor, (local) =>
+  if (stop === undefined) return router.client.reply((reply) => writeKeys(reply, 0n, []));
+  step(router, args, router.links.all[stop.index]!, stop.shardCursor, (local) =>
     order.cursorAfter(stop, local),
   );
 }
@@ -76,7 +72,7 @@ export function scan(client: ProxyClient, args: Args): void {
  * @param after converts the shard's next cursor to the client's cursor
  */
 function step(
-  client: ProxyClient,
+  router: ShardRouter,
   args: Args,
   link: ShardLink,
   local: bigint,
@@ -84,7 +80,7 @@ function step(
 ): void {
   const words = wordsOf(args);
   words[1] = bytesOf(String(local));
-  const pendingReply = client.reserveReply();
+  const pendingReply = router.client.replies.reserve();
   const receiver = new ReplyCollector((reply) => deliverReply(pendingReply, withCursor(reply, after)));
   link.send(receiver, encodeRequest(words));
 }
@@ -98,19 +94,19 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 
 /** Lists the keys of slots that have moved since the iteration began. */
 function listMoved(
-  client: ProxyClient,
+  router: ShardRouter,
   args: Args,
   slots: SlotHistory<ProxyShard>,
   stop: SlotScanPosition,
 ): void {
-  const { glob, type, count } = readOptions(args, client.pool.settings.compatVersion);
-  const pendingReply = client.reserveReply();
+  const { glob, type, count } = readOptions(args, router.pool.settings.compatVersion);
+  const pendingReply = router.client.replies.reserve();
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
-  void movedKeys(client, slots, stop, count)
+  void movedKeys(router, slots, stop, count)
     .then(async ({ keys, next }) => {
       const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
-      const chosen = type === undefined ? matching : await filterByType(client, type, matching);
-      sendReply(client.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
+      const chosen = type === undefined ? matching : await filterByType(router, type, matching);
+      sendReply(router.pool.encodeReply(2, (reply) => writeKeys(reply, next, chosen)));
     })
     .catch((error: unknown) => {
       if (!(error instanceof ReplyError)) throw error;
@@ -129,12 +125,12 @@ interface Moved {
  * has keys on two masters.
  */
 async function movedKeys(
-  { shardSet, profile }: ProxyClient,
+  { set, profile }: ShardRouter,
   slots: SlotHistory<ProxyShard>,
   stop: SlotScanPosition,
   count: number,
 ): Promise<Moved> {
-  const { shards, redirects } = shardSet;
+  const { shards, redirects } = set;
   // The pool's user lists the keys, so a client with its own login must first prove that it may scan.
   if (profile.login !== undefined) await queryOn(shards[0]!.link(profile, 0), ["SCAN", 0, "COUNT", 1]);
   const masters = await Promise.all(shards.map(fetchMasterSlots));
@@ -143,8 +139,7 @@ async function movedKeys(
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // An unclaimed slot may have moved to a master that is still unknown. The next SCAN call will know it.
-  if (owners.some(isLost) && (await waitForTopologyChange(shardSet)))
-    return { keys: [], next: cursorOf(stop) };
+  if (owners.some(isLost) && (await waitForTopologyChange(set))) return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
   let slot = stop.slot;
   for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < MAX_SLOTS_PER_STEP;) {
@@ -196,7 +191,7 @@ async function keysOf(slot: number, shards: readonly (ProxyShard | undefined)[])
 }
 
 async function filterByType(
-  client: ProxyClient,
+  router: ShardRouter,
   type: string,
   keys: readonly string[],
 ): Promise<readonly string[]> {
@@ -205,9 +200,9 @@ async function filterByType(
       (key) =>
         new Promise<string>((resolve) => {
           const bytes = bytesOf(key);
-          client.sendOn(
-            client.links.writes,
-            client.shardSet.partitionOf(bytes, 0, bytes.length),
+          router.sendOn(
+            router.links.writes,
+            router.set.partitionOf(bytes, 0, bytes.length),
             new ReplyCollector((reply) => resolve(errorText(reply))),
             encodeRequest(["TYPE", bytes]),
           );

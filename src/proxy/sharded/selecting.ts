@@ -4,10 +4,10 @@ import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
-import type { ProxyClient } from "../connection/client.ts";
-import type { PendingReply } from "../connection/pending-reply.ts";
+import type { PendingReply } from "../connection/reply-queue.ts";
 import { deliverReply, errorText, isError, replyWithin } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
+import type { ShardRouter } from "./router.ts";
 
 const PING = encodeRequest(["PING"]);
 const OK = bytesOf("+OK\r\n");
@@ -18,41 +18,40 @@ const TRACKING_IS_ON = new ReplyError(
   "ERR the proxy tracks keys only in pinned databases: send CLIENT TRACKING OFF before SELECT 0",
 );
 
-export function select(client: ProxyClient, args: Args): void {
+export function select(router: ShardRouter, args: Args): void {
   const database = intAt(args, 1);
   if (database < 0) throw DATABASE_OUT_OF_RANGE;
-  if (database === 0 && client.pinned?.tracking.isOn === true) throw TRACKING_IS_ON;
-  const { redirects, shards } = client.shardSet;
-  const pendingReply = client.reserveReply();
-  const isKnown = database === 0 || (shards.length === 1 && client.pool.databases.has(database));
+  if (database === 0 && router.client.tracking !== undefined) throw TRACKING_IS_ON;
+  const { redirects, shards } = router.set;
+  const pendingReply = router.client.replies.reserve();
+  const isKnown = database === 0 || (shards.length === 1 && router.pool.databases.has(database));
   if (redirects === undefined || redirects.pinning.highest > 0 || isKnown)
-    return selectIfPresent(client, database, pendingReply);
-  client.waitForReply(pendingReply);
+    return selectIfPresent(router, database, pendingReply);
+  router.client.loop.awaitLatestReply();
   void redirects.pinning.check().then((hasReplied) => {
     // After an error reply, some libraries would continue on database 0.
-    if (!hasReplied)
-      client.pool.closeClient(client, `cannot select database ${database}: no master is reachable`);
-    else if (!client.isDisconnected) selectIfPresent(client, database, pendingReply);
+    if (!hasReplied) router.client.disconnect(`cannot select database ${database}: no master is reachable`);
+    else if (!router.client.isDisconnected) selectIfPresent(router, database, pendingReply);
   });
 }
 
-function selectIfPresent(client: ProxyClient, database: number, pendingReply: PendingReply): void {
-  const { redirects, shards } = client.shardSet;
+function selectIfPresent(router: ShardRouter, database: number, pendingReply: PendingReply): void {
+  const { redirects, shards } = router.set;
   const highestPinned = redirects?.pinning.highest ?? 0;
-  if (database <= highestPinned) return switchDatabase(client, database, pendingReply);
+  if (database <= highestPinned) return switchDatabase(router, database, pendingReply);
   // The only node of a cluster may be a solo node, which has other databases. The probe below finds out.
   if (redirects !== undefined && shards.length > 1)
     return pendingReply.fail(highestPinned > 0 ? DATABASE_OUT_OF_RANGE : SELECT_IN_CLUSTER);
-  const { databases, set } = client.pool;
-  if (databases.has(database)) return switchDatabase(client, database, pendingReply);
-  client.waitForReply(pendingReply);
+  const { databases, set } = router.pool;
+  if (databases.has(database)) return switchDatabase(router, database, pendingReply);
+  router.client.loop.awaitLatestReply();
   void Promise.all(set.shards.map((shard) => probeDatabase(shard, database))).then((results) => {
     const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHABLE);
     if (refusal !== undefined) return pendingReply.fail(new ReplyError(refusal));
     if (!results.includes(undefined))
       return pendingReply.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
     if (!results.includes(UNREACHABLE)) databases.add(database);
-    switchDatabase(client, database, pendingReply);
+    switchDatabase(router, database, pendingReply);
   });
 }
 
@@ -66,7 +65,7 @@ async function probeDatabase(shard: ProxyShard, database: number): Promise<strin
   return text?.startsWith("ERR shard ") === true ? UNREACHABLE : text;
 }
 
-function switchDatabase(client: ProxyClient, database: number, pendingReply: PendingReply): void {
-  if (client.profile.database !== database) client.changeProfile({ ...client.profile, database });
+function switchDatabase({ client }: ShardRouter, database: number, pendingReply: PendingReply): void {
+  if (client.profile.database !== database) client.profile = { ...client.profile, database };
   deliverReply(pendingReply, OK);
 }

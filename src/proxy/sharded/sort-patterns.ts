@@ -3,16 +3,16 @@
 import type { SortPattern } from "../../commands/sort/pattern.ts";
 import { readSort } from "../../commands/sort/request.ts";
 import type { Row } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { hasSortPatterns } from "../connection/access/permissions.ts";
-import type { ProxyClient } from "../connection/client.ts";
+import type { ShardSet } from "../upstream/shard-set.ts";
 
 type KeyPattern = Exclude<SortPattern, string>;
 
 /** Returns true if the current request has a pattern that no hash tag confines to the partition. */
-export function hasUnconfinedPatterns(client: ProxyClient, row: Row, partition: number): boolean {
-  const { shardSet: set, pool } = client;
+export function hasUnconfinedPatterns(set: ShardSet, args: Args, row: Row, partition: number): boolean {
   if (set.redirects !== undefined || !hasSortPatterns(row)) return false;
   const [open, close] = bytesOf(set.settings.spread.hashTag);
   const isConfined = ({ prefix, suffix }: KeyPattern): boolean => {
@@ -24,7 +24,7 @@ export function hasUnconfinedPatterns(client: ProxyClient, row: Row, partition: 
     );
   };
   try {
-    const { by, gets, isUnsorted } = readSort(pool.args, row.command.flags.includes("write"), () => {});
+    const { by, gets, isUnsorted } = readSort(args, row.command.flags.includes("write"), () => {});
     const patterns = isUnsorted ? gets : [by, ...gets];
     return patterns.some((pattern) => typeof pattern === "object" && !isConfined(pattern));
   } catch (error) {

@@ -14,12 +14,18 @@ export const MAX_REDIRECTS = 16;
 /** TRYAGAIN means that a migration has moved only some of the request's keys, which does not last long. */
 export const TRY_AGAIN_MS = 10;
 export const ASKING = encodeRequest(["ASKING"]);
+export const PINNED_DATABASE_ADVICE =
+  "use a pinned database: set cluster-pinned-databases yes on slotmesh nodes, and end the URL with /1";
 const MINUS = "-".charCodeAt(0);
+const SCRIPT_ACROSS_SLOTS =
+  /^-ERR (Script|Command .* in script) attempted to access (a non local key|keys that do)/;
 
 /** Passes on an error that is not followed, which may be the last of too many redirects. */
 export function deliverError(receiver: ReplyReceiver, error: Uint8Array): void {
   const text = byteText(error);
-  const safe = withoutSecret(text);
+  const safe = SCRIPT_ACROSS_SLOTS.test(text)
+    ? `${text.trimEnd()} For keys in several slots, ${PINNED_DATABASE_ADVICE}`
+    : withoutSecret(text);
   deliverReply(receiver, safe === text ? error : bytesOf(`${safe.trimEnd()}\r\n`));
 }
 

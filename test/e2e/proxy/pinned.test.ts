@@ -125,7 +125,8 @@ describe("with running masters", () => {
     expect(await run(user, readSecret)).toBe("2");
     expect(await errorOf(user, `EVAL ${call} 0 GET app:a`)).toContain("The user executing");
     await user.ok("SELECT", 0);
-    expect(await errorOf(user, readSecret)).toStartWith("-NOPERM");
+    expect(await run(user, `EVAL ${call} 1 secret INCR secret`)).toBe(1);
+    expect(await errorOf(user, `EVAL ${call} 1 secret GET {secret}x`)).toContain("The user executing");
   });
 
   test("a request fails at once if the owner denies the proxy's own user", async () => {
@@ -447,14 +448,15 @@ test(
     await owner.kill();
     for (const each of [blocked, subscriber]) await expectClosedWithoutReply(each);
     const resubscribed = await db.connect();
-    await resubscribed.must("SUBSCRIBE", "c");
+    send(resubscribed, "SUBSCRIBE c");
     send(gone, "LPOP jobs");
-    send(idle, "RPUSH jobs b; PUBLISH c m");
+    send(idle, "RPUSH jobs b");
     send(impatient, "LPOP jobs");
     gone.finish();
     for (const each of [impatient, gone]) await expectClosedWithoutReply(each);
     await replica.command("CLUSTER", "FAILOVER", "TAKEOVER");
-    expect([await next(idle), await next(idle)]).toEqual([2, 1]);
+    expect([await next(idle), await next(resubscribed)]).toEqual([2, ["subscribe", "c", 1]]);
+    expect(await run(idle, "PUBLISH c m")).toBe(1);
     expect(await next(resubscribed)).toEqual(["message", "c", "m"]);
   },
   TIMEOUT_MS,

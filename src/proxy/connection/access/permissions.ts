@@ -1,5 +1,6 @@
 // Checks a request against the rules of a pool's user. A shard sees only the proxy's own user, so this check
-// also refuses the requests whose effects the proxy cannot determine.
+// also refuses the requests whose effects the proxy cannot determine. Inside scripts, the shard applies the
+// rules (acl/script-user.ts).
 import { READ, READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { User } from "../../../acl/users.ts";
 import { requestDenied, sortPatternDenied } from "../../../commands/acl/denials.ts";
@@ -12,12 +13,9 @@ import { ReplyError, SYNTAX } from "../../../resp/errors.ts";
 import { decodeRequest } from "../../routing/request-table.ts";
 import { hasUnambiguousKeys } from "./key-options.ts";
 
-const unenforceable = (what: string): ReplyError =>
-  new ReplyError(
-    `NOPERM the proxy cannot enforce this user's permissions ${what}: this requires a user with '~* &* +@all'`,
-  );
-const SCRIPT_DENIED = unenforceable("inside a script or function");
-const LEARNED_COMMAND_DENIED = unenforceable("for a command that only the shards know");
+const LEARNED_COMMAND_DENIED = new ReplyError(
+  "NOPERM the proxy cannot enforce this user's permissions for a command that only the shards know: this requires a user with '~* &* +@all'",
+);
 const UNNAMED_KEYS_DENIED = new ReplyError(
   "NOPERM the proxy cannot limit a search command to some keys: this requires a user with '~* +@search'",
 );
@@ -31,25 +29,23 @@ export const hasSortPatterns = ({ command }: Row): boolean =>
 /**
  * Returns the error for a restricted user's request, or undefined if the request is allowed.
  * @param id the ID in the built-in command table, or UNKNOWN
- * @param isPinned true on a pinned database, whose owner applies the rules inside scripts
  */
-export function refusalOf(user: User, id: number, args: Args, isPinned = false): ReplyError | undefined {
+export function refusalOf(user: User, id: number, args: Args): ReplyError | undefined {
   if (id === UNKNOWN) return LEARNED_COMMAND_DENIED;
   const row = commandTable.rows[id]!;
   const denial = permissions.denial(user, id, args);
   if (denial !== undefined) return requestDenied(denial, row);
-  const { runs, findKeys, equivalents } = row.command;
-  if (runs !== undefined && !isPinned) return SCRIPT_DENIED;
+  const { findKeys, equivalents } = row.command;
   if (equivalents !== undefined && !canUseAllKeys(user, row)) return UNNAMED_KEYS_DENIED;
   if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
   return hasSortPatterns(row) ? sortRefusalOf(user, row, args) : undefined;
 }
 
 /** Checks a queued or blocked request again, after the user's rules have changed. */
-export function refusalOfEncoded(user: User, request: Uint8Array, isPinned = false): ReplyError | undefined {
+export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | undefined {
   if (!user.isRestricted) return undefined;
   const args = decodeRequest(request);
-  return refusalOf(user, commandTable.resolveArgs(args), args, isPinned);
+  return refusalOf(user, commandTable.resolveArgs(args), args);
 }
 
 /** A shard would limit the command to the keys of its own user, which is the proxy's. */

@@ -1,23 +1,14 @@
 // Applies configured users to a pool, and disconnects the clients that have lost access.
 import type { User, UserDefinitions, Users } from "../../../acl/users.ts";
 import type { Log } from "../../../io/serving/log.ts";
-import type { Subscriptions } from "../../upstream/pubsub/subscriber-link.ts";
-import type { AuthClient } from "./authentication.ts";
+import type { ProxyClient } from "../client.ts";
 import { refusalOfEncoded } from "./permissions.ts";
-
-interface Client extends AuthClient {
-  readonly id: number;
-  readonly address: string;
-  readonly subscriptions: Subscriptions;
-  readonly blockedRequest: Uint8Array | undefined;
-  close(): void;
-}
 
 /** Changes existing users in place, so that their clients stay connected. */
 export function applyUsers(
   users: Users,
   definitions: UserDefinitions,
-  clients: Iterable<Client>,
+  clients: Iterable<ProxyClient>,
   log: Log,
 ): void {
   const formerlyPasswordless = new Set(users.all().filter(({ rules }) => rules.isPasswordless));
@@ -36,12 +27,12 @@ export function applyUsers(
 }
 
 function lostAccessOf(
-  { user, subscriptions, blockedRequest }: Client,
+  { user, subscriptions, loop: { blockedRequest } }: ProxyClient,
   formerlyPasswordless: ReadonlySet<User>,
 ): string | undefined {
   if (user.isDeleted || !user.rules.isEnabled) return "was deleted or disabled";
   if (formerlyPasswordless.has(user) && !user.rules.isPasswordless) return "now requires a password";
-  if (!user.canStaySubscribed(subscriptions)) return "lost a subscribed channel";
+  if (!user.canStaySubscribed(subscriptions.names)) return "lost a subscribed channel";
   // The shard already has the request. Only closing its connection cancels the request.
   if (blockedRequest !== undefined && refusalOfEncoded(user, blockedRequest) !== undefined)
     return "may no longer run the blocked command";

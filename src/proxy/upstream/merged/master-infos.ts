@@ -30,6 +30,9 @@ export function ownerOfDatabase({ slots }: ShardSet, database: number): ProxySha
   return slot === undefined ? undefined : slots?.masterOf(slot);
 }
 
+export const isPinnedIn = ({ redirects }: ShardSet, database: number): boolean =>
+  database > 0 && database <= (redirects?.pinning.highest ?? 0);
+
 export class MasterInfos {
   private constructor(
     private readonly set: ShardSet,
@@ -64,16 +67,13 @@ export class MasterInfos {
     });
   }
 
-  /** @param database the client's database */
-  memory(database: number): Field[] {
+  memory(): Field[] {
     const sizes = SIZES.map((name) => sumOf(this.#valuesOf(name)));
     const [used, resident] = sizes;
-    const owner = ownerOfDatabase(this.set, database);
-    const policy = owner && this.infos.get(owner)?.get("maxmemory_policy");
     return [
       ...SIZES.flatMap((name, i) => sizeFields(name, sizes[i])),
       ...sizeFields("maxmemory", memoryLimitOf(this.#valuesOf("maxmemory"))),
-      ...optional("maxmemory_policy", policy ?? evictionPolicyOf(this.#valuesOf("maxmemory_policy"))),
+      ...optional("maxmemory_policy", evictionPolicyOf(this.#valuesOf("maxmemory_policy"))),
       ...optional("mem_fragmentation_ratio", used && resident && (resident / used).toFixed(2)),
     ];
   }

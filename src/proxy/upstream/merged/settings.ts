@@ -1,8 +1,7 @@
 // Merges the directives of the masters, for CONFIG GET.
 import { isSecretDirective } from "../../../config/config.ts";
-import { fieldsOf } from "../../../resp/reply-reader.ts";
+import { fieldsOf, type ReplyValue } from "../../../resp/reply-reader.ts";
 import type { ShardSet } from "../shard-set.ts";
-import type { ProxyShard } from "../shard.ts";
 import { currentMasters, failureOf, query, queryTimeoutOf } from "./queries.ts";
 
 /** The secrets of other servers and their modules. */
@@ -25,37 +24,32 @@ export const memoryLimitOf = (values: Values): number | undefined =>
 export const evictionPolicyOf = (values: Values): string | undefined =>
   values.find((value) => value !== undefined && value !== "noeviction") ?? values.find(Boolean);
 
-function mergeSetting(
-  name: string,
-  values: Values,
-  ofOwner: string | undefined,
-): string | number | undefined {
+export type DirectivePairs = readonly (readonly [name: string, value: string])[];
+
+function mergeSetting(name: string, values: Values): string | number | undefined {
   // With the shards' credentials, any user of the proxy could bypass the proxy.
   if (isSecretDirective(name) || SECRET_NAME.test(name)) return undefined;
   if (name === "cluster-enabled") return "no";
   if (name === "maxmemory") return memoryLimitOf(values);
-  if (name === "maxmemory-policy") return ofOwner ?? evictionPolicyOf(values);
+  if (name === "maxmemory-policy") return evictionPolicyOf(values);
   const [first, ...others] = new Set(values.filter((value) => value !== undefined));
-  return others.length === 0 ? first : ofOwner;
+  return others.length === 0 ? first : undefined;
 }
 
-/**
- * Omits the directives on which the masters disagree. Rejects with a ReplyError if no master supplies its values.
- * @param findOwner returns the master whose values decide a disagreement, if any
- */
-export async function readMergedSettings(
-  set: ShardSet,
-  request: Uint8Array,
-  findOwner: () => ProxyShard | undefined,
-): Promise<readonly (readonly [name: string, value: string])[]> {
+/** Merges replies to CONFIG GET. Omits the secrets, and the directives on which the replies disagree. */
+export function mergeSettings(replies: readonly (ReplyValue | undefined)[]): DirectivePairs {
+  const all = replies.map(fieldsOf);
+  return [...new Set(all.flatMap((fields) => [...fields.keys()]))].flatMap((name) => {
+    const values = all.map((fields) => fields.get(name)?.toString());
+    const value = mergeSetting(name.toLowerCase(), values);
+    return value === undefined ? [] : [[name, String(value)] as const];
+  });
+}
+
+/** Rejects with a ReplyError if no master supplies its values. */
+export async function readMergedSettings(set: ShardSet, request: Uint8Array): Promise<DirectivePairs> {
   const masters = await currentMasters(set);
   const replies = await Promise.all(masters.map((master) => query(master, request, queryTimeoutOf(set))));
   if (!replies.some(Array.isArray)) throw failureOf(masters[0]!, replies[0]);
-  const all = replies.map(fieldsOf);
-  const ownerIndex = masters.findIndex((master) => master === findOwner());
-  return [...new Set(all.flatMap((fields) => [...fields.keys()]))].flatMap((name) => {
-    const values = all.map((fields) => fields.get(name)?.toString());
-    const value = mergeSetting(name.toLowerCase(), values, values[ownerIndex]);
-    return value === undefined ? [] : [[name, String(value)] as const];
-  });
+  return mergeSettings(replies);
 }

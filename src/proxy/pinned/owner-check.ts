@@ -1,0 +1,44 @@
+// Watches over the own link of a client that may be waiting for pushes. A node that has stalled or is cut off hands
+// nothing over, and its connection stays open.
+import { encodeRequest } from "../../resp/encode.ts";
+import type { ShardLink } from "../upstream/link.ts";
+import { ReplyCollector } from "../upstream/reply-collector.ts";
+import { CHECK_INTERVAL_MS } from "./database.ts";
+import type { Owner } from "./owner.ts";
+
+/** A slot map is seldom outdated for longer. */
+const MAX_UNLISTED_MS = 2000;
+const PING_INTERVAL_MS = 2000;
+/** Used if the pool has no `timeout`: the default `cluster-node-timeout`. */
+const PING_TIMEOUT_MS = 15_000;
+export const PING = encodeRequest(["PING"]);
+
+/** The durations count checks, so that a stall of this process does not count. */
+export class OwnerCheck {
+  #link: ShardLink | undefined;
+  #unlistedMs = 0;
+  #sincePingMs = 0;
+  #awaitsPong = false;
+
+  constructor(private readonly owner: Owner) {}
+
+  /** Call every `CHECK_INTERVAL_MS`. */
+  run(): void {
+    const { owner } = this;
+    const { database, node, ownLink: link } = owner;
+    if (link !== this.#link || node === database.listedOwner) this.#unlistedMs = 0;
+    else this.#unlistedMs += CHECK_INTERVAL_MS;
+    this.#link = link;
+    if (link === undefined) return;
+    if (this.#unlistedMs > (link.isBound ? MAX_UNLISTED_MS : 0))
+      return owner.closeOwnLink(`${node.name} is no longer the owner`);
+    this.#sincePingMs += CHECK_INTERVAL_MS;
+    if (this.#awaitsPong && this.#sincePingMs > (database.set.settings.timeoutMs || PING_TIMEOUT_MS))
+      return owner.closeOwnLink(`${node.name} has not replied for ${this.#sincePingMs} ms`);
+    if (link.pendingCount > 0 || this.#sincePingMs < PING_INTERVAL_MS) return;
+    this.#sincePingMs = 0;
+    this.#awaitsPong = true;
+    link.isBlocking = false;
+    link.send(new ReplyCollector(() => (this.#awaitsPong = false)), PING);
+  }
+}

@@ -1,0 +1,88 @@
+// The Pub/Sub commands on a pinned database.
+import { topicsOf } from "../connection/subscriptions.ts";
+import { askAllNodes, type NodeAnswers, PUBSUB_QUERIES, replyLater } from "../sharded/merged-commands.ts";
+import type { PublishRequest } from "../upstream/pubsub/hub.ts";
+import { TOPIC_KINDS, type TopicKind, VERBS } from "../upstream/pubsub/subscriber-link.ts";
+import { PLAIN_COMMANDS } from "./request.ts";
+import type { PinnedRoute, PinnedSession, Planner } from "./session.ts";
+
+type Handler = NonNullable<PinnedRoute["handle"]>;
+
+/** An owner of release 0.3.0 binds no connection, so the command then runs as on database 0. */
+const ifBound =
+  (kind: TopicKind, handle: Handler): Handler =>
+  (session, args, row) => {
+    const { client, owner, queue, sharded, subscriptions } = session;
+    if (queue.isEmpty) owner.locate();
+    // Such an owner would redirect a shard channel. Other subscriptions work there until the database moves.
+    if (kind === "shard" && owner.isBound === undefined && !session.catchUp()) return;
+    if (subscriptions.isActive || owner.isBound !== false) return handle(session, args, row);
+    sharded.handle(row);
+    client.loop.awaitLatestReply();
+  };
+
+const subscribe = (kind: TopicKind): Handler =>
+  ifBound(kind, (session, args) => {
+    session.owner.checkSocketLimit();
+    session.subscriptions.subscribe(kind, topicsOf(args));
+    session.startChecks();
+  });
+
+const unsubscribe =
+  (kind: TopicKind): Handler =>
+  ({ sharded, subscriptions }, args) =>
+    (subscriptions.isActive ? subscriptions : sharded.subscriber).unsubscribe(kind, topicsOf(args));
+
+const planPublish =
+  (kind: PublishRequest["kind"]): Planner =>
+  ({ database, owner, pool }, args) => {
+    const request = { kind, channel: args.latin1(1), partition: database.slot };
+    return {
+      access: "message",
+      after: database.subscribing.done,
+      adapt: () => ({
+        rewrite: pool.recipients.recountOf(request, database.set, owner.node, database.index),
+      }),
+    };
+  };
+
+const planShardPublish = planPublish("shard");
+
+/** Channels belong to no database, so the other nodes count too, if they reply. */
+async function askNodes({ client, database, sharded }: PinnedSession): Promise<NodeAnswers> {
+  const { handovers } = database;
+  const request = client.request();
+  // During a handover, no node has the client's subscriptions.
+  for (;;) {
+    const { addedCount, done } = handovers;
+    await done;
+    const answers = await askAllNodes(sharded.router, request, database.listedOwner);
+    if (handovers.addedCount === addedCount) return answers;
+  }
+}
+
+export const PUBSUB_ROUTES: readonly (readonly [string, PinnedRoute])[] = [
+  ["publish", { plan: planPublish("channel") }],
+  [
+    "spublish",
+    {
+      plan: planShardPublish,
+      handle: ifBound("shard", (session, args, row) => session.forward(planShardPublish(session, args, row))),
+      isBarrier: true,
+    },
+  ],
+  ...TOPIC_KINDS.flatMap((kind): [string, PinnedRoute][] => [
+    [VERBS[kind][0], { handle: subscribe(kind), isBarrier: true }],
+    [VERBS[kind][1], { handle: unsubscribe(kind), isBarrier: true }],
+  ]),
+  ...[...PUBSUB_QUERIES].map(([name, merge]): [string, PinnedRoute] => [
+    name,
+    {
+      plan: PLAIN_COMMANDS.read,
+      handle: (session, args) =>
+        replyLater(session.client, askNodes(session), merge(session.sharded.router, args)),
+      isBarrier: true,
+      isLocal: true,
+    },
+  ]),
+];

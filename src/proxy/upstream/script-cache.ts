@@ -1,0 +1,103 @@
+// The scripts that clients have sent. Libraries send a script once and then use its SHA1, also inside MULTI, where
+// NOSCRIPT would leave a transaction half done. But a node's scripts reach neither its replicas nor the target of a
+// migration. The proxy therefore loads a script on each connection before the first request there that names it.
+import type { Row } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
+import { digest } from "../../io/hash.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import type { ShardLink } from "./link.ts";
+import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
+
+/** The limit for the scripts that have been named by SHA1, and again for the others. */
+const MAX_BYTES = 33_554_432;
+/** Memory per script, beyond its source. */
+const ENTRY_BYTES = 512;
+export const NO_SCRIPTS: readonly string[] = [];
+
+/** SCRIPT LOAD requests by SHA1. When the limit is exceeded, the least recently used half is dropped. */
+class RecentScripts {
+  #newer = new Map<string, Uint8Array>();
+  #older = new Map<string, Uint8Array>();
+  #newerBytes = 0;
+
+  get(name: string): Uint8Array | undefined {
+    const older = this.#newer.has(name) ? undefined : this.#older.get(name);
+    if (older !== undefined) this.set(name, older);
+    return this.#newer.get(name);
+  }
+
+  set(name: string, request: Uint8Array): void {
+    if (this.#newerBytes > MAX_BYTES / 2) {
+      this.#older = this.#newer;
+      this.#newer = new Map();
+      this.#newerBytes = 0;
+    }
+    if (!this.#newer.has(name)) this.#newerBytes += request.length + ENTRY_BYTES;
+    this.#newer.set(name, request);
+  }
+}
+
+export class ScriptCache {
+  /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
+  #named = new RecentScripts();
+  #evaluated = new RecentScripts();
+  readonly #loaded = new WeakMap<
+    ShardLink,
+    { readonly connection: number; readonly requests: WeakSet<Uint8Array> }
+  >();
+
+  /** Remembers the script that a request contains. Returns the SHA1 digests that the request names. */
+  observe({ fullName }: Row, args: Args): readonly string[] {
+    switch (fullName) {
+      case "evalsha":
+      case "evalsha_ro":
+        return [args.latin1(1).toLowerCase()];
+      case "script|exists":
+      case "script|show":
+        return Array.from({ length: args.count - 2 }, (_, i) => args.latin1(i + 2).toLowerCase());
+      case "eval":
+      case "eval_ro":
+        this.#remember(args.view(1), this.#evaluated);
+        break;
+      case "script|load":
+        this.#remember(args.view(2), this.#named);
+        break;
+      case "script|flush":
+        if (args.count === 2 || (args.count === 3 && (args.is(2, "SYNC") || args.is(2, "ASYNC"))))
+          this.clear();
+    }
+    return NO_SCRIPTS;
+  }
+
+  #remember(source: Uint8Array, scripts: RecentScripts): void {
+    const name = digest("sha1", source);
+    const known = this.#named.get(name);
+    // A new view counts as not loaded anywhere. The nodes may have lost the script by another proxy's SCRIPT FLUSH.
+    if (known !== undefined) this.#named.set(name, known.subarray());
+    else if (scripts.get(name) === undefined) scripts.set(name, encodeRequest(["SCRIPT", "LOAD", source]));
+  }
+
+  /** Sends the scripts that the link's connection has not carried yet. Returns the link. */
+  loadOn(link: ShardLink, names: readonly string[]): ShardLink {
+    for (const name of names) {
+      const request = this.#named.get(name) ?? this.#evaluated.get(name);
+      if (request === undefined) continue;
+      if (this.#loaded.get(link)?.connection !== link.nextConnection)
+        this.#loaded.set(link, { connection: link.nextConnection, requests: new WeakSet() });
+      const { requests } = this.#loaded.get(link)!;
+      if (requests.has(request)) continue;
+      requests.add(request);
+      this.#named.set(name, request);
+      const receiver = new ReplyCollector((reply) => {
+        if (isError(reply) && !errorText(reply).startsWith("NOPERM ")) requests.delete(request);
+      });
+      link.send(receiver, request);
+    }
+    return link;
+  }
+
+  clear(): void {
+    this.#named = new RecentScripts();
+    this.#evaluated = new RecentScripts();
+  }
+}
