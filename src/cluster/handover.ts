@@ -65,13 +65,22 @@ function startHandover(step: StepContext, databases: readonly number[], source: 
   return handover;
 }
 
-/** Target: call when this node takes the slots with all the source's writes, or gives up. */
-export function endHandover(step: StepContext, slots: readonly number[], isTaken: boolean): void {
-  const { incoming } = step.state.handovers;
+/**
+ * Target: call when this node takes the slots with all the source's writes, or gives up.
+ * @param position the source's last message, if the transfer may have overtaken it
+ */
+export function endHandover(
+  step: StepContext,
+  slots: readonly number[],
+  isTaken: boolean,
+  position?: StreamPosition,
+): void {
+  const { incoming, lastBeforeTransfer } = step.state.handovers;
   for (const database of databasesIn(slots)) {
     const id = incoming.get(database)?.id;
     if (id !== undefined) step.do({ type: "handoverEnded", id, database, isTaken });
     incoming.delete(database);
+    if (position !== undefined) lastBeforeTransfer.set(database, position);
   }
 }
 

@@ -139,7 +139,10 @@ export function checkCanImport(
 }
 
 /** Target: takes ownership of the slots, if the source still owns them. */
-export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"takeSlots">): Answer {
+export function takeSlots(
+  step: StepContext,
+  { slots, source, epoch, position }: Request<"takeSlots">,
+): Answer {
   const { state } = step;
   const refusal = checkCanImport(state, slots, source);
   if (refusal !== undefined) return refusal;
@@ -148,7 +151,7 @@ export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"
   // The source deletes its keys once it learns of this, so the new ownership must survive a power failure.
   step.beginDurableChange();
   useEpoch(step, epoch);
-  endHandover(step, slots, true);
+  endHandover(step, slots, true, position);
   for (const slot of slots) {
     state.slots.close(slot);
     state.slots.assign(slot, state.myself);

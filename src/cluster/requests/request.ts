@@ -7,6 +7,7 @@ import { isIpAddress } from "../ip-address.ts";
 import type { NodeId } from "../bus/message.ts";
 import { BUS_OFFSET } from "../options.ts";
 import type { SlotRange } from "../bus/slot-bitmap.ts";
+import type { StreamPosition } from "../state/handovers.ts";
 
 export type ClusterRequest =
   | { readonly type: "meet"; readonly ip: string; readonly port: number; readonly busPort: number }
@@ -57,6 +58,8 @@ export type ClusterRequest =
   | { readonly type: "releaseSlots"; readonly slots: readonly number[]; readonly isInDoubt: boolean }
   | {
       readonly type: "takeSlots";
+      /** The source's last Pub/Sub message. */
+      readonly position?: StreamPosition | undefined;
       readonly slots: readonly number[];
       readonly source: NodeId;
       readonly epoch: number;

@@ -28,4 +28,6 @@ export class Handovers {
   readonly incoming = new Map<number, Handover>();
   /** By database: the id of the latest handover that has this node as its source. */
   readonly outgoing = new Map<number, string>();
+  /** By database: the former owner's last message before the transfer, which may still be on its way here. */
+  readonly lastBeforeTransfer = new Map<number, StreamPosition>();
 }

@@ -23,6 +23,7 @@ import { MessageWriter } from "./message-writer.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 import type { PubSubMessage } from "../../cluster/bus/pubsub.ts";
 import type { StreamPosition } from "../../cluster/state/handovers.ts";
+import type { ClusterState } from "../../cluster/state.ts";
 
 type Subscribers = Set<ClientConnection>;
 
@@ -73,8 +74,7 @@ interface PubSubParts {
 }
 
 interface PubSubCluster {
-  /** Sequence numbers of this node's last subscription, and of the last one that all publishers know. */
-  readonly state: { readonly lastSubscription: number; readonly knownSubscription: number };
+  readonly state: Readonly<Pick<ClusterState, "lastSubscription" | "knownSubscription" | "handovers">>;
   ownershipOf(slot: number): SlotOwnership;
   subscribed(key: SubscriptionKey): void;
 }
@@ -294,6 +294,13 @@ export class NodePubSub implements PubSub {
     return found ?? NO_PATTERNS;
   }
 
+  /** True if a former owner of the client's database has delivered the message to its subscribers. */
+  #isPast({ boundDatabase, delivered }: ClientConnection, { stream, number }: StreamPosition): boolean {
+    if (boundDatabase === 0) return false;
+    const last = this.cluster!.state.handovers.lastBeforeTransfer.get(boundDatabase);
+    return number <= (delivered?.get(stream) ?? 0) || (last?.stream === stream && number <= last.number);
+  }
+
   /** Enqueues a message for each subscriber, in its protocol version. */
   #deliver(subscribers: Subscribers, head: string, position: PushPosition): number {
     const { pushes } = this.parts;
@@ -305,8 +312,7 @@ export class NodePubSub implements PubSub {
     let otherTo = -1;
     const numbered = this.#numbered;
     for (const client of subscribers) {
-      if (numbered !== undefined && numbered.number <= (client.delivered?.get(numbered.stream) ?? 0))
-        continue;
+      if (numbered !== undefined && this.#isPast(client, numbered)) continue;
       if (protocol === undefined) {
         protocol = client.protocol;
         from = this.#message.write(typeByte(protocol), head);

@@ -20,7 +20,7 @@ import type { NodeTransactions } from "../../execution/transactions.ts";
 import type { BlockedClients } from "../../pubsub/blocked-clients.ts";
 import { bulk, encodeMessage, type NodePubSub } from "../../pubsub/pubsub.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
-import type { Departure } from "./journal.ts";
+import type { Transfer } from "./journal.ts";
 import type { Journals } from "./journals.ts";
 import { cannotResume, parseTicket, SUBSCRIBE_COMMANDS, type Subscription, type Ticket } from "./ticket.ts";
 
@@ -87,33 +87,33 @@ export class BoundConnections implements Bindings {
   #onLost(database: number): void {
     const { state } = this.cluster!;
     const { outgoing } = state.handovers;
-    const departure = {
-      ...this.#unplannedDeparture(database),
+    const transfer = {
+      ...this.#unplannedTransfer(database),
       handover: outgoing.get(database) ?? "",
       positions: streamPositions(state),
     };
     outgoing.delete(database);
-    this.parts.journals.onDeparture(database, departure);
+    this.parts.journals.onDatabaseLost(database, transfer);
     for (const client of this.parts.clients.all())
       if (client.boundDatabase === database && (needsTicket(client) || client.tracking !== undefined))
-        this.#redirect(client, departure);
+        this.#redirect(client, transfer);
   }
 
-  #unplannedDeparture(database: number): Departure {
+  #unplannedTransfer(database: number): Transfer {
     const owner = this.cluster!.state.slots.owner(pinnedSlotOf(database)!);
     return { owner: owner?.id, handover: "", positions: undefined };
   }
 
   /** Moves the client's state into a ticket, and refuses all its later requests. */
-  #redirect(client: ClientConnection, departure: Departure): void {
+  #redirect(client: ClientConnection, transfer: Transfer): void {
     const { blockedClients, pubsub, tracking, transactions } = this.parts;
     const { state } = this.cluster!;
-    const owner = state.nodes.get(departure.owner ?? "");
+    const owner = state.nodes.get(transfer.owner ?? "");
     if (owner === undefined) return client.close("its pinned database has no owner");
     if (client.isExecuting) return client.close("its pinned database moved during its script or transaction");
     const slot = pinnedSlotOf(client.boundDatabase)!;
     const moved = refusalText(redirect(state, "moved", { slot, client }, owner))!;
-    const ticket = JSON.stringify(this.#ticketFor(client, departure));
+    const ticket = JSON.stringify(this.#ticketFor(client, transfer));
     tracking.stop(client);
     transactions.discard(client);
     pubsub.unsubscribeAll(client);
@@ -122,7 +122,7 @@ export class BoundConnections implements Bindings {
     if (client.isBlockedOnKeys) blockedClients.unblockWithError(client, client.movedError);
   }
 
-  #ticketFor(client: ClientConnection, { handover, positions }: Departure): Ticket {
+  #ticketFor(client: ClientConnection, { handover, positions }: Transfer): Ticket {
     const { boundDatabase: database, delivered, subscriptions } = client;
     // An earlier owner may have delivered messages that have not reached this node yet.
     const latest = ([stream, number]: [string, number]): [string, number] => [
@@ -167,7 +167,7 @@ export class BoundConnections implements Bindings {
     for (const { subscription, channel, payload } of missed)
       pubsub.push(client, encodeMessage(client.protocol, subscription, channel, payload));
     if (typeof journal?.phase === "object") this.#redirect(client, journal.phase);
-    else if (!this.#owned.has(database)) this.#redirect(client, this.#unplannedDeparture(database));
+    else if (!this.#owned.has(database)) this.#redirect(client, this.#unplannedTransfer(database));
   }
 
   /** Throws a ReplyError unless the client could send the request itself. */

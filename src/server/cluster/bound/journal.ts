@@ -17,7 +17,7 @@ const UNNUMBERED =
   "a node did not number its messages, because it is slow, unreachable or of another release";
 
 /** How a database left this node. */
-export interface Departure {
+export interface Transfer {
   readonly owner: NodeId | undefined;
   readonly handover: string;
   readonly positions: ReadonlyMap<string, number> | undefined;
@@ -44,7 +44,7 @@ export interface MissedMessage extends Entry {
 }
 
 export class Journal {
-  phase: "awaiting" | "owning" | Departure = "awaiting";
+  phase: "awaiting" | "owning" | Transfer = "awaiting";
   readonly #byName = { channel: new Map<string, Channel>(), shard: new Map<string, Channel>() };
   /** The ordinary channels in order of appearance. Each pattern examines a channel once. */
   readonly #channels: Channel[] = [];

@@ -1,11 +1,11 @@
-// Opens, feeds and expires this node's journals. There is one for each recent or imminent arrival of a database.
+// Opens, feeds and expires this node's journals. There is one for each recent or imminent handover of a database.
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import type { PubSubMessage } from "../../../cluster/bus/pubsub.ts";
 import { FORWARD_ALL_MS } from "../../../cluster/handover.ts";
 import type { Handover, StreamPosition } from "../../../cluster/state/handovers.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import type { KeyFeed, KeyListener } from "../../writes/key-feed.ts";
-import { type Departure, Journal } from "./journal.ts";
+import { type Transfer, Journal } from "./journal.ts";
 
 /** How long a ticket is valid after the transfer. */
 const RESUME_MS = 10_000;
@@ -58,10 +58,10 @@ export class Journals implements KeyListener {
     journal.expiresAtMs = Math.min(journal.expiresAtMs, monotonicMs() + RESUME_MS);
   }
 
-  onDeparture(database: number, departure: Departure): void {
+  onDatabaseLost(database: number, transfer: Transfer): void {
     const journal = this.#open.get(database);
     if (journal?.phase !== "owning") return;
-    journal.phase = departure;
+    journal.phase = transfer;
     this.#open.delete(database);
     this.feed.refresh();
   }

@@ -6,7 +6,7 @@
 //     ECHO slotmesh:select n                            the following commands belong to database n
 //     CLUSTER SYNCSLOTS MARK n                          :n epoch, once the target and its replicas caught up;
 //                                                       +INDEXING lines while they index the keys for search
-//     CLUSTER SYNCSLOTS TAKE epoch                      +TAKEN epoch, -EPOCH (needs another one) or an error
+//     CLUSTER SYNCSLOTS TAKE epoch [stream number]      +TAKEN epoch, -EPOCH (needs another one) or an error
 //
 // On separate connections:
 //   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the source keeps the slots
@@ -253,8 +253,10 @@ export class NodeSlotMigrations implements SlotMigrations {
     const [subcommand = "", id = ""] = words;
     if (target !== undefined && subcommand === "MARK")
       return target.handleEvent({ type: "marked", mark: readNumber(id) });
-    if (target !== undefined && subcommand === "TAKE")
+    if (target !== undefined && subcommand === "TAKE") {
+      if (words.length >= 4) target.sourcePosition = { stream: words[2]!, number: readNumber(words[3]!) };
       return target.handleEvent({ type: "takeRequested", epoch: readNumber(id) });
+    }
     const record = target === undefined ? parsePeerRecord(words) : undefined;
     if (record !== undefined) {
       if (client.kind !== "master") throw FOREIGN_PROTOCOL;

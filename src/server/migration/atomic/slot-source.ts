@@ -206,7 +206,9 @@ export class SlotSource {
           this.#link = undefined;
           break;
         case "send":
-          this.#send(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
+          this.#send(
+            encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words, ...this.#positionFor(effect.words[0])]),
+          );
           break;
         case "copy":
           if (this.parts.scripting.hasPartialWrites) return this.stop("failed", WRITES_PAUSED);
@@ -237,6 +239,12 @@ export class SlotSource {
           effect satisfies never;
       }
     }
+  }
+
+  /** TAKE names this node's last Pub/Sub message, because it can overtake that message. */
+  #positionFor(subcommand: string | number | undefined): (string | number)[] {
+    const { stream, publishedCount } = this.cluster.state.handovers;
+    return subcommand === "TAKE" && stream !== undefined ? [stream, publishedCount] : [];
   }
 
   #connect(): void {

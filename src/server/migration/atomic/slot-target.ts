@@ -20,6 +20,7 @@ import { importingDatabase, isImporting } from "../../../engine/keyspace/staging
 import { SELECT_RECORD } from "./slot-log.ts";
 import type { PinnedDatabases } from "../../../engine/keyspace/pinned-databases.ts";
 import type { DatabaseScope } from "../../../commands/databases.ts";
+import type { StreamPosition } from "../../../cluster/state/handovers.ts";
 
 /** A slow target can need longer for the socket's buffers than the source's timeout, so it reports its progress. */
 const KEEPALIVE_BYTES = 1 << 18;
@@ -49,6 +50,8 @@ export class SlotTarget {
   readonly #loader: ImportSnapshotLoader;
   /** The pinned databases that this import accepts. */
   readonly #databases: readonly number[];
+  /** The source's last Pub/Sub message before TAKE. */
+  sourcePosition: StreamPosition | undefined;
   readonly times = new JobTimes();
   /** True during the ownership transfer. */
   #isTaking = false;
@@ -206,8 +209,15 @@ export class SlotTarget {
           break;
         }
         case "take": {
+          const position = this.sourcePosition;
           this.#isTaking = true;
-          const result = this.cluster.ask({ type: "takeSlots", slots, source, epoch: effect.epoch });
+          const result = this.cluster.ask({
+            type: "takeSlots",
+            slots,
+            source,
+            epoch: effect.epoch,
+            position,
+          });
           this.#isTaking = false;
           this.handleEvent({ type: "answered", refusal: "error" in result ? result.error : undefined });
           break;

@@ -1,5 +1,7 @@
 // On a bound connection, the owner of the pinned database answers Pub/Sub, INFO and SCAN like a single server.
 import { expect } from "bun:test";
+import { Server } from "../server.ts";
+import { scenario, start } from "../steps.ts";
 import { Export } from "./support/atomic-migration.ts";
 import { BIND, bind } from "./support/bound.ts";
 import { moveDatabase, pinned, run } from "./support/pinned.ts";
@@ -82,10 +84,18 @@ bedScenario("SCAN continues in scripts and across moves", pinned([0, 0, 0]), asy
   expect(found).toEqual(new Set(keys));
 });
 
+scenario("a solo node binds connections", async (sim) => {
+  const server = await start(sim, new Server(sim, 1, { "cluster-pinned-databases": "yes" }));
+  expect(server.node!.cluster!.state.solo).toBe(true);
+  const connection = server.connect();
+  await connection.mustAll([["SELECT", 1], BIND]);
+  expect(await run(connection, "SET a 1, SPUBLISH c 1, SCAN 0")).toEqual(["OK", 0, ["0", ["a"]]]);
+});
+
 bedScenario("an empty script user removes the restriction", pinned([0, 0, 0]), async (bed) => {
   const connection = await bind(bed, "m0");
   for (const [user, reply] of [
-    ["nobody", /^-ERR/],
+    ["app", /^-ERR/],
     ["", /^PONG/],
   ] as const) {
     await connection.must("CLIENT", "SETINFO", "SLOTMESH-SCRIPT-USER", user);

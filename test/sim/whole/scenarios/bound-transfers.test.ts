@@ -4,6 +4,7 @@ import type { Connection } from "../connection.ts";
 import { bind, follow, hasMoved, RESUME, ticketOf } from "./support/bound.ts";
 import { fill, moveDatabase, pinned, run, select, SLOT } from "./support/pinned.ts";
 import { bedScenario, keyIn, type Testbed } from "./support/testbed.ts";
+import { Export } from "./support/atomic-migration.ts";
 
 const MOVED = expect.stringMatching(/^-MOVED 545 /);
 const SHARD_CHANNEL = keyIn(16_000, "");
@@ -101,6 +102,22 @@ for (const acks of [0, 1])
 
 bedScenario("a failover on shutdown keeps each message once", pinned([1, 0, 0]), (bed) =>
   expectExactDelivery(bed, ["r0a", "m1"], async () => void (await bed.call("m0", "SHUTDOWN FAILOVER"))),
+);
+
+bedScenario(
+  "a new subscriber receives no message from before the transfer",
+  pinned([0, 0, 0]),
+  async (bed) => {
+    const publisher = await bind(bed, "m0");
+    bed.delayBus("m0", "m1", 300);
+    await Export.start(bed, "m0", "m1", [SLOT]);
+    while ((await publisher.call("PUBLISH", "c", "old")) === 0) await bed.sim.sleep(10);
+    const subscriber = await bind(bed, "m1");
+    await subscriber.must("SUBSCRIBE", "c");
+    await bed.must("m0", "PUBLISH c new");
+    await bed.sim.sleep(1000);
+    expect(subscriber.pushes).toEqual([["message", "c", "new"]]);
+  },
 );
 
 bedScenario("a watch fails only if its key changes", pinned([0, 0, 0]), async (bed) => {
