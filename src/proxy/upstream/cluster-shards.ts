@@ -11,7 +11,8 @@ import { RETIRED_MS } from "./fixed-shards.ts";
 import type { ShardLink } from "./link.ts";
 import { Pinning } from "./pinning.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, keyOf } from "./profile.ts";
-import { errorWithoutScript, isScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
+import { isScript } from "./script-guard.ts";
+import { errorWithoutScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
 import { ShardClock } from "./shard-clock.ts";
 import type { ClusterSlots, Links, MasterWatcher, Redirects, RedirectTarget, ShardSet } from "./shard-set.ts";
 import { ProxyShard } from "./shard.ts";
@@ -157,7 +158,8 @@ export class ClusterShards implements ShardSet, Redirects {
     if (redirect === undefined) return undefined;
     const { kind, host, port } = redirect;
     const address = { host: host || (this.shards[0]?.address?.host ?? ""), port };
-    const needsCheck = origin !== undefined && !this.#nodes.has(addressText(address)) && isScript(origin);
+    const needsCheck =
+      origin !== undefined && !this.#nodes.has(addressText(address)) && isScript(origin.request);
     const shard = needsCheck ? this.#unconfirmedNode(address, origin) : this.#node(address);
     if (kind === "MOVED") this.refreshTopology();
     if (!needsCheck && !this.shards.includes(shard)) this.#addNewMaster(shard);

@@ -1,31 +1,21 @@
 // A data connection to a shard, which pipelines the requests of many clients. The link connects on demand,
 // also after a disconnection. Requests in flight are never resent, because they may have been executed.
 // Unlike RespClient, a link streams replies to their receivers without buffering or copying them.
-import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
-import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
-import { type Address, addressText, connectTo } from "../../client/address.ts";
-import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
+import { connectTo } from "../../client/address.ts";
 import { contained, FaultDomain } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
-import { BIND_ATTRIBUTE } from "../../resp/bound-connection.ts";
-import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
-import { encodeRequest, type Part } from "../../resp/encode.ts";
-import { ReplyError, withoutArguments } from "../../resp/errors.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
-import type { ConnectOptions } from "./connect-options.ts";
+import { type Counts, type Destination, shardError } from "./destination.ts";
 import { Fifo } from "./fifo.ts";
+import { Handshake } from "./handshake.ts";
 import type { Outbox } from "./outbox.ts";
 import type { ConnectionProfile } from "./profile.ts";
-import {
-  deliverReply,
-  errorText,
-  ignoreReply,
-  isError,
-  ReplyCollector,
-  type ReplyReceiver,
-} from "./reply-collector.ts";
+import { deliverReply, ignoreReply, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
+import { denialFor, INVALID_CALL, isScript } from "./script-guard.ts";
 import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
 
 /** A connection attempt failed, so the request was not sent. */
@@ -37,40 +27,6 @@ export interface PushListener {
   mayBePush(type: number): boolean;
   /** Returns false if the frame is the reply to the oldest request instead. */
   takePush(frame: Uint8Array): boolean;
-}
-
-/** A shard's statistics. */
-export interface Counts {
-  connections: number;
-  /** Connections that the shard closed. */
-  lost: number;
-  /** Connection attempts that failed, and connections that broke or sent an invalid reply. */
-  failed: number;
-  timedOut: number;
-  /** Requests that were rejected unsent, because the shard was unreachable. */
-  refused: number;
-  requests: number;
-  requestBytes: number;
-  responses: number;
-  responseBytes: number;
-}
-
-/** The shard, as a link sees it. */
-export interface Destination {
-  readonly name: string;
-  /** Undefined until Sentinel has reported the address. */
-  readonly address: Address | undefined;
-  /** If defined, no connection may be opened before this promise resolves. */
-  readonly confirmation: Promise<void> | undefined;
-  readonly isClusterNode?: boolean;
-  readonly connectOptions: ConnectOptions;
-  readonly connectTimeoutMs: number;
-  readonly counts: Counts;
-  /** Owns the connections. A request that is sent after an `await` has no current domain. */
-  readonly domain: FaultDomain | undefined;
-  onSuccess(): void;
-  onFailure(): void;
-  logHandshakeFailure(reason: string): void;
 }
 
 /** Minimum delay between a failed connection attempt and the next attempt. */
@@ -92,6 +48,7 @@ export class ShardLink {
   pushes: PushListener | undefined;
   /** True if the node has bound the latest connection to its pinned database. */
   isBound = false;
+  #deniesScripts = false;
   /** The receiver of the reply or push message that has arrived in part. */
   #partial: ReplyReceiver | undefined;
   #connection: Connection | undefined;
@@ -146,7 +103,11 @@ export class ShardLink {
 
   /** Sends the request in [from, to). The caller may reuse the bytes. */
   send(receiver: ReplyReceiver, bytes: Uint8Array, from = 0, to = bytes.length): void {
-    if (this.#outbox !== undefined) return this.#write(this.#outbox, bytes, from, to, receiver);
+    if (this.#outbox !== undefined) {
+      if (this.#deniesScripts && isScript(bytes, from, to))
+        return this.#write(this.#outbox, INVALID_CALL, 0, INVALID_CALL.length, denialFor(receiver));
+      return this.#write(this.#outbox, bytes, from, to, receiver);
+    }
     const failure = this.#queued === undefined ? this.#connect() : undefined;
     if (failure !== undefined) {
       this.#counts.refused++;
@@ -283,7 +244,14 @@ export class ShardLink {
         else this.#onInterrupted(connection);
       },
     };
-    this.#handshake(outbox, this.#handshakeRequests(connection));
+    const handshake: Handshake = new Handshake(this.destination, this.profile, {
+      connection,
+      isCurrent: () => this.#connection === connection,
+      send: (receiver, request) => this.#write(outbox, request, 0, request.length, receiver),
+      succeed: () => this.#begin(outbox, handshake),
+      fail: (error) => this.#failConnect(error),
+    });
+    handshake.start();
   }
 
   /** Called when the connection closes while requests are pending. */
@@ -301,50 +269,9 @@ export class ShardLink {
     this.close("the connection was lost; the command may have been executed");
   }
 
-  #handshakeRequests(connection: Connection): readonly (readonly Part[])[] {
-    const { protocol, database, readsReplicas, login, isReadOnly, scriptUser, isPinned, isNoTouch } =
-      this.profile;
-    const { username, password } = login ?? this.destination.connectOptions;
-    return [
-      ...(password === undefined ? [] : [["AUTH", ...(username === undefined ? [] : [username]), password]]),
-      ...(this.destination.isClusterNode === true ? [toolNameRequest(connection)] : []),
-      ...(protocol === 3 ? [["HELLO", 3]] : []),
-      ...(isReadOnly === true ? [["HELLO", protocol, "SETNAME", READ_ONLY_CLIENT_NAME]] : []),
-      ...(database === 0 ? [] : [["SELECT", database]]),
-      ...(scriptUser === undefined
-        ? []
-        : [["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser)]]),
-      ...(isPinned === true ? [["CLIENT", "SETINFO", BIND_ATTRIBUTE, "yes"]] : []),
-      ...(isNoTouch === true ? [["CLIENT", "NO-TOUCH", "ON"]] : []),
-      ...(readsReplicas === true ? [["READONLY"]] : []),
-    ];
-  }
-
-  /** Client requests wait for the whole handshake: after a failed SELECT, writes would go to database 0. */
-  #handshake(outbox: Outbox, [request, ...more]: readonly (readonly Part[])[]): void {
-    if (request === undefined) return this.#begin(outbox);
-    const bytes = encodeRequest(request);
-    const receiver = new ReplyCollector((reply) => {
-      if (this.#connection === undefined) return; // the connection was lost
-      if (request[2] === BIND_ATTRIBUTE) this.isBound = !isError(reply);
-      if (!isError(reply)) return this.#handshake(outbox, more);
-      const reason = withoutArguments(errorText(reply));
-      if (request[2] === BIND_ATTRIBUTE && /^(ERR|NOPERM) /.test(reason))
-        return this.#handshake(outbox, more);
-      if (request[0] === "AUTH" && isNoPasswordError(reason)) return this.#handshake(outbox, more);
-      const isNameOptional =
-        request[3] === READ_ONLY_CLIENT_NAME
-          ? reason.startsWith("ERR unknown command")
-          : !isConnectionRefusal(reason);
-      if (request[2] === "SETNAME" && request[0] === "HELLO" && isNameOptional)
-        return this.#handshake(outbox, more);
-      if (request[0] === "AUTH") this.destination.logHandshakeFailure(reason);
-      this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
-    });
-    this.#write(outbox, bytes, 0, bytes.length, receiver);
-  }
-
-  #begin(outbox: Outbox): void {
+  #begin(outbox: Outbox, { isBound, deniesScripts }: Handshake): void {
+    this.isBound = isBound;
+    this.#deniesScripts = deniesScripts;
     const queued = this.#queued ?? [];
     this.#queued = undefined;
     this.#unsentBytes = 0;
@@ -406,9 +333,6 @@ export class ShardLink {
   }
 
   #error(reason: string): ReplyError {
-    const { name, address } = this.destination;
-    const at = address === undefined ? name : addressText(address);
-    const location = name.startsWith(at) ? "" : ` at ${at}`;
-    return new ReplyError(`ERR shard ${fromUnicode(name + location)}: ${reason}`);
+    return shardError(this.destination, reason);
   }
 }

@@ -6,7 +6,6 @@ import type { ShardLink } from "./link.ts";
 import { errorText, isError, sendRequest } from "./reply-collector.ts";
 import type { ProxyShard } from "./shard.ts";
 
-const SCRIPT_COMMAND = /^(eval|evalsha|fcall)(_ro)?$/i;
 const NOT_CONFIRMED = "a script has redirected to this address, but the cluster has not";
 
 /** A request that has received a redirect, and the link on which it was sent. */
@@ -14,10 +13,6 @@ export interface RedirectOrigin {
   readonly request: Uint8Array;
   readonly link: ShardLink;
 }
-
-/** Uses the request decoder, because a client's request need not be well-formed RESP. */
-export const isScript = ({ request }: RedirectOrigin): boolean =>
-  SCRIPT_COMMAND.test(decodeRequest(request).latin1(0));
 
 /**
  * Repeats a script's request with an empty script, SHA1 or function name, and resolves to the error, if any. No

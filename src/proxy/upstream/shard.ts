@@ -5,7 +5,8 @@ import { FaultDomain } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
 import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
-import { type Counts, type Destination, ShardLink } from "./link.ts";
+import type { Counts, Destination } from "./destination.ts";
+import { ShardLink } from "./link.ts";
 import { type ConnectionProfile, keyOf } from "./profile.ts";
 import type { StatsTree } from "./stats-tree.ts";
 

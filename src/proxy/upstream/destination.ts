@@ -1,0 +1,46 @@
+// What a link needs from its shard, and the errors that name the shard.
+import { type Address, addressText } from "../../client/address.ts";
+import type { FaultDomain } from "../../io/fault-domain.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { ConnectOptions } from "./connect-options.ts";
+
+/** A shard's statistics. */
+export interface Counts {
+  connections: number;
+  /** Connections that the shard closed. */
+  lost: number;
+  /** Connection attempts that failed, and connections that broke or sent an invalid reply. */
+  failed: number;
+  timedOut: number;
+  /** Requests that were rejected unsent, because the shard was unreachable. */
+  refused: number;
+  requests: number;
+  requestBytes: number;
+  responses: number;
+  responseBytes: number;
+}
+
+/** The shard, as a link sees it. */
+export interface Destination {
+  readonly name: string;
+  /** Undefined until Sentinel has reported the address. */
+  readonly address: Address | undefined;
+  /** If defined, no connection may be opened before this promise resolves. */
+  readonly confirmation: Promise<void> | undefined;
+  readonly isClusterNode?: boolean;
+  readonly connectOptions: ConnectOptions;
+  readonly connectTimeoutMs: number;
+  readonly counts: Counts;
+  /** Owns the connections. A request that is sent after an `await` has no current domain. */
+  readonly domain: FaultDomain | undefined;
+  onSuccess(): void;
+  onFailure(): void;
+  logHandshakeFailure(reason: string): void;
+}
+
+export function shardError({ name, address }: Destination, reason: string): ReplyError {
+  const at = address === undefined ? name : addressText(address);
+  const location = name.startsWith(at) ? "" : ` at ${at}`;
+  return new ReplyError(`ERR shard ${fromUnicode(name + location)}: ${reason}`);
+}

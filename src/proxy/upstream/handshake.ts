@@ -1,0 +1,132 @@
+// Prepares a new connection to a shard in two pipelined rounds: the login, and then the state of the profile.
+// Client requests wait for the whole handshake: after a failed SELECT, writes would go to database 0.
+import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
+import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
+import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
+import type { Connection } from "../../io/sockets.ts";
+import { BIND_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { encodeRequest, type Part } from "../../resp/encode.ts";
+import { ReplyError, withoutArguments } from "../../resp/errors.ts";
+import { type Destination, shardError } from "./destination.ts";
+import type { ConnectionProfile } from "./profile.ts";
+import { errorText, isError, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
+
+const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
+
+interface Step {
+  readonly request: readonly Part[];
+  /** Default: any error fails the handshake. `error` is empty after a success. */
+  onReply?(error: string, reply: Uint8Array): void;
+}
+
+interface HandshakeLink {
+  readonly connection: Connection;
+  /** Returns false once the link has dropped the connection. */
+  isCurrent(): boolean;
+  send(receiver: ReplyReceiver, request: Uint8Array): void;
+  succeed(): void;
+  fail(error: ReplyError): void;
+}
+
+export class Handshake {
+  isBound = false;
+  /** True if the profile has a script user, and the shard is not known to apply it. */
+  deniesScripts = false;
+  /** The steps whose replies still count. */
+  #round: readonly Step[] | undefined;
+
+  constructor(
+    private readonly destination: Destination,
+    private readonly profile: ConnectionProfile,
+    private readonly link: HandshakeLink,
+  ) {}
+
+  start(): void {
+    this.#run([...this.#loginSteps()], () => this.#applyProfile());
+  }
+
+  #applyProfile(): void {
+    this.#run([...this.#profileSteps()], () => this.link.succeed());
+  }
+
+  #run(steps: readonly Step[], next: () => void): void {
+    if (!this.link.isCurrent()) return;
+    if (steps.length === 0) return next();
+    this.#round = steps;
+    const isActive = (): boolean => this.#round === steps && this.link.isCurrent();
+    for (const step of steps) {
+      const receiver = new ReplyCollector((reply) => {
+        if (!isActive()) return;
+        const error = isError(reply) ? withoutArguments(errorText(reply)) : "";
+        if (step.onReply === undefined || isConnectionRefusal(error)) this.#failOn(error);
+        else step.onReply(error, reply);
+        if (step === steps.at(-1) && isActive()) next();
+      });
+      if (isActive()) this.link.send(receiver, encodeRequest(step.request));
+    }
+  }
+
+  #failOn(error: string, tolerated?: RegExp): void {
+    if (error !== "" && tolerated?.test(error) !== true) this.link.fail(shardError(this.destination, error));
+  }
+
+  *#loginSteps(): Generator<Step> {
+    const { destination, profile } = this;
+    const { username, password } = profile.login ?? destination.connectOptions;
+    if (password !== undefined)
+      yield {
+        request: ["AUTH", ...(username === undefined ? [] : [username]), password],
+        onReply: (error) => {
+          if (error !== "" && !isNoPasswordError(error)) this.#onLoginRefused(error);
+        },
+      };
+    if (destination.isClusterNode !== true) return;
+    yield { request: toolNameRequest(this.link.connection), onReply: () => {} };
+  }
+
+  #onLoginRefused(error: string): void {
+    this.destination.logHandshakeFailure(error);
+    this.#failOn(error);
+  }
+
+  *#profileSteps(): Generator<Step> {
+    const { protocol, database, readsReplicas, isReadOnly, scriptUser, isPinned, isNoTouch } = this.profile;
+    if (protocol === 3) yield { request: ["HELLO", 3] };
+    if (isReadOnly === true)
+      yield {
+        request: ["HELLO", protocol, "SETNAME", READ_ONLY_CLIENT_NAME],
+        onReply: (error) => this.#failOn(error, /^ERR unknown command/),
+      };
+    if (database !== 0)
+      yield {
+        request: ["SELECT", database],
+        onReply: (error) => void (error !== "" && this.link.fail(new ReplyError(error))),
+      };
+    if (scriptUser !== undefined) yield* this.#scriptUserSteps(scriptUser);
+    if (isNoTouch === true) yield { request: ["CLIENT", "NO-TOUCH", "ON"] };
+    if (readsReplicas === true) yield { request: ["READONLY"] };
+    if (isPinned === true)
+      yield {
+        request: ["CLIENT", "SETINFO", BIND_ATTRIBUTE, "yes"],
+        onReply: (error) => {
+          this.isBound = error === "";
+          this.#failOn(error, UNSUPPORTED);
+        },
+      };
+  }
+
+  *#scriptUserSteps(scriptUser: string): Generator<Step> {
+    const proof = (request: readonly Part[], expected: RegExp): Step => ({
+      request,
+      onReply: (error, reply) => {
+        this.deniesScripts ||= !expected.test(byteText(reply));
+        // An error such as BUSY passes, so the next connection asks again.
+        if (error !== "" && !UNSUPPORTED.test(error)) this.link.fail(new ReplyError(error));
+      },
+    });
+    yield proof(["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser)], /^\+OK/);
+    // Some servers accept any attribute. Only slotmesh has pinned databases.
+    if (this.profile.isPinned !== true) yield proof(["INFO", "server"], /^slotmesh_version:/m);
+  }
+}
