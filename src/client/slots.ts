@@ -39,7 +39,7 @@ export function slotOf(bytes: Uint8Array, from: number, to: number): number {
 export interface SlotOwners {
   readonly first: number;
   readonly last: number;
-  readonly nodes: readonly { readonly host: string; readonly port: number }[];
+  readonly nodes: readonly { readonly host: string; readonly port: number; readonly id?: string }[];
 }
 
 /**
@@ -55,9 +55,13 @@ export function readSlots(reply: ReplyValue, queriedHost: string): readonly Slot
       first: slotNumber(first),
       last: slotNumber(last),
       nodes: nodes.map((node) => {
-        const [host, port] = listOf(node);
+        const [host, port, id] = listOf(node);
         const isKnown = typeof host === "string" && host !== "" && !isInternalSecret(host);
-        return { host: isKnown ? host : queriedHost, port: Number(port) };
+        return {
+          host: isKnown ? host : queriedHost,
+          port: Number(port),
+          ...(typeof id === "string" && { id }),
+        };
       }),
     };
   });

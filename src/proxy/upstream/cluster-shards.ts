@@ -7,6 +7,7 @@ import { after, monotonicMs, nowMs, steadyMs, type Timer } from "../../io/clock.
 import { contained } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { PoolSettings } from "../config/settings.ts";
+import { ClusterIdentity } from "./cluster-identity.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
 import type { ShardLink } from "./link.ts";
 import { Pinning } from "./pinning.ts";
@@ -66,6 +67,16 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly #onSlots = contained((ranges: readonly SlotOwners[], sender: ProxyShard) =>
     this.#handleSlots(ranges, sender),
   );
+  readonly #identity: ClusterIdentity<ProxyShard> = new ClusterIdentity<ProxyShard>({
+    servingNodes: () => this.servingNodes,
+    nowMs: () => this.#clock.nowMs,
+    refresh: (from) => this.refreshTopology(from),
+    onForeign: (node) => node.onForeign(),
+    onAdopted: ({ name }) =>
+      this.log.warn(
+        `Pool ${this.settings.name}: the node IDs have changed, now using the cluster of ${name}`,
+      ),
+  });
   readonly #queries: SlotMapQueries;
   #hasStopped = false;
   /** Number of consecutive CLUSTER SLOTS replies that `#handleSlots` has not accepted. */
@@ -80,7 +91,14 @@ export class ClusterShards implements ShardSet, Redirects {
     const beforeQuery = (node: ProxyShard): void => {
       if (this.settings.database !== 0 || this.pinning.wasOn) this.pinning.learnFrom(node);
     };
-    this.#queries = new SlotMapQueries({ nodes: () => this.nodes, beforeQuery, onSlots: this.#onSlots }, log);
+    this.#queries = new SlotMapQueries(
+      {
+        nodes: () => this.nodes,
+        beforeQuery,
+        onSlots: (ranges, sender) => this.#onRefreshed(ranges, sender),
+      },
+      log,
+    );
     this.#unassigned = this.#create("for this slot", undefined);
     this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#unassigned]);
     this.shards = settings.cluster.map((address) => this.#node(address));
@@ -92,7 +110,7 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   get servingNodes(): readonly ProxyShard[] {
-    return [...new Set(this.#owners.flat())].filter((node) => node !== this.#unassigned);
+    return [...new Set([...new Set(this.#owners)].flat())].filter((node) => node !== this.#unassigned);
   }
 
   get newMasters(): readonly ProxyShard[] {
@@ -254,13 +272,34 @@ export class ClusterShards implements ShardSet, Redirects {
 
   #create(name: string, address: Address | undefined): ProxyShard {
     const now = (): number => this.#clock.nowMs;
-    return new ProxyShard({ name, weight: 1, address }, this.settings, this.log, now, () =>
-      this.refreshTopology(),
+    return new ProxyShard(
+      { name, weight: 1, address },
+      this.settings,
+      this.log,
+      now,
+      () => this.refreshTopology(),
+      this.#identity,
     );
   }
 
   refreshTopology(from?: ProxyShard): void {
     this.#queries.refresh(from);
+  }
+
+  /** A node that lags or is cut off still names a slot's former master, so such a map needs confirmation. */
+  #onRefreshed(ranges: readonly SlotOwners[], sender: ProxyShard): void {
+    const { revision } = this;
+    for (const { first, last, nodes } of ranges) {
+      const name = nodes[0] === undefined ? "" : addressText(nodes[0]);
+      for (let slot = first; slot <= last; slot++) {
+        if (this.#formerMasters[slot]?.name !== name || this.shardAt(slot) === sender) continue;
+        return this.#queries.confirmLoss(slot, this.shardAt(slot), this.shards, () => {
+          if (this.revision === revision) this.#onSlots(ranges, sender);
+          else this.refreshTopology();
+        });
+      }
+    }
+    this.#onSlots(ranges, sender);
   }
 
   /**
@@ -278,6 +317,7 @@ export class ClusterShards implements ShardSet, Redirects {
     if (this.#suspectReplyCount > this.#nodes.size) this.#suspectReplyCount = 0;
     if (this.#suspectReplyCount > 0) return this.refreshTopology();
     this.#unassigned.address = sender.address;
+    this.#identity.learn(ranges);
     this.#applySlots(ranges);
     this.#removeUnusedNodes();
   }
@@ -314,6 +354,7 @@ export class ClusterShards implements ShardSet, Redirects {
     const masters = new Set<ProxyShard>();
     for (const { first, last, nodes } of ranges) {
       const known = nodes.map((address) => this.#node(address));
+      for (const [i, node] of known.entries()) node.nodeId = nodes[i]!.id;
       if (known.length === 0) continue;
       masters.add(known[0]!);
       owners.fill(known, first, last + 1);

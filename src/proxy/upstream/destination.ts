@@ -3,7 +3,11 @@ import { type Address, addressText } from "../../client/address.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
+import type { ClusterIdentity } from "./cluster-identity.ts";
 import type { ConnectOptions } from "./connect-options.ts";
+
+/** A connection attempt failed, so the request was not sent. */
+export class UnreachableError extends ReplyError {}
 
 /** A shard's statistics. */
 export interface Counts {
@@ -28,12 +32,15 @@ export interface Destination {
   readonly address: Address | undefined;
   /** If defined, no connection may be opened before this promise resolves. */
   readonly confirmation: Promise<void> | undefined;
-  readonly isClusterNode?: boolean;
+  /** Undefined unless the shard is a cluster node. */
+  readonly identity: ClusterIdentity<Destination> | undefined;
   readonly connectOptions: ConnectOptions;
   readonly connectTimeoutMs: number;
   readonly counts: Counts;
   /** Owns the connections. A request that is sent after an `await` has no current domain. */
   readonly domain: FaultDomain | undefined;
+  /** Updates `identity` for a connection that cannot send CLUSTER SLOTS itself. */
+  identify(done: () => void): void;
   onSuccess(): void;
   onFailure(): void;
   logHandshakeFailure(reason: string): void;

@@ -1,17 +1,20 @@
-// Prepares a new connection to a shard in two pipelined rounds: the login, and then the state of the profile.
+// Prepares a new connection to a shard in two pipelined rounds: login and identity, then the profile's state.
 // Client requests wait for the whole handshake: after a failed SELECT, writes would go to database 0.
 import { READ_ONLY_CLIENT_NAME } from "../../acl/read-only-client.ts";
 import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
+import { after } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { BIND_ATTRIBUTE } from "../../resp/bound-connection.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
-import { type Destination, shardError } from "./destination.ts";
+import { NOT_A_MEMBER } from "./cluster-identity.ts";
+import { type Destination, shardError, UnreachableError } from "./destination.ts";
 import type { ConnectionProfile } from "./profile.ts";
 import { errorText, isError, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
 
+const RETRY_MS = 100;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
 
 interface Step {
@@ -43,10 +46,25 @@ export class Handshake {
   ) {}
 
   start(): void {
-    this.#run([...this.#loginSteps()], () => this.#applyProfile());
+    this.#run([...this.#loginSteps()], () => {
+      // Another login than the pool's may lack the permission for CLUSTER SLOTS.
+      if (this.profile.login === undefined) this.#applyProfile();
+      else this.destination.identify(() => void (this.link.isCurrent() && this.#applyProfile()));
+    });
+  }
+
+  #retry(): void {
+    this.#round = undefined;
+    after(RETRY_MS, () => this.start());
   }
 
   #applyProfile(): void {
+    const { destination } = this;
+    if (destination.identity?.isUndecided(destination) === true) return this.#retry();
+    if (destination.identity?.isForeign(destination) === true) {
+      destination.logHandshakeFailure(NOT_A_MEMBER);
+      return this.link.fail(new UnreachableError(shardError(destination, NOT_A_MEMBER).message));
+    }
     this.#run([...this.#profileSteps()], () => this.link.succeed());
   }
 
@@ -81,8 +99,17 @@ export class Handshake {
           if (error !== "" && !isNoPasswordError(error)) this.#onLoginRefused(error);
         },
       };
-    if (destination.isClusterNode !== true) return;
+    const { identity } = destination;
+    if (identity === undefined) return;
     yield { request: toolNameRequest(this.link.connection), onReply: () => {} };
+    if (identity.isKnown && profile.login === undefined)
+      yield {
+        request: ["CLUSTER", "SLOTS"],
+        onReply: (error, reply) => {
+          if (error.startsWith("LOADING ")) this.link.fail(new ReplyError(error));
+          else identity.observe(destination, reply);
+        },
+      };
   }
 
   #onLoginRefused(error: string): void {

@@ -9,7 +9,7 @@ import { TlsError } from "../../io/tls/errors.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
-import { type Counts, type Destination, shardError } from "./destination.ts";
+import { type Counts, type Destination, shardError, UnreachableError } from "./destination.ts";
 import { Fifo } from "./fifo.ts";
 import { Handshake } from "./handshake.ts";
 import type { Outbox } from "./outbox.ts";
@@ -18,8 +18,7 @@ import { deliverReply, ignoreReply, ReplyCollector, type ReplyReceiver } from ".
 import { denialFor, INVALID_CALL, isScript } from "./script-guard.ts";
 import { StreamedRequest, StreamingOutbox } from "./streamed-request.ts";
 
-/** A connection attempt failed, so the request was not sent. */
-export class UnreachableError extends ReplyError {}
+export { UnreachableError };
 
 /** Takes the frames that may arrive without a request. */
 export interface PushListener {

@@ -1,13 +1,15 @@
 // One backend server of a pool: its address, connections and statistics.
 import type { Address } from "../../client/address.ts";
 import { after } from "../../io/clock.ts";
-import { FaultDomain } from "../../io/fault-domain.ts";
+import { contained, FaultDomain } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { PoolSettings, ShardSettings } from "../config/settings.ts";
+import { CLUSTER_SLOTS, type ClusterIdentity, NOT_A_MEMBER } from "./cluster-identity.ts";
 import { type ConnectOptions, connectOptionsOf } from "./connect-options.ts";
 import type { Counts, Destination } from "./destination.ts";
 import { ShardLink } from "./link.ts";
-import { type ConnectionProfile, keyOf } from "./profile.ts";
+import { type ConnectionProfile, DEFAULT_PROFILE, keyOf } from "./profile.ts";
+import { isError, replyWithin } from "./reply-collector.ts";
 import type { StatsTree } from "./stats-tree.ts";
 
 /** Used if the pool has no `timeout`. */
@@ -25,6 +27,8 @@ export class ProxyShard implements Destination {
   address: Address | undefined;
   /** The first shard at the same address. A configuration may list one server under several names. */
   server: ProxyShard = this;
+  /** The ID that the slot map last had for this address. */
+  nodeId: string | undefined;
   confirmation: Promise<void> | undefined;
   readonly counts: Counts = {
     connections: 0,
@@ -42,6 +46,7 @@ export class ProxyShard implements Destination {
   ejectedAtMs = 0;
   /** Number of failures since the last reply. */
   #failures = 0;
+  #isClosed = false;
   #handshakeLoggedAtMs = -Infinity;
   readonly masterChangeListeners = new Set<() => void>();
   /** By connection profile. */
@@ -55,13 +60,10 @@ export class ProxyShard implements Destination {
     private readonly log: Log,
     private readonly nowMs: () => number,
     private readonly onFailureLimit: () => void,
+    readonly identity: ClusterIdentity<Destination> | undefined = undefined,
   ) {
     this.name = settings.name;
     this.address = settings.address;
-  }
-
-  get isClusterNode(): boolean {
-    return this.pool.cluster.length > 0;
   }
 
   get connectOptions(): ConnectOptions {
@@ -126,6 +128,28 @@ export class ProxyShard implements Destination {
     });
   }
 
+  identify(done: () => void): void {
+    const { identity } = this;
+    if (identity?.isKnown !== true) return done();
+    const ask = (): Promise<Uint8Array | undefined> =>
+      replyWithin(CONNECT_TIMEOUT_MS, this.link(DEFAULT_PROFILE, 0), CLUSTER_SLOTS);
+    const onReply = contained((reply: Uint8Array | undefined) => {
+      if (reply !== undefined) identity.observe(this, reply);
+      done();
+    });
+    // The first request may only reveal that the connection to the previous server is broken.
+    void ask()
+      .then((reply) => (reply && isError(reply) && !this.#isClosed ? ask() : reply))
+      .then(onReply);
+  }
+
+  /** Called when the server turns out not to be a member. A node that is reset keeps its connections. */
+  onForeign(): void {
+    this.logHandshakeFailure(NOT_A_MEMBER);
+    for (const link of this.#all()) if (link.isOpen) link.close(NOT_A_MEMBER);
+    for (const listener of this.masterChangeListeners) listener();
+  }
+
   isUnresponsive(forMs: number): boolean {
     return [...this.#all()].some((link) => link.isUnresponsive(forMs));
   }
@@ -155,6 +179,7 @@ export class ProxyShard implements Destination {
   }
 
   close(reason?: string): void {
+    this.#isClosed = true;
     for (const link of this.#all()) link.close(reason);
   }
 

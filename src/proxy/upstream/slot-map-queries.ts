@@ -1,9 +1,10 @@
 // Decides when to request the slot map, and from which node.
+import { addressText } from "../../client/address.ts";
 import { readSlots, type SlotOwners } from "../../client/slots.ts";
 import { after, monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { encodeRequest } from "../../resp/encode.ts";
 import { readReply } from "../../resp/reply-reader.ts";
+import { CLUSTER_SLOTS } from "./cluster-identity.ts";
 import { DEFAULT_PROFILE } from "./profile.ts";
 import { ReplyCollector } from "./reply-collector.ts";
 import type { ProxyShard } from "./shard.ts";
@@ -14,7 +15,6 @@ const MIN_REFRESH_INTERVAL_MS = 100;
 /** A node that is silent for this long may be about to fail over, so the map is refreshed more often. */
 const REPLY_TIMEOUT_MS = 1000;
 const FAST_REFRESH_INTERVAL_MS = 500;
-const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
 
 interface QueriedCluster {
   nodes(): readonly ProxyShard[];
@@ -62,7 +62,7 @@ export class SlotMapQueries {
     });
   }
 
-  /** @param done receives undefined unless the node replies with a slot map in time */
+  /** @param done receives undefined unless the node is a member and replies with a slot map in time */
   query(node: ProxyShard, done: (ranges: readonly SlotOwners[] | undefined) => void): void {
     let hasTimedOut = false;
     const timeout = after(REPLY_TIMEOUT_MS, () => {
@@ -71,9 +71,21 @@ export class SlotMapQueries {
     });
     const receiver = new ReplyCollector((reply) => {
       timeout.stop();
-      if (!hasTimedOut) done(this.#read(reply, node));
+      node.identity?.observe(node, reply);
+      if (!hasTimedOut) done(node.identity?.isForeign(node) === true ? undefined : this.#read(reply, node));
     });
     node.link(DEFAULT_PROFILE, 0).send(receiver, CLUSTER_SLOTS);
+  }
+
+  /** Calls `confirmed` unless most of the masters still name `owner` as the master of the slot. */
+  confirmLoss(slot: number, owner: ProxyShard, masters: readonly ProxyShard[], confirmed: () => void): void {
+    let missingCount = Math.ceil(masters.length / 2);
+    for (const master of masters)
+      this.query(master, (ranges) => {
+        const named = ranges?.find(({ first, last }) => first <= slot && slot <= last)?.nodes[0];
+        if (named !== undefined && addressText(named) === owner.name) return;
+        if (--missingCount === 0 && !this.#hasStopped) confirmed();
+      });
   }
 
   stop(): void {

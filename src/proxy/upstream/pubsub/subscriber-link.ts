@@ -5,6 +5,7 @@ import { after, type Timer } from "../../../io/clock.ts";
 import { TlsError } from "../../../io/tls/errors.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
+import { NOT_A_MEMBER } from "../cluster-identity.ts";
 import { Fifo } from "../fifo.ts";
 import type { ShardLogin } from "../profile.ts";
 import type { ProxyShard } from "../shard.ts";
@@ -120,18 +121,20 @@ export class SubscriberLink {
     const { address, connectOptions } = this.shard;
     if (address === undefined) return this.abort("its address is unknown");
     const target = { ...address, ...connectOptions, ...this.login };
-    this.#client = new RespClient(target, {
+    const client: RespClient<Uint8Array> = new RespClient(target, {
       read: (reader) => reader.nextEncoded(),
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       isAuthOptional: true,
-      connected: () => this.#subscribeAll(),
+      connected: () => this.shard.identify(() => void (this.#client === client && this.#subscribeAll())),
       onReply: this.onMessage,
       closed: (failure) => this.#onClosed(failure),
     });
+    this.#client = client;
   };
 
   /** Sends one request per name, so that an error concerns only that name. */
   #subscribeAll(): void {
+    if (this.shard.identity?.isForeign(this.shard) === true) return this.abort(NOT_A_MEMBER);
     this.#isReady = true;
     for (const kind of TOPIC_KINDS)
       for (const name of this.#subscriptions[kind]) this.#request(VERBS[kind][0], name);
