@@ -28,6 +28,7 @@ import { ClusterShards } from "./upstream/cluster-shards.ts";
 import { FixedShards, RETIRED_MS } from "./upstream/fixed-shards.ts";
 import { PubSubHub } from "./upstream/pubsub/hub.ts";
 import { Recipients } from "./upstream/pubsub/recipients.ts";
+import { canKeepShards } from "./upstream/reload.ts";
 import { errorBytes, ReplyCollector } from "./upstream/reply-collector.ts";
 import { ScriptCache } from "./upstream/script-cache.ts";
 import type { ShardSet } from "./upstream/shard-set.ts";
@@ -146,10 +147,13 @@ export class Pool implements SessionPool {
    */
   async reconfigure(settings: PoolSettings): Promise<void> {
     const before = this.set;
-    const next = canKeepShards(this.settings, settings) ? before : await this.#locateShards(settings);
+    const isSame = !(before instanceof ClusterShards) || before.isNamedBy(settings);
+    const canKeep = canKeepShards(this.settings, settings);
+    const next = isSame && canKeep ? before : await this.#locateShards(settings, canKeep);
     if (this.#hasStopped) return next.stop();
     // Shards that are kept continue to use their own TLS contexts.
-    this.settings = { ...next.settings, ...clientSettingsOf(settings) };
+    this.settings = { ...settings, shardTls: next.settings.shardTls, sentinelTls: next.settings.sentinelTls };
+    next.reconfigure(this.settings);
     applyUsers(this.users, settings.users, this.clients, this.log);
     if (next === before) return;
     this.set = next;
@@ -160,14 +164,22 @@ export class Pool implements SessionPool {
     after(RETIRED_MS, () => this.#retired.delete(before), false);
   }
 
-  async #locateShards(settings: PoolSettings): Promise<ShardSet> {
+  /** @param canKeep return the current set if the new seeds lead to the same cluster */
+  async #locateShards(settings: PoolSettings, canKeep: boolean): Promise<ShardSet> {
     const before = this.set;
     const next = this.#createShardSet(settings);
+    if (before instanceof ClusterShards && next instanceof ClusterShards && before.isNamedBy(settings))
+      next.continueFrom(before);
     // The sentinels may be unreachable, so keep the known master addresses until they report others.
     if (JSON.stringify(settings.sentinels) === JSON.stringify(before.settings.sentinels))
       for (const shard of next.shards)
         shard.address ??= before.shards.find(({ name }) => name === shard.name)?.address;
     await waitUntilLocated(next, () => this.#hasStopped);
+    const knownIds = new Set(before.redirects?.servingNodes.map(({ nodeId }) => nodeId));
+    if (canKeep && next.nodes.some(({ nodeId }) => nodeId !== undefined && knownIds.has(nodeId))) {
+      next.stop();
+      return before;
+    }
     if (before.redirects !== undefined && !this.#hasStopped)
       await next.redirects?.pinning.continueFrom(before.redirects.pinning);
     return next;
@@ -269,15 +281,6 @@ export class Pool implements SessionPool {
     this.clients.add(client);
     return client;
   }
-}
-
-/** The settings that do not affect the shards. */
-function clientSettingsOf({ users, listenerTls }: PoolSettings): Partial<PoolSettings> {
-  return { users, listenerTls };
-}
-
-function canKeepShards(before: PoolSettings, next: PoolSettings): boolean {
-  return JSON.stringify({ ...before, ...clientSettingsOf(next) }) === JSON.stringify(next);
 }
 
 /** Waits for the shards' addresses, but with a timeout, because discovery may never succeed. */

@@ -53,6 +53,10 @@ export class ClusterIdentity<Node extends object> {
     return this.cluster.nowMs() - (this.#foreignSinceMs.get(node) ?? -Infinity) < SURVEY_MS;
   }
 
+  continueFrom(other: ClusterIdentity<Node>): void {
+    this.#ids = other.#ids;
+  }
+
   /** Call for each slot map that the proxy uses. */
   learn(ranges: readonly SlotOwners[]): void {
     const ids = idsOf(ranges);

@@ -12,6 +12,7 @@ import { RETIRED_MS } from "./fixed-shards.ts";
 import type { ShardLink } from "./link.ts";
 import { Pinning } from "./pinning.ts";
 import { type ConnectionProfile, DEFAULT_PROFILE, keyOf } from "./profile.ts";
+import { hasChanged } from "./reload.ts";
 import { isScript } from "./script-guard.ts";
 import { errorWithoutScript, type RedirectOrigin, UnconfirmedNode } from "./script-redirects.ts";
 import { ShardClock } from "./shard-clock.ts";
@@ -84,7 +85,7 @@ export class ClusterShards implements ShardSet, Redirects {
 
   /** @param changed called when the slot map changes */
   constructor(
-    readonly settings: PoolSettings,
+    public settings: PoolSettings,
     private readonly log: Log,
     private readonly changed: () => void,
   ) {
@@ -219,7 +220,32 @@ export class ClusterShards implements ShardSet, Redirects {
     }
   }
 
+  /** Returns true if the seeds are unchanged, or if one of them is a member. */
+  isNamedBy(settings: PoolSettings): boolean {
+    const seeds = new Set(settings.cluster.map(addressText));
+    const isSeed = (node: ProxyShard): boolean => seeds.has(node.name) && !this.#identity.isForeign(node);
+    return !hasChanged(this.settings, settings, "cluster") || this.servingNodes.some(isSeed);
+  }
+
+  /** Called on a new set for the same cluster, whose seeds may have changed hands by now. */
+  continueFrom(before: ClusterShards): void {
+    this.#identity.continueFrom(before.#identity);
+    for (const { address } of before.servingNodes) this.#node(address!);
+  }
+
+  reconfigure(settings: PoolSettings): void {
+    if (hasChanged(this.settings, settings, "readFrom", "connectionCount")) {
+      this.#links.clear();
+      if (this.isLocated) this.revision++;
+    }
+    this.settings = settings;
+    for (const address of settings.cluster) this.#node(address);
+    const unconfirmed = [...this.#unconfirmed.values()].map(({ shard }) => shard);
+    for (const node of [...this.#destinations, ...this.#retired.keys(), ...unconfirmed]) node.pool = settings;
+  }
+
   retire(): void {
+    this.#queries.stop(); // the credentials may be obsolete
     for (const node of this.#destinations) node.retire();
     after(RETIRED_MS, () => this.stop(), false);
   }

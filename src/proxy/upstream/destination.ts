@@ -41,6 +41,10 @@ export interface Destination {
   readonly domain: FaultDomain | undefined;
   /** Updates `identity` for a connection that cannot send CLUSTER SLOTS itself. */
   identify(done: () => void): void;
+  /** Called when the shard has accepted the pool's credentials. */
+  onLogin(): void;
+  /** Called when the shard has refused them. Returns true while a password rotation may be the cause. */
+  claimLoginRetry(): boolean;
   onSuccess(): void;
   onFailure(): void;
   logHandshakeFailure(reason: string): void;

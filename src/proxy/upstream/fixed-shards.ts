@@ -7,6 +7,7 @@ import type { Log } from "../../io/serving/log.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import { Distribution } from "../routing/distribution.ts";
 import type { ConnectionProfile } from "./profile.ts";
+import { hasChanged } from "./reload.ts";
 import { SentinelDiscovery } from "./sentinel-discovery.ts";
 import { ShardClock } from "./shard-clock.ts";
 import type { Links, ShardSet } from "./shard-set.ts";
@@ -23,14 +24,14 @@ export class FixedShards implements ShardSet {
   readonly #distribution: Distribution;
   /** By shard: the timer that readmits an ejected shard. */
   readonly #retries: (Timer | undefined)[];
-  readonly #discovery: SentinelDiscovery | undefined;
+  #discovery: SentinelDiscovery | undefined;
   readonly #clock = new ShardClock(() => {
     for (const shard of this.shards) shard.checkTimeout();
   });
 
   /** @param changed called when the mapping of keys to shards changes */
   constructor(
-    readonly settings: PoolSettings,
+    public settings: PoolSettings,
     private readonly log: Log,
     private readonly changed: () => void,
   ) {
@@ -74,6 +75,18 @@ export class FixedShards implements ShardSet {
 
   release(profile: ConnectionProfile): void {
     for (const shard of this.shards) shard.release(profile);
+  }
+
+  reconfigure(settings: PoolSettings): void {
+    if (
+      this.#discovery !== undefined &&
+      hasChanged(this.settings, settings, "sentinelUser", "sentinelPassword")
+    ) {
+      this.#discovery.stop();
+      this.#discovery = new SentinelDiscovery(settings, this.shards, this.log);
+    }
+    this.settings = settings;
+    for (const shard of this.shards) shard.pool = settings;
   }
 
   retire(): void {

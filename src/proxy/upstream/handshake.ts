@@ -48,8 +48,10 @@ export class Handshake {
   start(): void {
     this.#run([...this.#loginSteps()], () => {
       // Another login than the pool's may lack the permission for CLUSTER SLOTS.
-      if (this.profile.login === undefined) this.#applyProfile();
-      else this.destination.identify(() => void (this.link.isCurrent() && this.#applyProfile()));
+      if (this.profile.login !== undefined)
+        return this.destination.identify(() => void (this.link.isCurrent() && this.#applyProfile()));
+      this.destination.onLogin();
+      this.#applyProfile();
     });
   }
 
@@ -101,7 +103,13 @@ export class Handshake {
       };
     const { identity } = destination;
     if (identity === undefined) return;
-    yield { request: toolNameRequest(this.link.connection), onReply: () => {} };
+    yield {
+      request: toolNameRequest(this.link.connection),
+      onReply: (error) => {
+        if (error.startsWith("NOAUTH ") && profile.login === undefined)
+          this.#onLoginRefused("NOAUTH the node requires a password: set 'redis_auth'");
+      },
+    };
     if (identity.isKnown && profile.login === undefined)
       yield {
         request: ["CLUSTER", "SLOTS"],
@@ -113,6 +121,7 @@ export class Handshake {
   }
 
   #onLoginRefused(error: string): void {
+    if (this.profile.login === undefined && this.destination.claimLoginRetry()) return this.#retry();
     this.destination.logHandshakeFailure(error);
     this.#failOn(error);
   }

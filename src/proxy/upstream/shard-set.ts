@@ -1,5 +1,5 @@
 // The shards of a pool and the mapping of keys to them. A key maps to a partition: a slot in a cluster,
-// otherwise a shard's index. A reload creates a new set, which each client adopts between transactions.
+// otherwise a shard's index. If a reload creates a new set, each client adopts it between transactions.
 import type { PoolSettings } from "../config/settings.ts";
 import type { SlotHistory } from "../routing/slot-scan.ts";
 import type { ShardLink } from "./link.ts";
@@ -39,6 +39,8 @@ export interface ShardSet {
   readonly redirects: Redirects | undefined;
   /** Undefined unless the shards form a cluster. */
   readonly slots: ClusterSlots | undefined;
+  /** Adopts settings that `canKeepShards` allows. Open connections stay. */
+  reconfigure(settings: PoolSettings): void;
   /** Called when another set replaces this one. Pending requests still complete. */
   retire(): void;
   stop(): void;

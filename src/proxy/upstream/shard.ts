@@ -20,6 +20,8 @@ const MASTER_CHANGED = "the master changed; the previous master may have execute
 const DEMOTION_GRACE_MS = 1000;
 /** Any request can cause a handshake, so failures are logged at a limited rate. */
 const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
+/** In a rotation, the shards and the proxy get the new password up to this far apart. */
+const ROTATION_MS = 5000;
 
 export class ProxyShard implements Destination {
   readonly name: string;
@@ -47,16 +49,19 @@ export class ProxyShard implements Destination {
   /** Number of failures since the last reply. */
   #failures = 0;
   #isClosed = false;
+  #hasLoggedIn = false;
+  /** Time of the first refusal since the last login with the pool's credentials. */
+  #loginRefusedAtMs: number | undefined;
   #handshakeLoggedAtMs = -Infinity;
   readonly masterChangeListeners = new Set<() => void>();
   /** By connection profile. */
-  readonly #sharedLinks = new Map<string, readonly ShardLink[]>();
+  readonly #sharedLinks = new Map<string, ShardLink[]>();
   readonly #dedicatedLinks = new Set<ShardLink>();
 
   /** @param onFailureLimit called when the consecutive failures reach the pool's limit */
   constructor(
     settings: ShardSettings,
-    readonly pool: PoolSettings,
+    public pool: PoolSettings,
     private readonly log: Log,
     private readonly nowMs: () => number,
     private readonly onFailureLimit: () => void,
@@ -82,13 +87,12 @@ export class ProxyShard implements Destination {
     const key = keyOf(profile);
     let links = this.#sharedLinks.get(key);
     if (links === undefined) {
-      links = Array.from(
-        { length: this.pool.connectionCount },
-        () => new ShardLink(this, profile, this.nowMs),
-      );
+      links = [];
       if (profile.login?.isReleased !== true) this.#sharedLinks.set(key, links);
     }
-    return links[n % links.length]!;
+    const { connectionCount } = this.pool;
+    while (links.length < connectionCount) links.push(new ShardLink(this, profile, this.nowMs));
+    return links[n % connectionCount]!;
   }
 
   /** Closes the shared links of a profile that no client will use again. */
@@ -165,6 +169,17 @@ export class ProxyShard implements Destination {
   onFailure(): void {
     if (++this.#failures === this.pool.failureLimit) this.onFailureLimit();
     if (this.#failures >= this.pool.failureLimit) this.#failures = 0;
+  }
+
+  onLogin(): void {
+    this.#hasLoggedIn = true;
+    this.#loginRefusedAtMs = undefined;
+  }
+
+  claimLoginRetry(): boolean {
+    if (!this.#hasLoggedIn && this.nodeId === undefined) return false;
+    this.#loginRefusedAtMs ??= this.nowMs();
+    return this.nowMs() - this.#loginRefusedAtMs < Math.min(ROTATION_MS, this.pool.timeoutMs || Infinity);
   }
 
   logHandshakeFailure(reason: string): void {

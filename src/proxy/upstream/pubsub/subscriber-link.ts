@@ -8,6 +8,7 @@ import { withoutArguments } from "../../../resp/errors.ts";
 import { NOT_A_MEMBER } from "../cluster-identity.ts";
 import { Fifo } from "../fifo.ts";
 import type { ShardLogin } from "../profile.ts";
+import { errorText, isError } from "../reply-collector.ts";
 import type { ProxyShard } from "../shard.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
@@ -42,6 +43,7 @@ export class SubscriberLink {
   #client: RespClient<Uint8Array> | undefined;
   #requestCount = 0;
   #isReady = false;
+  #hasReplied = false;
   #isClosed = false;
   #retry: Timer | undefined;
 
@@ -112,6 +114,7 @@ export class SubscriberLink {
     this.#client = undefined;
     this.#requests = new Fifo();
     this.#isReady = false;
+    this.#hasReplied = false;
   }
 
   readonly #reconnect = (): void => {
@@ -126,11 +129,19 @@ export class SubscriberLink {
       connectTimeoutMs: CONNECT_TIMEOUT_MS,
       isAuthOptional: true,
       connected: () => this.shard.identify(() => void (this.#client === client && this.#subscribeAll())),
-      onReply: this.onMessage,
+      onReply: (reply) => this.#onReply(reply),
       closed: (failure) => this.#onClosed(failure),
     });
     this.#client = client;
   };
+
+  #onReply(reply: Uint8Array): void {
+    const error = isError(reply) ? errorText(reply) : "";
+    if (error.startsWith("NOAUTH ")) return this.#onClosed({ kind: "auth", reason: error });
+    if (!this.#hasReplied && this.login === undefined) this.shard.onLogin();
+    this.#hasReplied = true;
+    this.onMessage(reply);
+  }
 
   /** Sends one request per name, so that an error concerns only that name. */
   #subscribeAll(): void {
@@ -146,6 +157,7 @@ export class SubscriberLink {
     if (this.#isClosed) return;
     this.#retry = after(RETRY_MS, this.#reconnect);
     if (wasReady) this.onLost?.();
+    if (kind === "auth" && this.login === undefined && this.shard.claimLoginRetry()) return;
     const isTlsFailure = cause instanceof TlsError || (kind === "closed" && cause !== undefined);
     if (isTlsFailure || kind === "auth") this.shard.logHandshakeFailure(withoutArguments(reason));
     if (kind === "auth") this.onFailure(withoutArguments(reason));
