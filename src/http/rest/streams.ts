@@ -4,6 +4,8 @@ import { RespClient } from "../../client/resp-client.ts";
 import { processMs } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Pool } from "../../proxy/pool.ts";
+import { NOT_A_MEMBER } from "../../proxy/upstream/cluster-identity.ts";
+import { shardError } from "../../proxy/upstream/destination.ts";
 import { PubSubHub } from "../../proxy/upstream/pubsub/hub.ts";
 import { bulksOf, errorText, isError } from "../../proxy/upstream/reply-collector.ts";
 import type { ProxyShard } from "../../proxy/upstream/shard.ts";
@@ -47,7 +49,7 @@ export class EventStream {
     });
   }
 
-  /** The subscriptions continue after a restart or a failover. Messages in the meantime are lost. */
+  /** The subscriptions continue after a quick restart or failover. Messages in the meantime are lost. */
   subscribe(kind: "channel" | "pattern", names: Words): void {
     const { pool } = this;
     const { profile } = this.login;
@@ -60,7 +62,11 @@ export class EventStream {
       pool.hubs.delete(hub);
       hub.close();
     });
-    const subscriber = { profile, push: (message: Uint8Array) => this.#emit(bulksOf(message).join(",")) };
+    const subscriber = {
+      profile,
+      push: (message: Uint8Array) => this.#emit(bulksOf(message).join(",")),
+      disconnect: (reason: string) => this.#end(`ERR the stream has ended because ${fromUnicode(reason)}`),
+    };
     const distinct = [...new Set(names)];
     this.#unconfirmedCount = distinct.length;
     for (const [i, name] of distinct.entries())
@@ -102,7 +108,10 @@ export class EventStream {
           closed: ({ reason }) => this.#end(`ERR ${fromUnicode(reason)}`),
         },
       );
-      client.request("MONITOR");
+      shard.identify(() => {
+        if (shard.identity?.isForeign(shard) === true) this.#end(shardError(shard, NOT_A_MEMBER).message);
+        else client.request("MONITOR");
+      });
       this.#monitors.set(shard, client);
     }
   }

@@ -48,7 +48,8 @@ export class ProxyShard implements Destination {
   ejectedAtMs = 0;
   /** Number of failures since the last reply. */
   #failures = 0;
-  #isClosed = false;
+  /** A request after `close` would open a connection that nothing closes. */
+  isClosed = false;
   #hasLoggedIn = false;
   /** Time of the first refusal since the last login with the pool's credentials. */
   #loginRefusedAtMs: number | undefined;
@@ -143,7 +144,7 @@ export class ProxyShard implements Destination {
     });
     // The first request may only reveal that the connection to the previous server is broken.
     void ask()
-      .then((reply) => (reply && isError(reply) && !this.#isClosed ? ask() : reply))
+      .then((reply) => (reply && isError(reply) && !this.isClosed ? ask() : reply))
       .then(onReply);
   }
 
@@ -194,7 +195,7 @@ export class ProxyShard implements Destination {
   }
 
   close(reason?: string): void {
-    this.#isClosed = true;
+    this.isClosed = true;
     for (const link of this.#all()) link.close(reason);
   }
 

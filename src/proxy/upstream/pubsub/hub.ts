@@ -2,44 +2,37 @@
 // count its recipients. A topic is a channel, pattern or shard channel; a feed is the subscriber connection to one
 // shard.
 import { withoutSecret } from "../../../client/redirect.ts";
-import { after, monotonicMs, pause, type Timer } from "../../../io/clock.ts";
+import { after, every, pause, type Timer } from "../../../io/clock.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { Glob } from "../../../resp/glob.ts";
-import type { ConnectionProfile, ShardLogin } from "../profile.ts";
+import type { ShardLogin } from "../profile.ts";
 import { bulksOf, errorText, isError } from "../reply-collector.ts";
 import type { MasterWatcher, ShardSet } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";
+import { BroadcastSource } from "./broadcast-source.ts";
 import { isNotificationChannel, NotificationFilter } from "./notification-filter.ts";
 import { SubscriberLink, TOPIC_KINDS, type TopicKind, VERBS } from "./subscriber-link.ts";
+import {
+  confirm,
+  deliver,
+  disconnectClients,
+  isActive,
+  isConfirmed,
+  isSuppliedBy,
+  mayReceiveNotifications,
+  resolveWaiting,
+  type Subscriber,
+  type Topic,
+} from "./topic.ts";
 
-export interface Subscriber {
-  readonly profile: ConnectionProfile;
-  /** Called if the subscriber may have missed a message. */
-  onGap?(reason: string): void;
-  push(message: Uint8Array): void;
-}
+export type { Subscriber };
 
 /** For a hub that subscribes as another user than the pool's. */
 interface HubOwner {
   readonly login: ShardLogin;
   /** Called whenever a feed fails, also after its subscriptions were confirmed. */
   onFeedFailed(error: ReplyError): void;
-}
-
-interface Topic {
-  readonly kind: TopicKind;
-  readonly name: string;
-  readonly clients: Set<Subscriber>;
-  feeds: readonly SubscriberLink[];
-  /** The feeds whose failure fails a subscription. In a cluster, the one feed whose broadcasts are delivered. */
-  required: readonly SubscriberLink[];
-  /** The feeds that have not confirmed the subscription yet. */
-  readonly unconfirmed: Set<SubscriberLink>;
-  /** Number of consecutive redirects of a shard channel. */
-  redirections: number;
-  /** Called when all responsive feeds have confirmed, or with an error. */
-  waiting: ((error: ReplyError | undefined) => void)[];
 }
 
 /** After a redirect, SSUBSCRIBE is repeated with this delay, up to `MAX_REDIRECTIONS` times. */
@@ -49,6 +42,12 @@ const MAX_REDIRECTIONS = 25;
 const OPTIONAL_FEED_WAIT_MS = 2000;
 /** A node that was unreachable supplies no broadcasts for this long, if another node can. */
 const AVOID_SOURCE_MS = 5000;
+/** A silent node is avoided for longer, because each new attempt would cost its subscribers several seconds. */
+const AVOID_SILENT_SOURCE_MS = 60_000;
+const MAX_SILENCE_MS = 4500;
+/** After this much silence, a connected source has left a probe unanswered, and has probably missed broadcasts. */
+const LOSSY_SILENCE_MS = 2500;
+const TICK_MS = 250;
 const WAIT_STEP_MS = 200;
 const POLL_INTERVAL_MS = 5;
 /** The errors that concern one request. Any other error concerns the whole connection. */
@@ -68,7 +67,6 @@ const TOO_MANY_REDIRECTIONS = new ReplyError(
 );
 /** A master sends this message unrequested when a shard channel's slot moves away. */
 const SUNSUBSCRIBE = VERBS.shard[1];
-const PUSH = ">".charCodeAt(0);
 
 /** A PUBLISH or SPUBLISH request. */
 export interface PublishRequest {
@@ -82,7 +80,7 @@ export class PubSubHub implements MasterWatcher {
   readonly #topics = new Map<string, Topic>();
   readonly #patterns = new Map<Topic, Glob>();
   readonly #timeouts = new Set<Timer>();
-  readonly #avoidedUntilMs = new WeakMap<ProxyShard, number>();
+  #monitor: Timer | undefined;
 
   constructor(
     private set: ShardSet,
@@ -92,9 +90,13 @@ export class PubSubHub implements MasterWatcher {
   /** Moves subscriptions after a topology change. Subscribes on the new shard before leaving the old one. */
   reroute(set: ShardSet): void {
     this.set = set;
+    const interrupted: Topic[] = [];
     for (const topic of this.#topics.values()) {
       const before = topic.feeds;
+      const source = topic.required[0]!;
       this.#subscribeTopic(topic);
+      const wasSilent = source.isConnected && source.silentMs >= LOSSY_SILENCE_MS;
+      if (wasSilent && source !== topic.required[0] && this.#isBroadcast(topic)) interrupted.push(topic);
       for (const feed of before) if (!topic.feeds.includes(feed)) feed.unsubscribe(topic.kind, topic.name);
     }
     const used = new Set([...this.#topics.values()].flatMap(({ feeds }) => feeds));
@@ -103,6 +105,7 @@ export class PubSubHub implements MasterWatcher {
       feed.close();
       this.#feeds.delete(shard);
     }
+    disconnectClients(interrupted, "its subscription was silent until another node took over");
     this.#resolveConfirmed();
   }
 
@@ -166,6 +169,7 @@ export class PubSubHub implements MasterWatcher {
         feeds: [],
         required: [],
         unconfirmed: new Set(),
+        isEstablished: false,
         redirections: 0,
         waiting: [],
       };
@@ -215,6 +219,8 @@ export class PubSubHub implements MasterWatcher {
     this.set.redirects?.watchers.delete(this);
     for (const feed of this.#feeds.values()) feed.close();
     this.#feeds.clear();
+    this.#topics.clear();
+    this.#monitor?.stop();
     for (const timer of this.#timeouts) timer.stop();
   }
 
@@ -228,6 +234,7 @@ export class PubSubHub implements MasterWatcher {
       (reason) => this.#onFeedFailed(feed, new ReplyError(reason)),
       this.owner?.login,
     );
+    this.#monitor ??= every(TICK_MS, () => this.#checkFeeds());
     feed.onLost = () => this.#onFeedLost(feed);
     this.#feeds.set(shard, feed);
     return feed;
@@ -240,12 +247,50 @@ export class PubSubHub implements MasterWatcher {
         for (const client of clients) client.onGap?.(`its subscription on ${feed.shard.name} was lost`);
   }
 
-  /** Takes the broadcasts from another master, so that the subscribers of pinned databases can return at once. */
-  #avoidSource(feed: SubscriberLink): void {
+  #isBroadcast({ kind }: Topic): boolean {
+    return this.set.redirects !== undefined && kind !== "shard";
+  }
+
+  #checkFeeds(): void {
+    for (const feed of this.feeds) {
+      feed.tick(TICK_MS);
+      if (feed.silentMs >= MAX_SILENCE_MS)
+        this.#abandon(feed, `no reply within ${MAX_SILENCE_MS} ms`, (topic) => isSuppliedBy(topic, feed));
+    }
+    const suppliers = new Set<SubscriberLink>();
+    for (const topic of this.#topics.values())
+      if (this.#isBroadcast(topic)) suppliers.add(topic.required[0]!);
+    for (const feed of suppliers) {
+      const source = BroadcastSource.of(feed.shard);
+      if (!source.isCutOff) void source.check(this.set.shards);
+      else
+        this.#abandon(
+          feed,
+          "the node is cut off from the cluster bus",
+          (topic) => this.#isBroadcast(topic) && topic.required[0] === feed,
+        );
+    }
+  }
+
+  /** Closes the subscribers that may have missed messages, and replaces the feed. */
+  #abandon(feed: SubscriberLink, reason: string, isAffected: (topic: Topic) => boolean): void {
+    const isSilent = feed.silentMs >= MAX_SILENCE_MS;
+    feed.silentMs = 0;
+    disconnectClients(
+      [...this.#topics.values()].filter(isAffected),
+      `its subscription on ${feed.shard.name} has gone silent: ${reason}`,
+    );
+    this.#avoidSource(feed, feed.isConnected ? AVOID_SILENT_SOURCE_MS : AVOID_SOURCE_MS);
+    if (isSilent) feed.abort(reason);
+  }
+
+  /** Takes the broadcasts from another master, if there is one. */
+  #avoidSource(feed: SubscriberLink, forMs = AVOID_SOURCE_MS): void {
     const { shard } = feed;
-    if ((this.set.redirects?.pinning.highest ?? 0) === 0 || !this.#feeds.delete(shard)) return;
+    if (this.set.redirects === undefined || this.#feeds.get(shard) !== feed) return;
+    this.#feeds.delete(shard);
     this.#feeds.set(shard, feed);
-    this.#avoidedUntilMs.set(shard, monotonicMs() + AVOID_SOURCE_MS);
+    BroadcastSource.of(shard).avoid(forMs);
     if ([...this.#topics.values()].some(({ required }) => required[0] === feed)) this.reroute(this.set);
   }
 
@@ -259,9 +304,11 @@ export class PubSubHub implements MasterWatcher {
     if (redirects === undefined) return [topic.kind === "pattern" ? shards : [owner], shards];
     if (topic.kind === "shard") return [[owner], []];
     // Any node supplies a cluster's broadcasts. With the oldest feed, resharding neither loses nor repeats one.
-    const isUsable = (shard: ProxyShard): boolean =>
-      shards.includes(shard) && (this.#avoidedUntilMs.get(shard) ?? 0) <= monotonicMs();
-    const source = [...this.#feeds.keys(), ...shards].find(isUsable) ?? shards[0]!;
+    const candidates = [...this.#feeds.keys(), ...shards];
+    const source =
+      candidates.find((shard) => shards.includes(shard) && !BroadcastSource.of(shard).isAvoided) ??
+      shards.find((shard) => this.#feeds.get(shard)?.isConnected) ??
+      shards[0]!;
     if (mayReceiveNotifications(topic)) return [[source], [...shards, ...redirects.newMasters]];
     // A hub with its own login serves one client, which the nodes' PUBSUB NUMSUB must count once.
     return [[source], this.owner === undefined ? [owner] : []];
@@ -352,35 +399,3 @@ export class PubSubHub implements MasterWatcher {
 /** A shard that is down publishes nothing. A shard that denies access has notifications that would be missing. */
 const isFatal = (topic: Topic, feed: SubscriberLink, { message }: ReplyError): boolean =>
   topic.required.includes(feed) || (DENIED.test(message) && mayReceiveNotifications(topic));
-
-const mayReceiveNotifications = ({ kind, name }: Topic): boolean =>
-  kind === "pattern" || (kind === "channel" && isNotificationChannel(name));
-
-const isConfirmed = ({ unconfirmed, required }: Topic): boolean =>
-  [...unconfirmed].every((feed) => feed.isUnresponsive && !required.includes(feed));
-
-const isActive = ({ feeds, unconfirmed }: Topic, feed: SubscriberLink | undefined): boolean =>
-  feed?.isConnected === true && feeds.includes(feed) && !unconfirmed.has(feed);
-
-function confirm(topic: Topic, feed: SubscriberLink): void {
-  if (topic.unconfirmed.delete(feed) && isConfirmed(topic)) resolveWaiting(topic, undefined);
-}
-
-function deliver({ clients }: Topic, message: Uint8Array): void {
-  let pushed: Uint8Array | undefined;
-  for (const client of clients) {
-    if (client.profile.protocol === 2) client.push(message);
-    else client.push((pushed ??= asPush(message)));
-  }
-}
-
-function resolveWaiting(topic: Topic, error: ReplyError | undefined): void {
-  topic.redirections = 0;
-  for (const done of topic.waiting.splice(0)) done(error);
-}
-
-function asPush(message: Uint8Array): Uint8Array {
-  const push = message.slice();
-  push[0] = PUSH;
-  return push;
-}

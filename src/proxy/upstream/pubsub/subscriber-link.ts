@@ -8,7 +8,7 @@ import { withoutArguments } from "../../../resp/errors.ts";
 import { NOT_A_MEMBER } from "../cluster-identity.ts";
 import { Fifo } from "../fifo.ts";
 import type { ShardLogin } from "../profile.ts";
-import { errorText, isError } from "../reply-collector.ts";
+import { bulksOf, errorText, isError } from "../reply-collector.ts";
 import type { ProxyShard } from "../shard.ts";
 
 export const TOPIC_KINDS = ["channel", "pattern", "shard"] as const;
@@ -31,10 +31,17 @@ export const noSubscriptions = (): Subscriptions => ({
 
 const CONNECT_TIMEOUT_MS = 2000;
 const RETRY_MS = 100;
+const PROBE_AFTER_MS = 1000;
+
+/** The reply is an error or a plain string if the shard has denied PING or every subscription. */
+const isPingReply = (reply: Uint8Array): boolean =>
+  reply[0] !== "*".charCodeAt(0) || bulksOf(reply, 1)[0] === "pong";
 
 export class SubscriberLink {
   /** True from a failure or a timeout until the shard replies again. */
   isUnresponsive = false;
+  /** Time since the last reply or message, as counted by `tick`. */
+  silentMs = 0;
   /** Called when an established connection fails. */
   onLost: (() => void) | undefined;
   readonly #subscriptions = noSubscriptions();
@@ -72,6 +79,18 @@ export class SubscriberLink {
 
   unsubscribe(kind: TopicKind, name: string): void {
     if (this.#subscriptions[kind].delete(name) && this.#isReady) this.#request(VERBS[kind][1], name);
+  }
+
+  /** Probes an idle connection. Time is counted in ticks, so that a stall of this process is no silence. */
+  tick(elapsedMs: number): void {
+    const kind = TOPIC_KINDS.find((each) => this.#subscriptions[each].size > 0);
+    if (kind === undefined) return void (this.silentMs = 0);
+    this.silentMs += elapsedMs;
+    if (this.silentMs < PROBE_AFTER_MS || !this.#isReady || this.#requests.count > 0) return;
+    // Another login than the pool's may lack the permission for PING. A repeated subscription has no effect.
+    const [name] = this.#subscriptions[kind];
+    if (this.login === undefined) this.#request("ping", "");
+    else this.#request(VERBS[kind][0], name!);
   }
 
   #request(verb: string, name: string): void {
@@ -140,7 +159,10 @@ export class SubscriberLink {
     if (error.startsWith("NOAUTH ")) return this.#onClosed({ kind: "auth", reason: error });
     if (!this.#hasReplied && this.login === undefined) this.shard.onLogin();
     this.#hasReplied = true;
-    this.onMessage(reply);
+    // A node that runs a long script forwards no messages.
+    if (!error.startsWith("BUSY ")) this.silentMs = 0;
+    if (this.#requests.first?.[0] === "ping" && isPingReply(reply)) this.#requests.shift();
+    else this.onMessage(reply);
   }
 
   /** Sends one request per name, so that an error concerns only that name. */
