@@ -49,7 +49,7 @@ for (const isEnabled of ["yes", "no"])
         expect(await foreign.call("PUBSUB", "CHANNELS")).toEqual([]);
       }
       await untilPromoted(sim, replica!);
-      await sim.sleep(1000);
+      await sim.sleep(6000); // an idle proxy refreshes its map every 5 seconds
       expect(await client.call("GET", "c")).toBe("ours");
       expect(sim.lines.join("\n")).toContain(`cannot use shard ${master!.host}:${PORT}: the server at`);
     },
