@@ -235,8 +235,8 @@ export const CASES: Readonly<Record<string, Case>> = {
   sentinel: { run: sentinel, seconds: 240, topic: "Sentinel failover time", needs: ["redis-server"] },
   proxy: {
     run: proxy,
-    seconds: 420,
-    topic: "the proxy and Twemproxy",
+    seconds: 480,
+    topic: "the proxy and Twemproxy; a BullMQ job",
     needs: ["redis-server", "redis-benchmark", "nutcracker"],
   },
   rest: { run: rest, seconds: 90, topic: "CPU time of the HTTP API", needs: ["redis-server", "node"] },

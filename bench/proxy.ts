@@ -1,11 +1,12 @@
 // Benchmark: the slotmesh proxy compared with Twemproxy (nutcracker), in front of the same three servers. It
-// also measures the effect of a master failover on the proxy's clients.
+// also measures the effect of a master failover on the proxy's clients, and the cost of a BullMQ job.
 import { Scope } from "../test/support/cleanup.ts";
 import type { Client } from "../test/support/client.ts";
 import { startNutcracker } from "../test/support/proxy/nutcracker.ts";
 import { serverLines, startProxy } from "../test/support/proxy/proxy.ts";
 import { MASTER, startReplicated, watch } from "../test/support/replication/sentinels.ts";
 import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../test/support/servers.ts";
+import { measureJobs } from "./bullmq.ts";
 import { feed } from "./feed.ts";
 import { type Measured, measure, type Target, VALUE_BYTES } from "./load.ts";
 import {
@@ -98,6 +99,14 @@ async function startTargets(scope: Scope, isPinned: boolean): Promise<readonly T
 }
 
 export async function run(options: Options): Promise<Findings> {
+  const parts = [await compareProxies(options), await measureJobs(options)];
+  return {
+    tables: parts.flatMap(({ tables }) => tables),
+    figures: Object.assign({}, ...parts.map(({ figures }) => figures)),
+  };
+}
+
+async function compareProxies(options: Options): Promise<Findings> {
   const { isQuick, rounds, only } = options;
   const loads = selectRows(LOADS, options);
   if (loads.length === 0) return { tables: [], figures: {} };
