@@ -7,29 +7,33 @@ import type { Scope } from "../cleanup.ts";
 import { Client, type ConnectOptions } from "../client.ts";
 import { type InProcessProxy, type ProxySettings, startInProcessProxy } from "./proxy.ts";
 
-const SLOT = pinnedSlotOf(1)!;
-
-/** Returns a key of database 0 in the slot of database 1. */
-function keyInSlot(): Buffer {
+/** Returns a key of database 0 in the slot. */
+function keyInSlot(slot: number): Buffer {
   for (let n = 0; ; n++) {
     const key = Buffer.from(String(n));
-    if (slotOf(key, 0, key.length) === SLOT) return key;
+    if (slotOf(key, 0, key.length) === slot) return key;
   }
 }
 
 export class PinnedDeployment {
-  readonly #key = keyInSlot();
+  readonly #slot: number;
+  readonly #key: Buffer;
 
   private constructor(
     private readonly scope: Scope,
     readonly cluster: EmbeddedCluster,
     readonly proxy: InProcessProxy,
-  ) {}
+    private readonly database: number,
+  ) {
+    this.#slot = pinnedSlotOf(database)!;
+    this.#key = keyInSlot(this.#slot);
+  }
 
   static async start(
     scope: Scope,
     options: ClusterOptions = {},
     settings: ProxySettings = {},
+    database = 1,
   ): Promise<PinnedDeployment> {
     const config = { "cluster-pinned-databases": "yes", ...options.config };
     const cluster = await startCluster({ masters: 3, replicas: 0, ...options, config });
@@ -39,10 +43,11 @@ export class PinnedDeployment {
       scope,
       cluster,
       await startInProcessProxy(scope, { cluster: seeds, ...settings }),
+      database,
     );
   }
 
-  /** The master of database 1. */
+  /** The master of the database. */
   get owner(): ClusterMember {
     return this.cluster.ownerOf(this.#key);
   }
@@ -51,26 +56,26 @@ export class PinnedDeployment {
     return this.cluster.replicaOf(this.#key)!;
   }
 
-  /** Connects to database 1 through the proxy. */
+  /** Connects to the database through the proxy. */
   async connect(options?: ConnectOptions): Promise<Client> {
     const client = await this.proxy.connect(options);
-    await client.ok("SELECT", 1);
+    await client.ok("SELECT", this.database);
     return client;
   }
 
-  /** Connects to database 1 on its master. */
+  /** Connects to the database on its master. */
   async connectDirectly(options?: ConnectOptions): Promise<Client> {
     const client = await Client.open(this.owner.port, options);
     this.scope.defer(() => client.close());
-    await client.ok("SELECT", 1);
+    await client.ok("SELECT", this.database);
     return client;
   }
 
-  /** Moves database 1. Default: to any other master. */
+  /** Moves the database. Default: to any other master. */
   move(
     to = this.cluster.nodes.find((node) => node.role === "master" && node !== this.owner)!,
   ): Promise<void> {
-    return this.cluster.reshard({ slots: [{ start: SLOT, end: SLOT }], to });
+    return this.cluster.reshard({ slots: [{ start: this.#slot, end: this.#slot }], to });
   }
 
   async blockedCount(): Promise<number> {
