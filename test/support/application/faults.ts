@@ -27,6 +27,8 @@ export interface FaultContext {
 }
 
 const PINNED_SLOT = pinnedSlotOf(PINNED_DATABASE)!;
+/** The cache fills every master, so a target must evict. */
+const REBALANCE_FLAGS = ["--allow-eviction", "--yes"];
 
 export const BACKUP_USER = "user backup on >backup-password +psync +replconf +cluster|nodes +info";
 
@@ -124,7 +126,7 @@ async function moveSlots({ group, random, period }: FaultContext): Promise<void>
       const masterId = nodes.find((node) => node.id === id)!.masterId ?? id;
       return ["--weight", `${masterId}=${i + 2}`];
     });
-    return await group.cli("rebalance", ...weights, "--yes");
+    return await group.cli("rebalance", ...weights, ...REBALANCE_FLAGS);
   });
   const sizesOf = ({ masters }: SlotOwners): number[] => masters.map(({ slots }) => slots.length);
   const after = await SlotOwners.read(group);
@@ -139,7 +141,12 @@ async function movePinnedDatabase({ group, random, period: { owners } }: FaultCo
   const targetSlot = random.pick(others).slots[0]!;
   await operate(async () => {
     const { host, port } = (await SlotOwners.read(group)).ofSlot(targetSlot);
-    return await group.cli("rebalance", "--database", `${PINNED_DATABASE}=${host}:${port}`, "--yes");
+    return await group.cli(
+      "rebalance",
+      "--database",
+      `${PINNED_DATABASE}=${host}:${port}`,
+      ...REBALANCE_FLAGS,
+    );
   });
   const after = await SlotOwners.read(group);
   if (after.ofSlot(PINNED_SLOT) !== after.ofSlot(targetSlot)) throw new Error("the database has not moved");

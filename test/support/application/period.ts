@@ -82,12 +82,18 @@ export class Period {
    * throughout the period so far. If the key's slot has moved, both masters must have.
    */
   async readSteadiness(): Promise<(key: string) => boolean> {
+    const isSteady = await this.readSlotSteadiness();
+    return (key) => isSteady(slotOf(key));
+  }
+
+  /** Like `readSteadiness`, but for a slot. */
+  async readSlotSteadiness(): Promise<(slot: number) => boolean> {
     const now = await SlotOwners.read(this.group);
     const isIn = ({ masters }: SlotOwners, { id, replId }: Master): boolean =>
       masters.some((each) => each.id === id && each.replId === replId);
     const isSteady = (master: Master): boolean =>
       isIn(this.owners, master) && isIn(now, master) && !this.#isVictim(master.host);
-    return (key) => isSteady(this.owners.of(key)) && isSteady(now.of(key));
+    return (slot) => isSteady(this.owners.ofSlot(slot)) && isSteady(now.ofSlot(slot));
   }
 
   /** True if the cluster has marked a node as failed that is not on a victim, which means that the node stalled. */

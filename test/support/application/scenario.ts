@@ -28,12 +28,24 @@ import { Load } from "./load.ts";
 import { Period } from "./period.ts";
 import { RoutedClient } from "./routed-client.ts";
 import type { WorkloadKind } from "./workload.ts";
+import { cache, CACHE_DIRECTIVES } from "./workloads/cache.ts";
 import { documents } from "./workloads/documents.ts";
 import { events } from "./workloads/events.ts";
+import { flows } from "./workloads/flows.ts";
 import { http } from "./workloads/http.ts";
+import { messages } from "./workloads/messages.ts";
 import { pinnedQueue, queue } from "./workloads/queue.ts";
 
-const WORKLOADS: readonly WorkloadKind[] = [queue, pinnedQueue, documents, events, http];
+const WORKLOADS: readonly WorkloadKind[] = [
+  queue,
+  pinnedQueue,
+  flows,
+  messages,
+  cache,
+  documents,
+  events,
+  http,
+];
 
 /** Each shard has a node on each host, so it accepts writes while one host is away. */
 const NODES_PER_HOST = 3;
@@ -48,6 +60,7 @@ const DIRECTIVES = {
   "notify-keyspace-events": "E$x",
   // The nodes rewrite their AOFs during the faults.
   "auto-aof-rewrite-min-size": "1mb",
+  ...CACHE_DIRECTIVES,
 };
 /** The checker sends many reads at once. */
 const CHECKER_TIMEOUT_MS = 20_000;

@@ -2,7 +2,15 @@
 // proxies. Every acknowledged job completes with its own result. BullMQ repeats a job whose worker has lost its lock,
 // so a job may run as often as the queue has recorded a start.
 import { type Job, Queue, Worker } from "bullmq";
-import { Cluster, Redis } from "ioredis";
+import { Cluster, type Redis } from "ioredis";
+import {
+  COMMAND_RULES,
+  connectionOptions,
+  connectToProxies,
+  FAILOVER_REFUSAL,
+  JOB_OPTIONS,
+  WORKER_OPTIONS,
+} from "../bullmq.ts";
 import { assertNone, untilNoProblems } from "../checks.ts";
 import type { Period } from "../period.ts";
 import { REQUEST_TIMEOUT_MS, type RoutedClient, within } from "../routed-client.ts";
@@ -13,16 +21,8 @@ const TAGGED_PREFIXES = ["app:queue:{a}", "app:queue:{b}", "app:queue:{c}"];
 const NAME = "jobs";
 /** A step fails while the workers are further behind than this many jobs. */
 const MAX_BACKLOG = 10;
-/** Longer than the workers' blocking command, which takes `drainDelay`. */
-const SOCKET_TIMEOUT_MS = 4000;
 /** In all queues of a workload. The workers must catch up with the producer after a fault. */
 const CONCURRENT_JOBS = 3;
-const RECONNECT_DELAY_MS = 100;
-const WORKER_OPTIONS = { drainDelay: 1, lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
-/** BullMQ fails an attempt if the request that completes the job is refused, and by default makes no second one. */
-const JOB_OPTIONS = { attempts: 10 };
-/** The refusals during a failover: the new master has no replica yet, or ioredis has found no master in time. */
-const FAILOVER_REFUSAL = /^(NOREPLICAS |Too many Cluster redirections)/;
 
 interface JobRecord {
   readonly id: string;
@@ -192,11 +192,6 @@ class QueueWorkload implements Workload {
   }
 }
 
-function connectionOptions({ access: { tls, username, password } }: WorkloadContext) {
-  return { tls, username, password, maxRetriesPerRequest: null, socketTimeout: SOCKET_TIMEOUT_MS };
-}
-
-const COMMAND_RULES = "+@all -@dangerous -function -script +script|load +script|exists +info";
 const MINIMUMS = { "completed jobs": 200, "restored jobs": 10 };
 
 export const queue: WorkloadKind = {
@@ -218,22 +213,6 @@ export const pinnedQueue: WorkloadKind = {
   rules: `~bull:* ${COMMAND_RULES}`,
   minimums: MINIMUMS,
   async start(context) {
-    const { group, random } = context;
-    const options = connectionOptions(context);
-    const connection = new Redis({
-      ...options,
-      port: group.proxyPort,
-      db: PINNED_DATABASE,
-      connectTimeout: REQUEST_TIMEOUT_MS,
-      retryStrategy: () => RECONNECT_DELAY_MS,
-      tls: {
-        ...options.tls,
-        // Like a load balancer, this gives each connection the proxy of any host.
-        get host() {
-          return random.pick(group.hosts).site.address;
-        },
-      },
-    });
-    return new QueueWorkload(context, connection, ["bull"], PINNED_DATABASE);
+    return new QueueWorkload(context, connectToProxies(context), ["bull"], PINNED_DATABASE);
   },
 };

@@ -1,0 +1,44 @@
+// The connections and settings of the workloads that use BullMQ.
+import { Redis } from "ioredis";
+import { REQUEST_TIMEOUT_MS } from "./routed-client.ts";
+import { PINNED_DATABASE, type WorkloadContext } from "./workload.ts";
+
+/** Longer than the workers' blocking command, which takes `drainDelay`. */
+const SOCKET_TIMEOUT_MS = 4000;
+const RECONNECT_DELAY_MS = 100;
+export const WORKER_OPTIONS = {
+  drainDelay: 1,
+  lockDuration: 3000,
+  stalledInterval: 1000,
+  maxStalledCount: 1000,
+};
+/** BullMQ fails an attempt if the request that completes the job is refused, and by default makes no second one. */
+export const JOB_OPTIONS = { attempts: 10 };
+/** The refusals during a failover: the new master has no replica yet, or ioredis has found no master in time. */
+export const FAILOVER_REFUSAL = /^(NOREPLICAS |Too many Cluster redirections)/;
+
+export function connectionOptions({ access: { tls, username, password } }: WorkloadContext) {
+  return { tls, username, password, maxRetriesPerRequest: null, socketTimeout: SOCKET_TIMEOUT_MS };
+}
+
+export const COMMAND_RULES = "+@all -@dangerous -function -script +script|load +script|exists +info";
+
+/** Connects to the pinned database. */
+export function connectToProxies(context: WorkloadContext): Redis {
+  const { group, random } = context;
+  const options = connectionOptions(context);
+  return new Redis({
+    ...options,
+    port: group.proxyPort,
+    db: PINNED_DATABASE,
+    connectTimeout: REQUEST_TIMEOUT_MS,
+    retryStrategy: () => RECONNECT_DELAY_MS,
+    tls: {
+      ...options.tls,
+      // Like a load balancer, this gives each connection the proxy of any host.
+      get host() {
+        return random.pick(group.hosts).site.address;
+      },
+    },
+  });
+}

@@ -1,0 +1,119 @@
+// A cache in database 0 that keeps every master at `maxmemory`. A read returns the written value or nothing, and
+// no write gets OOM. The pinned database has the least recently used keys of all, and must keep them.
+import { pinnedSlotOf } from "../../../../src/engine/pinned-slots.ts";
+import { eventually } from "../../eventually.ts";
+import { SETTLE_MS } from "../../hosts/host-group.ts";
+import { parseInfo } from "../../info.ts";
+import { untilNoProblems } from "../checks.ts";
+import type { Period } from "../period.ts";
+import { RoutedClient } from "../routed-client.ts";
+import { PINNED_DATABASE, type Workload, type WorkloadContext, type WorkloadKind } from "../workload.ts";
+
+/**
+ * The other workloads of database 0 lose nothing: their keys have no TTL, or live so briefly that a large sample
+ * always has an older entry of the cache.
+ */
+export const CACHE_DIRECTIVES = {
+  maxmemory: "24mb",
+  "maxmemory-policy": "volatile-lru",
+  "maxmemory-samples": 64,
+  "maxmemory-exempt-databases": PINNED_DATABASE,
+};
+
+const PREFIX = "app:cache:";
+const PADDING_BYTES = 30_000;
+/** These entries nearly fill the three masters. */
+const INITIAL_ENTRIES = 1800;
+/** Reads cover this many of the latest entries, which is more than fit. */
+const READ_ENTRIES = 3000;
+/** No key expires during a run. */
+const TTL_SECONDS = 30 * 86_400;
+const IDLE_KEYS = Array.from({ length: 50 }, (_, i) => `idle:${i}`);
+
+class CacheWorkload implements Workload {
+  readonly counts = { hits: 0, misses: 0, "evictions beside the pinned database": 0 };
+  readonly #client: RoutedClient;
+  readonly #pinned: RoutedClient;
+  /** The keys of the latest acknowledged entries. */
+  #keys: string[] = [];
+  #nextEntry = 0;
+  #evictionsBefore = 0;
+
+  constructor(private readonly context: WorkloadContext) {
+    const { group, entries, access, admin, scope } = context;
+    this.#client = new RoutedClient(
+      entries.map(({ host }) => ({ host, port: group.proxyPort })),
+      access,
+    );
+    this.#pinned = admin.inDatabase(PINNED_DATABASE);
+    for (const client of [this.#client, this.#pinned]) scope.defer(() => client.close());
+  }
+
+  async fill(): Promise<void> {
+    const writeIdleKeys = () =>
+      Promise.all(IDLE_KEYS.map((key) => this.#pinned.must("SET", key, "", "EX", TTL_SECONDS)));
+    await eventually(writeIdleKeys, SETTLE_MS, "the idle keys are stored");
+    const isFilled = async (): Promise<boolean> => {
+      await Promise.all(Array.from({ length: 100 }, () => this.#write()));
+      return this.#keys.length >= INITIAL_ENTRIES;
+    };
+    await eventually(isFilled, SETTLE_MS, "the cache is filled");
+  }
+
+  async begin(period: Period): Promise<void> {
+    this.#evictionsBefore = await this.#readEvictions(period);
+  }
+
+  async step(): Promise<boolean> {
+    const [isWritten, isRead] = await Promise.all([this.#write(), this.#read()]);
+    return isWritten && isRead;
+  }
+
+  /** A value starts with its key. SETRANGE makes it large without much traffic. */
+  async #write(): Promise<boolean> {
+    const key = `${PREFIX}${this.#nextEntry++}`;
+    if ((await this.#client.send("SET", key, key, "EX", TTL_SECONDS)).kind !== "acknowledged") return false;
+    this.#keys.push(key);
+    return (await this.#client.send("SETRANGE", key, PADDING_BYTES, ".")).kind === "acknowledged";
+  }
+
+  async #read(): Promise<boolean> {
+    const key = this.context.random.pick(this.#keys);
+    const outcome = await this.#client.send("GETRANGE", key, 0, key.length - 1);
+    if (outcome.kind !== "acknowledged") return false;
+    const { reply } = outcome;
+    if (reply !== key && reply !== "") throw new Error(`${key} starts with ${JSON.stringify(reply)}`);
+    this.counts[reply === key ? "hits" : "misses"]++;
+    return true;
+  }
+
+  async verify(period: Period): Promise<void> {
+    await untilNoProblems("the pinned database has its idle keys", async () => {
+      // EXISTS does not count as a use of a key.
+      const count = await this.#pinned.must<number>("EXISTS", ...IDLE_KEYS);
+      return count === IDLE_KEYS.length ? [] : [`${count} of ${IDLE_KEYS.length} keys are left`];
+    });
+    // A restart resets the node's counter.
+    const evictions = Math.max(0, (await this.#readEvictions(period)) - this.#evictionsBefore);
+    this.counts["evictions beside the pinned database"] += evictions;
+    this.#keys = this.#keys.slice(-READ_ENTRIES);
+  }
+
+  /** Reads the counter of the node that had the pinned database at the start of the period. */
+  async #readEvictions({ owners }: Period): Promise<number> {
+    const owner = owners.ofSlot(pinnedSlotOf(PINNED_DATABASE)!);
+    const info = await eventually(() => this.context.group.must(owner, "INFO", "stats"), SETTLE_MS);
+    return Number(parseInfo(String(info)).get("evicted_keys"));
+  }
+}
+
+export const cache: WorkloadKind = {
+  name: "cache",
+  rules: `~${PREFIX}* +set +setrange +getrange`,
+  minimums: { hits: 100, misses: 10, "evictions beside the pinned database": 50 },
+  async start(context) {
+    const workload = new CacheWorkload(context);
+    await workload.fill();
+    return workload;
+  },
+};
