@@ -5,6 +5,7 @@ import { READING_MS } from "../../io/scheduler.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import type { Cluster } from "../cluster.ts";
 import { PORT } from "../connection.ts";
+import type { ProxyServer } from "../proxy.ts";
 import { FSYNC_MS, type Server } from "../server.ts";
 import { silenceConnection } from "../silence.ts";
 import { runEmptyNode } from "./empty-node.ts";
@@ -18,6 +19,9 @@ export const MAX_CLOCK_OFFSET_MS = 600_000;
 const SHORT_DELAY_MS = 100;
 
 const MAX_SILENCE_MS = 12_000;
+
+/** A fault counts for this long after its end, so that a poll sees even a connection reset. */
+const AFTERMATH_MS = 50;
 
 /** Log lines at which a node is in the middle of something. */
 const CRITICAL_MOMENT = /^computing|election|resync|sync:|rewrit|migration/i;
@@ -33,6 +37,9 @@ export class Faults {
   /** The members of the shards whose master is rebooting. */
   readonly #rebooting = new Set<Server>();
   readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0 };
+  /** The servers of each current fault of the network, a process or a disk. */
+  readonly #affected = new Set<readonly Server[]>();
+  proxies: readonly ProxyServer[] = [];
   #endAtMs = 0;
 
   constructor(
@@ -55,6 +62,8 @@ export class Faults {
       if (server !== undefined && CRITICAL_MOMENT.test(text) && random.chance(0.15))
         sim.driver.post(() => this.strikeSoon(server));
     };
+    if (random.chance(0.3))
+      this.#begin(this.cutOffProxies([random.pick(this.cluster.servers)], random.pick([1000, durationMs])));
     while (sim.nowMs < this.#endAtMs) {
       this.#begin(random.weighted(choices));
       await sim.sleep(this.#someTimeUpTo(1200));
@@ -76,6 +85,26 @@ export class Faults {
       ]);
     };
     this.#begin(strike());
+  }
+
+  /** Returns true if the server, or a path to it, has an injected fault other than a crash. */
+  affects(server: Server): boolean {
+    return this.#affected.values().some((servers) => servers.includes(server));
+  }
+
+  async #affect(servers: readonly Server[], fault?: Promise<void>): Promise<void> {
+    const entry = [...servers];
+    this.#affected.add(entry);
+    await fault;
+    void this.#sim.sleep(AFTERMATH_MS).then(() => this.#affected.delete(entry));
+  }
+
+  /** Separates the proxies from servers that the rest of the cluster still reaches. */
+  async cutOffProxies(servers: readonly Server[], durationMs: number): Promise<void> {
+    const heals = this.proxies.map((proxy) => proxy.cutOff(servers));
+    this.#sim.note(`* cut the proxies off from ${namesOf(servers)} for ${durationMs} ms`);
+    await this.#affect(servers, this.#sim.sleep(durationMs));
+    for (const heal of heals) heal();
   }
 
   #begin(fault: Promise<void>): void {
@@ -127,23 +156,24 @@ export class Faults {
   }
 
   /** Notes the fault, and waits for up to `maxMs`. */
-  async #lasts(what: string, maxMs: number): Promise<void> {
+  async #lasts(servers: readonly Server[], what: string, maxMs: number): Promise<void> {
     const ms = Math.ceil(maxMs * this.#random.unit());
     this.#sim.note(`* ${what} for ${ms} ms`);
-    await this.#sim.sleep(ms);
+    await this.#affect(servers, this.#sim.sleep(ms));
   }
 
-  /** Returns the routes from a server to the others. Half of the time, only those to its own shard. */
+  /** Returns the routes from a server to some proxies, and to all nodes or only those of its own shard. */
   #routesFrom(server: Server): Route[] {
     const peers = this.#random.chance(0.5) ? this.cluster.shardOf(server) : this.cluster.servers;
-    return peers.map(({ host }) => this.#sim.network.route(server.host, host));
+    const proxies = this.proxies.filter(() => this.#random.chance(0.5));
+    return [...peers, ...proxies].map(({ host }) => this.#sim.network.route(server.host, host));
   }
 
   async #delay(server: Server, maxMs = 400): Promise<void> {
     const routes = this.#routesFrom(server);
     const delayMs = Math.ceil(this.#someTimeUpTo(maxMs));
     for (const route of routes) route.extraDelayMs = delayMs;
-    await this.#lasts(`delay from ${server.name} to ${routes.length} nodes by ${delayMs} ms`, 2500);
+    await this.#lasts([server], `delay from ${server.name} to ${routes.length} nodes by ${delayMs} ms`, 2500);
     for (const route of routes) route.extraDelayMs = 0;
   }
 
@@ -151,7 +181,7 @@ export class Faults {
     const routes = [...this.#routesFrom(server), this.#sim.network.route(server.host, this.#sim.driver.host)];
     const bytes = this.#random.pick([64, 1024, 4096]);
     for (const route of routes) route.bufferBytes = bytes;
-    await this.#lasts(`send buffers of ${bytes} bytes on ${server.name}`, 2500);
+    await this.#lasts([server], `send buffers of ${bytes} bytes on ${server.name}`, 2500);
     for (const route of routes) route.bufferBytes = DEFAULT_BUFFER_BYTES;
   }
 
@@ -159,6 +189,7 @@ export class Faults {
     this.#sim.note(`* reset connections of ${server.name}`);
     for (const socket of this.#sim.network.sockets)
       if (socket.localAddress === server.host && this.#random.chance(0.6)) socket.reset();
+    await this.#affect([server]);
   }
 
   /** Prefers a connection to the client port, such as that of a replica, a migration or a search, to the many bus links. */
@@ -170,8 +201,9 @@ export class Faults {
     );
     const preferred = all.filter(({ localPort, remotePort }) => localPort === PORT || remotePort === PORT);
     const sockets = preferred.length > 0 && this.#random.chance(0.7) ? preferred : all;
-    if (sockets.length > 0)
-      await silenceConnection(sim, this.#random.pick(sockets), this.#someTimeUpTo(MAX_SILENCE_MS));
+    if (sockets.length === 0) return;
+    const silence = silenceConnection(sim, this.#random.pick(sockets), this.#someTimeUpTo(MAX_SILENCE_MS));
+    await this.#affect([server], silence);
   }
 
   async #partition(): Promise<void> {
@@ -186,21 +218,23 @@ export class Faults {
         ...(direction === "->" ? [] : [network.route(b.host, a.host).cut()]),
       ]),
     );
-    await this.#lasts(`partition ${namesOf(side)} ${direction} ${namesOf(others)}`, 2500);
+    await this.#lasts(side, `partition ${namesOf(side)} ${direction} ${namesOf(others)}`, 2500);
     for (const heal of heals) heal();
   }
 
-  async #pause({ process, name }: Server): Promise<void> {
+  async #pause(server: Server): Promise<void> {
+    const { process, name } = server;
     process!.isPaused = true;
-    await this.#lasts(`pause ${name}`, 2000);
+    await this.#lasts([server], `pause ${name}`, 2000);
     process!.isPaused = false;
   }
 
-  async #slowDown({ process, name }: Server): Promise<void> {
+  async #slowDown(server: Server): Promise<void> {
+    const { process, name } = server;
     const isCpu = this.#random.chance(0.5);
     if (isCpu) process!.readingMs = this.#random.pick([0.1, 0.5, 2]);
     else process!.lagMs = this.#random.pick([5, 50, 200]);
-    await this.#lasts(`slow ${isCpu ? "CPU" : "event loop"} on ${name}`, 2500);
+    await this.#lasts([server], `slow ${isCpu ? "CPU" : "event loop"} on ${name}`, 2500);
     process!.readingMs = READING_MS;
     process!.lagMs = 0;
   }
@@ -213,9 +247,10 @@ export class Faults {
     this.#sim.clockOffsetsMs.set(host, offsetMs);
   }
 
-  async #slowFsync({ volume, name }: Server): Promise<void> {
+  async #slowFsync(server: Server): Promise<void> {
+    const { volume, name } = server;
     volume.fsyncMs = this.#random.pick([5, 30, 150]);
-    await this.#lasts(`fsync takes ${volume.fsyncMs} ms on ${name}`, 2500);
+    await this.#lasts([server], `fsync takes ${volume.fsyncMs} ms on ${name}`, 2500);
     volume.fsyncMs = FSYNC_MS;
   }
 
@@ -236,7 +271,7 @@ export class Faults {
     server.mayFailOnDisk = true;
     if (isFull) volume.capacityBytes = volume.usedBytes + this.#random.below(4000);
     else volume.failsFsync = true;
-    await this.#lasts(`${isFull ? "full disk" : "failing fsync"} on ${server.name}`, 1500);
+    await this.#lasts([server], `${isFull ? "full disk" : "failing fsync"} on ${server.name}`, 1500);
     volume.capacityBytes = Infinity;
     volume.failsFsync = false;
     await this.#sim.sleep(1000); // a background fsync that has failed may be reported late

@@ -35,6 +35,8 @@ export class Operator {
   };
   /** The migrations and joins so far. */
   readonly periods: Period[] = [];
+  /** Called when a migration of either kind starts. */
+  onMigration: (slots: readonly number[]) => void = () => {};
   readonly #sim: Simulation;
   readonly #random: Random;
   readonly #background: Promise<void>[] = [];
@@ -170,6 +172,7 @@ export class Operator {
   async #migrateAtomically(source: Server, target: Server, slots: readonly number[]): Promise<void> {
     const ranges = slots.flatMap((slot) => [slot, slot]);
     const request = source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...ranges, "NODE", target.id);
+    this.onMigration(slots);
     const hasStarted = request.then((reply) => reply === "OK");
     this.#inBackground(this.workload.sendBurst(slots, hasStarted));
     const reply = await request;
@@ -205,6 +208,7 @@ export class Operator {
     for (const history of moved) history.keyMigrationEndedAtMs = Infinity;
     // Without `appendfsync always`, a power failure can undo SETSLOT NODE and leave the slot without an owner.
     const mayForget = this.profile.losesPower && this.profile.directives["appendfsync"] !== "always";
+    this.onMigration([slot]);
     const migration = migrateKeyByKey(cluster, source, target, slot, mayForget);
     const error = await this.#during("KeyMigration", migration).catch((cause: Error) => cause.message);
     const isUndisturbed = (): boolean => shards.map(stateOf).join() === state;

@@ -16,6 +16,7 @@ import { acknowledged, SHORT_TTL_MS, TagHistory } from "./history.ts";
 import { Operator } from "./operator.ts";
 import { chooseHistories, placementProblem } from "./placement.ts";
 import { isRollingRestart, profileOf } from "./profiles.ts";
+import { ProxyLoad } from "./proxy/load.ts";
 import { checkSearches } from "./search/checker.ts";
 import { Indexes } from "./search/indexes.ts";
 import { Searchers } from "./search/searchers.ts";
@@ -46,6 +47,14 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const indexes = new Indexes(cluster, profile);
   await indexes.createPermanent();
   await workload.addInitialDocuments();
+  const monitor = new SyncMonitor(cluster);
+  const faults = new Faults(cluster, profile, monitor);
+  const proxyLoad = new ProxyLoad(cluster, faults);
+  const calmFromMs = sim.nowMs;
+  await proxyLoad.start(histories);
+  await proxyLoad.runCalmPhase();
+  // A database that starts empty must get its first write during the faults.
+  for (const history of histories) history.usedFromMs += sim.nowMs - calmFromMs;
   const unusedTags = unusedTagPerShard(histories);
   const ballast = profile.fillsMemory ? new Ballast(cluster, sim.random.pick(unusedTags)) : undefined;
   // Leave a little room, so that the clients reach the ceiling during the faults.
@@ -54,9 +63,8 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const bulk = new BulkClient(cluster, histories, unusedTags);
   const sendingBulk = sim.spawn(bulk.run());
 
-  const monitor = new SyncMonitor(cluster);
-  const faults = new Faults(cluster, profile, monitor);
   const operator = new Operator(cluster, profile, faults, histories, workload);
+  operator.onMigration = (slots) => proxyLoad.onMigration(slots);
   const searchers = new Searchers(cluster, profile, searched, operator.periods);
   void sim.spawn(monitor.run());
   searchers.start();
@@ -65,9 +73,11 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   await faults.run(CHAOS_MS);
   sim.note("* the faults have ended");
   bulk.stop();
+  const stoppingProxies = sim.spawn(proxyLoad.stop());
   await Promise.all([workload.stop(), sendingBulk, operating, changingIndexes]);
   await searchers.stop();
   monitor.stop();
+  await stoppingProxies;
 
   // Until it is repaired, an open slot may redirect in a circle.
   const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
@@ -103,11 +113,12 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   problems.push(...(await bulk.problems()));
   for (const history of histories)
     problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
-  if (problems.length > 0) throw new Error(`${problems.slice(0, 8).join("\n")}\nprofile ${profile.name}`);
+  const shown = [...problems.slice(0, 8), ...(await proxyLoad.problems(profile.isDurable))];
+  if (shown.length > 0) throw new Error(`${shown.join("\n")}\nprofile ${profile.name}`);
   if (ballast !== undefined) await exerciseFullNode(cluster, ballast);
 
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
-  for (const part of [faults.counts, operator.counts, indexes.counts, searchers.counts()])
+  for (const part of [faults.counts, operator.counts, indexes.counts, searchers.counts(), proxyLoad.counts()])
     for (const [name, count] of Object.entries(part)) add(name, count);
   for (const { writes, wasInterrupted, isPinned } of histories) {
     if (isPinned) add("pinnedWrites", acknowledged(writes).length);

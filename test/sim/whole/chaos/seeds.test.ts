@@ -28,6 +28,8 @@ testSeeds("the cluster keeps its guarantees under random faults", PROFILE_COUNT,
   for (const change of ["Failover", "AtomicMigration"])
     for (const name of [`aggregationsDuring${change}`, `cursorsDuring${change}`])
       expect(counts[name], name).toBeGreaterThan(0);
+  for (const name of ["proxyRepliesWithoutFault", "proxyMessages", "proxyTakeovers"])
+    expect(counts[name], name).toBeGreaterThan(0);
   for (const name of ["pinnedWrites", "pinnedMoves", "clockSteps", "emptyNodes", "quickReboots"])
     expect(counts[name], name).toBeGreaterThan(0);
 });

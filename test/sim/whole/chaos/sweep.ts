@@ -22,8 +22,7 @@ for (let seed = first; seed < first + count; seed++) {
     failure = ((error as Error).cause as Error).message;
   }
   if (count === 1) console.log(sim.lines.join("\n"));
-  if (failure !== undefined)
-    console.log(`seed ${seed} failed: ${count === 1 ? failure : failure.split("\n")[0]}`);
+  if (failure !== undefined) console.log(`seed ${seed} failed: ${failure.replaceAll("\n", "\n  ")}`);
   virtualMs += sim.nowMs;
   ({ digest } = sim);
 }

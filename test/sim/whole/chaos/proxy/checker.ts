@@ -1,0 +1,151 @@
+// Verifies the history of the proxy's clients. docs/contributors/simulator.md lists the rules.
+import {
+  labelOf,
+  MAX_DELAY_MS,
+  type Operation,
+  overlaps,
+  POP_TIMEOUT_MS,
+  type ProxyHistory,
+} from "./history.ts";
+import { PINNED_MESSAGE_RULES, SHARDED_MESSAGE_RULES } from "./message-rules.ts";
+
+export interface ProxyResult {
+  /** The lists after the cluster has recovered. */
+  readonly journal: readonly number[];
+  readonly queue: readonly number[];
+  readonly isDurable: boolean;
+  /** True if a fault interrupted a key-by-key migration of the slot. */
+  readonly wasInterrupted: boolean;
+}
+
+type Rule = (history: ProxyHistory, result: ProxyResult) => Generator<string>;
+
+/** The errors with which a single server rejects a request under the simulated faults. */
+export const SERVER_REJECTION =
+  /^-(EXECABORT Transaction discarded because of(: | previous errors\.$))?((BUSY|LOADING|MISCONF|NOREPLICAS|OOM)\b|$)/;
+const REDIRECT = /\b(MOVED|ASK|TRYAGAIN)\b/;
+
+/** Returns the first violation of each rule. */
+export function checkProxy(history: ProxyHistory, result: ProxyResult): string[] {
+  const rules: Rule[] = [forgottenScripts, wrongExecutions];
+  if (!result.wasInterrupted) rules.push(leakedErrors, lostWrites);
+  if (history.isPinned)
+    rules.push(reorderedWrites, missedConflicts, wrongPops, droppedRequests, needlessCloses, lateReplies);
+  rules.push(...(history.isPinned ? PINNED_MESSAGE_RULES : SHARDED_MESSAGE_RULES));
+  return rules.flatMap((rule) => rule(history, result).next().value ?? []);
+}
+
+/** A client sends EVALSHA only after the script was acknowledged on the same connection. */
+function* forgottenScripts({ operations }: ProxyHistory): Generator<string> {
+  for (const operation of operations)
+    if (operation.error?.includes("NOSCRIPT")) yield `forgotten script: ${labelOf(operation)} got NOSCRIPT`;
+}
+
+/** On database 0, the proxy reports a shard's failure with an error, and follows a limited number of redirects. */
+function* leakedErrors({ operations, isPinned, disturbances }: ProxyHistory): Generator<string> {
+  for (const operation of operations) {
+    const { error, fromMs, toMs } = operation;
+    if (error === undefined || error.includes("NOSCRIPT") || SERVER_REJECTION.test(error)) continue;
+    if (isPinned || (REDIRECT.test(error) && !overlaps(disturbances, fromMs, toMs)))
+      yield `leaked error: ${labelOf(operation)} got ${error}`;
+  }
+}
+
+/** An operation runs at most once, whole and without interleaving. A rejected one does not run. */
+function* wrongExecutions({ operations }: ProxyHistory, { journal }: ProxyResult): Generator<string> {
+  const byId = new Map(operations.map((operation) => [operation.id, operation]));
+  for (const [id, { length }] of Map.groupBy(journal, (each) => each)) {
+    const operation = byId.get(id);
+    if (operation?.appends === undefined || operation.outcome === "rejected")
+      yield `invented write: #${id} was rejected or never sent`;
+    else if (length > operation.appends) yield `repeated write: ${labelOf(operation)}`;
+    else if (length < operation.appends || journal.lastIndexOf(id) - journal.indexOf(id) >= length)
+      yield `partial transaction: ${labelOf(operation)}`;
+  }
+}
+
+function* reorderedWrites({ operations }: ProxyHistory, { journal }: ProxyResult): Generator<string> {
+  const lastIndexes = new Map<number, number>();
+  for (const operation of operations) {
+    const index = journal.indexOf(operation.id);
+    if (index < 0) continue;
+    if (index < (lastIndexes.get(operation.connection) ?? 0))
+      yield `reordered write: ${labelOf(operation)} ran before an earlier request of its connection`;
+    lastIndexes.set(operation.connection, index);
+  }
+}
+
+/** Returns true if asynchronous replication can have undone writes in the interval. */
+const mayRollBack = (history: ProxyHistory, result: ProxyResult, fromMs: number, toMs = Infinity): boolean =>
+  !result.isDurable && overlaps(history.takeovers, fromMs, toMs);
+
+/** An operation without a reply can run at any later time. */
+const latestRunMs = (operation: Operation | undefined): number =>
+  operation?.outcome === "acknowledged" ? operation.toMs : Infinity;
+
+/**
+ * A new master can lack only the end of the journal, and assigns those positions again. A write may therefore be
+ * missing only if a takeover separates it from the write that has its position.
+ */
+function* lostWrites(history: ProxyHistory, result: ProxyResult): Generator<string> {
+  for (const write of history.operations) {
+    if (write.appends === undefined || write.outcome !== "acknowledged") continue;
+    const storedId = result.journal[write.result! - 1];
+    if (storedId === write.id) continue;
+    const other = history.operations.find(({ id }) => id === storedId);
+    const fromMs = Math.min(write.fromMs, other?.fromMs ?? Infinity);
+    if (result.journal.includes(write.id))
+      yield `wrong reply: ${labelOf(write)} is not at position ${write.result}`;
+    else if (!mayRollBack(history, result, fromMs, Math.max(write.toMs, latestRunMs(other))))
+      yield `lost write: ${labelOf(write)} was acknowledged at position ${write.result}`;
+  }
+}
+
+function* missedConflicts({ operations }: ProxyHistory): Generator<string> {
+  for (const operation of operations) {
+    const { watchedLength, result, appends = 0 } = operation;
+    if (watchedLength !== undefined && result !== undefined && result !== watchedLength + appends)
+      yield `missed conflict: ${labelOf(operation)} committed although the journal changed after WATCH`;
+  }
+}
+
+/** Each element is popped once or stays in the queue. A pop without a reply may have taken one. */
+function* wrongPops(history: ProxyHistory, result: ProxyResult): Generator<string> {
+  const pops = history.operations.filter(({ queue }) => queue === "pop");
+  const found = [...pops.flatMap((pop) => pop.result ?? []), ...result.queue];
+  let unansweredCount = pops.filter(({ outcome }) => outcome === "unknown").length;
+  for (const push of history.operations) {
+    if (push.queue !== "push" || mayRollBack(history, result, push.fromMs)) continue;
+    const count = found.filter((id) => id === push.id).length;
+    if (count > (push.outcome === "rejected" ? 0 : 1)) yield `surplus element: ${labelOf(push)}`;
+    if (count === 0 && push.outcome === "acknowledged" && --unansweredCount < 0)
+      yield `lost element: ${labelOf(push)}`;
+  }
+}
+
+function* droppedRequests(history: ProxyHistory, result: ProxyResult): Generator<string> {
+  for (const operation of history.operations) {
+    const { id, fromMs, isAbandoned, appends } = operation;
+    if (!isAbandoned || appends === undefined || result.journal.includes(id)) continue;
+    if (
+      !overlaps(history.disturbances, fromMs, fromMs + MAX_DELAY_MS) &&
+      !mayRollBack(history, result, fromMs)
+    )
+      yield `dropped request: ${labelOf(operation)} preceded the client's close, but never ran`;
+  }
+}
+
+function* needlessCloses({ closes, disturbances }: ProxyHistory): Generator<string> {
+  for (const { connection, atMs } of closes)
+    if (!overlaps(disturbances, atMs, atMs))
+      yield `needless close: c${connection} was closed at ${atMs.toFixed(1)}, although its shard had no fault`;
+}
+
+/** A pipeline has at most one blocking pop. */
+function* lateReplies({ operations, disturbances }: ProxyHistory): Generator<string> {
+  for (const operation of operations) {
+    const dueAtMs = operation.fromMs + POP_TIMEOUT_MS + MAX_DELAY_MS;
+    if (operation.toMs > dueAtMs && !overlaps(disturbances, operation.fromMs, dueAtMs))
+      yield `late reply: ${labelOf(operation)} waited, although its shard had no fault`;
+  }
+}
