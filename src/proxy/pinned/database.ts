@@ -1,40 +1,35 @@
 // What the sessions of one pinned database share.
 import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
-import { every, type Timer, waitAtMost } from "../../io/clock.ts";
+import { every, pause, type Timer, waitAtMost } from "../../io/clock.ts";
 import type { MasterWatcher, Redirects, ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 
 export const CHECK_INTERVAL_MS = 250;
-/** One client delays the others for at most this long. */
-const MAX_WAIT_MS = 500;
+/** One client's subscription delays the requests of other clients for at most this long. */
+const MAX_WAIT_MS = 1000;
+const HANDOVER_POLL_MS = 5;
 
-/** Work of some clients that the later requests of other clients should not overtake. */
-class PendingWork {
-  /** Resolves when the work that has been added so far is done. Undefined if there is none. */
-  done: Promise<unknown> | undefined;
-  addedCount = 0;
-
-  /** Returns the function to call when the work is done. */
-  add(): () => void {
-    let onDone!: () => void;
-    const work = waitAtMost(MAX_WAIT_MS, new Promise<void>((resolve) => (onDone = resolve)));
-    const done: Promise<unknown> = Promise.all([this.done, work]).then(() => {
-      if (this.done === done) this.done = undefined;
-    });
-    this.done = done;
-    this.addedCount++;
-    return onDone;
-  }
+/** A session that has state on a node. */
+export interface StatefulSession {
+  /** True if the session has subscriptions that the owner in the slot map lacks. */
+  readonly isInTransit: boolean;
+  /** Called every `CHECK_INTERVAL_MS`. */
+  check(): void;
 }
 
 export class PinnedDatabase implements MasterWatcher {
   static readonly #bySet = new WeakMap<ShardSet, PinnedDatabase[]>();
   readonly slot: number;
-  /** The clients whose state is on its way to a new owner. Until it arrives, PUBLISH would not count them. */
-  readonly handovers = new PendingWork();
-  /** The unconfirmed subscriptions. Some libraries publish without waiting for the confirmation. */
-  readonly subscribing = new PendingWork();
-  readonly #checks = new Set<() => void>();
+  /**
+   * Resolves when the subscriptions so far are confirmed, and is undefined if they are. Some libraries publish without
+   * waiting for the confirmation.
+   */
+  subscribing: Promise<unknown> | undefined;
+  /** Incremented whenever subscriptions may have begun to move. */
+  handoverCount = 0;
+  #handover: { remainingMs: number; poll?: Promise<unknown> | undefined } | undefined;
+  #knownMovedAtMs = NaN;
+  readonly #stateful = new Set<StatefulSession>();
   #timer: Timer | undefined;
 
   private constructor(
@@ -62,15 +57,47 @@ export class PinnedDatabase implements MasterWatcher {
     return this.set.slots!.movedAtSteadyMs[this.slot]!;
   }
 
-  /** Calls `check` every `CHECK_INTERVAL_MS`, and keeps the slot map fresh meanwhile. */
-  addCheck(check: () => void): void {
-    this.#checks.add(check);
-    this.cluster.watchers.add(this);
-    this.#timer ??= every(CHECK_INTERVAL_MS, () => this.#checks.forEach((each) => each()));
+  /** Returns the function to call when the owner has answered a subscription. */
+  beginSubscription(): () => void {
+    let onAnswered!: () => void;
+    const answered = waitAtMost(MAX_WAIT_MS, new Promise<void>((resolve) => (onAnswered = resolve)));
+    const all: Promise<unknown> = Promise.all([this.subscribing, answered]).then(() => {
+      if (this.subscribing === all) this.subscribing = undefined;
+    });
+    this.subscribing = all;
+    return onAnswered;
   }
 
-  removeCheck(check: () => void): void {
-    if (!this.#checks.delete(check) || this.#checks.size > 0) return;
+  beginHandover(): void {
+    this.handoverCount++;
+    this.#handover = { remainingMs: MAX_WAIT_MS };
+  }
+
+  /**
+   * A new owner delivers every message to the subscribers in transit, but does not count them. While there are any,
+   * returns a promise, after which the caller must ask again.
+   */
+  pollHandover(): Promise<unknown> | undefined {
+    if (this.#knownMovedAtMs !== this.movedAtMs) this.beginHandover();
+    this.#knownMovedAtMs = this.movedAtMs;
+    const handover = this.#handover;
+    if (handover === undefined || handover.poll !== undefined) return handover?.poll;
+    handover.remainingMs -= HANDOVER_POLL_MS;
+    if (handover.remainingMs > 0 && [...this.#stateful].some(({ isInTransit }) => isInTransit))
+      handover.poll = pause(HANDOVER_POLL_MS).then(() => (handover.poll = undefined));
+    else this.#handover = undefined;
+    return handover.poll;
+  }
+
+  /** Checks the session periodically, and keeps the slot map fresh meanwhile. */
+  addStateful(session: StatefulSession): void {
+    this.#stateful.add(session);
+    this.cluster.watchers.add(this);
+    this.#timer ??= every(CHECK_INTERVAL_MS, () => this.#stateful.forEach((each) => each.check()));
+  }
+
+  removeStateful(session: StatefulSession): void {
+    if (!this.#stateful.delete(session) || this.#stateful.size > 0) return;
     this.cluster.watchers.delete(this);
     this.#timer?.stop();
     this.#timer = undefined;

@@ -12,6 +12,7 @@ import type { ProxyClient } from "../connection/client.ts";
 import { invariant } from "../connection/invariant.ts";
 import type { PushListener, ShardLink } from "../upstream/link.ts";
 import type { ConnectionProfile } from "../upstream/profile.ts";
+import { isActive } from "../upstream/pubsub/topic.ts";
 import { bulksOf } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import type { PinnedDatabase } from "./database.ts";
@@ -58,7 +59,6 @@ type OwnLink =
       readonly link: ShardLink;
       readonly redirect: string;
       readonly ticket: string;
-      onResumed(): void;
     };
 
 const NONE: OwnLink = { kind: "none" };
@@ -140,8 +140,7 @@ export class Owner implements PushListener {
   /** Returns an open link, or undefined if the request needs `prepare` first. */
   linkFor(needsOwnLink: boolean): ShardLink | undefined {
     const own = this.#own;
-    if (own.kind === "moved" || !this.#hasCurrentProfile || this.database.handovers.done !== undefined)
-      return undefined;
+    if (own.kind === "moved" || !this.#hasCurrentProfile) return undefined;
     if (!needsOwnLink && !this.hasState) return this.sharedLink.isOpen ? this.sharedLink : undefined;
     return own.kind === "open" && !this.#needsUpdate(own.profile) && !this.states.tracking.needsSetup
       ? own.link
@@ -156,11 +155,10 @@ export class Owner implements PushListener {
   /** Does what `linkFor` needs. No request may be in flight. Rejects with a ReplyError. */
   async prepare(needsOwnLink: boolean): Promise<void> {
     const own = this.#own;
-    if (own.kind === "moved") await this.#resume(own).finally(own.onResumed);
+    if (own.kind === "moved") await this.#resume(own);
     else if (!needsOwnLink && !this.hasState) await this.sharedLink.untilOpen();
     else if (own.kind === "open") await this.#update(own);
     else await this.#open();
-    await this.database.handovers.done;
   }
 
   /** @param ticket the state to restore */
@@ -233,7 +231,8 @@ export class Owner implements PushListener {
     // While the link is opening, the next reply is an error, which ends the attempt.
     if (own.kind !== "open") return true;
     const [, redirect = "", ticket = ""] = bulksOf(frame);
-    this.#own = { kind: "moved", link: own.link, redirect, ticket, onResumed: this.database.handovers.add() };
+    this.#own = { kind: "moved", link: own.link, redirect, ticket };
+    this.database.beginHandover();
     this.database.cluster.refreshTopology(this.node);
     tracking.onLost("the database has moved");
     this.states.restoreState();
@@ -258,7 +257,6 @@ export class Owner implements PushListener {
     const own = this.#own;
     if (own.kind === "none") return;
     this.#own = NONE;
-    if (own.kind === "moved") own.onResumed();
     const { subscriptions, tracking, watch } = this.states;
     for (const state of [subscriptions, tracking, watch]) state.onLost(reason);
     this.node.closeDedicatedLink(own.link);

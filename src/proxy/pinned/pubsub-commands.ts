@@ -39,7 +39,7 @@ const planPublish =
     const request = { kind, channel: args.latin1(1), partition: database.slot };
     return {
       access: "message",
-      after: database.subscribing.done,
+      after: database.subscribing,
       adapt: () => ({
         rewrite: pool.recipients.recountOf(request, database.set, owner.node, database.index),
       }),
@@ -50,14 +50,13 @@ const planShardPublish = planPublish("shard");
 
 /** Channels belong to no database, so the other nodes count too, if they reply. */
 async function askNodes({ client, database, sharded }: PinnedSession): Promise<NodeAnswers> {
-  const { handovers } = database;
   const request = client.request();
   // During a handover, no node has the client's subscriptions.
   for (;;) {
-    const { addedCount, done } = handovers;
-    await done;
+    for (let poll = database.pollHandover(); poll !== undefined; poll = database.pollHandover()) await poll;
+    const { handoverCount } = database;
     const answers = await askAllNodes(sharded.router, request, database.listedOwner);
-    if (handovers.addedCount === addedCount) return answers;
+    if (database.handoverCount === handoverCount) return answers;
   }
 }
 

@@ -118,6 +118,7 @@ export class OwnerQueue implements AttemptListener {
     if (!this.#maySend) return false;
     if (lastSent === undefined) owner.locate();
     else if (request.command.access === "message" && lastSent.command.access !== "message") return false;
+    if (request.command.access !== "read") request.after ??= owner.database.pollHandover();
     const link = request.after === undefined ? owner.linkFor(request.needsOwnLink) : undefined;
     if (link === undefined || (lastSent !== undefined && link !== this.#link)) return false;
     this.#link = link;

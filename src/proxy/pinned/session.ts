@@ -19,7 +19,7 @@ import {
   type ReplyReceiver,
 } from "../upstream/reply-collector.ts";
 import { rewriting } from "../upstream/rewriting.ts";
-import { PinnedDatabase } from "./database.ts";
+import { PinnedDatabase, type StatefulSession } from "./database.ts";
 import { OwnerCheck, PING } from "./owner-check.ts";
 import { type LinkStates, Owner } from "./owner.ts";
 import { OwnerQueue } from "./request-queue.ts";
@@ -56,7 +56,7 @@ export const pinnedSessionsOf = (client: ProxyClient): readonly PinnedSession[] 
   ...(sessionsByClient.get(client) ?? []),
 ];
 
-export class PinnedSession implements Session, LinkStates {
+export class PinnedSession implements Session, LinkStates, StatefulSession {
   readonly client: ProxyClient;
   readonly database: PinnedDatabase;
   readonly owner: Owner;
@@ -204,17 +204,22 @@ export class PinnedSession implements Session, LinkStates {
 
   /** Call with each request that leaves state on the owner. */
   startChecks(): void {
-    if (!this.client.isDisconnected) this.database.addCheck(this.#check);
+    if (!this.client.isDisconnected) this.database.addStateful(this);
   }
 
-  readonly #check = (): void => {
+  get isInTransit(): boolean {
+    const { database, owner, subscriptions } = this;
+    return subscriptions.isActive && (owner.ownLink === undefined || owner.node !== database.listedOwner);
+  }
+
+  check(): void {
     const { database, owner, queue } = this;
-    if (!owner.hasState && queue.isEmpty) return database.removeCheck(this.#check);
+    if (!owner.hasState && queue.isEmpty) return database.removeStateful(this);
     if (this.receivesPushes && (this.pool.set !== database.set || !isPinnedIn(database.set, database.index)))
       return this.abandon();
     if (owner.hasState) this.#ownerCheck.run();
     if (this.tracking.needsSetup) this.restoreState();
-  };
+  }
 
   leave(): void {
     if (!this.owner.hasState && this.queue.isEmpty) this.owner.closeOwnLink("another database is selected");
@@ -229,7 +234,7 @@ export class PinnedSession implements Session, LinkStates {
 
   release(): void {
     sessionsByClient.get(this.client)!.delete(this);
-    this.database.removeCheck(this.#check);
+    this.database.removeStateful(this);
     this.queue.close();
     this.subscriptions.release();
     // Otherwise the proxy may have closed the client, so the target of REDIRECT must not keep its cache.

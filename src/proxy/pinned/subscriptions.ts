@@ -6,9 +6,9 @@ import type { Session } from "../connection/session.ts";
 import { SUBSCRIPTION_COMMANDS } from "../connection/subscriptions.ts";
 import type { SessionPool } from "../sharded/router.ts";
 import { DEFAULT_PROFILE } from "../upstream/profile.ts";
-import type { Subscriber } from "../upstream/pubsub/hub.ts";
 import { isNotificationChannel } from "../upstream/pubsub/notification-filter.ts";
 import { noSubscriptions, TOPIC_KINDS, type TopicKind } from "../upstream/pubsub/subscriber-link.ts";
+import type { Subscriber } from "../upstream/pubsub/topic.ts";
 import { bulksOf, isError } from "../upstream/reply-collector.ts";
 import { rewriting } from "../upstream/rewriting.ts";
 import type { PinnedDatabase } from "./database.ts";
@@ -60,7 +60,7 @@ export class OwnerSubscriptions implements LinkState {
 
   subscribe(kind: TopicKind, names: readonly string[]): void {
     const { client } = this;
-    const onConfirmed = this.database.subscribing.add();
+    const onConfirmed = this.database.beginSubscription();
     this.#send(names.length, this.#subscribeOnHub(kind, names), (isAccepted) => {
       onConfirmed();
       for (const name of names) {

@@ -79,7 +79,7 @@ test("a user without permissions can run only the commands that need no authenti
   }
 });
 
-test("only an unrestricted user can run scripts and learned commands", async () => {
+test("on Redis shards, only an unrestricted user can run scripts and learned commands", async () => {
   const [app, admin] = await Promise.all([logIn("app"), logIn("admin")]);
   for (const name of ["EVAL", "EVAL_RO", "EVALSHA", "EVALSHA_RO", "FCALL", "FCALL_RO"])
     expect(await app.ask(name, "x", 1, "app:1")).toMatch(/^-NOPERM .* inside a script/);
@@ -128,7 +128,7 @@ test("no ACL subcommand reaches a shard", async () => {
 test("HELLO authenticates, and CLIENT LIST and CLIENT KILL know the user", async () => {
   const [admin, client] = await Promise.all([logIn("admin"), pool.connect()]);
   await client.must("HELLO", 3, "AUTH", "reader", "pw");
-  expect(await admin.text("CLIENT", "LIST")).toContain("user=reader resp=3");
+  expect(await admin.text("CLIENT", "LIST")).toContain("user=reader redir=-1 resp=3");
   expect(await admin.ask("CLIENT", "KILL", "USER", "reader")).toBe(1);
   await client.untilClosed();
 });

@@ -155,7 +155,7 @@ test("CROSSSLOT names shards or slots, and suggests a hash tag", async () => {
     (await (await startInProcessProxy(scope, settings)).connect()).ask(...request);
   expect(cluster.ownerOf("b")).toBe(cluster.ownerOf("f"));
   expect(await errorOf({ cluster: [`127.0.0.1:${cluster.ports[0]}`] }, "RENAME", "b", "f")).toBe(
-    "-CROSSSLOT the keys 'b' and 'f' belong to different slots: give them the same {hash tag}",
+    "-CROSSSLOT the keys 'b' and 'f' belong to different slots: give them the same {hash tag}, or use a pinned database: set cluster-pinned-databases yes on slotmesh nodes, and end the URL with /1",
   );
   const settings = { hash: "md5", servers: serverLines(shards) };
   expect(await errorOf({ ...settings, hash_tag: "<>" }, "SUNION", ...KEYS)).toEndWith(

@@ -54,9 +54,9 @@ test("messages count while a subscription waits for its confirmation", async () 
   const { proxy, client } = await setUp();
   await client.must("PING");
   const [subscriber] = proxy.proxy.pools[0]!.clients;
-  subscriber!.isSubscribing = true;
+  subscriber!.replies.reserve().asConfirmation();
   const message = new Uint8Array(1 << 20);
-  for (let i = 0; i < 34; i++) subscriber!.push(message);
+  for (let i = 0; i < 34; i++) subscriber!.replies.push(message);
   expect(subscriber!.isDisconnected).toBe(true);
 });
 
