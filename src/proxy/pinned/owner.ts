@@ -12,7 +12,6 @@ import type { ProxyClient } from "../connection/client.ts";
 import { invariant } from "../connection/invariant.ts";
 import type { PushListener, ShardLink } from "../upstream/link.ts";
 import type { ConnectionProfile } from "../upstream/profile.ts";
-import { isActive } from "../upstream/pubsub/topic.ts";
 import { bulksOf } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import type { PinnedDatabase } from "./database.ts";

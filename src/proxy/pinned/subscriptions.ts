@@ -2,6 +2,7 @@
 // lacks only the keyspace notifications of other databases, which a hub supplies.
 import { waitAtMost } from "../../io/clock.ts";
 import type { ProxyClient } from "../connection/client.ts";
+import type { PendingReply } from "../connection/reply-queue.ts";
 import type { Session } from "../connection/session.ts";
 import { SUBSCRIPTION_COMMANDS } from "../connection/subscriptions.ts";
 import type { SessionPool } from "../sharded/router.ts";
@@ -28,6 +29,8 @@ const MESSAGE_KINDS: ReadonlyMap<string, TopicKind> = new Map([
 export class OwnerSubscriptions implements LinkState {
   /** The number of confirmations that the request in flight still gets. */
   #unconfirmedCount = 0;
+  /** Defined during a run of requests that subscribe or unsubscribe. The reply is that of the latest one. */
+  #changing: { readonly pendingReply: PendingReply; onAnswered(): void } | undefined;
   /** Matches the notification channels of this database. */
   readonly #ownChannel: RegExp;
   readonly #fromHub: Subscriber = {
@@ -60,9 +63,7 @@ export class OwnerSubscriptions implements LinkState {
 
   subscribe(kind: TopicKind, names: readonly string[]): void {
     const { client } = this;
-    const onConfirmed = this.database.beginSubscription();
     this.#send(names.length, this.#subscribeOnHub(kind, names), (isAccepted) => {
-      onConfirmed();
       for (const name of names) {
         if (isAccepted) this.#add(kind, name);
         else if (!client.subscriptions.names[kind].has(name)) this.#remove(kind, name);
@@ -82,7 +83,12 @@ export class OwnerSubscriptions implements LinkState {
   /** Sends the current request, which gets either an error or `count` confirmations. No reply may be pending. */
   #send(count: number, after: Promise<void> | undefined, onReply: (isAccepted: boolean) => void): void {
     const { client, queue } = this;
-    const receiver = rewriting(client.reserveAwaitedReply(), (reply) => {
+    const pendingReply = client.reserveAwaitedReply();
+    const onAnswered = this.#changing?.onAnswered ?? this.database.beginSubscription();
+    this.#changing = { pendingReply, onAnswered };
+    const receiver = rewriting(pendingReply, (reply) => {
+      // By then, the next request of a pipeline has begun. Publishers must wait for that one too.
+      queueMicrotask(() => this.#changing?.pendingReply === pendingReply && this.#endChanges());
       this.#unconfirmedCount = 0;
       if (!client.isDisconnected) onReply(!isError(reply));
       return isError(reply) ? reply : NO_REPLY; // the confirmations are pushes
@@ -94,6 +100,11 @@ export class OwnerSubscriptions implements LinkState {
     const request = new PinnedRequest(queue, receiver, { access: "message", after, adapt }, client.request());
     request.needsOwnLink = true;
     queue.submit(request);
+  }
+
+  #endChanges(): void {
+    this.#changing?.onAnswered();
+    this.#changing = undefined;
   }
 
   #add(kind: TopicKind, name: string): void {
@@ -144,6 +155,7 @@ export class OwnerSubscriptions implements LinkState {
   }
 
   release(): void {
+    this.#endChanges();
     for (const kind of TOPIC_KINDS)
       for (const name of [...this.#onHub[kind], ...this.client.subscriptions.names[kind]])
         this.#remove(kind, name);
