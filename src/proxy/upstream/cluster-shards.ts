@@ -80,6 +80,8 @@ export class ClusterShards implements ShardSet, Redirects {
   });
   readonly #queries: SlotMapQueries;
   #hasStopped = false;
+  /** The latest accepted slot map as text. Most refreshes repeat it. */
+  #appliedMap = "";
   /** Number of consecutive CLUSTER SLOTS replies that `#handleSlots` has not accepted. */
   #suspectReplyCount = 0;
 
@@ -157,14 +159,22 @@ export class ClusterShards implements ShardSet, Redirects {
     if (known !== undefined) return known;
     const linkTo = (node: ProxyShard): ShardLink => node.link(profile, connectionIndex);
     const readProfile = { ...profile, readsReplicas: true } as const;
-    const writes = this.#owners.map(([master]) => linkTo(master!));
+    const writes = this.#bySlot(([master]) => linkTo(master!));
     const reads =
       this.settings.readFrom === "master"
         ? writes
-        : this.#owners.map((nodes) => this.#chooseReadNode(nodes, n).link(readProfile, connectionIndex));
+        : this.#bySlot((nodes) => this.#chooseReadNode(nodes, n).link(readProfile, connectionIndex));
     const links = { writes, reads, all: this.shards.map(linkTo) };
     this.#links.set(key, links);
     return links;
+  }
+
+  /** Calls `choose` once for each range of slots. */
+  #bySlot(choose: (nodes: readonly ProxyShard[]) => ShardLink): readonly ShardLink[] {
+    let link: ShardLink;
+    return this.#owners.map((nodes, slot, all) =>
+      slot > 0 && nodes === all[slot - 1] ? link : (link = choose(nodes)),
+    );
   }
 
   release(profile: ConnectionProfile): void {
@@ -344,7 +354,9 @@ export class ClusterShards implements ShardSet, Redirects {
     if (this.#suspectReplyCount > 0) return this.refreshTopology();
     this.#unassigned.address = sender.address;
     this.#identity.learn(ranges);
-    this.#applySlots(ranges);
+    const text = JSON.stringify(ranges);
+    if (text !== this.#appliedMap) this.#applySlots(ranges);
+    this.#appliedMap = text;
     this.#removeUnusedNodes();
   }
 
@@ -356,7 +368,7 @@ export class ClusterShards implements ShardSet, Redirects {
       this.#newMasters.delete(node);
       this.changed();
     }
-    const used = new Set([...this.#owners.flat(), ...this.#newMasters.keys()]);
+    const used = new Set([...this.servingNodes, ...this.#newMasters.keys()]);
     for (const address of this.settings.cluster) used.add(this.#node(address));
     for (const [name, node] of this.#nodes) {
       if (used.has(node)) continue;

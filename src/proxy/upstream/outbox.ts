@@ -1,6 +1,7 @@
 // Collects a connection's output and writes it at the end of the event-loop iteration, so that many requests
 // or replies share one write. Unlike the write batch of a node, an outbox can wait several iterations.
 import { FaultDomain } from "../../io/fault-domain.ts";
+import { writeBatch } from "../../io/output/write-batch.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { setImmediate } from "../../io/time/real-time.ts";
 import { copyBytes } from "../../resp/copies.ts";
@@ -16,15 +17,14 @@ export const SHARD_BUFFER_BYTES = 65_536;
 /** Output may wait this many iterations for more, because several shards reply to one pipeline. */
 const MAX_DELAY_ITERATIONS = 4;
 
-/** Shared by all proxies in the process. Its callback belongs to no fault domain, because a domain can end first. */
-let scheduled: Outbox[] = [];
+/** The outboxes that have output, by the write batch of their event loop. The simulator runs several loops. */
+const scheduledByLoop = new WeakMap<object, Outbox[]>();
 
 const endIterationOf = (box: Outbox): void => box.endIteration();
 
-function endIteration(): void {
-  const boxes = scheduled;
-  scheduled = [];
-  for (const box of boxes) {
+/** Runs in no fault domain, because a domain can end first. */
+function endIteration(scheduled: Outbox[]): void {
+  for (const box of scheduled.splice(0)) {
     if (box.domain === undefined) box.endIteration();
     else box.domain.run(endIterationOf, box, undefined);
   }
@@ -32,6 +32,7 @@ function endIteration(): void {
 
 export class Outbox {
   readonly domain = FaultDomain.current;
+  readonly #scheduled = scheduledByLoop.get(writeBatch) ?? [];
   #bytes = new Uint8Array(FIRST_BYTES);
   #end = 0;
   #isScheduled = false;
@@ -45,7 +46,9 @@ export class Outbox {
     private readonly connection: Pick<Connection, "write">,
     private readonly expectsMore: () => boolean,
     private readonly maxBytes = LONG_BYTES,
-  ) {}
+  ) {
+    scheduledByLoop.set(writeBatch, this.#scheduled);
+  }
 
   /** Sends the bytes in [from, to). The caller may reuse them. */
   put(bytes: Uint8Array, from: number, to: number): void {
@@ -61,7 +64,7 @@ export class Outbox {
 
   #schedule(): void {
     this.#isScheduled = true;
-    if (scheduled.push(this) === 1) setImmediate(endIteration);
+    if (this.#scheduled.push(this) === 1) setImmediate(() => endIteration(this.#scheduled));
   }
 
   endIteration(): void {
