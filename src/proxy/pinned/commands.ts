@@ -121,6 +121,14 @@ const setNoTouch: Writer = (client, args, reply) => {
   reply.ok();
 };
 
+/** As in INFO, the proxy is a master without replicas. */
+const writeRole: Writer = (_client, _args, reply) => {
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(0);
+  reply.array(0);
+};
+
 const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
   ...PUBSUB_ROUTES,
   ...[...CONNECTION_WRITERS].map(([name, write]) => [name, local(write)] as const),
@@ -134,6 +142,7 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
     },
   ],
   ["watch", { handle: (session) => session.startWatch(), isBarrier: true }],
+  ["role", local(writeRole)],
   ["scan", { plan: planScan }],
   ["info", { plan: planInfo, isBarrier: true }],
   ["config|get", { plan: planConfigGet }],
@@ -154,7 +163,7 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
 
 /** The commands without keys that the owner answers. All others administer a node or concern all shards. */
 const KEYLESS_ON_OWNER =
-  /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|role|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list|stats))$/;
+  /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list|stats))$/;
 
 /** @param route the command's route on database 0 */
 export function pinnedRouteOf({ fullName, group, command }: Row, route: Route): PinnedRoute {
@@ -179,7 +188,8 @@ function connectionRouteOf(fullName: string): PinnedRoute | undefined {
     plan: QUEUED_FOR_SHARD.has(fullName) ? PLAIN_COMMANDS.read : undefined,
     handle: ({ client }, args) => handle(client, args),
     isBarrier: ["auth", "hello", "reset"].includes(fullName),
-    isLocal: fullName !== "exec",
+    // The owner answers EXEC, so a pipeline of transactions need not wait at each MULTI.
+    isLocal: fullName !== "exec" && fullName !== "multi",
   };
 }
 

@@ -201,6 +201,7 @@ export class Owner implements PushListener {
     const { link, profile: before } = own;
     const profile = this.#profile;
     if (this.#needsUpdate(before)) {
+      if (!link.isBound) return this.closeOwnLink("the owner cannot change the connection");
       const { isNoTouch, isReadOnly, protocol, scriptUser } = profile;
       if (scriptUser !== before.scriptUser)
         await runOn(link, ["CLIENT", "SETINFO", SCRIPT_USER_ATTRIBUTE, bytesOf(scriptUser ?? "")]);

@@ -23,15 +23,14 @@ import type { WriteOrigins } from "./wait.ts";
 const OWNER_WAIT_MS = 30_000;
 /** After this long, a client that has left may have given up, and repeated its request on another connection. */
 const ABANDONED_MS = 1000;
-/** The nodes may get a new password this long before the proxy does. */
-const PASSWORD_WAIT_MS = 5000;
 const MIN_RETRY_MS = 5;
 const MAX_RETRY_MS = 100;
 /** For this long after a failover, NOREPLICAS means that the replicas are still attaching. */
 const REPLICA_WAIT_MS = 10_000;
 /** The texts are specific, because a script that has run may return its own error with one of these codes. */
 const NOT_SERVING =
-  /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
+  /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot|This node has the address)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
+const ACCESS_DENIED = /\b(WRONGPASS|NOAUTH|NOPERM) /;
 const NO_DATABASE = new Set([SELECT_IN_CLUSTER.message, DATABASE_OUT_OF_RANGE.message]);
 
 /** `sinceMs` is the start of an outage, which lasts from a rejection until the next reply. */
@@ -152,11 +151,8 @@ export class OwnerQueue implements AttemptListener {
   /** Tries again, unless only the operator can remove the cause. */
   #onUnprepared(error: ReplyError, sinceMs: number): void {
     const { message } = error;
-    const expectsPassword =
-      this.client.profile.login === undefined && monotonicMs() - sinceMs < PASSWORD_WAIT_MS;
-    const isDenied = /\bNOPERM /.test(message) || (/\b(WRONGPASS|NOAUTH) /.test(message) && !expectsPassword);
     if (NO_DATABASE.has(message)) void this.owner.database.cluster.pinning.check();
-    else if (!isDenied) return this.#backOff(message, sinceMs);
+    else if (!ACCESS_DENIED.test(message)) return this.#backOff(message, sinceMs);
     if (this.owner.hasState) return this.disconnect(message);
     this.#enter(SENDING);
     this.#waiting.pop()!.target.fail(error);

@@ -218,7 +218,7 @@ export class PinnedSession implements Session, LinkStates, StatefulSession {
     if (this.receivesPushes && (this.pool.set !== database.set || !isPinnedIn(database.set, database.index)))
       return this.abandon();
     if (owner.hasState) this.#ownerCheck.run();
-    if (this.tracking.needsSetup) this.restoreState();
+    if (this.tracking.needsSetup || owner.hasMoved) this.restoreState();
   }
 
   leave(): void {

@@ -86,6 +86,7 @@ export class OwnerSubscriptions implements LinkState {
     const pendingReply = client.reserveAwaitedReply();
     const onAnswered = this.#changing?.onAnswered ?? this.database.beginSubscription();
     this.#changing = { pendingReply, onAnswered };
+    if (after !== undefined) this.#endChanges(); // publishers must not wait for other shards
     const receiver = rewriting(pendingReply, (reply) => {
       // By then, the next request of a pipeline has begun. Publishers must wait for that one too.
       queueMicrotask(() => this.#changing?.pendingReply === pendingReply && this.#endChanges());

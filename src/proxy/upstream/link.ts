@@ -7,7 +7,7 @@ import { reasonOf } from "../../io/reason.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { TlsError } from "../../io/tls/errors.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
-import { ReplyError } from "../../resp/errors.ts";
+import type { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { type Counts, type Destination, shardError, UnreachableError } from "./destination.ts";
 import { Fifo } from "./fifo.ts";
@@ -67,7 +67,7 @@ export class ShardLink {
 
   constructor(
     private readonly destination: Destination,
-    private readonly profile: ConnectionProfile,
+    readonly profile: ConnectionProfile,
     private readonly nowMs: () => number,
   ) {
     this.#counts = destination.counts;
@@ -286,6 +286,8 @@ export class ShardLink {
     this.#progressAtMs = this.nowMs();
     this.#counts.responseBytes += chunk.length;
     const connection = this.#connection;
+    // After a handshake, the callers of `untilOpen` have yet to send their requests.
+    const wasOpen = this.isOpen;
     for (let at = 0; at < chunk.length && this.#connection === connection;) {
       const end = this.#endOfReply(chunk, at);
       const { first } = this.#inFlight;
@@ -303,7 +305,7 @@ export class ShardLink {
       at = end;
     }
     this.destination.onSuccess();
-    if (this.#isRetired && this.pendingCount === 0) this.close();
+    if (this.#isRetired && wasOpen && this.pendingCount === 0) this.close();
   }
 
   #pushCollector(): ReplyReceiver {

@@ -4,6 +4,7 @@
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { digest } from "../../io/hash.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ShardLink } from "./link.ts";
 import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
@@ -41,6 +42,7 @@ export class ScriptCache {
   /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
   #named = new RecentScripts();
   #evaluated = new RecentScripts();
+  readonly #fetching = new Set<string>();
   readonly #loaded = new WeakMap<
     ShardLink,
     { readonly connection: number; readonly requests: WeakSet<Uint8Array> }
@@ -81,6 +83,7 @@ export class ScriptCache {
   loadOn(link: ShardLink, names: readonly string[]): ShardLink {
     for (const name of names) {
       const request = this.#named.get(name) ?? this.#evaluated.get(name);
+      if (request === undefined && link.isBound) this.#fetch(link, name);
       if (request === undefined) continue;
       if (this.#loaded.get(link)?.connection !== link.nextConnection)
         this.#loaded.set(link, { connection: link.nextConnection, requests: new WeakSet() });
@@ -96,7 +99,19 @@ export class ScriptCache {
     return link;
   }
 
+  /** Learns a script that has reached the node in another way, such as through another proxy. */
+  #fetch(link: ShardLink, name: string): void {
+    if (this.#fetching.has(name)) return;
+    this.#fetching.add(name);
+    const receiver = new ReplyCollector((reply) => {
+      if (this.#fetching.delete(name) && !isError(reply))
+        this.#remember(reply.subarray(reply.indexOf("\n".charCodeAt(0)) + 1, -2), this.#named);
+    });
+    link.send(receiver, encodeRequest(["SCRIPT", "SHOW", bytesOf(name)]));
+  }
+
   clear(): void {
+    this.#fetching.clear();
     this.#named = new RecentScripts();
     this.#evaluated = new RecentScripts();
   }

@@ -96,10 +96,13 @@ export class ProxyShard implements Destination {
     return links[n % connectionCount]!;
   }
 
-  /** Closes the shared links of a profile that no client will use again. */
+  /** Closes the shared links of a profile's login, which no client will use again. */
   release(profile: ConnectionProfile): void {
-    for (const link of this.#sharedLinks.get(keyOf(profile)) ?? []) link.retire();
-    this.#sharedLinks.delete(keyOf(profile));
+    for (const [key, links] of this.#sharedLinks) {
+      if (links[0]!.profile.login?.id !== profile.login?.id) continue;
+      for (const link of links) link.retire();
+      this.#sharedLinks.delete(key);
+    }
   }
 
   /** Returns a link for a single client, which must release it with `closeDedicatedLink`. */

@@ -1,0 +1,168 @@
+// A pinned session across reloads, logins and moves. The second shard starts as the owner of database 2.
+import { expect } from "bun:test";
+import { pinnedSlotOf } from "../../../../src/engine/pinned-slots.ts";
+import { slotOf } from "../../../support/load/slots.ts";
+import type { Simulation } from "../../io/simulation.ts";
+import { type PoolOptions, ProxyServer } from "../proxy.ts";
+import { migrateSlot, scenario, startCluster, untilPromoted } from "../steps.ts";
+import { run } from "./support/pinned.ts";
+
+const SLOT = pinnedSlotOf(2)!;
+const directives = { "cluster-pinned-databases": "yes", "cluster-require-full-coverage": "no" };
+const users = { default: "on nopass ~* &* +@all", a: "on >p ~a* &* +@all", b: "on >p ~b* &* +@all" };
+
+async function startBoth(sim: Simulation, options: PoolOptions = {}, replicas = 0) {
+  const cluster = await startCluster(sim, { replicas, directives });
+  const proxy = await ProxyServer.start(sim, cluster.servers, options);
+  return { cluster, proxy, owner: (await cluster.ownerOf(SLOT))!, other: cluster.servers[0]! };
+}
+
+scenario("a transaction completes across a reload that replaces the shard set", async (sim) => {
+  const { proxy, owner } = await startBoth(sim);
+  const client = await proxy.connect(2);
+  await run(client, "SET k 1, MULTI, INCR k");
+  await proxy.configure({ redis_db: 1 });
+  const replies = await client.pipeline([["EXEC"]], 1000);
+  const [connections] = /total_connections_received:\d+/.exec(String(await owner.must("INFO", "stats")))!;
+  expect(replies, connections).toEqual([[2]]);
+});
+
+scenario("a subscriber follows a move that happens during its WAIT", async (sim) => {
+  const { proxy, owner, other } = await startBoth(sim);
+  const [subscriber, publisher] = [await proxy.connect(2, 3), await proxy.connect(2)];
+  await subscriber.must("SUBSCRIBE", "c");
+  const waited = subscriber.call("WAIT", 1, 3000);
+  await migrateSlot(sim, owner, other, SLOT);
+  await waited;
+  await publisher.must("PUBLISH", "c", "m");
+  await sim.sleep(20_000);
+  expect([subscriber.isClosed, subscriber.messages]).toEqual([false, ["m"]]);
+});
+
+for (const user of ["default", "b"])
+  scenario(`a watching client runs scripts as ${user} after AUTH`, async (sim) => {
+    const { proxy } = await startBoth(sim, { users });
+    const client = await proxy.connect(2);
+    await run(client, `AUTH a p, WATCH a, AUTH ${user} p`);
+    expect(await client.pipeline([["EVAL", "return redis.call('INCR', 'b')", 0]], 2000)).toEqual([1]);
+  });
+
+scenario("ROLE is master after a failover", async (sim) => {
+  const { cluster, proxy, owner } = await startBoth(sim, {}, 1);
+  const client = await proxy.connect(2);
+  await client.must("GET", "k");
+  const replica = cluster.shardOf(owner).find(({ isMaster }) => !isMaster)!;
+  await replica.must("CLUSTER", "FAILOVER");
+  await untilPromoted(sim, replica);
+  await sim.sleep(20);
+  expect(await client.call("ROLE")).toContain("master");
+});
+
+scenario("PUBLISH does not wait for another shard during a PSUBSCRIBE", async (sim) => {
+  const { proxy, other } = await startBoth(sim);
+  const [subscriber, publisher] = [await proxy.connect(2), await proxy.connect(2)];
+  other.process!.isPaused = true;
+  void subscriber.call("PSUBSCRIBE", "*:events");
+  await sim.sleep(10);
+  expect(await publisher.pipeline([["PUBLISH", "c", "m"]], 200)).toEqual([0]);
+});
+
+scenario("the transactions of a tracking client are pipelined", async (sim) => {
+  const { proxy, owner } = await startBoth(sim);
+  const client = await proxy.connect(2, 3);
+  await client.must("CLIENT", "TRACKING", "ON", "OPTIN");
+  sim.network.route(proxy.host, owner.host).extraDelayMs = 10;
+  const read = [["CLIENT", "CACHING", "YES"], ["MULTI"], ["PTTL", "k"], ["GET", "k"], ["EXEC"]];
+  const replies = await client.pipeline(Array.from({ length: 100 }, () => read).flat(), 700);
+  expect(replies.at(-1)).toEqual([-2, null]);
+});
+
+scenario("a script that only the owner has survives a move", async (sim) => {
+  const { proxy, owner, other } = await startBoth(sim);
+  await owner.must("EVAL", "return 1", 0);
+  const client = await proxy.connect(2);
+  const sha = Bun.SHA1.hash("return 1", "hex");
+  expect(await client.call("SCRIPT", "EXISTS", sha)).toEqual([1]);
+  await migrateSlot(sim, owner, other, SLOT);
+  expect((await run(client, `MULTI, INCR k, EVALSHA ${sha} 0, EXEC`)).at(-1)).toEqual([1, 1]);
+});
+
+scenario("PUBLISH does not overtake a pipeline of unconfirmed subscriptions", async (sim) => {
+  const { proxy, owner } = await startBoth(sim);
+  const [subscriber, publisher] = [await proxy.connect(2), await proxy.connect(2)];
+  await publisher.must("GET", "k");
+  sim.network.route(proxy.host, owner.host).extraDelayMs = 20;
+  void run(subscriber, "SUBSCRIBE a, SUBSCRIBE b, SUBSCRIBE c");
+  await sim.sleep(10);
+  expect(await publisher.call("PUBLISH", "c", "m")).toBe(1);
+});
+
+scenario("a watch survives a move, and still notices a change", async (sim) => {
+  const { proxy, owner, other } = await startBoth(sim);
+  const [first, second] = [await proxy.connect(2), await proxy.connect(2)];
+  await run(first, "SET k 1, WATCH k");
+  await second.must("WATCH", "k");
+  await migrateSlot(sim, owner, other, SLOT);
+  expect((await run(first, "MULTI, INCR k, EXEC")).at(-1)).toEqual([2]);
+  expect((await run(second, "MULTI, INCR k, EXEC")).at(-1)).toBeNull();
+});
+
+scenario("EXEC names a watch in another database, and runs nothing", async (sim) => {
+  const { proxy } = await startBoth(sim);
+  const client = await proxy.connect(2);
+  const replies = await run(client, "WATCH k, SELECT 1, MULTI, INCR k, EXEC, MULTI, INCR k, EXEC");
+  expect(String(replies[4])).toContain("cannot watch the keys of one database");
+  expect(replies.at(-1)).toEqual([1]);
+});
+
+scenario(
+  "a subscriber gets the notifications of other databases once, and their publishers count it",
+  async (sim) => {
+    const { cluster, proxy } = await startBoth(sim);
+    for (const server of cluster.servers) await server.must("CONFIG", "SET", "notify-keyspace-events", "E$");
+    const [subscriber, writer] = [await proxy.connect(2), await proxy.connect()];
+    await subscriber.must("PSUBSCRIBE", "*");
+    await run(writer, "SET a 1, SET b 1, SET c 1, SELECT 1, SET d 1, SELECT 2, SET e 1");
+    for (const database of [0, 1, 2])
+      expect(await run(writer, `SELECT ${database}, PUBLISH c ${database}`)).toEqual(["OK", 1]);
+    await sim.sleep(500);
+    expect(subscriber.messages.map(String).toSorted().join("")).toBe("012abcde");
+  },
+);
+
+scenario(
+  "INFO shows an exempt database as safe from eviction, also while another shard is paused",
+  async (sim) => {
+    const { proxy, owner, other } = await startBoth(sim);
+    const client = await proxy.connect(2);
+    await client.must("SET", "k", 1);
+    await owner.must("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+    expect(await client.call("INFO")).toContain("maxmemory_policy:allkeys-lru");
+    await owner.must("CONFIG", "SET", "maxmemory-exempt-databases", 2);
+    other.process!.isPaused = true;
+    const info = await client.call("INFO");
+    for (const line of [
+      "maxmemory_policy:noeviction",
+      "db2:keys=1,",
+      "cluster_enabled:0",
+      "unavailable_shards:1",
+    ])
+      expect(info).toContain(line);
+  },
+);
+
+scenario("a transaction on database 0 is not repeated without its watch", async (sim) => {
+  const { proxy, cluster } = await startBoth(sim);
+  const slot = slotOf("a");
+  const source = (await cluster.ownerOf(slot))!;
+  const target = cluster.servers.find((server) => server !== source)!;
+  const client = await proxy.connect();
+  await run(client, "SET a 1, WATCH a");
+  await source.must("SET", "a", 2);
+  await source.must("CLUSTER", "SETSLOT", slot, "MIGRATING", String(await target.must("CLUSTER", "MYID")));
+  const replies = run(client, "MULTI, MSET a 3 {a}b 3, EXEC");
+  await sim.sleep(30);
+  await source.must("CLUSTER", "SETSLOT", slot, "STABLE");
+  expect((await replies).at(-1)).toBeNull();
+  expect(await client.call("GET", "a")).toBe("2");
+});
