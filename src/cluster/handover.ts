@@ -7,7 +7,8 @@
 import { pinnedDatabaseOf, pinnedSlotOf } from "../engine/pinned-slots.ts";
 import type { NodeId } from "./bus/message.ts";
 import { sendToPeer } from "./failover/write-acks/messages.ts";
-import { type ClusterNode, isSuspectedOrFailed } from "./node.ts";
+import { ping } from "./gossip/heartbeats.ts";
+import { type ClusterNode, isInHandshake, isSuspectedOrFailed } from "./node.ts";
 import type { ClusterState } from "./state.ts";
 import type { Handover, StreamPosition } from "./state/handovers.ts";
 import type { Link } from "./state/link.ts";
@@ -20,14 +21,22 @@ const RENEW_MS = 10_000;
 /** The transfer proceeds without the missing markers after this time. Earlier releases send none. */
 const MAX_WAIT_MS = 1000;
 
-const livePeers = (state: Readonly<ClusterState>): ClusterNode[] =>
-  state.peers().filter((node) => node.linkUp && !isSuspectedOrFailed(node));
+const markerWaitMs = ({ options }: ClusterState): number =>
+  Math.min(MAX_WAIT_MS, options.manualFailoverTimeoutMs / 4);
+
+const isLive = (node: ClusterNode): boolean => node.linkUp && !isSuspectedOrFailed(node);
+
+/** True until the node's first heartbeat, which shows whether it can be asked for a marker. */
+const isJoining = (node: ClusterNode): boolean =>
+  (isInHandshake(node) || node.dataReceivedAtMs === 0) && !isSuspectedOrFailed(node);
 
 const databasesIn = (slots: readonly number[]): number[] =>
   slots.map(pinnedDatabaseOf).filter((database) => database !== undefined);
 
 const ownStream = ({ state, nowMs }: StepContext): string =>
   (state.handovers.stream ??= `${state.myself.id}@${nowMs}`);
+
+export const publisherOf = (stream: string): NodeId => stream.split("@", 1)[0]!;
 
 const hasAllMarkers = ({ awaitedHere, awaitedAtSource }: Handover): boolean =>
   awaitedHere.size + awaitedAtSource.size === 0;
@@ -40,29 +49,62 @@ export function prepareHandover(step: StepContext, slots: readonly number[], sou
   let handover = state.handovers.incoming.get(databases[0]!);
   if (handover?.source !== source || nowMs - handover.startedAtMs > RENEW_MS)
     handover = startHandover(step, databases, source);
-  const waitMs = Math.min(MAX_WAIT_MS, state.options.manualFailoverTimeoutMs / 4);
-  return hasAllMarkers(handover) || nowMs - handover.startedAtMs >= waitMs;
+  if (nowMs - handover.startedAtMs >= markerWaitMs(state)) return true;
+  requestMarkers(step, handover, databases);
+  return (
+    hasAllMarkers(handover) &&
+    ![...state.nodes.values()].some((node) => node !== state.myself && isJoining(node))
+  );
 }
 
 function startHandover(step: StepContext, databases: readonly number[], source: NodeId): Handover {
-  const { handovers, nodes } = step.state;
-  const peers = livePeers(step.state).filter(({ dialect }) => dialect === "slotmesh");
-  const ids = peers.map(({ id }) => id);
+  const { handovers } = step.state;
   const handover: Handover = {
     id: `${ownStream(step)}#${++handovers.startedCount}`,
     source,
     startedAtMs: step.nowMs,
-    awaitedHere: new Set(ids),
-    awaitedAtSource: new Set(ids.filter((id) => id !== source)),
+    askedAtMs: new Map(),
+    awaitedHere: new Set(),
+    awaitedAtSource: new Set(),
     starts: new Map([[ownStream(step), handovers.publishedCount]]),
+    silent: new Set(),
   };
   for (const database of databases) handovers.incoming.set(database, handover);
   step.do({ type: "handoverStarted", handover, databases });
-  // This marker precedes the request on its link, so the source's own marker confirms it.
-  sendMarker(step, nodes.get(source), handover.id, step.state.myself.id);
-  for (const peer of peers)
-    sendToPeer(step, peer, "markerRequest", [handover.id, source, ...databases].join(" "));
   return handover;
+}
+
+/** Asks each live peer, and repeats the request if a marker is late: a new node may not have all its links yet. */
+function requestMarkers(step: StepContext, handover: Handover, databases: readonly number[]): void {
+  const { state, nowMs } = step;
+  const { id, source, askedAtMs, awaitedHere, awaitedAtSource } = handover;
+  for (const peer of state.peers()) {
+    if (!isLive(peer) || peer.dialect !== "slotmesh") continue;
+    const lastMs = askedAtMs.get(peer.id);
+    if (lastMs === undefined) {
+      awaitedHere.add(peer.id);
+      if (peer.id !== source) awaitedAtSource.add(peer.id);
+    } else {
+      const isAwaited = awaitedHere.has(peer.id) || awaitedAtSource.has(peer.id);
+      if (!isAwaited || nowMs - lastMs < markerWaitMs(state) / 5) continue;
+      ping(step, peer); // the reply distinguishes an earlier release from a frozen node
+    }
+    askedAtMs.set(peer.id, nowMs);
+    // This marker precedes the request on its link, so the source's own marker confirms it.
+    if (peer.id === source) sendMarker(step, peer, id, state.myself.id);
+    sendToPeer(step, peer, "markerRequest", [id, source, ...databases].join(" "));
+  }
+}
+
+function recordSilentPeers(
+  { state, nowMs }: StepContext,
+  { awaitedAtSource, silent, source }: Handover,
+): void {
+  for (const peer of state.peers()) {
+    const silentMs = nowMs - Math.max(peer.pingSentAtMs || nowMs, peer.dataReceivedAtMs);
+    const isFrozen = awaitedAtSource.has(peer.id) && silentMs >= markerWaitMs(state) / 2;
+    if (peer.id !== source && (isFrozen || !isLive(peer))) silent.add(peer.id);
+  }
 }
 
 /**
@@ -77,8 +119,11 @@ export function endHandover(
 ): void {
   const { incoming, lastBeforeTransfer } = step.state.handovers;
   for (const database of databasesIn(slots)) {
-    const id = incoming.get(database)?.id;
-    if (id !== undefined) step.do({ type: "handoverEnded", id, database, isTaken });
+    const handover = incoming.get(database);
+    if (handover !== undefined) {
+      recordSilentPeers(step, handover);
+      step.do({ type: "handoverEnded", id: handover.id, database, isTaken });
+    }
     incoming.delete(database);
     if (position !== undefined) lastBeforeTransfer.set(database, position);
   }
@@ -112,6 +157,7 @@ export function handleMarker(step: StepContext, link: Link, sender: ClusterNode,
   const [id = "", targetId = "", stream = "", count] = text.split(" ");
   const number = Number(count);
   link.position = Number.isSafeInteger(number) ? { stream, number } : undefined;
+  sender.lastPosition = link.position;
   const target = nodes.get(targetId);
   if (link.position === undefined || target === undefined || target === sender) return;
   if (target !== myself) return sendToPeer(step, target, "markerSeen", `${id} ${sender.id}`);
@@ -132,19 +178,23 @@ const findIncoming = ({ state }: StepContext, id: string): Handover | undefined 
   [...state.handovers.incoming.values()].find((handover) => handover.id === id);
 
 /** Counts a received Pub/Sub message. Returns its position if the link is numbered. */
-export function countMessage(link: Link): StreamPosition | undefined {
-  return (link.position &&= { stream: link.position.stream, number: link.position.number + 1 });
+export function countMessage(link: Link, sender: ClusterNode): StreamPosition | undefined {
+  link.position &&= { stream: link.position.stream, number: link.position.number + 1 };
+  return (sender.lastPosition = link.position);
 }
 
-/** Source: returns the last received number of each stream, or undefined if a live peer has sent no marker. */
+/**
+ * Source: returns the last received number of each stream. A live peer without a marker is listed under its id,
+ * which names no stream, so the target refuses the ticket unless that peer was silent.
+ */
 export function streamPositions(state: Readonly<ClusterState>): Map<string, number> | undefined {
   const { stream, publishedCount } = state.handovers;
   if (stream === undefined) return undefined;
   const positions = new Map([[stream, publishedCount]]);
-  const unnumbered = new Set(livePeers(state));
-  for (const { node, position } of state.links.values()) {
-    if (node === undefined || position === undefined) continue;
-    if (unnumbered.delete(node)) positions.set(position.stream, position.number);
+  for (const peer of state.peers()) {
+    const { id, lastPosition } = peer;
+    if (lastPosition !== undefined) positions.set(lastPosition.stream, lastPosition.number);
+    else if (isLive(peer)) positions.set(id, 0);
   }
-  return unnumbered.size === 0 ? positions : undefined;
+  return positions;
 }

@@ -1,4 +1,5 @@
 // The record that is kept for each known cluster node, including the local node, and helpers for its flags.
+import type { StreamPosition } from "./state/handovers.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -87,6 +88,8 @@ export interface ClusterNode {
   metAtMs: number;
   /** When any data was last received from the node. */
   dataReceivedAtMs: number;
+  /** The node's last Pub/Sub message, if it was numbered (see handover.ts). Outlives the link. */
+  lastPosition: StreamPosition | undefined;
   /** When FAIL was set. */
   failedAtMs: number;
   /** When PFAIL or FAIL was last cleared. */
@@ -203,6 +206,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     knownSinceMs: nowMs,
     metAtMs: 0,
     dataReceivedAtMs: 0,
+    lastPosition: undefined,
     failedAtMs: 0,
     recoveredAtMs: 0,
     candidateAskedAtMs: 0,

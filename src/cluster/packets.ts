@@ -143,7 +143,7 @@ function dispatchFromKnown(
     case "publishShard": {
       const { channel, payload } = body;
       const shard = body.type === "publishShard";
-      const position = countMessage(link);
+      const position = countMessage(link, sender);
       return step.do({ type: "deliver", shard, channel, payload, publisher: sender.id, position });
     }
     default:

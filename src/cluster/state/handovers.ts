@@ -12,11 +12,15 @@ export interface Handover {
   readonly id: string;
   readonly source: NodeId;
   readonly startedAtMs: number;
+  /** By peer: the time of the last request for a marker. */
+  readonly askedAtMs: Map<NodeId, number>;
   /** The peers whose marker has not yet reached this node, and the source. */
   readonly awaitedHere: Set<NodeId>;
   readonly awaitedAtSource: Set<NodeId>;
   /** By stream: the number after which this node receives every message. */
   readonly starts: Map<string, number>;
+  /** The peers that were frozen or dead at the transfer. They need no marker. */
+  readonly silent: Set<NodeId>;
 }
 
 export class Handovers {

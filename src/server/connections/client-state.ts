@@ -1,7 +1,7 @@
 // The states of a client. Only a ready client runs requests. The variants without fields are shared
 // constants, so the dispatcher's check is one comparison with READY.
 
-export type BlockedOn = "keys" | "other";
+export type BlockedOn = "keys" | "acks" | "other";
 
 export type ClientState =
   | { readonly kind: "ready" }

@@ -124,6 +124,7 @@ export class AckWaiters {
     if (waiter.isDone() || client.cannotBlock) return waiter.notify(reply);
     this.#clients.set(client, waiter);
     this.parts.blockedClients.block(client, timeoutMs, {
+      on: "acks",
       timedOut: waiter.notify,
       ended: () => this.#clients.delete(client),
     });

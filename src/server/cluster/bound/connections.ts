@@ -119,7 +119,8 @@ export class BoundConnections implements Bindings {
     pubsub.unsubscribeAll(client);
     pubsub.push(client, bytesOf(`>3\r\n${bulk(MOVED_PUSH)}${bulk(moved)}${bulk(ticket)}`));
     client.movedError = new ReplyError(moved);
-    if (client.isBlockedOnKeys) blockedClients.unblockWithError(client, client.movedError);
+    if (client.state.kind === "blocked" && client.state.on !== "other")
+      blockedClients.unblockWithError(client, client.movedError);
   }
 
   #ticketFor(client: ClientConnection, { handover, positions }: Transfer): Ticket {

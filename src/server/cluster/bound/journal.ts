@@ -2,6 +2,7 @@
 // messages since the start of the handover, and the keys that have changed since the transfer.
 import type { NodeId } from "../../../cluster/bus/message.ts";
 import type { PubSubMessage } from "../../../cluster/bus/pubsub.ts";
+import { publisherOf } from "../../../cluster/handover.ts";
 import type { Handover, StreamPosition } from "../../../cluster/state/handovers.ts";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { Glob } from "../../../resp/glob.ts";
@@ -111,9 +112,10 @@ export class Journal {
   /** Returns the messages that follow the ticket, in order. Throws a ReplyError if any could be missing. */
   messagesAfter({ positions, subscriptions }: Ticket): MissedMessage[] {
     if (this.#nameBytes > MAX_NAME_BYTES) throw cannotResume(OVERFLOW);
-    const { starts } = this.handover;
-    if (positions === null || positions.some(([stream, number]) => number < (starts.get(stream) ?? Infinity)))
-      throw cannotResume(UNNUMBERED);
+    const { silent, starts } = this.handover;
+    const isCovered = ([stream, number]: readonly [string, number]): boolean =>
+      number >= (starts.get(stream) ?? Infinity) || silent.has(publisherOf(stream));
+    if (positions === null || !positions.every(isCovered)) throw cannotResume(UNNUMBERED);
     const delivered = new Map(positions);
     const missed: MissedMessage[] = [];
     let bytes = 0; // overlapping patterns multiply the messages

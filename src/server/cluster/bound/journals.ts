@@ -83,10 +83,13 @@ export class Journals implements KeyListener {
     this.feed.refresh();
   }
 
-  /** The messages before a publisher's marker precede every valid ticket. */
+  /** The messages before a publisher's marker precede every valid ticket, unless the publisher was silent. */
   onMessage(message: PubSubMessage, publisher: NodeId, position: StreamPosition | undefined): void {
-    for (const journal of this.#open.values())
-      if (!journal.handover.awaitedHere.has(publisher)) journal.addMessage(message, position ?? "unnumbered");
+    for (const journal of this.#open.values()) {
+      const { awaitedHere, silent } = journal.handover;
+      if (!awaitedHere.has(publisher) || silent.has(publisher))
+        journal.addMessage(message, position ?? "unnumbered");
+    }
   }
 
   onNotification(database: number, channel: Uint8Array, payload: Uint8Array): void {

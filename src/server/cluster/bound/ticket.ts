@@ -10,7 +10,7 @@ export interface Ticket {
   readonly database: number;
   /** The id of the handover. Empty after an unplanned transfer. */
   readonly handover: string;
-  /** The last delivered number of each stream. Null if the former owner could not number all messages. */
+  /** The last delivered number of each stream. Null if the former owner has numbered no messages. */
   readonly positions: readonly (readonly [stream: string, number: number])[] | null;
   readonly subscriptions: readonly Subscription[];
   /** Null if a watched key may have changed. */

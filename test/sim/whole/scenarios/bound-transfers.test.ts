@@ -100,6 +100,73 @@ for (const acks of [0, 1])
       }),
   );
 
+for (const fault of ["pause", "kill"] as const) {
+  const layout = pinned([1, 0, 1], { "cluster-node-timeout": 15_000 });
+  const publishers = ["m0", "r0a", "m1"];
+
+  bedScenario(`a failover keeps each message once after the ${fault} of a third node`, layout, (bed) =>
+    expectExactDelivery(bed, publishers, async () => {
+      bed[fault]("r2a");
+      await bed.must("r0a", "CLUSTER FAILOVER");
+    }),
+  );
+
+  bedScenario(`moves keep each message once after the ${fault} of a third node`, layout, (bed) =>
+    expectExactDelivery(bed, publishers, async () => {
+      await moveDatabase(bed, "m0", "m1"); // m1 keeps the third node's position from this move
+      bed[fault]("r2a");
+      await (await Export.start(bed, "m1", "m2", [SLOT])).result();
+      await (await Export.start(bed, "m2", "m0", [SLOT])).result();
+      expect(bed.claims("m0", SLOT)).toBe(true);
+    }),
+  );
+}
+
+bedScenario("a third node that continues after a move causes no gap", pinned([0, 0, 1]), async (bed) => {
+  await bed.until(() => bed.state("m1").nodes.get(bed.server("r2a").id)?.dialect === "slotmesh", 5000);
+  const [prompt, late] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "SUBSCRIBE c")];
+  const publisher = await select(bed, "r2a", 0);
+  bed.delayBus("r2a", "m1", 150);
+  await publisher.must("PUBLISH", "other", "arrives during the move");
+  bed.pause("r2a");
+  const published = publisher.call("PUBLISH", "c", "x");
+  await Export.start(bed, "m0", "m1", [SLOT]);
+  const { pushes } = await follow(bed, prompt);
+  bed.resume("r2a");
+  await published;
+  await bed.sim.sleep(500);
+  expect(pushes).toEqual([["message", "c", "x"]]);
+  const ticket = await ticketOf(bed, late);
+  expect(await (await bind(bed, "m1")).call(...RESUME, ticket)).toMatch(/did not number/);
+});
+
+bedScenario("a publisher that dies after its marker closes no subscriber", pinned([0, 0, 1]), async (bed) => {
+  const subscriber = await bindAndRun(bed, "SUBSCRIBE c");
+  bed.delayBus("m2", "m0", 600);
+  await Export.start(bed, "m0", "m1", [SLOT]);
+  await bed.until(() => bed.state("r2a").handovers.stream !== undefined, 1000);
+  await bed.must("r2a", "PUBLISH c x");
+  await bed.until(() => subscriber.pushes.length > 0, 1000);
+  bed.kill("r2a");
+  expect((await follow(bed, subscriber)).pushes).toEqual([["message", "c", "x"]]);
+});
+
+bedScenario("a lost marker request is repeated", pinned([0, 0, 1]), async (bed) => {
+  const subscriber = await bindAndRun(bed, "SUBSCRIBE c");
+  await bed.must("r2a", "DEBUG DROP-CLUSTER-PACKET-FILTER 9");
+  await Export.start(bed, "m0", "m1", [SLOT]);
+  await bed.sim.sleep(300);
+  await bed.must("r2a", "DEBUG DROP-CLUSTER-PACKET-FILTER -1");
+  expect((await follow(bed, subscriber)).pushes).toEqual([]);
+});
+
+for (const wait of ["WAIT 1 0", "WAITAOF 0 1 0"])
+  bedScenario(`a ticket ends ${wait}`, pinned([0, 0, 0]), async (bed) => {
+    const replies = run(await bindAndRun(bed, "SET a 1, WATCH a"), wait);
+    await moveDatabase(bed, "m0", "m1");
+    expect(await replies).toEqual([MOVED]);
+  });
+
 bedScenario("a failover on shutdown keeps each message once", pinned([1, 0, 0]), (bed) =>
   expectExactDelivery(bed, ["r0a", "m1"], async () => void (await bed.call("m0", "SHUTDOWN FAILOVER"))),
 );

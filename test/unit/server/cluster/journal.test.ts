@@ -7,7 +7,15 @@ import type { Subscription } from "../../../../src/server/cluster/bound/ticket.t
 function openJournal() {
   const awaited = { awaitedHere: new Set<string>(), awaitedAtSource: new Set<string>() };
   const journal = new Journal(
-    { id: "h", source: "s", startedAtMs: 0, starts: new Map([["s", 5]]), ...awaited },
+    {
+      id: "h",
+      source: "s",
+      startedAtMs: 0,
+      starts: new Map([["s", 5]]),
+      askedAtMs: new Map(),
+      silent: new Set(),
+      ...awaited,
+    },
     1,
     0,
   );
