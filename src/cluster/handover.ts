@@ -26,9 +26,10 @@ const markerWaitMs = ({ options }: ClusterState): number =>
 
 const isLive = (node: ClusterNode): boolean => node.linkUp && !isSuspectedOrFailed(node);
 
-/** True until the node's first heartbeat, which shows whether it can be asked for a marker. */
-const isJoining = (node: ClusterNode): boolean =>
-  (isInHandshake(node) || node.dataReceivedAtMs === 0) && !isSuspectedOrFailed(node);
+/** True if the node cannot be asked for a marker yet, because its link or its first heartbeat is pending. */
+const isConnecting = (node: ClusterNode): boolean =>
+  ((!node.linkUp && !node.wasLinkRefused) || isInHandshake(node) || node.dataReceivedAtMs === 0) &&
+  !isSuspectedOrFailed(node);
 
 const databasesIn = (slots: readonly number[]): number[] =>
   slots.map(pinnedDatabaseOf).filter((database) => database !== undefined);
@@ -53,7 +54,7 @@ export function prepareHandover(step: StepContext, slots: readonly number[], sou
   requestMarkers(step, handover, databases);
   return (
     hasAllMarkers(handover) &&
-    ![...state.nodes.values()].some((node) => node !== state.myself && isJoining(node))
+    ![...state.nodes.values()].some((node) => node !== state.myself && isConnecting(node))
   );
 }
 

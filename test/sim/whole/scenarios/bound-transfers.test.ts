@@ -16,12 +16,20 @@ async function bindAndRun(bed: Testbed, requests: string): Promise<Connection> {
   return connection;
 }
 
+/** A node that has just joined publishes only to the peers to which it already has a link. */
+function untilLinked(bed: Testbed): Promise<void> {
+  const isLinked = (from: string, to: string): boolean =>
+    from === to || bed.state(from).nodes.get(bed.server(to).id)?.linkUp === true;
+  return bed.until(() => bed.names.every((from) => bed.names.every((to) => isLinked(from, to))), 5000);
+}
+
 /** Publishes on the nodes during `transfer`. One subscriber follows each ticket at once, and one only at the end. */
 async function expectExactDelivery(
   bed: Testbed,
   names: string[],
   transfer: () => Promise<void>,
 ): Promise<void> {
+  await untilLinked(bed);
   const subscribe = `SUBSCRIBE news, PSUBSCRIBE n*, SSUBSCRIBE ${SHARD_CHANNEL}`;
   let [prompt, late] = [await bindAndRun(bed, subscribe), await bindAndRun(bed, subscribe)];
   const phase = { isPublishing: true, isFollowing: true };
@@ -123,7 +131,7 @@ for (const fault of ["pause", "kill"] as const) {
 }
 
 bedScenario("a third node that continues after a move causes no gap", pinned([0, 0, 1]), async (bed) => {
-  await bed.until(() => bed.state("m1").nodes.get(bed.server("r2a").id)?.dialect === "slotmesh", 5000);
+  await untilLinked(bed);
   const [prompt, late] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "SUBSCRIBE c")];
   const publisher = await select(bed, "r2a", 0);
   bed.delayBus("r2a", "m1", 150);
@@ -141,6 +149,7 @@ bedScenario("a third node that continues after a move causes no gap", pinned([0,
 });
 
 bedScenario("a publisher that dies after its marker closes no subscriber", pinned([0, 0, 1]), async (bed) => {
+  await untilLinked(bed);
   const subscriber = await bindAndRun(bed, "SUBSCRIBE c");
   bed.delayBus("m2", "m0", 600);
   await Export.start(bed, "m0", "m1", [SLOT]);
