@@ -67,7 +67,9 @@ export class ProxyProcess {
       if (this.#process.problem !== undefined) continue;
       if (this.parts.findObstacle?.() !== undefined) this.#process.suspend();
       // If the update fails, the proxy keeps its last files.
-      await (this.#isListening ? this.#writeFiles() : this.#probe()).catch(() => {});
+      // The probe needs them too: it logs in with the current password, which may be newer than the proxy.
+      await this.#writeFiles().catch(() => {});
+      if (!this.#isListening) await this.#probe().catch(() => {});
     }
   }
 
