@@ -13,6 +13,12 @@ const users = { default: "on nopass ~* &* +@all", a: "on >p ~a* &* +@all", b: "o
 
 async function startBoth(sim: Simulation, options: PoolOptions = {}, replicas = 0) {
   const cluster = await startCluster(sim, { replicas, directives });
+  // A node publishes only to the peers to which it already has a link.
+  for (const server of cluster.servers)
+    await sim.until(
+      "the nodes are linked",
+      async () => !String(await server.must("CLUSTER", "NODES")).includes("disconnected"),
+    );
   const proxy = await ProxyServer.start(sim, cluster.servers, options);
   return { cluster, proxy, owner: (await cluster.ownerOf(SLOT))!, other: cluster.servers[0]! };
 }
