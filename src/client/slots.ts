@@ -39,7 +39,11 @@ export function slotOf(bytes: Uint8Array, from: number, to: number): number {
 export interface SlotOwners {
   readonly first: number;
   readonly last: number;
-  readonly nodes: readonly { readonly host: string; readonly port: number; readonly id?: string }[];
+  readonly nodes: readonly {
+    readonly host: string;
+    readonly port: number;
+    readonly id?: string | undefined;
+  }[];
 }
 
 /**
@@ -60,7 +64,7 @@ export function readSlots(reply: ReplyValue, queriedHost: string): readonly Slot
         return {
           host: isKnown ? host : queriedHost,
           port: Number(port),
-          ...(typeof id === "string" && { id }),
+          id: typeof id === "string" ? id : undefined,
         };
       }),
     };

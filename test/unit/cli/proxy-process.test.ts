@@ -1,6 +1,5 @@
 import { expect, spyOn, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Member } from "../../../src/cli/cluster/formation.ts";
 import { ProxyProcess } from "../../../src/cli/cluster/proxy-process.ts";
@@ -8,12 +7,12 @@ import { SupervisedProcess } from "../../../src/cli/supervised-process.ts";
 import type { LinkPool } from "../../../src/client/link-pool.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
+import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 
 test("a proxy that starts during a password rotation gets the new password", async () => {
-  const dir = mkdtempSync(join(tmpdir(), "slotmesh-test-"));
-  scope.defer(() => rmSync(dir, { recursive: true }));
+  const dir = tempDir(scope);
   writeFileSync(join(dir, "redis.conf"), "");
   writeFileSync(join(dir, "proxy.acl"), "user default on >old\n");
   const run = spyOn(SupervisedProcess.prototype, "run").mockImplementation(async function (
@@ -33,7 +32,11 @@ test("a proxy that starts during a password rotation gets the new password", asy
       return { askBytes: async () => ["user default on >new"], close() {} };
     },
   };
-  const member = { dir, args: () => ["server", join(dir, "redis.conf")], login: () => ({ password: "new" }) };
+  const member = {
+    dir,
+    args: () => ["server", join(dir, "redis.conf")],
+    login: () => ({ name: "default", password: "new" }),
+  };
   const proxy = new ProxyProcess({
     dir,
     listen,

@@ -242,9 +242,15 @@ export class PubSubHub implements MasterWatcher {
 
   /** A single server's subscriber misses messages only if it is disconnected, and libraries rely on that. */
   #onFeedLost(feed: SubscriberLink): void {
-    for (const { required, clients } of this.#topics.values())
-      if (required[0] === feed)
-        for (const client of clients) client.onGap?.(`its subscription on ${feed.shard.name} was lost`);
+    const supplied = [...this.#topics.values()].filter(({ required }) => required[0] === feed);
+    const reason = `its subscription on ${feed.shard.name} was lost`;
+    for (const { clients } of supplied) for (const client of clients) client.onGap?.(reason);
+    // A reply on the next connection would hide the silence.
+    if (feed.silentMs >= LOSSY_SILENCE_MS)
+      disconnectClients(
+        supplied.filter((topic) => this.#isBroadcast(topic)),
+        `${reason} after it had gone silent`,
+      );
   }
 
   #isBroadcast({ kind }: Topic): boolean {

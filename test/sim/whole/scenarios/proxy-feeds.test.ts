@@ -28,6 +28,12 @@ const stallProxy: Fault = async (sim, _, proxy) => {
   proxy.isPaused = false;
 };
 
+const killAfterSilence: Fault = async (sim, [source]) => {
+  source!.process!.isPaused = true;
+  await sim.sleep(3000);
+  source!.kill();
+};
+
 const CASES: readonly (readonly [name: string, isClosed: boolean, fault: Fault])[] = [
   ["the source is paused", true, (_, servers) => (servers[0]!.process!.isPaused = true)],
   [
@@ -36,6 +42,7 @@ const CASES: readonly (readonly [name: string, isClosed: boolean, fault: Fault])
     (sim, [source]) => sim.network.route(source!.host, PROXY_HOST).cut(),
   ],
   ["the source is cut off from the bus", true, isolate(0)],
+  ["the source is killed after a silence", true, killAfterSilence],
   ["the source is killed", false, (_, servers) => servers[0]!.kill()],
   ["another master is paused", false, (_, servers) => (servers[1]!.process!.isPaused = true)],
   ["another master is cut off from the bus", false, isolate(1)],

@@ -144,9 +144,12 @@ class EventWorkload implements Workload {
     const written = records.filter(
       ({ periodIndex, isRequired }) => periodIndex === period.index && isRequired,
     );
-    const proxies = this.#proxies.filter(({ host }) => !period.victims.has(host));
-    const disconnected = proxies.filter(({ subscriber }) => subscriber!.isClosed);
-    assertNone(disconnected.map(({ host }) => `the proxy of ${host.site.name} has closed its subscriber`));
+    const spared = this.#proxies.filter(({ host }) => !period.victims.has(host));
+    const disconnected = spared.filter(({ subscriber }) => subscriber!.isClosed);
+    // A proxy must close the subscribers of a master that has gone silent.
+    if (period.victims.size === 0 && !period.hasUnplannedFailure)
+      assertNone(disconnected.map(({ host }) => `the proxy of ${host.site.name} has closed its subscriber`));
+    const proxies = spared.filter((proxy) => !disconnected.includes(proxy));
     let steady = written;
     await untilNoProblems("all events have arrived", async () => {
       const isSteady = await period.readSteadiness();
