@@ -4,6 +4,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { errorText, isError, ReplyCollector } from "../upstream/reply-collector.ts";
 
+export const PING = encodeRequest(["PING"]);
 /** Only the owner of the database replies without an error. */
 export const OWNER_PROBE: readonly Part[] = ["DBSIZE"];
 
@@ -20,4 +21,10 @@ export function runOn(link: ShardLink, words: readonly Part[], onSuccess?: () =>
     });
     link.send(receiver, encodeRequest(words));
   });
+}
+
+/** Resolves after any reply. Rejects with a ReplyError if the connection fails. */
+export function ping(link: ShardLink): Promise<void> {
+  link.isBlocking = false;
+  return new Promise((resolve, reject) => link.send({ take: () => resolve(), fail: reject }, PING));
 }

@@ -1,9 +1,9 @@
 // Watches over the own link of a client that may be waiting for pushes. A node that has stalled or is cut off hands
 // nothing over, and its connection stays open.
-import { encodeRequest } from "../../resp/encode.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { ReplyCollector } from "../upstream/reply-collector.ts";
 import { CHECK_INTERVAL_MS } from "./database.ts";
+import { PING } from "./own-requests.ts";
 import type { Owner } from "./owner.ts";
 
 /** A slot map is seldom outdated for longer. */
@@ -11,7 +11,6 @@ const MAX_UNLISTED_MS = 2000;
 const PING_INTERVAL_MS = 2000;
 /** Used if the pool has no `timeout`: the default `cluster-node-timeout`. */
 const PING_TIMEOUT_MS = 15_000;
-export const PING = encodeRequest(["PING"]);
 
 /** The durations count checks, so that a stall of this process does not count. */
 export class OwnerCheck {

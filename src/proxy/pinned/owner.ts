@@ -15,11 +15,12 @@ import type { ConnectionProfile } from "../upstream/profile.ts";
 import { bulksOf } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import type { PinnedDatabase } from "./database.ts";
-import { OWNER_PROBE, runOn } from "./own-requests.ts";
+import { OWNER_PROBE, ping, runOn } from "./own-requests.ts";
 
 const PUSH = ">".charCodeAt(0);
 const ARRAY = "*".charCodeAt(0);
 const TRACKING_PUSHES = new Set(["invalidate", "tracking-redir-broken"]);
+const MAX_QUIET_MS = 1000;
 const LINK_LOST = new ReplyError("ERR the connection to the owner was lost");
 
 /** A watch, subscriptions or tracking. */
@@ -140,10 +141,21 @@ export class Owner implements PushListener {
   linkFor(needsOwnLink: boolean): ShardLink | undefined {
     const own = this.#own;
     if (own.kind === "moved" || !this.#hasCurrentProfile) return undefined;
+    if (this.#doubtfulLink(needsOwnLink) !== undefined) return undefined;
     if (!needsOwnLink && !this.hasState) return this.sharedLink.isOpen ? this.sharedLink : undefined;
     return own.kind === "open" && !this.#needsUpdate(own.profile) && !this.states.tracking.needsSetup
       ? own.link
       : undefined;
+  }
+
+  /**
+   * Returns the request's link if it needs a PING first. A connection to a machine that has rebooted looks open until
+   * its next use, and the outcome of that request would be unknown. Another login may lack the permission for PING.
+   */
+  #doubtfulLink(needsOwnLink: boolean): ShardLink | undefined {
+    const link = needsOwnLink ? this.ownLink : this.sharedLink;
+    const isQuiet = link?.isOpen === true && link.quietMs > MAX_QUIET_MS;
+    return isQuiet && !this.hasState && this.#profile.login === undefined ? link : undefined;
   }
 
   /** A RESP2 subscriber can neither change its connection nor run a script. */
@@ -154,7 +166,9 @@ export class Owner implements PushListener {
   /** Does what `linkFor` needs. No request may be in flight. Rejects with a ReplyError. */
   async prepare(needsOwnLink: boolean): Promise<void> {
     const own = this.#own;
+    const doubtful = this.#doubtfulLink(needsOwnLink);
     if (own.kind === "moved") await this.#resume(own);
+    else if (doubtful !== undefined) await ping(doubtful);
     else if (!needsOwnLink && !this.hasState) await this.sharedLink.untilOpen();
     else if (own.kind === "open") await this.#update(own);
     else await this.#open();

@@ -20,7 +20,8 @@ import {
 } from "../upstream/reply-collector.ts";
 import { rewriting } from "../upstream/rewriting.ts";
 import { PinnedDatabase, type StatefulSession } from "./database.ts";
-import { OwnerCheck, PING } from "./owner-check.ts";
+import { PING } from "./own-requests.ts";
+import { OwnerCheck } from "./owner-check.ts";
 import { type LinkStates, Owner } from "./owner.ts";
 import { OwnerQueue } from "./request-queue.ts";
 import { type OwnerCommand, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";

@@ -63,6 +63,7 @@ export class ShardLink {
   #hasEnded = false;
   /** Time of the last input, or of the first request after the link was idle. */
   #progressAtMs = 0;
+  #receivedAtMs = 0;
   readonly #counts: Counts;
 
   constructor(
@@ -132,6 +133,11 @@ export class ShardLink {
   /** True if a request would be written now. */
   get isOpen(): boolean {
     return this.#outbox !== undefined;
+  }
+
+  /** Time since the last input. */
+  get quietMs(): number {
+    return this.nowMs() - this.#receivedAtMs;
   }
 
   /** Connects if necessary. Rejects with a ReplyError. */
@@ -283,7 +289,7 @@ export class ShardLink {
   }
 
   #received(chunk: Uint8Array): void {
-    this.#progressAtMs = this.nowMs();
+    this.#progressAtMs = this.#receivedAtMs = this.nowMs();
     this.#counts.responseBytes += chunk.length;
     const connection = this.#connection;
     // After a handshake, the callers of `untilOpen` have yet to send their requests.

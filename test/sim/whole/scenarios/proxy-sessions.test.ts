@@ -172,3 +172,15 @@ scenario("a transaction on database 0 is not repeated without its watch", async 
   expect((await replies).at(-1)).toBeNull();
   expect(await client.call("GET", "a")).toBe("2");
 });
+
+scenario("an idle client does not notice that the owner's machine has rebooted", async (sim) => {
+  const { cluster, proxy, owner } = await startBoth(sim);
+  const client = await proxy.connect(2);
+  const requests = "RPUSH jobs a, BLPOP jobs 0";
+  await run(client, requests);
+  owner.losePower();
+  owner.start();
+  await sim.sleep(2000);
+  await cluster.untilHealthy();
+  expect(await run(client, requests)).toEqual([1, ["jobs", "a"]]);
+});
