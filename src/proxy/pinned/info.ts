@@ -22,16 +22,16 @@ function sectionsIn(reply: Uint8Array): Map<string, Map<string, Field[1]>> {
   return new Map(texts.map((text) => [text.split("\r\n", 1)[0]!, new Map(infoFields(text))]));
 }
 
-/** Returns undefined if the section must be omitted, because tools take a database that it lacks for empty. */
+/** Returns undefined unless all masters have replied, because tools take an unlisted database for empty. */
 function keyspaceOf(
-  { database, pool }: PinnedSession,
+  { database }: PinnedSession,
   ofOwner: ReadonlyMap<string, Field[1]>,
   ofAll: readonly Field[] | undefined,
 ): Field[] | undefined {
-  if (ofAll === undefined && pool.settings.database !== 0) return undefined;
+  if (ofAll === undefined) return undefined;
   const own = `db${database.index}`;
   const fields = [
-    ...(ofAll ?? []).filter(([name]) => name !== own),
+    ...ofAll.filter(([name]) => name !== own),
     ...[...ofOwner].filter(([name]) => name === own),
   ];
   return fields.toSorted(([a], [b]) => Number(a.slice(2)) - Number(b.slice(2)));

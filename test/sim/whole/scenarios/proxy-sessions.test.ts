@@ -149,7 +149,7 @@ scenario(
     const info = await client.call("INFO");
     for (const line of [
       "maxmemory_policy:noeviction",
-      "db2:keys=1,",
+      "used_memory:",
       "cluster_enabled:0",
       "unavailable_shards:1",
     ])
