@@ -55,6 +55,7 @@ export class InProcess {
   /** Number of requests that the engine passed back to a TypeScript handler. */
   fallbackCount = 0;
   readonly client = {
+    boundDatabase: 0,
     id: 1,
     name: "",
     database: 0,
