@@ -16,6 +16,8 @@ const PING_TIMEOUT_MS = 15_000;
 export class OwnerCheck {
   #link: ShardLink | undefined;
   #unlistedMs = 0;
+  /** Time without an open link, during a handover or a handshake. */
+  #preparingMs = 0;
   #sincePingMs = 0;
   #awaitsPong = false;
 
@@ -28,11 +30,15 @@ export class OwnerCheck {
     if (link !== this.#link || node === database.listedOwner) this.#unlistedMs = 0;
     else this.#unlistedMs += CHECK_INTERVAL_MS;
     this.#link = link;
+    const timeoutMs = database.set.settings.timeoutMs || PING_TIMEOUT_MS;
+    this.#preparingMs = link === undefined && owner.hasOwnLink ? this.#preparingMs + CHECK_INTERVAL_MS : 0;
+    // One check may fall into a quick handover.
+    if (this.#preparingMs > CHECK_INTERVAL_MS + timeoutMs) owner.closeOwnLink(`${node.name} does not reply`);
     if (link === undefined) return;
     if (this.#unlistedMs > (link.isBound ? MAX_UNLISTED_MS : 0))
       return owner.closeOwnLink(`${node.name} is no longer the owner`);
     this.#sincePingMs += CHECK_INTERVAL_MS;
-    if (this.#awaitsPong && this.#sincePingMs > (database.set.settings.timeoutMs || PING_TIMEOUT_MS))
+    if (this.#awaitsPong && this.#sincePingMs > timeoutMs)
       return owner.closeOwnLink(`${node.name} has not replied for ${this.#sincePingMs} ms`);
     if (link.pendingCount > 0 || this.#sincePingMs < PING_INTERVAL_MS) return;
     this.#sincePingMs = 0;

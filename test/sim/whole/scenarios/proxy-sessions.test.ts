@@ -184,3 +184,15 @@ scenario("an idle client does not notice that the owner's machine has rebooted",
   await cluster.untilHealthy();
   expect(await run(client, requests)).toEqual([1, ["jobs", "a"]]);
 });
+
+scenario("a subscriber is closed if the new owner stalls before it has the subscription", async (sim) => {
+  const { proxy, owner, other } = await startBoth(sim);
+  const subscriber = await proxy.connect(2);
+  await subscriber.must("SUBSCRIBE", "c");
+  proxy.process.isPaused = true;
+  await migrateSlot(sim, owner, other, SLOT);
+  other.process!.isPaused = true;
+  proxy.process.isPaused = false;
+  await sim.sleep(16_000);
+  expect(subscriber.isClosed).toBe(true);
+});
