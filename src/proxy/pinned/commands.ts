@@ -5,7 +5,7 @@ import type { Row } from "../../commands/table.ts";
 import { stateAfter } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { SYNTAX } from "../../resp/errors.ts";
+import { NESTED_MULTI, SYNTAX } from "../../resp/errors.ts";
 import { clientWithId, type Writer } from "../connection/client-commands.ts";
 import {
   CONNECTION_COMMANDS,
@@ -13,6 +13,7 @@ import {
   QUEUED_FOR_SHARD,
   replying,
 } from "../connection/commands.ts";
+import { QueuedTransaction } from "../connection/transaction.ts";
 import type { Merge } from "../routing/merge.ts";
 import { wordsOf } from "../routing/request-table.ts";
 import type { Route } from "../routing/route.ts";
@@ -20,7 +21,7 @@ import { SAME_ON_ALL_SHARDS } from "../sharded/commands.ts";
 import { sendToAllShards } from "../sharded/fan-out.ts";
 import { select } from "../sharded/selecting.ts";
 import type { ShardLink } from "../upstream/link.ts";
-import { ignoreReply } from "../upstream/reply-collector.ts";
+import { ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
 import { type ReplyRewrite, rewriting } from "../upstream/rewriting.ts";
 import { block, unblock } from "./blocking.ts";
 import { planConfigGet, planInfo } from "./info.ts";
@@ -108,10 +109,24 @@ function setTracking(session: PinnedSession, args: Args): void {
   client.tracking = { ...stateAfter(request, client.tracking), target };
   for (const each of pinnedSessionsOf(client)) each.startChecks();
   // The owner has enabled tracking when it answers the next request.
-  session.queue.submitOwn(
+  confirmAfterPing(session, client.reserveAwaitedReply());
+}
+
+/** Replies OK after the pushes that the owner has sent so far. */
+function confirmAfterPing({ client, queue }: PinnedSession, receiver: ReplyReceiver): void {
+  queue.submitOwn(
     PING,
-    rewriting(client.reserveAwaitedReply(), () => client.encode((reply) => reply.ok())),
+    rewriting(receiver, () => client.encode((reply) => reply.ok())),
   );
+}
+
+/** Unlike other local commands, MULTI does not stop a pipeline: a client with a cache sends it for every read. */
+function beginTransaction(session: PinnedSession): void {
+  const { client } = session;
+  if (client.transaction !== undefined) throw NESTED_MULTI;
+  client.transaction = new QueuedTransaction(client.user.rules);
+  if (session.receivesPushes) confirmAfterPing(session, client.replies.reserve());
+  else client.reply((reply) => reply.ok());
 }
 
 const setNoTouch: Writer = (client, args, reply) => {
@@ -140,6 +155,7 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
       isLocal: true,
     },
   ],
+  ["multi", { handle: beginTransaction }],
   ["watch", { handle: (session) => session.startWatch(), isBarrier: true }],
   ["role", local(writeRole)],
   ["scan", { plan: planScan }],
@@ -187,8 +203,7 @@ function connectionRouteOf(fullName: string): PinnedRoute | undefined {
     plan: QUEUED_FOR_SHARD.has(fullName) ? PLAIN_COMMANDS.read : undefined,
     handle: ({ client }, args) => handle(client, args),
     isBarrier: ["auth", "hello", "reset"].includes(fullName),
-    // The owner answers EXEC, so a pipeline of transactions need not wait at each MULTI.
-    isLocal: fullName !== "exec" && fullName !== "multi",
+    isLocal: fullName !== "exec",
   };
 }
 
