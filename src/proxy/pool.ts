@@ -53,7 +53,7 @@ export class Pool implements SessionPool {
   readonly hub: PubSubHub;
   readonly notificationHub: PubSubHub;
   readonly recipients: Recipients;
-  readonly scripts = new ScriptCache();
+  readonly scripts: ScriptCache;
   readonly partialAnswers: PartialAnswers;
   readonly hubs = new Set<PubSubHub>();
   readonly requests = new RequestTable();
@@ -87,6 +87,7 @@ export class Pool implements SessionPool {
     this.hubs.add((this.hub = new PubSubHub(this.set)));
     this.hubs.add((this.notificationHub = new PubSubHub(this.set)));
     this.recipients = new Recipients(this.hubs, this.notificationHub);
+    this.scripts = new ScriptCache(log);
     this.partialAnswers = new PartialAnswers(log);
   }
 

@@ -4,6 +4,7 @@
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { digest } from "../../io/hash.ts";
+import type { Log } from "../../io/serving/log.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ShardLink } from "./link.ts";
@@ -21,6 +22,8 @@ class RecentScripts {
   #older = new Map<string, Uint8Array>();
   #newerBytes = 0;
 
+  constructor(private readonly log: Log) {}
+
   get(name: string): Uint8Array | undefined {
     const older = this.#newer.has(name) ? undefined : this.#older.get(name);
     if (older !== undefined) this.set(name, older);
@@ -29,6 +32,14 @@ class RecentScripts {
 
   set(name: string, request: Uint8Array): void {
     if (this.#newerBytes > MAX_BYTES / 2) {
+      const count = [...this.#older.keys()].filter(
+        (older) => older !== name && !this.#newer.has(older),
+      ).length;
+      if (count > 0)
+        this.log.warn(
+          `The script cache is full, and drops its ${count} least recently used scripts. After a move or a failover, ` +
+            "EVALSHA replies NOSCRIPT for them. Pass values to scripts as arguments, instead of generating scripts.",
+        );
       this.#older = this.#newer;
       this.#newer = new Map();
       this.#newerBytes = 0;
@@ -40,13 +51,16 @@ class RecentScripts {
 
 export class ScriptCache {
   /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
-  #named = new RecentScripts();
-  #evaluated = new RecentScripts();
+  #named!: RecentScripts;
+  #evaluated!: RecentScripts;
+  /** The number of requests of `flushOn` without a reply. */
+  #flushingCount = 0;
   readonly #fetching = new Set<string>();
-  readonly #loaded = new WeakMap<
-    ShardLink,
-    { readonly connection: number; readonly requests: WeakSet<Uint8Array> }
-  >();
+  #loaded = new WeakMap<ShardLink, { readonly connection: number; readonly requests: WeakSet<Uint8Array> }>();
+
+  constructor(private readonly log: Log) {
+    this.clear();
+  }
 
   /** Remembers the script that a request contains. Returns the SHA1 digests that the request names. */
   observe({ fullName }: Row, args: Args): readonly string[] {
@@ -89,7 +103,7 @@ export class ScriptCache {
         this.#loaded.set(link, { connection: link.nextConnection, requests: new WeakSet() });
       const { requests } = this.#loaded.get(link)!;
       if (requests.has(request)) continue;
-      requests.add(request);
+      if (this.#flushingCount === 0) requests.add(request);
       this.#named.set(name, request);
       const receiver = new ReplyCollector((reply) => {
         if (isError(reply) && !errorText(reply).startsWith("NOPERM ")) requests.delete(request);
@@ -97,6 +111,13 @@ export class ScriptCache {
       link.send(receiver, request);
     }
     return link;
+  }
+
+  /** Sends a SCRIPT FLUSH that no client waits for. It may erase newer scripts, so none counts as loaded meanwhile. */
+  flushOn(link: ShardLink, request: Uint8Array): void {
+    this.#flushingCount++;
+    this.#loaded = new WeakMap();
+    link.send(new ReplyCollector(() => this.#flushingCount--), request);
   }
 
   /** Learns a script that has reached the node in another way, such as through another proxy. */
@@ -112,7 +133,7 @@ export class ScriptCache {
 
   clear(): void {
     this.#fetching.clear();
-    this.#named = new RecentScripts();
-    this.#evaluated = new RecentScripts();
+    this.#named = new RecentScripts(this.log);
+    this.#evaluated = new RecentScripts(this.log);
   }
 }

@@ -186,6 +186,13 @@ export class ProxyShard implements Destination {
     return this.nowMs() - this.#loginRefusedAtMs < Math.min(ROTATION_MS, this.pool.timeoutMs || Infinity);
   }
 
+  logLostFeed(): void {
+    this.log.warn(
+      `Pool ${this.pool.name}: the Pub/Sub connection to shard ${this.name} was lost. ` +
+        "Subscribers miss its messages until the proxy has subscribed again.",
+    );
+  }
+
   logHandshakeFailure(reason: string): void {
     if (this.nowMs() - this.#handshakeLoggedAtMs < HANDSHAKE_LOG_INTERVAL_MS) return;
     this.#handshakeLoggedAtMs = this.nowMs();

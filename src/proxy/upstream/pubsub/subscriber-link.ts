@@ -51,6 +51,8 @@ export class SubscriberLink {
   #requestCount = 0;
   #isReady = false;
   #hasReplied = false;
+  /** True once the shard has confirmed a subscription on this connection. */
+  #isConfirmed = false;
   #isClosed = false;
   #retry: Timer | undefined;
 
@@ -112,6 +114,7 @@ export class SubscriberLink {
 
   /** Call for each confirmation. A master also sends SUNSUBSCRIBE confirmations without a request. */
   onConfirmed(verb: string, name: string): void {
+    this.#isConfirmed = true;
     const { first } = this.#requests;
     if (first?.[0] === verb && first[1] === name) this.#requests.shift();
   }
@@ -134,6 +137,7 @@ export class SubscriberLink {
     this.#requests = new Fifo();
     this.#isReady = false;
     this.#hasReplied = false;
+    this.#isConfirmed = false;
   }
 
   readonly #reconnect = (): void => {
@@ -175,6 +179,8 @@ export class SubscriberLink {
 
   #onClosed({ kind, reason, cause }: Failure): void {
     const wasReady = this.#isReady;
+    const hasTopics = TOPIC_KINDS.some((each) => this.#subscriptions[each].size > 0);
+    if (this.#isConfirmed && hasTopics) this.shard.logLostFeed();
     this.#disconnect();
     if (this.#isClosed) return;
     this.#retry = after(RETRY_MS, this.#reconnect);

@@ -1,0 +1,40 @@
+import { expect, test } from "bun:test";
+import { Args } from "../../../src/engine/args.ts";
+import { deliverReply } from "../../../src/proxy/upstream/reply-collector.ts";
+import { ScriptCache } from "../../../src/proxy/upstream/script-cache.ts";
+import { bytesOf } from "../../../src/resp/byte-text.ts";
+
+function fakeLink() {
+  const receivers = [];
+  return { nextConnection: 1, receivers, send: (receiver) => receivers.push(receiver) };
+}
+
+function evaluate(cache: ScriptCache, source: string): string {
+  cache.observe({ fullName: "eval" }, Args.of(["EVAL", source, "0"].map((word) => bytesOf(word))));
+  return Bun.SHA1.hash(source, "hex");
+}
+
+test("a script is loaded again after a late SCRIPT FLUSH", () => {
+  const cache = new ScriptCache({ warn() {} });
+  const [slow, link] = [fakeLink(), fakeLink()];
+  cache.flushOn(slow, bytesOf("SCRIPT FLUSH\r\n"));
+  const names = [evaluate(cache, "return 1")];
+  cache.loadOn(link, names);
+  deliverReply(slow.receivers[0], bytesOf("+OK\r\n"));
+  cache.loadOn(link, names);
+  cache.loadOn(link, names);
+  expect(link.receivers).toHaveLength(2);
+});
+
+test("the cache warns when it drops scripts, and keeps those in use", () => {
+  const warnings = [];
+  const cache = new ScriptCache({ warn: (text) => warnings.push(text) });
+  const names = [evaluate(cache, "return 1")];
+  cache.loadOn(fakeLink(), names);
+  const generate = (n) => evaluate(cache, `return ${n}`.padEnd(4 << 20));
+  for (let n = 0; n < 8; n++) generate(n);
+  expect(warnings).toEqual([]);
+  generate(8);
+  expect(warnings).toEqual([expect.stringContaining("The script cache is full")]);
+  expect(cache.loadOn(fakeLink(), names).receivers).toHaveLength(1);
+});
