@@ -6,7 +6,7 @@ import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
 import type { ImportProgress } from "./slot-table.ts";
-import type { Handover, StreamPosition } from "./state/handovers.ts";
+import type { Handover, HandoverReport, StreamPosition } from "./state/handovers.ts";
 
 export type ClusterEvent =
   /** Sent every 100 ms. */
@@ -138,6 +138,7 @@ export type ClusterEffect =
   | { readonly type: "handoverStarted"; readonly handover: Handover; readonly databases: readonly number[] }
   /** The markers that an atomic slot migration was waiting for have arrived. */
   | { readonly type: "handoverReady" }
+  | { readonly type: "handoverReported"; readonly report: HandoverReport }
   | {
       readonly type: "handoverEnded";
       readonly id: string;

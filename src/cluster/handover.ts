@@ -10,7 +10,7 @@ import { sendToPeer } from "./failover/write-acks/messages.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isInHandshake, isSuspectedOrFailed } from "./node.ts";
 import type { ClusterState } from "./state.ts";
-import type { Handover, StreamPosition } from "./state/handovers.ts";
+import type { Handover, HandoverReport, StreamPosition } from "./state/handovers.ts";
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 
@@ -173,6 +173,19 @@ export function handleMarkerSeen(step: StepContext, text: string): void {
   const handover = findIncoming(step, id);
   if (handover?.awaitedAtSource.delete(publisher) === true && hasAllMarkers(handover))
     step.do({ type: "handoverReady" });
+}
+
+export function sendHandoverReport(step: StepContext, targetId: NodeId, report: HandoverReport): void {
+  const { id, database, subscriberCount, terms } = report;
+  const target = step.state.nodes.get(targetId);
+  if (target !== undefined)
+    sendToPeer(step, target, "handoverReport", [id, database, subscriberCount, ...terms].join(" "));
+}
+
+export function handleHandoverReport(step: StepContext, text: string): void {
+  const [id = "", database, count, ...terms] = text.split(" ");
+  const report = { id, database: Number(database), subscriberCount: Number(count), terms };
+  step.do({ type: "handoverReported", report });
 }
 
 const findIncoming = ({ state }: StepContext, id: string): Handover | undefined =>

@@ -40,7 +40,13 @@ import {
 import type { Link } from "./state/link.ts";
 import type { StepContext } from "./step-context.ts";
 import { applyAttributes, attributesFor, dialectOf } from "./gossip/attributes.ts";
-import { countMessage, handleMarker, handleMarkerRequest, handleMarkerSeen } from "./handover.ts";
+import {
+  countMessage,
+  handleHandoverReport,
+  handleMarker,
+  handleMarkerRequest,
+  handleMarkerSeen,
+} from "./handover.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
@@ -194,6 +200,8 @@ function handleModuleMessage(
     case KINDS.markerSeen:
       handleMarkerSeen(step, text);
       return driveManual(step);
+    case KINDS.handoverReport:
+      return handleHandoverReport(step, text);
     case KINDS.deny:
       handleElectionDenied(step, sender, Number(text));
       return handleReservationDenied(step, sender, Number(text));

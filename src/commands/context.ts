@@ -219,6 +219,8 @@ export interface Bindings {
   readonly scanTag: bigint;
   bind(client: Client): void;
   resume(client: Client, ticket: string, reply: Reply): void;
+  /** Replies with the terms of the bound database whose writes this node has, newest first. */
+  writeTerms(client: Client, reply: Reply): void;
 }
 
 /** The server's subsystems. Each command family declares the interface that it needs, and is listed here. */

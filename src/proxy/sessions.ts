@@ -35,7 +35,9 @@ export class SessionSwitch implements Session {
   }
 
   get isWatching(): boolean {
-    return this.#all().some(({ isWatching }) => isWatching);
+    for (const { isWatching } of this.#pinned.values()) if (isWatching) return true;
+    for (const { isWatching } of this.#sharded.values()) if (isWatching) return true;
+    return false;
   }
 
   handle(row: Row): void {

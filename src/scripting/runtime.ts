@@ -23,11 +23,11 @@ export interface RuntimeParts extends ApiParts {
   /** Returns the interpreter's current memory limit. */
   limitBytes(): number;
   /**
-   * Called when a script returns an error.
+   * Writes an error that a script returns to the reply.
    * @param isCounted true if the error statistics already include this error
    * @param isTopLevel true if the error is the return value itself, and false if it is nested in a table
    */
-  onErrorReturned(text: string, isCounted: boolean, isTopLevel: boolean): void;
+  writeReturnedError(text: string, isCounted: boolean, isTopLevel: boolean): void;
 }
 
 /** The warning level of `ScriptHost.log`. */
@@ -86,10 +86,9 @@ export class ScriptRuntime {
     const { lua } = this.sandbox;
     this.#values = new Values(lua);
     this.#compatVersion = parts.host.compatVersion;
-    this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
-      parts.reply.error(text);
-      parts.onErrorReturned(text, isCounted, isTopLevel);
-    });
+    this.#results = new Results(lua, memory, parts.reply, limitBytes, (text, isCounted, isTopLevel) =>
+      parts.writeReturnedError(text, isCounted, isTopLevel),
+    );
   }
 
   /** True if `compat-version` has changed, so that the `redis` table reports the wrong version. */

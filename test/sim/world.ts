@@ -476,6 +476,7 @@ export class World implements WorldContext {
       case "handoverStarted":
       case "handoverReady":
       case "handoverEnded":
+      case "handoverReported":
       case "epochReserved":
       case "subscriptionsKnown":
       case "routesChanged":

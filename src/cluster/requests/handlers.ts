@@ -28,13 +28,17 @@ import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
 import type { StepContext } from "../step-context.ts";
 import { withdraw } from "../failover/write-acks/eligibility.ts";
-import { endHandover, prepareHandover } from "../handover.ts";
+import { endHandover, prepareHandover, sendHandoverReport } from "../handover.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
 export function answerRequest(step: StepContext, request: ClusterRequest): Answer {
   if (request.type === "publish") {
     publish(step, request);
+    return OK;
+  }
+  if (request.type === "reportHandover") {
+    sendHandoverReport(step, request.node, request.report);
     return OK;
   }
   if (request.type === "meet") return meet(step, request);
@@ -68,7 +72,16 @@ function answerChange(
   step: StepContext,
   request: Exclude<
     ClusterRequest,
-    { type: "publish" | "meet" | "inviteReplica" | "giveSlots" | "reserveEpoch" | "cancelReservations" }
+    {
+      type:
+        | "publish"
+        | "reportHandover"
+        | "meet"
+        | "inviteReplica"
+        | "giveSlots"
+        | "reserveEpoch"
+        | "cancelReservations";
+    }
   >,
 ): Answer {
   switch (request.type) {

@@ -7,7 +7,7 @@ import { isIpAddress } from "../ip-address.ts";
 import type { NodeId } from "../bus/message.ts";
 import { BUS_OFFSET } from "../options.ts";
 import type { SlotRange } from "../bus/slot-bitmap.ts";
-import type { StreamPosition } from "../state/handovers.ts";
+import type { HandoverReport, StreamPosition } from "../state/handovers.ts";
 
 export type ClusterRequest =
   | { readonly type: "meet"; readonly ip: string; readonly port: number; readonly busPort: number }
@@ -43,6 +43,7 @@ export type ClusterRequest =
    * This request and the next five are internal to atomic slot migration (see ownership-transfer.ts).
    */
   | { readonly type: "reserveEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
+  | { readonly type: "reportHandover"; readonly node: NodeId; readonly report: HandoverReport }
   /** Gives up the epochs that `reserveEpoch` requested for these slots. */
   | { readonly type: "cancelReservations"; readonly slots: readonly number[]; readonly from: NodeId }
   | {

@@ -23,6 +23,16 @@ export interface Handover {
   readonly silent: Set<NodeId>;
 }
 
+/** What the source reports to the target after the transfer of a database. */
+export interface HandoverReport {
+  readonly id: string;
+  readonly database: number;
+  /** The number of tickets with subscriptions. */
+  readonly subscriberCount: number;
+  /** The terms whose writes the source had, newest first. A term is one node's period as the owner. */
+  readonly terms: readonly string[];
+}
+
 export class Handovers {
   /** The name of this process's stream. It is chosen at the first handover. */
   stream: string | undefined;

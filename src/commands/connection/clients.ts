@@ -16,7 +16,7 @@ import { writeHelp } from "../help.ts";
 import { type FilterableClients, killClients, listedClients } from "./client-filters.ts";
 import { describeClient, flagsOf, type WithLibrary } from "./client-line.ts";
 import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
-import { BIND_ATTRIBUTE, RESUME_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import { BIND_ATTRIBUTE, RESUME_ATTRIBUTE, TERMS_ATTRIBUTE } from "../../resp/bound-connection.ts";
 
 /**
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
@@ -47,6 +47,7 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
 
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
   if (args.equals(2, RESUME_ATTRIBUTE)) return ctx.server.bindings.resume(ctx.client, args.latin1(3), reply);
+  if (args.equals(2, TERMS_ATTRIBUTE)) return ctx.server.bindings.writeTerms(ctx.client, reply);
   if (args.equals(2, SCRIPT_USER_ATTRIBUTE)) ctx.server.acl.restrictScripts(ctx.client, args.latin1(3));
   else if (args.equals(2, BIND_ATTRIBUTE)) {
     if (!args.is(3, "YES")) throw new ReplyError(`ERR ${BIND_ATTRIBUTE} must be yes`);

@@ -95,10 +95,10 @@ function setReplyMode(client: ProxyClient, args: Args): void {
   if (mode === "on") client.reply((reply) => reply.ok());
 }
 
-function multi(client: ProxyClient): void {
+export function multi(client: ProxyClient, _args: Args, reply: Reply): void {
   if (client.transaction !== undefined) throw NESTED_MULTI;
   client.transaction = new QueuedTransaction(client.user.rules);
-  client.reply((reply) => reply.ok());
+  reply.ok();
 }
 
 function exec(client: ProxyClient): void {
@@ -138,8 +138,9 @@ export const QUEUED_FOR_SHARD: ReadonlySet<string> = new Set(["ping", "echo", "u
 
 /** Inside MULTI, only the handlers of the commands with `duringMulti` may be called. */
 export const CONNECTION_COMMANDS: ReadonlyMap<string, ConnectionCommand> = new Map([
-  ...Object.entries<ConnectionCommand>({ quit, reset, multi, exec, discard, unwatch }),
+  ...Object.entries<ConnectionCommand>({ quit, reset, exec, discard, unwatch }),
   ...[...CONNECTION_WRITERS].map(([name, write]) => [name, replying(write)] as const),
+  ["multi", replying(multi)],
   ["ping", replying(ping)],
   ["echo", replying((_client, args, reply) => reply.bulk(args.bytes(1)))],
   ["auth", replying(auth)],

@@ -5,15 +5,15 @@ import type { Row } from "../../commands/table.ts";
 import { stateAfter } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { NESTED_MULTI, SYNTAX } from "../../resp/errors.ts";
+import { SYNTAX } from "../../resp/errors.ts";
 import { clientWithId, type Writer } from "../connection/client-commands.ts";
 import {
   CONNECTION_COMMANDS,
   CONNECTION_WRITERS,
+  multi,
   QUEUED_FOR_SHARD,
   replying,
 } from "../connection/commands.ts";
-import { QueuedTransaction } from "../connection/transaction.ts";
 import type { Merge } from "../routing/merge.ts";
 import { wordsOf } from "../routing/request-table.ts";
 import type { Route } from "../routing/route.ts";
@@ -21,7 +21,7 @@ import { SAME_ON_ALL_SHARDS } from "../sharded/commands.ts";
 import { sendToAllShards } from "../sharded/fan-out.ts";
 import { select } from "../sharded/selecting.ts";
 import type { ShardLink } from "../upstream/link.ts";
-import { ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import { deliverReply, ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
 import { type ReplyRewrite, rewriting } from "../upstream/rewriting.ts";
 import { block, unblock } from "./blocking.ts";
 import { planConfigGet, planInfo } from "./info.ts";
@@ -78,9 +78,12 @@ const planScriptChange: Planner = ({ client, database, owner, pool, sharded }, a
   if (row.fullName === "script|load") pool.partialAnswers.inspect(args.latin1(2), pool.commands.table);
   sharded.router.observeScripts(row, args);
   const rewrite: ReplyRewrite = (reply) => {
-    for (const shard of database.set.shards)
-      if (shard !== owner.node)
-        shard.link({ ...client.profile, database: 0 }, client.id).send(ignoreReply, request);
+    for (const shard of database.set.shards) {
+      if (shard === owner.node) continue;
+      const link = shard.link({ ...client.profile, database: 0 }, client.id);
+      if (row.fullName === "script|flush") pool.scripts.flushOn(link, request);
+      else link.send(ignoreReply, request);
+    }
     return reply;
   };
   return { access: "read", adapt: () => ({ rewrite }) };
@@ -89,10 +92,10 @@ const planScriptChange: Planner = ({ client, database, owner, pool, sharded }, a
 const WAIT: PinnedRoute = {
   plan: ({ owner, queue, writes }) => {
     queue.submitOwn(encodeRequest(OWNER_PROBE)); // any node would answer WAIT
-    return { access: "read", adapt: () => ({ rewrite: (reply) => writes.report(owner, reply) }) };
+    return { access: "read", adapt: (link) => ({ rewrite: writes.verifyInTransaction(owner, link) }) };
   },
   handle: (session, _args, row) =>
-    block(session, row, "read", (reply) => session.writes.verify(session.owner, reply)),
+    block(session, row, "read", (reply) => session.writes.verify(session, reply)),
   isBarrier: true,
 };
 
@@ -109,25 +112,31 @@ function setTracking(session: PinnedSession, args: Args): void {
   client.tracking = { ...stateAfter(request, client.tracking), target };
   for (const each of pinnedSessionsOf(client)) each.startChecks();
   // The owner has enabled tracking when it answers the next request.
-  confirmAfterPing(session, client.reserveAwaitedReply());
-}
-
-/** Replies OK after the pushes that the owner has sent so far. */
-function confirmAfterPing({ client, queue }: PinnedSession, receiver: ReplyReceiver): void {
-  queue.submitOwn(
-    PING,
-    rewriting(receiver, () => client.encode((reply) => reply.ok())),
+  replyAfterPing(
+    session,
+    client.reserveAwaitedReply(),
+    client.encode((reply) => reply.ok()),
   );
 }
 
-/** Unlike other local commands, MULTI does not stop a pipeline: a client with a cache sends it for every read. */
-function beginTransaction(session: PinnedSession): void {
-  const { client } = session;
-  if (client.transaction !== undefined) throw NESTED_MULTI;
-  client.transaction = new QueuedTransaction(client.user.rules);
-  if (session.receivesPushes) confirmAfterPing(session, client.replies.reserve());
-  else client.reply((reply) => reply.ok());
+/** Delivers a local reply after the pushes that the owner has sent so far. */
+function replyAfterPing({ queue }: PinnedSession, receiver: ReplyReceiver, reply: Uint8Array): void {
+  const copy = reply.slice();
+  queue.submitOwn(
+    PING,
+    rewriting(receiver, () => copy),
+  );
 }
+
+/** A local command that does not stop a pipeline, because a client with a cache sends it for every read. */
+const pipelined = (write: Writer): PinnedRoute => ({
+  handle(session, args) {
+    const { client } = session;
+    const bytes = client.encode((reply) => write(client, args, reply));
+    if (session.receivesPushes) replyAfterPing(session, client.replies.reserve(), bytes);
+    else deliverReply(client.replies.reserve(), bytes);
+  },
+});
 
 const setNoTouch: Writer = (client, args, reply) => {
   if (!args.is(2, "ON") && !args.is(2, "OFF")) throw SYNTAX;
@@ -155,7 +164,7 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
       isLocal: true,
     },
   ],
-  ["multi", { handle: beginTransaction }],
+  ["multi", pipelined(multi)],
   ["watch", { handle: (session) => session.startWatch(), isBarrier: true }],
   ["role", local(writeRole)],
   ["scan", { plan: planScan }],
@@ -168,10 +177,7 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
   ["client|unblock", { handle: unblock, isBarrier: true }],
   ["client|no-touch", { ...local(setNoTouch), plan: undefined }],
   ["client|tracking", { handle: setTracking, isBarrier: true, isLocal: true }],
-  [
-    "client|caching",
-    { handle: ({ client }, args) => client.reply((reply) => caching({ client }, args, reply)) },
-  ],
+  ["client|caching", pipelined((client, args, reply) => caching({ client }, args, reply))],
   ["client|trackinginfo", local((client, args, reply) => trackingInfo({ client }, args, reply))],
   ["client|getredir", local((client, args, reply) => getRedirection({ client }, args, reply))],
 ]);

@@ -66,8 +66,8 @@ const NONE: OwnLink = { kind: "none" };
 export class Owner implements PushListener {
   node!: ProxyShard;
   sharedLink!: ShardLink;
-  /** Replaced whenever the database may have changed its owner. */
-  term = { movedAtMs: NaN };
+  /** The time of the database's latest move when `node` was chosen. */
+  #movedAtMs = NaN;
   #own = NONE;
   #profile!: ConnectionProfile;
   /** The client's profile that `#profile` derives from. */
@@ -115,7 +115,7 @@ export class Owner implements PushListener {
   /** Chooses the node and the profile. No request may be in flight. */
   locate(): void {
     const { client, database } = this;
-    const isListed = this.node === database.listedOwner && this.term.movedAtMs === database.movedAtMs;
+    const isListed = this.node === database.listedOwner && this.#movedAtMs === database.movedAtMs;
     const hadProfile = this.#hasCurrentProfile;
     if (isListed && hadProfile) return;
     if (!hadProfile) {
@@ -127,13 +127,13 @@ export class Owner implements PushListener {
     if (this.#own === NONE && !isListed) this.#adopt(database.listedOwner);
     else if (!hadProfile) this.sharedLink = this.node.link(this.#profile, client.id);
     // The slot map has caught up with a handover.
-    else if (this.node === database.listedOwner) this.term.movedAtMs = database.movedAtMs;
+    else if (this.node === database.listedOwner) this.#movedAtMs = database.movedAtMs;
   }
 
   #adopt(node: ProxyShard): void {
     invariant(this.#own === NONE, "the own link leads to the current node");
     this.node = node;
-    this.term = { movedAtMs: this.database.movedAtMs };
+    this.#movedAtMs = this.database.movedAtMs;
     this.sharedLink = node.link(this.#profile, this.client.id);
   }
 

@@ -3,6 +3,7 @@
 // disconnected, as by the crash of a single server: libraries recover from that, but often not from an error reply.
 import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
+import { IN_SCRIPT } from "../../resp/bound-connection.ts";
 import {
   DATABASE_OUT_OF_RANGE,
   LOADING,
@@ -17,7 +18,7 @@ import type { ShardLink } from "../upstream/link.ts";
 import { ignoreReply } from "../upstream/reply-collector.ts";
 import type { Owner } from "./owner.ts";
 import { type AttemptListener, type DataAccess, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";
-import type { WriteOrigins } from "./wait.ts";
+import { type Origin, originOf, type WriteOrigins } from "./wait.ts";
 
 /** How long requests wait for an owner if the pool has no `timeout`: twice the default `cluster-node-timeout`. */
 const OWNER_WAIT_MS = 30_000;
@@ -27,7 +28,7 @@ const MIN_RETRY_MS = 5;
 const MAX_RETRY_MS = 100;
 /** For this long after a failover, NOREPLICAS means that the replicas are still attaching. */
 const REPLICA_WAIT_MS = 10_000;
-/** The texts are specific, because a script that has run may return its own error with one of these codes. */
+/** The texts are specific, because an owner of release 0.3.0 does not mark the errors that scripts return. */
 const NOT_SERVING =
   /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot|This node has the address)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
 const ACCESS_DENIED = /\b(WRONGPASS|NOAUTH|NOPERM) /;
@@ -54,11 +55,16 @@ type Phase =
 const SENDING: Phase = { kind: "sending" };
 const CLOSED: Phase = { kind: "closed" };
 
+const mayWrite = ({ command: { access } }: PinnedRequest): boolean =>
+  access === "write" || access === "script";
+
 export class OwnerQueue implements AttemptListener {
   /** The latest request, while any is in flight. */
   lastSent: PinnedRequest | undefined;
   /** The link of the latest request. */
   #link!: ShardLink;
+  /** The origin of the writes in flight, if there are any. */
+  #origin: Origin | undefined;
   #inFlightCount = 0;
   /** The unsent requests, oldest last. */
   #waiting: PinnedRequest[] = [];
@@ -124,6 +130,8 @@ export class OwnerQueue implements AttemptListener {
     this.#inFlightCount++;
     this.lastSent = request;
     link.isBlocking = false;
+    if (lastSent === undefined) this.#origin = undefined;
+    if (mayWrite(request)) this.#origin ??= originOf(link, owner);
     request.transmit(link);
     this.client.loop.backpressure.onSent(link);
     return true;
@@ -161,16 +169,18 @@ export class OwnerQueue implements AttemptListener {
 
   isRejection(error: string, access: DataAccess): boolean {
     const { movedAtMs, slot } = this.owner.database;
+    if (error.includes(IN_SCRIPT)) return false;
     // A script may pass on these two errors of its first write, after it has published a message.
-    if (error === READ_ONLY_REPLICA.message) return access !== "script";
-    if (error === NO_REPLICAS.message && access !== "script")
+    const mayBePassedOn = access === "script" && !this.#link.isBound;
+    if (error === READ_ONLY_REPLICA.message) return !mayBePassedOn;
+    if (error === NO_REPLICAS.message && !mayBePassedOn)
       return this.hasRejected || steadyMs() - movedAtMs < REPLICA_WAIT_MS;
     return error.startsWith(`MOVED ${slot} `) || error === LOADING.message || NOT_SERVING.test(error);
   }
 
-  onReplied({ command: { access } }: PinnedRequest): void {
+  onReplied(request: PinnedRequest): void {
     if (--this.#inFlightCount === 0) this.lastSent = undefined;
-    if (access === "write" || access === "script") this.writes.record(this.owner, this.#link);
+    if (mayWrite(request)) this.writes.record(this.#origin!);
     this.endOutage();
   }
 

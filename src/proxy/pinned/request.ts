@@ -1,8 +1,9 @@
 // A request on a pinned database. It keeps its bytes until the reply begins, because a node may reject it.
+import { SCRIPT_ERROR_MARK } from "../../resp/bound-connection.ts";
 import { joinBytes } from "../../resp/copies.ts";
-import { type ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
+import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import type { ShardLink } from "../upstream/link.ts";
-import { errorText, ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import { errorBytes, errorText, ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
 import { type ReplyRewrite, rewriting } from "../upstream/rewriting.ts";
 
 const MINUS = "-".charCodeAt(0);
@@ -96,7 +97,10 @@ export class PinnedRequest implements ReplyReceiver {
     // A demotion has interrupted a long script or MIGRATE, whose outcome is unknown.
     else if (error === ROLE_CHANGED.message) listener.disconnect(error);
     else if (listener.hasRejected) listener.onOvertaking(this);
-    else this.#complete(reply, 0, reply.length);
+    else if (error?.endsWith(SCRIPT_ERROR_MARK) === true) {
+      const unmarked = errorBytes(new ReplyError(error.slice(0, -SCRIPT_ERROR_MARK.length)));
+      this.#complete(unmarked, 0, unmarked.length);
+    } else this.#complete(reply, 0, reply.length);
   }
 
   #complete(bytes: Uint8Array, from: number, to: number): void {

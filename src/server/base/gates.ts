@@ -52,12 +52,15 @@ export const NEEDS_UNLOCKED_KEYS = 8388608;
 export const NEEDS_SETTINGS = 33554432;
 /** Closed while the address of a new solo node may belong to a cluster. */
 export const NEEDS_OWN_ADDRESS = 67108864;
+/** Closed while subscribers follow a pinned database to this node. Needed by commands that may count them. */
+export const NEEDS_SUBSCRIBERS = 134217728;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
 export const NEEDS_SCRIPT_FLAGS = 131072;
 
 const BLOCKING_POP = flagBit.blocking | flagBit.write;
+const PUBLISHING = flagBit.pubsub | flagBit.may_replicate;
 const SCRIPT_FLAG_GATES = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
 /** Gates with work to do immediately before an admitted request runs. */
 export const PRE_RUN_GATES = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS | NEEDS_PREPARATION;
@@ -111,9 +114,12 @@ export class Gates {
   }
 
   #needsOf(id: number, flags: number): number {
-    const { command } = this.table.rows[id]!;
+    const { command, container } = this.table.rows[id]!;
+    const mayCountSubscribers =
+      (flags & PUBLISHING) === PUBLISHING || command.runs !== undefined || container?.fullName === "pubsub";
     return (
       needsOf(flags) |
+      (mayCountSubscribers ? NEEDS_SUBSCRIBERS : 0) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |

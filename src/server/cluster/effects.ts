@@ -88,7 +88,9 @@ export class ClusterEffects {
       case "handoverStarted":
         return journals.onHandoverStarted(effect.handover, effect.databases);
       case "handoverEnded":
-        return journals.onHandoverEnded(effect.id, effect.database, effect.isTaken);
+        return this.parts.bindings.onHandoverEnded(effect.id, effect.database, effect.isTaken);
+      case "handoverReported":
+        return this.parts.bindings.onHandoverReported(effect.report);
       case "subscriptionsKnown":
         return pubsub.onSubscriptionsConfirmed();
       case "handoverReady":

@@ -20,6 +20,7 @@ import { ConfigError } from "../../config/kinds.ts";
 import type { AccessLayer } from "../access/layer.ts";
 import { BoundConnections } from "./bound/connections.ts";
 import { Journals } from "./bound/journals.ts";
+import { SubscriberGate } from "./bound/subscriber-gate.ts";
 
 interface LowerLayers {
   readonly base: BaseLayer;
@@ -160,13 +161,14 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
 }
 
 function createBindings(lower: LowerLayers): { bindings: BoundConnections; journals: Journals } {
-  const { config, links, table } = lower.base;
+  const { config, gates, links, table } = lower.base;
   const { clients } = lower.connections;
   const { acl } = lower.access;
   const { blockedClients, notifications, pubsub, tracking } = lower.pubsub;
-  const { transactions } = lower.execution;
+  const { admission, transactions } = lower.execution;
 
   const journals = new Journals(lower.writes.feed);
+  const subscriberGate = new SubscriberGate(gates);
   const bindings = new BoundConnections({
     acl,
     blockedClients,
@@ -174,6 +176,7 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
     config,
     journals,
     pubsub,
+    subscriberGate,
     table,
     tracking,
     transactions,
@@ -183,6 +186,7 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
     journals.onNotification(database, channel, payload),
   );
   transactions.replacing.on((database) => journals.onReplaced(database));
+  links.connect(admission, "subscribers", subscriberGate);
   links.declare(bindings, "cluster");
   return { bindings, journals };
 }

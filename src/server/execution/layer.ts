@@ -321,7 +321,7 @@ function createChecks(
   });
 
   links.declare(router, "authority");
-  links.declare(admission, "snapshots", "redirects", "keysInFlight", "address", "settings");
+  links.declare(admission, "snapshots", "redirects", "keysInFlight", "address", "settings", "subscribers");
   links.declare(preparations, "slotFlushes");
   return { router, transactions, restores, preparations, faults, admission };
 }

@@ -297,15 +297,14 @@ describe("with running masters", () => {
     );
 
     test(
-      "WAIT confirms only the writes to the current owner",
+      "WAIT confirms the writes to the former owner",
       async () => {
         const other = await db.connect();
         expect(await run(client, "SET k 1; WAIT 1 0")).toBe(1);
         for (const each of [client, other]) await each.ok("SET", "k", 2);
         await change();
-        expect(await run(client, "WAIT 1 0")).toBe(0);
-        expect(await run(client, "MULTI; WAIT 1 0; EXEC")).toEqual([0]);
-        expect(await run(other, "SET k 3; WAIT 1 0")).toBe(0);
+        expect(await run(client, "WAIT 1 0")).toBe(1);
+        expect(await run(other, "SET k 3; WAIT 1 0")).toBe(1);
         expect(await run(client, "SET k 3; WAIT 1 0")).toBe(1);
       },
       TIMEOUT_MS,
@@ -413,7 +412,7 @@ describe("with running masters", () => {
     TIMEOUT_MS,
   );
 
-  test("a lost connection fails WATCH and WAIT, and invalidates the cache", async () => {
+  test("a lost connection fails WATCH but not WAIT, and invalidates the cache", async () => {
     const cache = await db.connect({ protocol: 3 });
     await run(cache, "CLIENT TRACKING ON; GET k");
     await run(client, "SET l 1; WATCH k");
@@ -421,7 +420,7 @@ describe("with running masters", () => {
     expect(await next(cache)).toEqual(["invalidate", null]);
     expect(await run(cache, "GET l")).toBe("1");
     expect(await run(client, "MULTI; SET k 1; EXEC")).toBeNull();
-    expect(await run(client, "WAIT 1 0")).toBe(0);
+    expect(await run(client, "WAIT 1 0")).toBe(1);
     cache.close();
   });
 });

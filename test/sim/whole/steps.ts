@@ -30,6 +30,15 @@ export function startCluster(sim: Simulation, options: ClusterOptions = {}): Pro
   return Cluster.start(sim, { ...options, directives });
 }
 
+/** A node publishes only to the peers to which it already has a link. */
+export async function untilLinked(sim: Simulation, servers: readonly Server[]): Promise<void> {
+  for (const server of servers)
+    await sim.until(
+      "the nodes are linked",
+      async () => !String(await server.must("CLUSTER", "NODES")).includes("disconnected"),
+    );
+}
+
 /** Starts a server without cluster mode. */
 export function startStandalone(sim: Simulation, number: number, directives?: Directives): Promise<Server> {
   const defaults = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, save: "" };

@@ -71,6 +71,8 @@ export const KINDS = {
   marker: 14,
   /** The source of a handover has received a `marker`. Payload: `handoverId publisherId`. */
   markerSeen: 15,
+  /** The source has issued its tickets. Payload: `handoverId database subscriberCount term...`. */
+  handoverReport: 16,
 } as const;
 
 export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {

@@ -1,15 +1,17 @@
 // Binds the proxy's connections to a pinned database, gives them a ticket when the database leaves this node, and
 // restores their state from a former owner's ticket. docs/contributors/proxy.md describes the protocol.
 import { streamPositions } from "../../../cluster/handover.ts";
+import type { ClusterRequest } from "../../../cluster/requests/request.ts";
 import { redirect, refusalText } from "../../../cluster/route.ts";
 import type { ClusterState } from "../../../cluster/state.ts";
+import type { HandoverReport } from "../../../cluster/state/handovers.ts";
 import type { Bindings, Client } from "../../../commands/context.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import type { Config } from "../../../config/config.ts";
 import { Args } from "../../../engine/args.ts";
 import { PINNED_SLOTS, pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { randomHex } from "../../../io/random.ts";
-import { MOVED_PUSH } from "../../../resp/bound-connection.ts";
+import { MAX_TERMS, MOVED_PUSH } from "../../../resp/bound-connection.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
@@ -22,9 +24,11 @@ import { bulk, encodeMessage, type NodePubSub } from "../../pubsub/pubsub.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
 import type { Transfer } from "./journal.ts";
 import type { Journals } from "./journals.ts";
+import type { SubscriberGate } from "./subscriber-gate.ts";
 import { cannotResume, parseTicket, SUBSCRIBE_COMMANDS, type Subscription, type Ticket } from "./ticket.ts";
 
 const NOT_PINNED = new ReplyError("ERR only a connection that has selected a pinned database can be bound");
+const NOT_BOUND = new ReplyError("ERR the connection is not bound");
 const NOT_FRESH = new ReplyError(
   "ERR a connection with a transaction, subscriptions or watched keys cannot be bound or resumed",
 );
@@ -36,9 +40,16 @@ interface BoundParts {
   readonly config: Config;
   readonly journals: Journals;
   readonly pubsub: NodePubSub;
+  readonly subscriberGate: SubscriberGate;
   readonly table: CommandTable;
   readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
+}
+
+interface BoundCluster {
+  readonly state: Readonly<ClusterState>;
+  ask(request: ClusterRequest): unknown;
+  afterStep(work: () => void): void;
 }
 
 const needsTicket = ({ subscriptions, watchedCount, isDirty }: ClientConnection): boolean =>
@@ -46,10 +57,12 @@ const needsTicket = ({ subscriptions, watchedCount, isDirty }: ClientConnection)
 
 export class BoundConnections implements Bindings {
   /** Upward link. Undefined outside cluster mode. */
-  cluster: { readonly state: Readonly<ClusterState> } | undefined;
+  cluster: BoundCluster | undefined;
   /** The state at the last `update`. */
   readonly #owned = new Set<number>();
   #wasCutOff = false;
+  /** By owned database: this node's term, and then the earlier terms whose writes it has. */
+  readonly #terms = new Map<number, readonly string[]>();
   #scanTag: bigint | undefined;
 
   constructor(private readonly parts: BoundParts) {}
@@ -94,9 +107,53 @@ export class BoundConnections implements Bindings {
     };
     outgoing.delete(database);
     this.parts.journals.onDatabaseLost(database, transfer);
-    for (const client of this.parts.clients.all())
-      if (client.boundDatabase === database && (needsTicket(client) || client.tracking !== undefined))
-        this.#redirect(client, transfer);
+    this.parts.subscriberGate.open(database);
+    const bound = [...this.parts.clients.all()].filter(({ boundDatabase }) => boundDatabase === database);
+    this.#report(database, transfer, bound.filter(({ subscriptions }) => subscriptions !== undefined).length);
+    this.#terms.delete(database);
+    for (const client of bound)
+      if (needsTicket(client) || client.tracking !== undefined) this.#redirect(client, transfer);
+  }
+
+  #report(database: number, { owner, handover }: Transfer, subscriberCount: number): void {
+    if (owner === undefined || handover === "") return;
+    const cluster = this.cluster!;
+    const report = { id: handover, database, subscriberCount, terms: this.#terms.get(database) ?? [] };
+    cluster.afterStep(() => cluster.ask({ type: "reportHandover", node: owner, report }));
+  }
+
+  onHandoverEnded(id: string, database: number, isTaken: boolean): void {
+    const { journals, subscriberGate } = this.parts;
+    journals.onHandoverEnded(id, database, isTaken);
+    const handover = journals.find(id, database)?.handover;
+    // A source that has sent no marker sends no report either.
+    if (handover?.askedAtMs.has(handover.source) === true && !handover.awaitedHere.has(handover.source))
+      subscriberGate.close(database, id);
+  }
+
+  onHandoverReported({ id, database, subscriberCount, terms }: HandoverReport): void {
+    if (this.parts.journals.find(id, database)?.phase !== "owning") return;
+    this.#terms.set(database, [...this.#openTerm(database), ...terms].slice(0, MAX_TERMS));
+    this.parts.subscriberGate.onReported(database, id, subscriberCount);
+  }
+
+  /** Names this node's term at its first use. Returns the database's terms. */
+  #openTerm(database: number): readonly string[] {
+    if (!this.#terms.has(database)) this.#terms.set(database, [randomHex(8)]);
+    return this.#terms.get(database)!;
+  }
+
+  writeTerms(client: Client, reply: Reply): void {
+    if (client.boundDatabase === 0) throw NOT_BOUND;
+    const { state } = this.cluster!;
+    const slot = pinnedSlotOf(client.boundDatabase)!;
+    const owner = state.solo ? state.myself : state.slots.owner(slot);
+    if (owner === undefined) return reply.array(0);
+    if (owner !== state.myself)
+      throw new ReplyError(refusalText(redirect(state, "moved", { slot, client }, owner))!);
+    const terms = this.#openTerm(client.boundDatabase);
+    reply.array(terms.length);
+    for (const term of terms) reply.bulkLatin1(term);
   }
 
   #unplannedTransfer(database: number): Transfer {
@@ -150,10 +207,11 @@ export class BoundConnections implements Bindings {
     if (needsTicket(client) || client.cannotBlock) throw NOT_FRESH;
     const ticket = parseTicket(text, database);
     const { subscriptions, watches } = ticket;
+    const isSubscriber = subscriptions.length > 0;
+    if (isSubscriber) this.parts.subscriberGate.onResuming(database, ticket.handover);
     for (const [kind, name] of subscriptions) this.#authorize(client, SUBSCRIBE_COMMANDS[kind], name);
     for (const [key] of watches ?? []) this.#authorize(client, "watch", key);
     const journal = journals.find(ticket.handover, database);
-    const isSubscriber = subscriptions.length > 0;
     if (isSubscriber && journal === undefined)
       throw cannotResume("this node has no journal of the transfer, which was unplanned or too long ago");
     if (isSubscriber && this.#wasCutOff) throw cannotResume("this node is cut off from the cluster");

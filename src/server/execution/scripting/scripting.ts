@@ -12,6 +12,7 @@ import { cpuSeconds } from "../../../io/process.ts";
 import type { PropagationTarget } from "../../../log/mutation-log.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import type { CompatVersion } from "../../../resp/compatibility.ts";
+import { SCRIPT_ERROR_MARK } from "../../../resp/bound-connection.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import { cachedSize, type Script } from "../../../scripting/scripts.ts";
@@ -90,6 +91,8 @@ export class NodeScripting implements Scripting, ScriptHost {
   /** The value of `#writtenBytes` above which the running script is aborted; 0 without a limit. */
   #maxWrittenBytes = 0;
   #isOverWriteLimit = false;
+  /** True if the running script is a whole request of a bound connection. */
+  #marksError = false;
 
   constructor(private readonly parts: ScriptingParts) {
     const { requests, replies, args, reply, config, stats } = parts;
@@ -101,7 +104,8 @@ export class NodeScripting implements Scripting, ScriptHost {
       host: this,
       limitBytes: () => config.number("lua-memory-limit"),
       lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.routines"))),
-      onErrorReturned: (text, isCounted, isWhole) => {
+      writeReturnedError: (text, isCounted, isWhole) => {
+        reply.error(isWhole && this.#marksError ? text + SCRIPT_ERROR_MARK : text);
         if (!isCounted) stats.recordErrorReply(text);
         if (isWhole) this.#countFailure();
       },
@@ -199,6 +203,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const { writtenBytes } = client;
     if (client.tracking !== undefined && this.parts.config.compatVersion === "7.0")
       client.scriptKeys = declaredKeys(args, keyCount);
+    this.#marksError = client.boundDatabase !== 0 && !client.isExecuting;
     calls.begin(client);
     changes.deferUnit();
     const isLimited = this.#writeLimitBytes > 0 && !client.isMaster;

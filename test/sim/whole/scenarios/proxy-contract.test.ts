@@ -8,7 +8,15 @@ import { type Cluster, SLOT_COUNT } from "../cluster.ts";
 import { PORT } from "../connection.ts";
 import { ProxyConnection, ProxyServer } from "../proxy.ts";
 import { Server } from "../server.ts";
-import { migrateSlot, scenario, start, startCluster, untilPromoted, untilState } from "../steps.ts";
+import {
+  migrateSlot,
+  scenario,
+  start,
+  startCluster,
+  untilLinked,
+  untilPromoted,
+  untilState,
+} from "../steps.ts";
 import { run } from "./support/pinned.ts";
 
 const DIRECTIVES = { "cluster-pinned-databases": "yes", "cluster-require-full-coverage": "no" };
@@ -17,6 +25,7 @@ const SHA = Bun.SHA1.hash(SCRIPT, "hex");
 
 async function startBoth(sim: Simulation, replicas = 0): Promise<{ cluster: Cluster; proxy: ProxyServer }> {
   const cluster = await startCluster(sim, { replicas, directives: DIRECTIVES });
+  await untilLinked(sim, cluster.servers);
   return { cluster, proxy: await ProxyServer.start(sim, cluster.servers, { fan_out: true }) };
 }
 
@@ -143,6 +152,7 @@ scenario("a proxy keeps to its cluster when another cluster gets a dead master's
 for (const database of [0, 2])
   scenario(`no client of database ${database} notices a rotation of the nodes' password`, async (sim) => {
     const { servers } = await startCluster(sim, { directives: DIRECTIVES });
+    await untilLinked(sim, servers);
     const setUser = (...rules: string[]): Promise<unknown> =>
       Promise.all(servers.map((server) => server.must("ACL", "SETUSER", "proxy", ...rules)));
     const options = { redis_user: "proxy", users: { default: "on nopass ~* &* +@all" } };

@@ -8,7 +8,7 @@ import { Process } from "../../io/scheduler.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { PORT } from "../connection.ts";
 import type { Server } from "../server.ts";
-import { cut, scenario, startCluster } from "../steps.ts";
+import { cut, scenario, startCluster, untilLinked } from "../steps.ts";
 
 const PROXY_HOST = "127.0.1.201";
 
@@ -52,6 +52,7 @@ const CASES: readonly (readonly [name: string, isClosed: boolean, fault: Fault])
 for (const [name, isClosed, fault] of CASES)
   scenario(`a subscriber ${isClosed ? "is closed" : "continues"} if ${name}`, async (sim) => {
     const { servers } = await startCluster(sim, { directives: { "cluster-node-timeout": 15_000 } });
+    await untilLinked(sim, servers);
     const text = `pool:\n  listen: ${PROXY_HOST}:1\n  cluster: [${servers[0]!.host}:${PORT}]\n`;
     const proxy = new Process(sim.scheduler, PROXY_HOST);
     let pool!: Pool;

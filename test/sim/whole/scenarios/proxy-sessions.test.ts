@@ -4,7 +4,7 @@ import { pinnedSlotOf } from "../../../../src/engine/pinned-slots.ts";
 import { slotOf } from "../../../support/load/slots.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { type PoolOptions, ProxyServer } from "../proxy.ts";
-import { migrateSlot, scenario, startCluster, untilPromoted } from "../steps.ts";
+import { cut, migrateSlot, scenario, startCluster, untilLinked, untilPromoted } from "../steps.ts";
 import { run } from "./support/pinned.ts";
 
 const SLOT = pinnedSlotOf(2)!;
@@ -13,12 +13,7 @@ const users = { default: "on nopass ~* &* +@all", a: "on >p ~a* &* +@all", b: "o
 
 async function startBoth(sim: Simulation, options: PoolOptions = {}, replicas = 0) {
   const cluster = await startCluster(sim, { replicas, directives });
-  // A node publishes only to the peers to which it already has a link.
-  for (const server of cluster.servers)
-    await sim.until(
-      "the nodes are linked",
-      async () => !String(await server.must("CLUSTER", "NODES")).includes("disconnected"),
-    );
+  await untilLinked(sim, cluster.servers);
   const proxy = await ProxyServer.start(sim, cluster.servers, options);
   return { cluster, proxy, owner: (await cluster.ownerOf(SLOT))!, other: cluster.servers[0]! };
 }
@@ -195,4 +190,101 @@ scenario("a subscriber is closed if the new owner stalls before it has the subsc
   proxy.process.isPaused = false;
   await sim.sleep(16_000);
   expect(subscriber.isClosed).toBe(true);
+});
+
+scenario("PUBLISH counts the subscriber of a slower proxy throughout a move", async (sim) => {
+  const { cluster, proxy, owner, other } = await startBoth(sim);
+  const slower = await ProxyServer.start(sim, cluster.servers, {}, 2);
+  const [subscriber, publisher] = [await slower.connect(2), await proxy.connect(2)];
+  await subscriber.must("SUBSCRIBE", "c");
+  sim.network.route(owner.host, slower.host).extraDelayMs = 100;
+  const move = { isDone: false };
+  const moved = migrateSlot(sim, owner, other, SLOT)
+    .then(() => sim.sleep(300))
+    .finally(() => (move.isDone = true));
+  while (!move.isDone) expect(await publisher.call("PUBLISH", "c", "m")).toBe(1);
+  await moved;
+});
+
+scenario("a stalled proxy's subscriber delays PUBLISH only briefly, and gets the message", async (sim) => {
+  const { cluster, proxy, owner, other } = await startBoth(sim);
+  const stalled = await ProxyServer.start(sim, cluster.servers, {}, 2);
+  const [subscriber, publisher] = [await stalled.connect(2), await proxy.connect(2)];
+  await subscriber.must("SUBSCRIBE", "c");
+  stalled.process.isPaused = true;
+  await migrateSlot(sim, owner, other, SLOT);
+  expect(await publisher.pipeline([["PUBLISH", "c", "m"]], 400)).toEqual([expect.any(Number)]);
+  stalled.process.isPaused = false;
+  await sim.until("the message has arrived", () => subscriber.messages.length === 1);
+});
+
+scenario("WAIT confirms a write after two moves", async (sim) => {
+  const { cluster, proxy, owner, other } = await startBoth(sim, {}, 1);
+  const client = await proxy.connect(2);
+  await client.must("SET", "k", 1);
+  await migrateSlot(sim, owner, other, SLOT);
+  await cluster.untilHealthy();
+  await migrateSlot(sim, other, owner, SLOT);
+  expect(await client.call("WAIT", 1, 0)).toBe(1);
+  await sim.until(
+    "WAIT confirms inside MULTI",
+    async () => String((await run(client, "MULTI, WAIT 1 0, EXEC")).at(-1)) === "1",
+  );
+});
+
+scenario("WAIT does not confirm a write that a failover has lost, even after a failback", async (sim) => {
+  const { cluster, proxy, owner } = await startBoth(sim, {}, 1);
+  const replica = cluster.shardOf(owner).find(({ isMaster }) => !isMaster)!;
+  const client = await proxy.connect(2);
+  await run(client, "SET k 1, WAIT 1 0");
+  const heal = cut(sim, [owner], [replica]);
+  await client.must("SET", "k", 2);
+  await replica.must("CLUSTER", "FAILOVER", "FORCE");
+  await untilPromoted(sim, replica);
+  heal();
+  await cluster.untilHealthy();
+  await owner.must("CLUSTER", "FAILOVER");
+  await untilPromoted(sim, owner);
+  await cluster.untilHealthy();
+  expect(await run(client, "GET k, WAIT 1 0")).toEqual(["1", 0]);
+  expect((await run(client, "MULTI, WAIT 1 0, EXEC")).at(-1)).toEqual([0]);
+  expect(await run(client, "SET k 3, WAIT 1 0")).toEqual(["OK", 1]);
+});
+
+scenario("a script runs once although its error looks like a rejection", async (sim) => {
+  const { proxy, other } = await startBoth(sim);
+  const client = await proxy.connect(2);
+  const texts = [
+    `MOVED ${SLOT} ${other.host}:6379`,
+    "CLUSTERDOWN The cluster is down",
+    "ERR script: returned",
+  ];
+  for (const text of texts)
+    for (const verb of ["return", "error"]) {
+      const request = ["EVAL", `redis.call('INCR', 'n') ${verb}({err = ARGV[1]})`, 0, text];
+      const [alone, , , [queued]] = await client.pipeline([request, ["MULTI"], request, ["EXEC"]]);
+      expect(String(alone)).toContain(text);
+      expect(String(queued)).toBe(String(alone));
+      expect(await client.call("GETDEL", "n")).toBe("2");
+    }
+});
+
+scenario("the reply to CLIENT CACHING follows an earlier message", async (sim) => {
+  const { proxy, owner } = await startBoth(sim);
+  const client = await proxy.connect(2, 3);
+  await run(client, "CLIENT TRACKING ON OPTIN, SUBSCRIBE c");
+  sim.network.route(owner.host, proxy.host).extraDelayMs = 50;
+  await owner.must("PUBLISH", "c", "m");
+  await client.must("CLIENT", "CACHING", "YES");
+  expect(client.messages).toEqual(["m"]);
+});
+
+scenario("the proxy logs that a subscriber of database 0 may miss messages", async (sim) => {
+  const { proxy, other } = await startBoth(sim);
+  const subscriber = await proxy.connect();
+  await subscriber.must("SUBSCRIBE", "c");
+  await other.must("CLIENT", "KILL", "TYPE", "pubsub");
+  await sim.sleep(500);
+  expect(sim.lines.filter((line) => line.includes("Subscribers miss its messages"))).toHaveLength(1);
+  expect(subscriber.isClosed).toBe(false);
 });
