@@ -27,7 +27,8 @@ export interface SlotRoutingParts {
 
 export class SlotRouting implements SlotAuthority {
   /** Clients whose request waits for the ownership transfer of its slot. */
-  readonly #postponed = new PostponedClients();
+  /** A frozen slot may stay frozen for long, and its requests usually end in a redirect. */
+  readonly #postponed = new PostponedClients("drop");
 
   constructor(
     private readonly parts: SlotRoutingParts,

@@ -92,7 +92,9 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   /** True once a large value was sent since the last read. Further values let other connections write first. */
   #hasSentValue = false;
   #isMonitor = false;
-  /** The peer has closed or half-closed while a request was deferred. */
+  /** Set before a postponement that Redis does not have. Like a deferred request, that one outlives the peer. */
+  isPostponedByNode = false;
+  /** The peer has closed or half-closed while its request had to outlive it. */
   #hasPeerLeft = false;
   /** Input that waits while the client is suspended. A postponed request comes first. */
   readonly #bufferedInput = new BufferedChunks();
@@ -135,8 +137,12 @@ export class ClientConnection extends ClientSession implements Client, Connectio
     this.onDrained?.();
   }
 
+  get #outlivesPeer(): boolean {
+    return this.state === DEFERRED || (this.state === POSTPONED && this.isPostponedByNode);
+  }
+
   ended(): void {
-    if (this.state === DEFERRED) this.#hasPeerLeft = true;
+    if (this.#outlivesPeer) this.#hasPeerLeft = true;
     else this.end();
   }
 
@@ -146,7 +152,7 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   }
 
   closed(): void {
-    if (this.state === DEFERRED) return void (this.#hasPeerLeft = true);
+    if (this.#outlivesPeer) return void (this.#hasPeerLeft = true);
     if (this.state === CLOSED) return;
     this.state = CLOSED;
     if (!this.isRunning) this.input.release();
@@ -393,7 +399,10 @@ export class ClientConnection extends ClientSession implements Client, Connectio
 
   /** Retries the postponed request, if there is one. */
   processBufferedInput(): void {
-    if (this.state === POSTPONED) this.resume();
+    if (this.state !== POSTPONED) return;
+    if (!this.isPostponedByNode) return this.resume();
+    this.isPostponedByNode = false;
+    this.runDeferred();
   }
 
   #runBufferedInput(): void {

@@ -218,7 +218,10 @@ export class Clients implements ClientHost {
   }
 
   closeAll(): void {
-    for (const client of this.#all.values()) client.connection.close();
+    for (const client of this.#all.values()) {
+      if (client.isPostponedByNode) client.finish(); // or its request could still run
+      client.connection.close();
+    }
   }
 
   #add(connection: Connection): ClientConnection {

@@ -5,7 +5,11 @@ import type { ClientConnection } from "./client.ts";
 export class PostponedClients {
   #clients = new Set<ClientConnection>();
 
+  /** @param onClose what happens to the request if its client closes. Redis would already have run it. */
+  constructor(private readonly onClose: "run" | "drop" = "run") {}
+
   add(client: ClientConnection): void {
+    client.isPostponedByNode = this.onClose === "run";
     this.#clients.add(client);
   }
 

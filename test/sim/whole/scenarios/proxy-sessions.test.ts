@@ -224,7 +224,7 @@ scenario("WAIT confirms a write after two moves", async (sim) => {
   await client.must("SET", "k", 1);
   await migrateSlot(sim, owner, other, SLOT);
   await cluster.untilHealthy();
-  await migrateSlot(sim, other, owner, SLOT);
+  await migrateSlot(sim, other, (await cluster.ownerOf(pinnedSlotOf(3)!))!, SLOT);
   expect(await client.call("WAIT", 1, 0)).toBe(1);
   await sim.until(
     "WAIT confirms inside MULTI",

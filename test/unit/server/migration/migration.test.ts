@@ -440,6 +440,15 @@ test("an acknowledged key is deleted even if the client has disconnected", async
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
 
+test("a write that waits for a key in flight runs although its client has closed", async () => {
+  const { target, mover, other } = await inFlight(["k"]);
+  expect(other.ask("SET", "k", "new")).toBe("");
+  other.close();
+  target.write("+OK\r\n+OK\r\n");
+  await nextReply(mover);
+  await eventually(() => mover.ask("GET", "k") === "$3\r\nnew\r\n", "the write has run");
+});
+
 test("a node that becomes a replica aborts MIGRATE and keeps the key", async () => {
   const { target, mover, other, node } = await inFlight(["k"]);
   expect(other.ask("REPLICAOF", "127.0.0.1", 1)).toBe(OK);

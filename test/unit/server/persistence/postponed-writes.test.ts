@@ -64,6 +64,18 @@ test.each(WRITES)(
   },
 );
 
+test("a waiting write and its pipeline run although the client closes, up to a blocking pop", async () => {
+  const { node, peer } = start();
+  const other = new Peer(node);
+  peer.must("BGSAVE");
+  expect(peer.chunk("HSET big new 1\r\nINCR small\r\nBLPOP {big}queue 0\r\n")).toBe("");
+  peer.close();
+  await eventually(() => !node.persistence.isSaving && node.clients.count === 1, "the client is gone");
+  expect(other.ask("HEXISTS", "big", "new")).toBe(":1\r\n");
+  expect(other.ask("GET", "small")).toBe("$1\r\n2\r\n");
+  expect(other.ask("LLEN", "{big}queue")).toBe(":1\r\n");
+});
+
 test("SORT_RO does not free or move a sorted set that a snapshot has partly written", () => {
   const node = bareNode(scope, { "zset-max-listpack-value": "100000", rdbcompression: "no" });
   const peer = new Peer(node);
