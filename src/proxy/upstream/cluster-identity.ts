@@ -83,9 +83,9 @@ export class ClusterIdentity<Node extends object> {
       if (nowMs - this.#doubtedAtMs >= ADOPTION_DELAY_MS) return this.#adopt(node, ids, this.#ids);
     }
     cluster.refresh();
-    if (!isNew) return;
-    for (const each of serving) cluster.refresh(each);
-    cluster.onForeign(node);
+    // The rotation alone can spend the whole adoption delay on unreachable members.
+    for (const each of serving) if (isNew || !this.isForeign(each)) cluster.refresh(each);
+    if (isNew) cluster.onForeign(node);
   }
 
   #adopt(node: Node, ids: NodeIds, abandonedIds: NodeIds = new Set()): void {

@@ -102,3 +102,20 @@ scenario("a proxy does not return to a former master that is cut off from the bu
     await sim.sleep(2000);
   }
 });
+
+scenario("a proxy keeps to its cluster while only one of many members is reachable", async (sim) => {
+  const cluster = await startCluster(sim, { replicas: 2, directives: { "cluster-node-timeout": 60_000 } });
+  const master = cluster.shards[1]![0]!;
+  const proxy = await ProxyServer.start(sim, cluster.servers, { timeout: 2000 });
+  const client = await proxy.connect();
+  const others = cluster.servers.filter((server) => server !== master);
+  proxy.cutOff(others.slice(1));
+  const replaced = replace(sim, master, 100);
+  // The members must not notice the replacement, so that the address stays in the slot map.
+  for (const { host } of others) sim.network.route(host, "127.0.1.100").cut();
+  await replaced;
+  for (let i = 0; i < 60; i++) {
+    await sim.sleep(500);
+    expect(String(await client.call("SET", "c", "lost"))).toContain("not a member of the cluster");
+  }
+});
