@@ -1,4 +1,5 @@
 // Decides whether a reload keeps a pool's shard set, and with it the connections that hold the state of clients.
+import { DEFAULT_USER } from "../../acl/users.ts";
 import type { PoolSettings } from "../config/settings.ts";
 
 /** The settings that an open connection or the distribution of keys cannot adopt. */
@@ -11,9 +12,13 @@ function fixedPartOf(settings: PoolSettings): unknown {
   return [common, password === "", shards, spread, sentinels, sentinelTls, ejectsShards, connectionCount];
 }
 
+/** Removing `redis_auth` can end the clients' login, so the connections that logged in with it must not stay. */
+const opensAccess = (before: PoolSettings, next: PoolSettings): boolean =>
+  before.password !== "" && next.password === "" && next.users.get(DEFAULT_USER)?.isPasswordless === true;
+
 /** The seeds of a cluster are not compared, because other seeds may lead to the same cluster. */
 export const canKeepShards = (before: PoolSettings, next: PoolSettings): boolean =>
-  JSON.stringify(fixedPartOf(before)) === JSON.stringify(fixedPartOf(next));
+  !opensAccess(before, next) && JSON.stringify(fixedPartOf(before)) === JSON.stringify(fixedPartOf(next));
 
 export const hasChanged = (
   before: PoolSettings,

@@ -54,3 +54,14 @@ scenario("a blocked client survives new seeds, and a new redis_user takes effect
   await proxy.configure({ users, redis_user: "reader", redis_auth: "pw" });
   expect(String(await client.call("SET", "c", 1))).toContain("NOPERM");
 });
+
+scenario("without redis_auth, clients cannot use the connections that logged in with it", async (sim) => {
+  const { servers } = await startCluster(sim);
+  for (const server of servers) await server.must("CONFIG", "SET", "requirepass", "pw");
+  const proxy = await ProxyServer.start(sim, servers, { redis_auth: "pw" });
+  const client = await proxy.connect();
+  await client.must("AUTH", "pw");
+  await client.must("SET", "c", "secret");
+  await proxy.configure({});
+  expect(String(await (await proxy.connect()).call("GET", "c"))).toMatch(/ERR shard/);
+});
