@@ -65,3 +65,15 @@ scenario("without redis_auth, clients cannot use the connections that logged in 
   await proxy.configure({});
   expect(String(await (await proxy.connect()).call("GET", "c"))).toMatch(/ERR shard/);
 });
+
+scenario("a client that watches across a change of redis_user does not wait forever", async (sim) => {
+  const { servers } = await startCluster(sim);
+  for (const server of servers) await server.must("ACL", "SETUSER", "old", "on", ">pw", "~*", "+@all");
+  const proxy = await ProxyServer.start(sim, servers, { users, redis_user: "old", redis_auth: "pw" });
+  const client = await proxy.connect();
+  await client.must("WATCH", "c");
+  await proxy.configure({ users });
+  for (const server of servers) await server.must("ACL", "DELUSER", "old");
+  await sim.sleep(RETIREMENT_MS);
+  expect(String(await client.pipeline([["GET", "c"]], 20_000))).toContain("WRONGPASS");
+});
