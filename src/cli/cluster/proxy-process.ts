@@ -3,7 +3,7 @@ import type { HostLog } from "../../admin/host/host.ts";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { sharedFileOf } from "../../config/shared/stored.ts";
-import { pause } from "../../io/clock.ts";
+import { monotonicMs, pause } from "../../io/clock.ts";
 import { absolute, versionOf } from "../../io/disk.ts";
 import type { ProxySource } from "../../proxy/config/cluster-pool.ts";
 import type { Member } from "./formation.ts";
@@ -35,6 +35,7 @@ export class ProxyProcess {
   #node: (Pick<ProxySource, "config" | "login"> & { readonly version: string }) | undefined;
   #isListening = false;
   #isStopped = false;
+  #updatedAtMs = -Infinity;
 
   constructor(private readonly parts: ProxyParts) {
     const options = {
@@ -68,7 +69,8 @@ export class ProxyProcess {
       if (this.parts.findObstacle?.() !== undefined) this.#process.suspend();
       // If the update fails, the proxy keeps its last files.
       // The probe needs them too: it logs in with the current password, which may be newer than the proxy.
-      await this.#writeFiles().catch(() => {});
+      const isDue = this.#isListening || monotonicMs() - this.#updatedAtMs >= UPDATE_INTERVAL_MS;
+      if (isDue) await this.#writeFiles().catch(() => {});
       if (!this.#isListening) await this.#probe().catch(() => {});
     }
   }
@@ -83,6 +85,7 @@ export class ProxyProcess {
 
   async #writeFiles(): Promise<void> {
     const { dir, listen, nodes, member, pool } = this.parts;
+    this.#updatedAtMs = monotonicMs();
     const shared = this.#node && sharedFileOf(this.#node.config);
     const version = [absolute("redis.conf", member.dir), ...(shared ? [shared] : [])].map(versionOf).join();
     if (this.#node?.version !== version)

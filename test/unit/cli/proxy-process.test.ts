@@ -26,8 +26,11 @@ test("a proxy that starts during a password rotation gets the new password", asy
     { host: "127.0.0.1", port: 2 },
   ];
   const hasNewPassword = () => readFileSync(join(dir, "proxy.acl"), "utf8").includes(">new");
+  let [probeCount, updateCount] = [0, 0];
   const pool = {
     async linkTo({ port }: { port: number }) {
+      if (port === node.port) updateCount++;
+      else if (++probeCount < 10) throw new Error("Connection refused");
       if (port === listen.port && !hasNewPassword()) throw new Error("WRONGPASS");
       return { askBytes: async () => ["user default on >new"], close() {} };
     },
@@ -50,4 +53,5 @@ test("a proxy that starts during a password rotation gets the new password", asy
   proxy.start();
   await eventually(() => proxy.problem === undefined, "the proxy accepts the supervisor's login");
   expect(readFileSync(join(dir, "proxy.yml"), "utf8")).toContain("new");
+  expect(updateCount).toBeLessThan(probeCount);
 });
