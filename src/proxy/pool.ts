@@ -155,7 +155,7 @@ export class Pool implements SessionPool {
     // Shards that are kept continue to use their own TLS contexts.
     this.settings = { ...settings, shardTls: next.settings.shardTls, sentinelTls: next.settings.sentinelTls };
     next.reconfigure(this.settings);
-    applyUsers(this.users, settings.users, this.clients, this.log);
+    applyUsers(this.users, settings.users, [...this.clients, ...this.lingering], this.log);
     if (next === before) return;
     this.set = next;
     this.databases.clear();

@@ -88,8 +88,10 @@ export class ShardRouter {
     const { view } = this.topology;
     const scriptUser = formatScriptUser(user);
     const before = this.#basis;
-    if (before?.view !== view || keyOf(before.profile) !== keyOf(profile) || before.scriptUser !== scriptUser)
-      this.closeDedicatedLinks();
+    if (before === undefined || keyOf(before.profile) !== keyOf(profile)) this.closeDedicatedLinks();
+    // Blocking clients must not reconnect for each slot that moves. Other links may have a redirected WATCH.
+    else if (before.view !== view)
+      this.closeDedicatedLinks((link, shard) => link.isBlocking && view.set.shards.includes(shard));
     this.#basis = { view, profile, scriptUser };
     // The clients without scripts share their connections, whatever their users are.
     this.profile =
@@ -262,8 +264,16 @@ export class ShardRouter {
     return link;
   }
 
-  closeDedicatedLinks(): void {
-    for (const [shard, link] of this.#dedicatedLinks) shard.closeDedicatedLink(link);
-    this.#dedicatedLinks.clear();
+  /** Closes the dedicated links on which a script would run with former rules. */
+  closeLinksOfFormerUser(): void {
+    this.closeDedicatedLinks(({ profile }) => profile.scriptUser === this.#basis!.scriptUser);
+  }
+
+  closeDedicatedLinks(isKept?: (link: ShardLink, shard: ProxyShard) => boolean): void {
+    for (const [shard, link] of this.#dedicatedLinks) {
+      if (isKept?.(link, shard) === true) continue;
+      this.#dedicatedLinks.delete(shard);
+      shard.closeDedicatedLink(link);
+    }
   }
 }

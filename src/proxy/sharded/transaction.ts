@@ -102,6 +102,7 @@ export class ShardedTransaction {
       throw router.crossSlotError("the keys of the transaction and the watched keys");
     }
     this.#watch = undefined;
+    if (queue.some(({ row }) => row.command.runs !== undefined)) router.closeLinksOfFormerUser();
     // The connection was lost, so the watched keys may have changed.
     if (watch?.connection !== watch?.link.nextConnection) return client.reply((reply) => reply.nullArray());
     const recount = rewriteOfExec(
@@ -122,6 +123,7 @@ export class ShardedTransaction {
     if (router.client.transaction !== undefined) throw WATCH_INSIDE_MULTI;
     const partition = router.partitionOfKeys(row.id);
     if (partition !== (this.#watch?.partition ?? partition)) throw router.crossSlotError("the watched keys");
+    if (this.#watch === undefined) router.closeLinksOfFormerUser();
     const link = router.dedicatedLink(partition);
     this.#watch ??= { partition, link, connection: link.nextConnection };
     router.forwardDedicated(partition, false);

@@ -18,6 +18,7 @@ const NO_LONGER_MASTER = "this node is no longer the master; the command may hav
 const MASTER_CHANGED = "the master changed; the previous master may have executed the command";
 /** A demoted master that is still alive redirects its pending requests within this time. */
 const DEMOTION_GRACE_MS = 1000;
+const UNUSED_MS = 60_000;
 /** Any request can cause a handshake, so failures are logged at a limited rate. */
 const HANDSHAKE_LOG_INTERVAL_MS = 10_000;
 /** In a rotation, the shards and the proxy get the new password up to this far apart. */
@@ -164,6 +165,15 @@ export class ProxyShard implements Destination {
 
   checkTimeout(): void {
     if (this.pool.timeoutMs > 0) for (const link of this.#all()) link.checkTimeout(this.pool.timeoutMs);
+    // Each change of a user's rules starts new links, and leaves the former ones unused.
+    for (const link of this.#shared())
+      if (
+        link.profile.scriptUser !== undefined &&
+        link.isOpen &&
+        link.pendingCount === 0 &&
+        link.quietMs > UNUSED_MS
+      )
+        link.close();
   }
 
   onSuccess(): void {

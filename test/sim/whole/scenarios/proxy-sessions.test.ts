@@ -288,3 +288,53 @@ scenario("the proxy logs that a subscriber of database 0 may miss messages", asy
   expect(sim.lines.filter((line) => line.includes("Subscribers miss its messages"))).toHaveLength(1);
   expect(subscriber.isClosed).toBe(false);
 });
+
+scenario("a watch on database 0 survives AUTH, but runs no script as the former user", async (sim) => {
+  const { proxy } = await startBoth(sim, { users });
+  const client = await proxy.connect();
+  expect((await run(client, "WATCH a, AUTH a p, MULTI, INCR a, EXEC")).at(-1)).toEqual([1]);
+  const transaction = "MULTI, EVAL return(redis.call('INCR','{a}secret')) 1 a, EXEC";
+  expect(String((await run(client, `WATCH a, ${transaction}`)).at(-1))).toContain("can't access");
+  expect((await run(client, `AUTH default p, WATCH a, AUTH a p, ${transaction}`)).at(-1)).toBeNull();
+});
+
+scenario("a blocking client on database 0 keeps its link while other slots move", async (sim) => {
+  const { cluster, proxy, owner, other } = await startBoth(sim);
+  const master = (await cluster.ownerOf(slotOf("a")))!;
+  const client = await proxy.connect();
+  const pop = async () => {
+    await run(client, "GET c, RPUSH a job, BLPOP a 0");
+    return /^id=(\d+) .* cmd=blpop/m.exec(String(await master.must("CLIENT", "LIST")))![1];
+  };
+  const id = await pop();
+  await migrateSlot(sim, owner, other, slotOf("c"));
+  await pop();
+  await sim.sleep(1000);
+  expect(await pop()).toBe(id);
+});
+
+scenario("the link with a user's former rules closes", async (sim) => {
+  const { proxy, owner } = await startBoth(sim, { users });
+  const client = await proxy.connect(2);
+  await run(client, "AUTH a p, INCR a");
+  await proxy.configure({ users: { ...users, a: "on >p ~a +@all" } });
+  await client.must("INCR", "a");
+  await sim.sleep(61_000);
+  expect(await client.call("INCR", "a")).toBe(3);
+  expect(String(await owner.must("CLIENT", "LIST")).match(/cmd=incr/g)).toHaveLength(1);
+});
+
+scenario("the buffered requests of a closed client do not run after its user is deleted", async (sim) => {
+  const { proxy, owner } = await startBoth(sim, { users });
+  const [client, reader] = [await proxy.connect(2), await proxy.connect(2)];
+  await run(client, "AUTH a p, GET a");
+  sim.network.route(proxy.host, owner.host).extraDelayMs = 300;
+  void run(client, "GET a, CLIENT ID, GET a, CLIENT ID, GET a, CLIENT ID, INCR a");
+  await sim.sleep(10);
+  client.close();
+  await sim.sleep(750);
+  await proxy.configure({ users: { default: users.default } });
+  sim.network.route(proxy.host, owner.host).extraDelayMs = 0;
+  await sim.sleep(2000);
+  expect(await reader.call("GET", "a")).toBeNull();
+});
