@@ -125,19 +125,28 @@ function expireManual(step: StepContext): void {
   const { manual } = step.state;
   if (manual.phase === "idle" || step.nowMs <= manual.endAtMs) return;
   step.log("warning", "Manual failover timed out.");
+  // The replica may still win, and would lack the writes from now on.
+  if (manual.phase === "yielding") step.state.handovers.outgoing.clear();
   endManual(step);
 }
 
 /**
  * Replica: subtracts the duration of a stall (a period in which this process did not run) from the failover's
  * remaining time. The state machine's clock stops during a stall (../clock.ts), but the master kept running
- * and may have resumed writes. Does nothing on a master: a master keeps writes paused after a stall, because
+ * and may have resumed writes. A master keeps writes paused after a stall, because
  * it may have been replaced meanwhile.
  */
 export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;
   const { manual } = state;
-  if (manual.phase === "idle" || manual.phase === "yielding") return;
+  if (manual.phase === "idle") return;
+  if (manual.phase === "yielding") {
+    const totalMs = (manual.stalledMs ?? 0) + stalledMs;
+    state.manual = { ...manual, stalledMs: totalMs };
+    // The pause can then end before the failover times out.
+    if (totalMs >= state.options.manualFailoverTimeoutMs) state.handovers.outgoing.clear();
+    return;
+  }
   state.manual = { ...manual, endAtMs: manual.endAtMs - stalledMs };
   expireManual(step);
   if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover

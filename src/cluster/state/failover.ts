@@ -45,7 +45,12 @@ export interface Reinstatement {
 export type ManualFailover =
   | { readonly phase: "idle" }
   /** Master: writes are paused so that `replica` can take over. */
-  | { readonly phase: "yielding"; readonly replica: NodeId; readonly endAtMs: number }
+  | {
+      readonly phase: "yielding";
+      readonly replica: NodeId;
+      readonly endAtMs: number;
+      readonly stalledMs?: number;
+    }
   /** Replica: waiting for the paused master's final offset. */
   | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
   /** Replica: waiting until it has applied the stream up to the master's final offset. */
