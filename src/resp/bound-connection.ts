@@ -9,6 +9,9 @@ export const TERMS_ATTRIBUTE = "SLOTMESH-TERMS";
 /** The first word of the push that has the redirect to the new owner, and the ticket for `RESUME_ATTRIBUTE`. */
 export const MOVED_PUSH = "slotmesh-moved";
 
+/** A new owner postpones requests for at most this long, while subscribers follow the database. */
+export const MAX_HANDOVER_WAIT_MS = 1000;
+
 /** An owner remembers this many terms. */
 export const MAX_TERMS = 64;
 

@@ -3,9 +3,11 @@ import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { type Address, addressText } from "../../client/address.ts";
 import { parseRedirect } from "../../client/redirect.ts";
 import { slotOf, type SlotOwners } from "../../client/slots.ts";
+import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { after, monotonicMs, nowMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { MAX_HANDOVER_WAIT_MS } from "../../resp/bound-connection.ts";
 import type { PoolSettings } from "../config/settings.ts";
 import { ClusterIdentity } from "./cluster-identity.ts";
 import { RETIRED_MS } from "./fixed-shards.ts";
@@ -269,7 +271,10 @@ export class ClusterShards implements ShardSet, Redirects {
   }
 
   #tick(): void {
-    for (const node of this.#destinations) node.checkTimeout();
+    const handoverMs = MAX_HANDOVER_WAIT_MS + this.settings.timeoutMs;
+    const isInHandover = ({ isBound, profile }: ShardLink): boolean =>
+      isBound && steadyMs() - this.slots.movedAtSteadyMs[pinnedSlotOf(profile.database)!]! < handoverMs;
+    for (const node of this.#destinations) node.checkTimeout(isInHandover);
     this.#queries.tick(this.watchers.size > 0);
   }
 

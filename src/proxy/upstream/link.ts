@@ -67,7 +67,7 @@ export class ShardLink {
   readonly #counts: Counts;
 
   constructor(
-    private readonly destination: Destination,
+    readonly destination: Destination,
     readonly profile: ConnectionProfile,
     private readonly nowMs: () => number,
   ) {

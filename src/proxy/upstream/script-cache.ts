@@ -7,6 +7,7 @@ import { digest } from "../../io/hash.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
+import type { Destination } from "./destination.ts";
 import type { ShardLink } from "./link.ts";
 import { errorText, isError, ReplyCollector } from "./reply-collector.ts";
 
@@ -53,8 +54,8 @@ export class ScriptCache {
   /** These are separate, so that an application that generates scripts for EVAL does not displace the others. */
   #named!: RecentScripts;
   #evaluated!: RecentScripts;
-  /** The number of requests of `flushOn` without a reply. */
-  #flushingCount = 0;
+  /** By node: the number of requests of `flushOn` without a reply. */
+  readonly #flushCounts = new WeakMap<Destination, number>();
   readonly #fetching = new Set<string>();
   #loaded = new WeakMap<ShardLink, { readonly connection: number; readonly requests: WeakSet<Uint8Array> }>();
 
@@ -103,7 +104,7 @@ export class ScriptCache {
         this.#loaded.set(link, { connection: link.nextConnection, requests: new WeakSet() });
       const { requests } = this.#loaded.get(link)!;
       if (requests.has(request)) continue;
-      if (this.#flushingCount === 0) requests.add(request);
+      if (this.#flushCountOf(link) === 0) requests.add(request);
       this.#named.set(name, request);
       const receiver = new ReplyCollector((reply) => {
         if (isError(reply) && !errorText(reply).startsWith("NOPERM ")) requests.delete(request);
@@ -115,9 +116,16 @@ export class ScriptCache {
 
   /** Sends a SCRIPT FLUSH that no client waits for. It may erase newer scripts, so none counts as loaded meanwhile. */
   flushOn(link: ShardLink, request: Uint8Array): void {
-    this.#flushingCount++;
+    this.#flushCounts.set(link.destination, this.#flushCountOf(link) + 1);
     this.#loaded = new WeakMap();
-    link.send(new ReplyCollector(() => this.#flushingCount--), request);
+    link.send(
+      new ReplyCollector(() => this.#flushCounts.set(link.destination, this.#flushCountOf(link) - 1)),
+      request,
+    );
+  }
+
+  #flushCountOf({ destination }: ShardLink): number {
+    return this.#flushCounts.get(destination) ?? 0;
   }
 
   /** Learns a script that has reached the node in another way, such as through another proxy. */

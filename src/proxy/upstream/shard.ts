@@ -163,8 +163,10 @@ export class ProxyShard implements Destination {
     return [...this.#all()].some((link) => link.isUnresponsive(forMs));
   }
 
-  checkTimeout(): void {
-    if (this.pool.timeoutMs > 0) for (const link of this.#all()) link.checkTimeout(this.pool.timeoutMs);
+  /** @param isExempt returns true for a link whose replies may be late */
+  checkTimeout(isExempt?: (link: ShardLink) => boolean): void {
+    if (this.pool.timeoutMs > 0)
+      for (const link of this.#all()) if (isExempt?.(link) !== true) link.checkTimeout(this.pool.timeoutMs);
     // Each change of a user's rules starts new links, and leaves the former ones unused.
     for (const link of this.#shared())
       if (

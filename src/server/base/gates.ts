@@ -52,7 +52,7 @@ export const NEEDS_UNLOCKED_KEYS = 8388608;
 export const NEEDS_SETTINGS = 33554432;
 /** Closed while the address of a new solo node may belong to a cluster. */
 export const NEEDS_OWN_ADDRESS = 67108864;
-/** Closed while subscribers follow a pinned database to this node. Needed by commands that may count them. */
+/** Closed while subscribers follow a pinned database to this node. See cluster/bound/subscriber-gate.ts. */
 export const NEEDS_SUBSCRIBERS = 134217728;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
@@ -114,12 +114,12 @@ export class Gates {
   }
 
   #needsOf(id: number, flags: number): number {
-    const { command, container } = this.table.rows[id]!;
+    const { command, container, fullName } = this.table.rows[id]!;
     const mayCountSubscribers =
       (flags & PUBLISHING) === PUBLISHING || command.runs !== undefined || container?.fullName === "pubsub";
     return (
       needsOf(flags) |
-      (mayCountSubscribers ? NEEDS_SUBSCRIBERS : 0) |
+      (mayCountSubscribers || fullName === "client|setinfo" ? NEEDS_SUBSCRIBERS : 0) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |

@@ -168,7 +168,7 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
   const { admission, transactions } = lower.execution;
 
   const journals = new Journals(lower.writes.feed);
-  const subscriberGate = new SubscriberGate(gates);
+  const subscriberGate = new SubscriberGate(gates, table);
   const bindings = new BoundConnections({
     acl,
     blockedClients,

@@ -84,7 +84,7 @@ export class Admission {
   /** Upward links. Each is used only while its gate is closed. */
   snapshots!: SnapshotGuard;
   keysInFlight!: InFlightGuard;
-  subscribers!: { postpones(client: ClientConnection): boolean };
+  subscribers!: { postpones(id: number, client: ClientConnection): boolean };
   redirects!: { check(closed: number, client: ClientConnection): RouteRejection | undefined };
   address: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
   settings: { check(id: number, client: ClientConnection): RouteRejection | undefined } | undefined;
@@ -139,7 +139,7 @@ export class Admission {
     const conflict = (closed & NEEDS_OWN_ADDRESS) === 0 ? undefined : this.address?.check(id, client);
     if (conflict !== undefined) return conflict;
     if ((closed & PAUSE_GATES) !== 0) return POSTPONE;
-    if ((closed & NEEDS_SUBSCRIBERS) !== 0 && this.subscribers.postpones(client)) return POSTPONE;
+    if ((closed & NEEDS_SUBSCRIBERS) !== 0 && this.subscribers.postpones(id, client)) return POSTPONE;
     // The element may have arrived after the close, and would be lost. The EOF ends the postponed client.
     if ((closed & NEEDS_PEER) !== 0 && client.transaction === undefined) return POSTPONE;
     if ((closed & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && this.#postponeForKeysInFlight(id, client))

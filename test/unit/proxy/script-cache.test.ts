@@ -4,9 +4,11 @@ import { deliverReply } from "../../../src/proxy/upstream/reply-collector.ts";
 import { ScriptCache } from "../../../src/proxy/upstream/script-cache.ts";
 import { bytesOf } from "../../../src/resp/byte-text.ts";
 
+const destination = {};
+
 function fakeLink() {
   const receivers = [];
-  return { nextConnection: 1, receivers, send: (receiver) => receivers.push(receiver) };
+  return { destination, nextConnection: 1, receivers, send: (receiver) => receivers.push(receiver) };
 }
 
 function evaluate(cache: ScriptCache, source: string): string {

@@ -1,13 +1,15 @@
 // A new owner replays every message to the subscribers that follow the database, but cannot count them before they
-// resume. This gate briefly postpones the requests of bound connections that may count subscribers.
+// resume. This gate briefly postpones the requests of bound connections that may count subscribers. CLIENT SETINFO
+// waits only for the former owner's report, which has the terms.
+import type { CommandTable } from "../../../commands/table.ts";
 import { after, monotonicMs, type Timer } from "../../../io/clock.ts";
+import { MAX_HANDOVER_WAIT_MS } from "../../../resp/bound-connection.ts";
 import { type Gates, NEEDS_SUBSCRIBERS } from "../../base/gates.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import { PostponedClients } from "../../connections/postponed-clients.ts";
 
 /** A subscriber may have left, so the wait ends after this long without progress. */
 const MAX_IDLE_MS = 250;
-const MAX_WAIT_MS = 1000;
 
 interface Arrival {
   readonly handover: string;
@@ -23,11 +25,17 @@ export class SubscriberGate {
   readonly #arrivals = new Map<number, Arrival>();
   readonly #waiting = new PostponedClients();
 
-  constructor(private readonly gates: Gates) {}
+  constructor(
+    private readonly gates: Gates,
+    private readonly table: CommandTable,
+  ) {}
 
   /** Called for each request that needs the closed gate. */
-  postpones(client: ClientConnection): boolean {
-    if (!this.#arrivals.has(client.boundDatabase)) return false;
+  postpones(id: number, client: ClientConnection): boolean {
+    const arrival = this.#arrivals.get(client.boundDatabase);
+    if (arrival === undefined) return false;
+    if (this.table.rows[id]!.fullName === "client|setinfo" && arrival.expectedCount !== Infinity)
+      return false;
     this.#waiting.add(client);
     return true;
   }
@@ -36,7 +44,7 @@ export class SubscriberGate {
     this.open(database);
     const arrival = {
       handover,
-      endsAtMs: monotonicMs() + MAX_WAIT_MS,
+      endsAtMs: monotonicMs() + MAX_HANDOVER_WAIT_MS,
       expectedCount: Infinity,
       resumedCount: 0,
     };
@@ -56,6 +64,7 @@ export class SubscriberGate {
     const arrival = this.#arrivals.get(database);
     if (arrival?.handover !== handover) return;
     arrival.expectedCount = subscriberCount;
+    this.#waiting.retryAll();
     this.#onProgress(database, arrival);
   }
 

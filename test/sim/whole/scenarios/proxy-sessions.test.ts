@@ -1,22 +1,11 @@
-// A pinned session across reloads, logins and moves. The second shard starts as the owner of database 2.
+// A session across reloads, logins and moves.
 import { expect } from "bun:test";
-import { pinnedSlotOf } from "../../../../src/engine/pinned-slots.ts";
 import { slotOf } from "../../../support/load/slots.ts";
-import type { Simulation } from "../../io/simulation.ts";
-import { type PoolOptions, ProxyServer } from "../proxy.ts";
-import { cut, migrateSlot, scenario, startCluster, untilLinked, untilPromoted } from "../steps.ts";
+import { migrateSlot, scenario, untilPromoted } from "../steps.ts";
 import { run } from "./support/pinned.ts";
+import { SLOT, startBoth } from "./support/proxied.ts";
 
-const SLOT = pinnedSlotOf(2)!;
-const directives = { "cluster-pinned-databases": "yes", "cluster-require-full-coverage": "no" };
 const users = { default: "on nopass ~* &* +@all", a: "on >p ~a* &* +@all", b: "on >p ~b* &* +@all" };
-
-async function startBoth(sim: Simulation, options: PoolOptions = {}, replicas = 0) {
-  const cluster = await startCluster(sim, { replicas, directives });
-  await untilLinked(sim, cluster.servers);
-  const proxy = await ProxyServer.start(sim, cluster.servers, options);
-  return { cluster, proxy, owner: (await cluster.ownerOf(SLOT))!, other: cluster.servers[0]! };
-}
 
 scenario("a transaction completes across a reload that replaces the shard set", async (sim) => {
   const { proxy, owner } = await startBoth(sim);
@@ -192,65 +181,6 @@ scenario("a subscriber is closed if the new owner stalls before it has the subsc
   expect(subscriber.isClosed).toBe(true);
 });
 
-scenario("PUBLISH counts the subscriber of a slower proxy throughout a move", async (sim) => {
-  const { cluster, proxy, owner, other } = await startBoth(sim);
-  const slower = await ProxyServer.start(sim, cluster.servers, {}, 2);
-  const [subscriber, publisher] = [await slower.connect(2), await proxy.connect(2)];
-  await subscriber.must("SUBSCRIBE", "c");
-  sim.network.route(owner.host, slower.host).extraDelayMs = 100;
-  const move = { isDone: false };
-  const moved = migrateSlot(sim, owner, other, SLOT)
-    .then(() => sim.sleep(300))
-    .finally(() => (move.isDone = true));
-  while (!move.isDone) expect(await publisher.call("PUBLISH", "c", "m")).toBe(1);
-  await moved;
-});
-
-scenario("a stalled proxy's subscriber delays PUBLISH only briefly, and gets the message", async (sim) => {
-  const { cluster, proxy, owner, other } = await startBoth(sim);
-  const stalled = await ProxyServer.start(sim, cluster.servers, {}, 2);
-  const [subscriber, publisher] = [await stalled.connect(2), await proxy.connect(2)];
-  await subscriber.must("SUBSCRIBE", "c");
-  stalled.process.isPaused = true;
-  await migrateSlot(sim, owner, other, SLOT);
-  expect(await publisher.pipeline([["PUBLISH", "c", "m"]], 400)).toEqual([expect.any(Number)]);
-  stalled.process.isPaused = false;
-  await sim.until("the message has arrived", () => subscriber.messages.length === 1);
-});
-
-scenario("WAIT confirms a write after two moves", async (sim) => {
-  const { cluster, proxy, owner, other } = await startBoth(sim, {}, 1);
-  const client = await proxy.connect(2);
-  await client.must("SET", "k", 1);
-  await migrateSlot(sim, owner, other, SLOT);
-  await cluster.untilHealthy();
-  await migrateSlot(sim, other, (await cluster.ownerOf(pinnedSlotOf(3)!))!, SLOT);
-  expect(await client.call("WAIT", 1, 0)).toBe(1);
-  await sim.until(
-    "WAIT confirms inside MULTI",
-    async () => String((await run(client, "MULTI, WAIT 1 0, EXEC")).at(-1)) === "1",
-  );
-});
-
-scenario("WAIT does not confirm a write that a failover has lost, even after a failback", async (sim) => {
-  const { cluster, proxy, owner } = await startBoth(sim, {}, 1);
-  const replica = cluster.shardOf(owner).find(({ isMaster }) => !isMaster)!;
-  const client = await proxy.connect(2);
-  await run(client, "SET k 1, WAIT 1 0");
-  const heal = cut(sim, [owner], [replica]);
-  await client.must("SET", "k", 2);
-  await replica.must("CLUSTER", "FAILOVER", "FORCE");
-  await untilPromoted(sim, replica);
-  heal();
-  await cluster.untilHealthy();
-  await owner.must("CLUSTER", "FAILOVER");
-  await untilPromoted(sim, owner);
-  await cluster.untilHealthy();
-  expect(await run(client, "GET k, WAIT 1 0")).toEqual(["1", 0]);
-  expect((await run(client, "MULTI, WAIT 1 0, EXEC")).at(-1)).toEqual([0]);
-  expect(await run(client, "SET k 3, WAIT 1 0")).toEqual(["OK", 1]);
-});
-
 scenario("a script runs once although its error looks like a rejection", async (sim) => {
   const { proxy, other } = await startBoth(sim);
   const client = await proxy.connect(2);
@@ -337,4 +267,17 @@ scenario("the buffered requests of a closed client do not run after its user is 
   sim.network.route(proxy.host, owner.host).extraDelayMs = 0;
   await sim.sleep(2000);
   expect(await reader.call("GET", "a")).toBeNull();
+});
+
+scenario("a paused shard does not make every EVALSHA load its script after SCRIPT FLUSH", async (sim) => {
+  const { proxy, owner, other } = await startBoth(sim);
+  const client = await proxy.connect(2);
+  other.process!.isPaused = true;
+  await client.must("SCRIPT", "FLUSH");
+  const sha = String(await client.must("SCRIPT", "LOAD", "return 1"));
+  await sim.sleep(60_000);
+  for (let i = 0; i < 50; i++) await client.must("EVALSHA", sha, 0);
+  expect(
+    Number(/script\|load:calls=(\d+)/.exec(String(await owner.must("INFO", "commandstats")))![1]),
+  ).toBeLessThan(5);
 });
