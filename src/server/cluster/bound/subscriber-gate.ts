@@ -11,7 +11,7 @@ import { PostponedClients } from "../../connections/postponed-clients.ts";
 /** A subscriber may have left, so the wait ends after this long without progress. */
 const MAX_IDLE_MS = 250;
 
-interface Arrival {
+interface Wait {
   readonly handover: string;
   readonly endsAtMs: number;
   /** Infinity until the former owner has reported it. */
@@ -22,8 +22,8 @@ interface Arrival {
 
 export class SubscriberGate {
   /** By database. */
-  readonly #arrivals = new Map<number, Arrival>();
-  readonly #waiting = new PostponedClients();
+  readonly #waits = new Map<number, Wait>();
+  readonly #postponed = new PostponedClients();
 
   constructor(
     private readonly gates: Gates,
@@ -32,54 +32,53 @@ export class SubscriberGate {
 
   /** Called for each request that needs the closed gate. */
   postpones(id: number, client: ClientConnection): boolean {
-    const arrival = this.#arrivals.get(client.boundDatabase);
-    if (arrival === undefined) return false;
-    if (this.table.rows[id]!.fullName === "client|setinfo" && arrival.expectedCount !== Infinity)
-      return false;
-    this.#waiting.add(client);
+    const wait = this.#waits.get(client.boundDatabase);
+    if (wait === undefined) return false;
+    if (this.table.rows[id]!.fullName === "client|setinfo" && wait.expectedCount !== Infinity) return false;
+    this.#postponed.add(client);
     return true;
   }
 
   close(database: number, handover: string): void {
     this.open(database);
-    const arrival = {
+    const wait = {
       handover,
       endsAtMs: monotonicMs() + MAX_HANDOVER_WAIT_MS,
       expectedCount: Infinity,
       resumedCount: 0,
     };
-    this.#arrivals.set(database, arrival);
+    this.#waits.set(database, wait);
     this.gates.set(NEEDS_SUBSCRIBERS, true);
-    this.#onProgress(database, arrival);
+    this.#onProgress(database, wait);
   }
 
   open(database: number): void {
-    this.#arrivals.get(database)?.timer?.stop();
-    this.#arrivals.delete(database);
-    this.gates.set(NEEDS_SUBSCRIBERS, this.#arrivals.size > 0);
-    this.#waiting.retryAll();
+    this.#waits.get(database)?.timer?.stop();
+    this.#waits.delete(database);
+    this.gates.set(NEEDS_SUBSCRIBERS, this.#waits.size > 0);
+    this.#postponed.retryAll();
   }
 
   onReported(database: number, handover: string, subscriberCount: number): void {
-    const arrival = this.#arrivals.get(database);
-    if (arrival?.handover !== handover) return;
-    arrival.expectedCount = subscriberCount;
-    this.#waiting.retryAll();
-    this.#onProgress(database, arrival);
+    const wait = this.#waits.get(database);
+    if (wait?.handover !== handover) return;
+    wait.expectedCount = subscriberCount;
+    this.#postponed.retryAll();
+    this.#onProgress(database, wait);
   }
 
   /** A refused ticket counts too. */
   onResuming(database: number, handover: string): void {
-    const arrival = this.#arrivals.get(database);
-    if (arrival?.handover !== handover) return;
-    arrival.resumedCount++;
-    this.#onProgress(database, arrival);
+    const wait = this.#waits.get(database);
+    if (wait?.handover !== handover) return;
+    wait.resumedCount++;
+    this.#onProgress(database, wait);
   }
 
-  #onProgress(database: number, arrival: Arrival): void {
-    const waitMs = Math.min(MAX_IDLE_MS, arrival.endsAtMs - monotonicMs());
-    if (arrival.resumedCount >= arrival.expectedCount || waitMs <= 0) return this.open(database);
-    arrival.timer?.stop();
-    arrival.timer = after(waitMs, () => this.open(database), false);
+  #onProgress(database: number, wait: Wait): void {
+    const waitMs = Math.min(MAX_IDLE_MS, wait.endsAtMs - monotonicMs());
+    if (wait.resumedCount >= wait.expectedCount || waitMs <= 0) return this.open(database);
+    wait.timer?.stop();
+    wait.timer = after(waitMs, () => this.open(database), false);
   }
 }

@@ -192,7 +192,7 @@ scenario("a script runs once although its error looks like a rejection", async (
   for (const text of texts)
     for (const verb of ["return", "error"]) {
       const request = ["EVAL", `redis.call('INCR', 'n') ${verb}({err = ARGV[1]})`, 0, text];
-      const [alone, , , [queued]] = await client.pipeline([request, ["MULTI"], request, ["EXEC"]]);
+      const [alone, , , queued] = await client.pipeline([request, ["MULTI"], request, ["EXEC"]]);
       expect(String(alone)).toContain(text);
       expect(String(queued)).toBe(String(alone));
       expect(await client.call("GETDEL", "n")).toBe("2");
