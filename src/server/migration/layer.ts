@@ -33,7 +33,8 @@ export interface MigrationLayer {
 }
 
 export function createMigration(lower: LowerLayers): MigrationLayer {
-  const { backlog, config, databaseScope, gates, keys, links, log, memory, role, table } = lower.base;
+  const { backlog, conditions, config, databaseScope, gates, keys, links, log, memory, role, table } =
+    lower.base;
   const { clients, tls } = lower.connections;
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
@@ -82,6 +83,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     target: {
       backlog,
       clients,
+      conditions,
       databaseScope,
       importStaging,
       master,

@@ -8,6 +8,7 @@ import type { Connection } from "../../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../migration/slot-import.ts";
 import { RdbError } from "../../../rdb/errors.ts";
 import { ReplyError } from "../../../resp/errors.ts";
+import type { Conditions } from "../../base/conditions.ts";
 import type { ClientConnection } from "../../connections/client.ts";
 import type { Clients } from "../../connections/clients.ts";
 import type { ClusterAccess } from "./cluster-access.ts";
@@ -24,6 +25,8 @@ import type { StreamPosition } from "../../../cluster/state/handovers.ts";
 
 /** A slow target can need longer for the socket's buffers than the source's timeout, so it reports its progress. */
 const KEEPALIVE_BYTES = 1 << 18;
+/** An import outlasts a shorter failure of the AOF. This expires before the timeout for an idle source. */
+const MAX_AOF_FAILURE_MS = 8000;
 
 const encoder = new TextEncoder();
 
@@ -31,6 +34,7 @@ export interface SlotTargetParts extends ImportIndexingParts {
   readonly backlog: { readonly end: number };
   readonly importStaging: ImportStaging;
   readonly clients: Clients;
+  readonly conditions: Conditions;
   readonly databaseScope: DatabaseScope;
   readonly pauses: Pauses;
   readonly pinned: PinnedDatabases;
@@ -56,6 +60,7 @@ export class SlotTarget {
   /** True during the ownership transfer. */
   #isTaking = false;
   #bytesSinceKeepalive = 0;
+  #aofWorkedAtMs = monotonicMs();
   /** The replication offset at the last MARK. */
   #markOffset = 0;
   /** True once the AOF has what the last MARK or TAKE requires. */
@@ -109,8 +114,16 @@ export class SlotTarget {
 
   tick(): void {
     const { source, slots } = this.spec;
-    const refusal = checkCanImport(this.cluster.state, slots, source);
-    this.handleEvent(refusal === undefined ? { type: "tick" } : { type: "failed", reason: refusal.error });
+    const reason = checkCanImport(this.cluster.state, slots, source)?.error ?? this.#checkAof();
+    this.handleEvent(reason === undefined ? { type: "tick" } : { type: "failed", reason });
+  }
+
+  /** Returns the reason to give up. The transfer waits for the AOF, and would otherwise wait forever. */
+  #checkAof(): string | undefined {
+    const { aofError } = this.parts.conditions;
+    if (aofError === undefined) this.#aofWorkedAtMs = monotonicMs();
+    const hasFailed = monotonicMs() - this.#aofWorkedAtMs > MAX_AOF_FAILURE_MS;
+    return hasFailed ? `the target cannot write its AOF: ${aofError}` : undefined;
   }
 
   routesChanged(): void {

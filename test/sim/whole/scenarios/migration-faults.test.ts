@@ -3,6 +3,7 @@
 import { describe, expect } from "bun:test";
 import { variants } from "../../../support/repetitions.ts";
 import { PORT } from "../connection.ts";
+import { migrateSlot, scenario, startCluster } from "../steps.ts";
 import { Export, requireUniqueEpochs, SLOTS, verifyConvergence } from "./support/atomic-migration.ts";
 import { SetWriter } from "./support/set-writer.ts";
 import { DURABLE, bedScenario, type Testbed } from "./support/testbed.ts";
@@ -157,4 +158,14 @@ describe("a migration ends consistently when", () => {
     bedScenario(`${name} in a random phase`, LAYOUT, (bed) =>
       migrateWithFault(bed, bed.sim.random.pick(PHASES.filter((phase) => phase !== "taken")), fault),
     );
+});
+
+scenario("a migration fails, and names the cause, if the target cannot write its AOF", async (sim) => {
+  const { servers } = await startCluster(sim, { directives: { appendonly: "yes", appendfsync: "everysec" } });
+  const [source, target] = [servers[0]!, servers[1]!];
+  const slot = Number(await source.must("CLUSTER", "KEYSLOT", "b"));
+  await source.must("SET", "b", 1);
+  target.volume.capacityBytes = 0;
+  expect(await migrateSlot(sim, source, target, slot).catch(String)).toContain("cannot write its AOF");
+  expect(await source.call("GET", "b")).toBe("1");
 });
