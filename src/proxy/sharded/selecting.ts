@@ -6,6 +6,7 @@ import { encodeRequest } from "../../resp/encode.ts";
 import { DATABASE_OUT_OF_RANGE, ReplyError, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";
 import { deliverReply, errorText, isError, replyWithin } from "../upstream/reply-collector.ts";
+import type { ShardSet } from "../upstream/shard-set.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import type { ShardRouter } from "./router.ts";
 
@@ -17,6 +18,17 @@ const PROBE_TIMEOUT_MS = 500;
 const TRACKING_IS_ON = new ReplyError(
   "ERR the proxy tracks keys only in pinned databases: send CLIENT TRACKING OFF before SELECT 0",
 );
+
+const warnedSets = new WeakSet<ShardSet>();
+
+function warnOfUnpinned({ pool, set }: ShardRouter, database: number): void {
+  if (warnedSets.has(set)) return;
+  warnedSets.add(set);
+  pool.log.warn(
+    `Pool ${set.settings.name}: refused SELECT ${database}, because the nodes lack 'cluster-pinned-databases yes'. ` +
+      "Some libraries continue on database 0.",
+  );
+}
 
 export function select(router: ShardRouter, args: Args): void {
   const database = intAt(args, 1);
@@ -40,8 +52,10 @@ function selectIfPresent(router: ShardRouter, database: number, pendingReply: Pe
   const highestPinned = redirects?.pinning.highest ?? 0;
   if (database <= highestPinned) return switchDatabase(router, database, pendingReply);
   // The only node of a cluster may be a solo node, which has other databases. The probe below finds out.
-  if (redirects !== undefined && shards.length > 1)
+  if (redirects !== undefined && shards.length > 1) {
+    if (highestPinned === 0) warnOfUnpinned(router, database);
     return pendingReply.fail(highestPinned > 0 ? DATABASE_OUT_OF_RANGE : SELECT_IN_CLUSTER);
+  }
   const { databases, set } = router.pool;
   if (databases.has(database)) return switchDatabase(router, database, pendingReply);
   router.client.loop.awaitLatestReply();

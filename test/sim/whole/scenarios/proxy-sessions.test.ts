@@ -281,3 +281,10 @@ scenario("a paused shard does not make every EVALSHA load its script after SCRIP
     Number(/script\|load:calls=(\d+)/.exec(String(await owner.must("INFO", "commandstats")))![1]),
   ).toBeLessThan(5);
 });
+
+scenario("the proxy names the missing directive once when it refuses SELECT", async (sim) => {
+  const { proxy } = await startBoth(sim, {}, 0, { "cluster-pinned-databases": "no" });
+  const replies = await run(await proxy.connect(), "SELECT 1, SELECT 2");
+  for (const reply of replies) expect(String(reply)).toContain("not allowed in cluster mode");
+  expect(sim.lines.filter((line) => line.includes("lack 'cluster-pinned-databases yes'"))).toHaveLength(1);
+});
