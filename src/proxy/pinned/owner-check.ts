@@ -1,7 +1,7 @@
 // Watches over the own link of a client that may be waiting for pushes. A node that has stalled or is cut off hands
 // nothing over, and its connection stays open.
 import type { ShardLink } from "../upstream/link.ts";
-import { ReplyCollector } from "../upstream/reply-collector.ts";
+import { ignoreReply, ReplyCollector } from "../upstream/reply-collector.ts";
 import { CHECK_INTERVAL_MS } from "./database.ts";
 import { PING } from "./own-requests.ts";
 import type { Owner } from "./owner.ts";
@@ -20,6 +20,7 @@ export class OwnerCheck {
   #preparingMs = 0;
   #sincePingMs = 0;
   #awaitsPong = false;
+  #sinceProbeMs = 0;
 
   constructor(private readonly owner: Owner) {}
 
@@ -30,6 +31,7 @@ export class OwnerCheck {
     if (link !== this.#link || node === database.listedOwner) this.#unlistedMs = 0;
     else this.#unlistedMs += CHECK_INTERVAL_MS;
     this.#link = link;
+    this.#probeIfWaiting(owner.linkInAnyPhase);
     const timeoutMs = database.set.settings.timeoutMs || PING_TIMEOUT_MS;
     this.#preparingMs = link === undefined && owner.hasOwnLink ? this.#preparingMs + CHECK_INTERVAL_MS : 0;
     // One check may fall into a quick handover.
@@ -45,5 +47,14 @@ export class OwnerCheck {
     this.#awaitsPong = true;
     link.isBlocking = false;
     link.send(new ReplyCollector(() => (this.#awaitsPong = false)), PING);
+  }
+
+  /** A machine that has rebooted with an unanswered request resets the connection only when more data arrives. */
+  #probeIfWaiting(link: ShardLink | undefined): void {
+    this.#sinceProbeMs += CHECK_INTERVAL_MS;
+    if (link?.isOpen !== true || link.pendingCount === 0 || link.isBlocking) return;
+    if (Math.min(this.#sinceProbeMs, link.quietMs) < PING_INTERVAL_MS) return;
+    this.#sinceProbeMs = 0;
+    link.send(ignoreReply, PING);
   }
 }

@@ -88,6 +88,11 @@ export class Owner implements PushListener {
     return this.#own.kind === "open" ? this.#own.link : undefined;
   }
 
+  /** The own link, also during a handover. */
+  get linkInAnyPhase(): ShardLink | undefined {
+    return this.#own.kind === "none" ? undefined : this.#own.link;
+  }
+
   get hasOwnLink(): boolean {
     return this.#own !== NONE;
   }

@@ -21,6 +21,7 @@ import {
   isConfirmed,
   isSuppliedBy,
   mayReceiveNotifications,
+  measureOutage,
   resolveWaiting,
   type Subscriber,
   type Topic,
@@ -264,8 +265,12 @@ export class PubSubHub implements MasterWatcher {
         this.#abandon(feed, `no reply within ${MAX_SILENCE_MS} ms`, (topic) => isSuppliedBy(topic, feed));
     }
     const suppliers = new Set<SubscriberLink>();
-    for (const topic of this.#topics.values())
-      if (this.#isBroadcast(topic)) suppliers.add(topic.required[0]!);
+    for (const topic of this.#topics.values()) {
+      if (!this.#isBroadcast(topic)) continue;
+      suppliers.add(topic.required[0]!);
+      if (measureOutage(topic, TICK_MS) >= MAX_SILENCE_MS)
+        disconnectClients([topic], `its subscription has had no working node for ${MAX_SILENCE_MS} ms`);
+    }
     for (const feed of suppliers) {
       const source = BroadcastSource.of(feed.shard);
       if (!source.isCutOff) void source.check(this.set.shards);

@@ -5,6 +5,10 @@ import { isNotificationChannel } from "./notification-filter.ts";
 import type { SubscriberLink, TopicKind } from "./subscriber-link.ts";
 
 const PUSH = ">".charCodeAt(0);
+/** A feed that has been silent for this long has left a probe unanswered. */
+const UNANSWERED_MS = 1500;
+/** An outage ends once a source has worked for this long. */
+const STABLE_MS = 2500;
 
 export interface Subscriber {
   readonly profile: ConnectionProfile;
@@ -26,6 +30,8 @@ export interface Topic {
   readonly unconfirmed: Set<SubscriberLink>;
   /** True once a client has received the confirmation. */
   isEstablished: boolean;
+  /** Defined from the failure of a source until another one is stable. */
+  outage?: { totalMs: number; workingMs: number } | undefined;
   /** Number of consecutive redirects of a shard channel. */
   redirections: number;
   /** Called when all responsive feeds have confirmed, or with an error. */
@@ -44,6 +50,19 @@ export const isConfirmed = ({ unconfirmed, required }: Topic): boolean =>
 
 export const isActive = ({ feeds, unconfirmed }: Topic, feed: SubscriberLink | undefined): boolean =>
   feed?.isConnected === true && feeds.includes(feed) && !unconfirmed.has(feed);
+
+/** Returns the duration of the topic's outage, across all its sources, or 0 while the current source works. */
+export function measureOutage(topic: Topic, elapsedMs: number): number {
+  const { isConnected, silentMs } = topic.required[0]!;
+  const isWorking = isConnected && silentMs < UNANSWERED_MS;
+  if (!isWorking && topic.isEstablished) topic.outage ??= { totalMs: 0, workingMs: 0 };
+  const { outage } = topic;
+  if (outage === undefined) return 0;
+  outage.totalMs += elapsedMs;
+  outage.workingMs = isWorking ? outage.workingMs + elapsedMs : 0;
+  if (outage.workingMs >= STABLE_MS) topic.outage = undefined;
+  return isWorking ? 0 : outage.totalMs;
+}
 
 export function confirm(topic: Topic, feed: SubscriberLink): void {
   if (topic.unconfirmed.delete(feed) && isConfirmed(topic)) resolveWaiting(topic, undefined);

@@ -288,3 +288,29 @@ scenario("the proxy names the missing directive once when it refuses SELECT", as
   for (const reply of replies) expect(String(reply)).toContain("not allowed in cluster mode");
   expect(sim.lines.filter((line) => line.includes("lack 'cluster-pinned-databases yes'"))).toHaveLength(1);
 });
+
+scenario("a subscriber is closed soon if the owner's machine reboots with its request", async (sim) => {
+  const { proxy, owner } = await startBoth(sim);
+  const subscriber = await proxy.connect(2, 3);
+  await subscriber.must("SUBSCRIBE", "c");
+  await owner.must("CLIENT", "PAUSE", 10_000);
+  void subscriber.pipeline([["GET", "k"]]);
+  await sim.sleep(100);
+  owner.losePower();
+  owner.start();
+  await sim.sleep(3000);
+  expect(subscriber.isClosed).toBe(true);
+});
+
+scenario("a subscriber of database 0 is closed if its nodes keep failing", async (sim) => {
+  const { cluster, proxy } = await startBoth(sim);
+  const subscriber = await proxy.connect();
+  await subscriber.must("SUBSCRIBE", "c");
+  for (let i = 0; i < 3; i++) {
+    for (const server of cluster.servers) server.kill();
+    await sim.sleep(2000);
+    for (const server of cluster.servers) server.start();
+    await sim.sleep(500);
+  }
+  expect(subscriber.isClosed).toBe(true);
+});
