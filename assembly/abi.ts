@@ -90,6 +90,8 @@ export const STATE_LRM = 264;
 /** u32 each: set-max-listpack-entries and set-max-listpack-value. */
 export const STATE_SET_MAX_ENTRIES = 268;
 export const STATE_SET_MAX_VALUE = 272;
+/** u32: non-zero with `cluster-pinned-databases yes`. */
+export const STATE_PINS_DATABASES = 276;
 /** f64: bf-error-rate. */
 export const STATE_BLOOM_ERROR_RATE = 280;
 /** u32 each: bf-initial-size and bf-expansion-factor. */

@@ -29,6 +29,7 @@ import { Bucket } from "../table/bucket";
 import { NOT_OPEN, closeReply, openReply } from "../wire/deferred";
 import { renderDouble } from "../base/doubletext";
 import { Entry } from "../table/entry";
+import { cursorOfGroup, groupOfCursor } from "./cursortag";
 import { lookupRead } from "./expiry";
 import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/scangroups";
 import { matchesGlob } from "../base/glob";
@@ -105,12 +106,12 @@ export function beginScan(type: u32): i32 {
   return entry == 0 ? endScan(0) : 0;
 }
 
-/** Completes the reply with `next` as the new cursor. */
+/** Completes the reply with the cursor of the scan group `next`. */
 export function endScan(next: u32): i32 {
   const end = Reply.written();
   Reply.truncate(start);
   replyArray(2);
-  replyBulkInteger(next);
+  replyBulkInteger(<i64>cursorOfGroup(next));
   replyArray(replyCount);
   closeReply(start, end);
   return 0;
@@ -121,7 +122,7 @@ export function scanTable(record: usize): i32 {
   const type = Entry.type(entry);
   let groupsLeft =
     count > i64.MAX_VALUE / MAX_GROUPS_PER_ELEMENT ? i64.MAX_VALUE : count * MAX_GROUPS_PER_ELEMENT;
-  let group = <u32>cursor;
+  let group = groupOfCursor(cursor);
   isComplete = true;
   do {
     appendChain(firstBucketOfGroup(record, group), type);

@@ -25,6 +25,7 @@ const INT_MAX = 0x7fffffff;
 
 export function watchEngineSettings(config: Config, memory: Memory): void {
   config.watch("compat-version", (version) => memory.setU32(abi.STATE_COMPAT_8, version === "8" ? 1 : 0));
+  config.watch("cluster-pinned-databases", (isOn) => memory.setU32(abi.STATE_PINS_DATABASES, isOn ? 1 : 0));
   config.watch("proto-max-bulk-len", (bytes) =>
     memory.setU32(abi.STATE_STRING_MAX, Math.min(bytes, abi.LARGEST_STRING)),
   );

@@ -314,3 +314,27 @@ scenario("a subscriber of database 0 is closed if its nodes keep failing", async
   }
   expect(subscriber.isClosed).toBe(true);
 });
+
+for (const [scan, add] of [
+  ["HSCAN", "HSET k # 1"],
+  ["SSCAN", "SADD k #"],
+  ["ZSCAN", "ZADD k 1 #"],
+] as const)
+  scenario(`${scan} returns every element across a move, also in a script`, async (sim) => {
+    const { proxy, owner, other } = await startBoth(sim);
+    const client = await proxy.connect(2);
+    const missing = new Set(Array.from({ length: 1000 }, (_, n) => `element${n}`));
+    await client.mustAll(Array.from(missing, (element) => add.replace("#", element).split(" ")));
+    const inScript = ["EVAL", "return redis.call(unpack(ARGV))", 0];
+    let [cursor, calls] = ["0", 0];
+    do {
+      const reply = await client.must(...(calls % 2 === 0 ? [] : inScript), scan, "k", cursor, "COUNT", 50);
+      const [next, elements] = reply as [string, string[]];
+      for (const element of elements) missing.delete(element);
+      cursor = next;
+      if (++calls === 8) await migrateSlot(sim, owner, other, SLOT);
+      expect(calls).toBeLessThan(30);
+    } while (cursor !== "0");
+    expect(calls).toBeGreaterThan(8);
+    expect(missing.size).toBe(0);
+  });
