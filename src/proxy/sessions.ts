@@ -24,6 +24,8 @@ export class SessionSwitch implements Session {
   readonly #sharded = new Map<number, ShardedSession>();
   readonly #pinned = new Map<number, PinnedSession>();
   readonly #writes = new WriteOrigins();
+  /** True from a change of the topology until the hubs have subscribed on its new masters. */
+  #mayAwaitHubs = false;
   #selected: { readonly database: number; readonly session: Session } | undefined;
 
   constructor(
@@ -45,14 +47,23 @@ export class SessionSwitch implements Session {
     const { set } = this.pool;
     if ((view.set !== set || view.revision !== set.revision) && !client.isInTransaction) {
       if (client.replies.pendingCount > 0) return client.loop.drain();
-      const subscribed = set.redirects?.subscribed;
-      if (subscribed !== undefined) return client.loop.postponeUntil(subscribed);
       this.#adopt(set);
       if (client.isDisconnected) return;
     }
+    const subscribed = this.#mayAwaitHubs ? this.#checkHubs(row) : undefined;
+    if (subscribed !== undefined) return client.loop.postponeUntil(subscribed);
     const subscriber = client.subscriptions.session;
     if (subscriber !== undefined && SUBSCRIPTION_COMMANDS.has(row.fullName)) subscriber.handle(row);
     else this.#current().handle(row);
+  }
+
+  /** Returns what the request must wait for. A pinned database, and the way to it, depend on no other shard. */
+  #checkHubs({ group }: Row): Promise<void> | undefined {
+    const subscribed = this.view.set.redirects?.subscribed;
+    this.#mayAwaitHubs = subscribed !== undefined;
+    if (subscribed === undefined || group === "connection") return undefined;
+    const session = this.#current();
+    return session instanceof PinnedSession ? session.database.hubsSubscribed : subscribed;
   }
 
   #adopt(set: ShardSet): void {
@@ -62,6 +73,7 @@ export class SessionSwitch implements Session {
       this.#pinned.delete(database);
     }
     this.view = { set, revision: set.revision };
+    this.#mayAwaitHubs = true;
     this.#selected = undefined;
   }
 

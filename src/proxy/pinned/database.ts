@@ -53,6 +53,11 @@ export class PinnedDatabase implements MasterWatcher {
     return this.set.shardAt(this.slot);
   }
 
+  /** Defined while the hubs subscribe on a new owner. */
+  get hubsSubscribed(): Promise<void> | undefined {
+    return this.cluster.subscribedOn(this.listedOwner);
+  }
+
   get movedAtMs(): number {
     return this.set.slots!.movedAtSteadyMs[this.slot]!;
   }

@@ -217,7 +217,7 @@ export class OwnerQueue implements AttemptListener {
       const isAbandoned = waitedMs > ABANDONED_MS && !cause.startsWith("MOVED ");
       if (isAbandoned && this.client.connection.probeEof()) return this.client.close();
       // The hubs must not miss the keyspace notifications of a new master.
-      this.#waiting.at(-1)!.after ??= this.owner.database.cluster.subscribed;
+      this.#waiting.at(-1)!.after ??= this.owner.database.hubsSubscribed;
       this.#enter({ kind: "probing", sinceMs });
       this.advance();
     };

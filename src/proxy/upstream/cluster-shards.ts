@@ -126,6 +126,10 @@ export class ClusterShards implements ShardSet, Redirects {
     return [...this.#newMasters.values()].find(({ subscribed }) => subscribed !== undefined)?.subscribed;
   }
 
+  subscribedOn(shard: ProxyShard): Promise<void> | undefined {
+    return this.#newMasters.get(shard)?.subscribed;
+  }
+
   get #destinations(): readonly ProxyShard[] {
     return [...this.nodes, this.#unassigned];
   }
@@ -194,7 +198,7 @@ export class ClusterShards implements ShardSet, Redirects {
     const shard = needsCheck ? this.#unconfirmedNode(address, origin) : this.#node(address);
     if (kind === "MOVED") this.refreshTopology();
     if (!needsCheck && !this.shards.includes(shard)) this.#addNewMaster(shard);
-    return { shard, isAsking: kind === "ASK", subscribed: this.#newMasters.get(shard)?.subscribed };
+    return { shard, isAsking: kind === "ASK", subscribed: this.subscribedOn(shard) };
   }
 
   #addNewMaster(shard: ProxyShard): void {

@@ -66,6 +66,8 @@ export interface Redirects {
   readonly newMasters: readonly ProxyShard[];
   /** Defined while watchers subscribe on a new master. Requests wait, so that no notification is missed. */
   readonly subscribed: Promise<void> | undefined;
+  /** Like `subscribed`, for one node. */
+  subscribedOn(shard: ProxyShard): Promise<void> | undefined;
   /** Returns true if the node is the slot's master in the slot map, or was until a moment ago. */
   isServedBy(slot: number, shard: ProxyShard): boolean;
   /** Updates the slot map if a master has lost a slot. */

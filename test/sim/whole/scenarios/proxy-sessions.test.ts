@@ -338,3 +338,24 @@ for (const [scan, add] of [
     expect(calls).toBeGreaterThan(8);
     expect(missing.size).toBe(0);
   });
+
+scenario("a pinned client does not wait for another shard's unreachable new master", async (sim) => {
+  const { cluster, proxy, other } = await startBoth(sim, {}, 1);
+  await (await proxy.connect()).must("PSUBSCRIBE", "*");
+  const replica = cluster.shardOf(other).find(({ isMaster }) => !isMaster)!;
+  proxy.cutOff([replica]);
+  await replica.must("CLUSTER", "FAILOVER");
+  for (let count = 1; count <= 20; count++) {
+    const client = await proxy.connect();
+    expect(
+      await client.pipeline(
+        [
+          ["SELECT", 2],
+          ["INCR", "k"],
+        ],
+        200,
+      ),
+    ).toEqual(["OK", count]);
+    await sim.sleep(200);
+  }
+});
