@@ -22,6 +22,7 @@ export class OwnerMonitor {
   /** The shards that the proxy may regard as the owner, and until when. */
   readonly #ownersUntilMs = new Map<Shard, number>();
   readonly #masterStates = new Map<Shard, string>();
+  readonly #resumeTimes = new Map<Shard, string>();
   #isStopped = false;
 
   constructor(
@@ -74,11 +75,15 @@ export class OwnerMonitor {
       const state = stateOf(masters);
       const isTakeover = masters.length !== 1 || state !== (this.#masterStates.get(shard) ?? state);
       this.#masterStates.set(shard, state);
+      // A master takes a forward step of its clock for a suspension. It can be down and up again between two polls.
+      const resumeTimes = masters.map(({ node }) => node?.cluster!.state.resumedAtMs).join();
+      const hasResumed = resumeTimes !== (this.#resumeTimes.get(shard) ?? resumeTimes);
+      this.#resumeTimes.set(shard, resumeTimes);
       if (shard.some(({ id }) => ownerIds.has(id))) this.#ownersUntilMs.set(shard, nowMs + GRACE_MS);
       if (nowMs > (this.#ownersUntilMs.get(shard) ?? 0)) continue;
       if (isTakeover) extend(this.history.takeovers, sinceMs, nowMs);
       if (masters.length > 1) extend(this.history.splits, sinceMs, nowMs + POLL_INTERVAL_MS);
-      if (!isTakeover && !shard.some((server) => this.#isImpaired(server))) continue;
+      if (!isTakeover && !hasResumed && !shard.some((server) => this.#isImpaired(server))) continue;
       this.#disturb(sinceMs);
       // Requests that went to a former owner wait there until its fault ends.
       this.#ownersUntilMs.set(shard, nowMs + GRACE_MS);
