@@ -1,4 +1,5 @@
 // Lists all benchmarks with their name, topic, required programs and estimated duration.
+import { run as apps } from "./apps/index.ts";
 import { run as bigkey, runLarge as bigfields } from "./bigkey.ts";
 import { run as bus } from "./cluster/bus.ts";
 import { run as crowd } from "./cluster/crowd.ts";
@@ -58,6 +59,12 @@ export interface Case {
 }
 
 export const CASES: Readonly<Record<string, Case>> = {
+  apps: {
+    run: apps,
+    seconds: 600,
+    topic: "the traffic of web applications: saturated, at fixed rates, idle, and on cold servers",
+    needs: [],
+  },
   mix: {
     run: mix,
     seconds: 220,

@@ -9,11 +9,11 @@ import { type Product, startProduct } from "./products.ts";
 export type Topology = (scope: Scope, product: Product) => Promise<readonly [Server, ...Server[]]>;
 
 const CLUSTER_MODE = { "cluster-enabled": "yes" };
-const STANDALONE = { "cluster-enabled": "no" };
+export const STANDALONE = { "cluster-enabled": "no" };
 const SLOT_RANGES = [[0, 5460], [5461, 10_922], [10_923, 16_383]] as const; // prettier-ignore
 
 /** Rewrites are off, because a peer rewrites in a child process, whose CPU time would not be counted. */
-const AOF = { appendonly: "yes", appendfsync: "everysec", "auto-aof-rewrite-percentage": 0 };
+export const AOF = { appendonly: "yes", appendfsync: "everysec", "auto-aof-rewrite-percentage": 0 };
 
 function ownerOfAllSlots(flags: Flags): Topology {
   return async (scope, product) => {
