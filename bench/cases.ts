@@ -43,6 +43,7 @@ import { run as search } from "./search.ts";
 import { run as security } from "./security.ts";
 import { run as sentinel } from "./sentinel.ts";
 import { run as start } from "./start.ts";
+import { run as survey } from "./survey/index.ts";
 import { run as table } from "./table.ts";
 import { run as wire } from "./wire.ts";
 import type { Findings, Options } from "./report.ts";
@@ -78,6 +79,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "one command at a time, compared with the best installed peer",
     needs: [BENCHMARK_PROGRAM],
     rounds: 5,
+  },
+  survey: {
+    run: survey,
+    seconds: 300,
+    topic: "a typical form of every command, compared with the best installed peer",
+    needs: [],
   },
   node: {
     run: (options) => compareRuntimes(["node"], options),

@@ -44,7 +44,7 @@ const MIN_EFFECTIVE_SHARE = 0.9;
 const usedMs = ({ pids }: BenchedServer): number => pids.reduce((sum, pid) => sum + processorMs(pid), 0);
 
 /** Waits until background work has finished, such as garbage collection, compilation and replication. */
-async function untilIdle(deployment: BenchedServer): Promise<void> {
+export async function untilIdle(deployment: BenchedServer): Promise<void> {
   for (let i = 0; i < MAX_IDLE_CHECKS; i++) {
     const beforeMs = usedMs(deployment);
     await Bun.sleep(IDLE_MS);

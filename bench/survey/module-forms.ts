@@ -1,0 +1,82 @@
+// The forms of the JSON, Bloom filter and search commands.
+import { consumes, type Form, reads, writes } from "./form.ts";
+
+const DOCUMENT =
+  'JSON.SET doc:# $ {"name":"Ann","age":30,"active":true,"tags":[1,2,3],"home":{"city":"Oslo"}}';
+const FILTER = "BF.MADD filter:# a b c";
+const PRODUCT = "HSET item:# title `red shoe model#` kind shoe price # vector aaaabbbb";
+const INDEXED = {
+  keys: 256,
+  setUp:
+    "FT.CREATE items PREFIX 1 item: SCHEMA title TEXT kind TAG price NUMERIC " +
+    "vector VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2",
+  tearDown: "FT.DROPINDEX items",
+};
+
+export const MODULE_FORMS: readonly Form[] = [
+  ...reads(DOCUMENT, [
+    "JSON.GET doc:#",
+    "JSON.GET doc:# $.name",
+    "JSON.MGET doc:# doc:0 $.name",
+    "JSON.TYPE doc:# $.age",
+    "JSON.ARRINDEX doc:# $.tags 2",
+    "JSON.ARRLEN doc:# $.tags",
+    "JSON.OBJKEYS doc:# $",
+    "JSON.OBJLEN doc:# $",
+    "JSON.STRLEN doc:# $.name",
+    "JSON.RESP doc:#",
+    "JSON.DEBUG MEMORY doc:#",
+  ]),
+  ...writes(DOCUMENT, [
+    "JSON.SET doc:# $.age 31",
+    "JSON.MSET doc:# $.age 31 doc:0 $.age 32",
+    'JSON.MERGE doc:# $ {"age":31}',
+    "JSON.NUMINCRBY doc:# $.age 1",
+    "JSON.TOGGLE doc:# $.active",
+  ]),
+  ...consumes(DOCUMENT, [
+    "JSON.ARRAPPEND doc:# $.tags 4",
+    "JSON.ARRINSERT doc:# $.tags 1 4",
+    "JSON.ARRPOP doc:# $.tags",
+    "JSON.ARRTRIM doc:# $.tags 0 1",
+    "JSON.CLEAR doc:# $.tags",
+    "JSON.DEL doc:# $.home",
+    "JSON.FORGET doc:# $.home",
+    "JSON.NUMMULTBY doc:# $.age 2",
+    "JSON.NUMPOWBY doc:# $.age 2",
+    'JSON.STRAPPEND doc:# $.name "a"',
+  ]),
+  ...reads(FILTER, [
+    "BF.EXISTS filter:# a",
+    "BF.MEXISTS filter:# a b z",
+    "BF.CARD filter:#",
+    "BF.INFO filter:#",
+    "BF.DEBUG filter:#",
+    "BF.SCANDUMP filter:# 0",
+  ]),
+  ...consumes(FILTER, [
+    "BF.ADD filter:# x",
+    "BF.MADD filter:# x y z",
+    "BF.INSERT filter:# ITEMS x y",
+    { requests: "BF.RESERVE new:# 0.01 100", misses: true },
+    { requests: "BF.LOADCHUNK new:# 1 ?", capture: "BF.SCANDUMP filter:0 0", misses: true },
+  ]),
+  ...reads(PRODUCT, [
+    { requests: "FT.SEARCH items model#", ...INDEXED },
+    { requests: "FT.AGGREGATE items * GROUPBY 1 @kind REDUCE COUNT 0", ...INDEXED },
+    {
+      requests: "FT.HYBRID items SEARCH model# VSIM @vector $v PARAMS 2 v aaaacccc",
+      name: "FT.HYBRID",
+      ...INDEXED,
+    },
+    { requests: "FT.INFO items", ...INDEXED },
+    { requests: "FT._LIST", ...INDEXED },
+  ]),
+  ...reads("", [
+    {
+      requests: "FT.CREATE new:# SCHEMA title TEXT; FT.ALTER new:# SCHEMA ADD kind TAG; FT.DROPINDEX new:#",
+      name: "FT.CREATE; FT.ALTER; FT.DROPINDEX",
+      keys: 16,
+    },
+  ]),
+];
