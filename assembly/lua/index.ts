@@ -1,7 +1,8 @@
-// Routines that src/scripting/lua/link.ts links into the Lua interpreter. They must not use globals, static data
+// Routines that src/tooling/lua/link.ts links into the Lua interpreter. They must not use globals, static data
 // or the function table, because only their code is linked.
 //
 // An export with the name of a function of the interpreter replaces that function.
 export { reallocate, resize as luaM_realloc_ } from "./allocator";
-export { formatNumber as sprintf, parseNumber as luaO_str2d } from "./numbers";
+export { callHook, callHost } from "./host";
+export { formatNumber as sprintf, parseNumber as luaO_str2d, writeNumber } from "./numbers";
 export { intern as luaS_newlstr, storeString } from "./strings";

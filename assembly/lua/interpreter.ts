@@ -1,5 +1,6 @@
-// The functions of the Lua interpreter that the routines call. src/scripting/lua/link.ts has their indexes. If a
+// The functions of the Lua interpreter that the routines call. src/tooling/lua/link.ts has their indexes. If a
 // routine replaces a function, the import refers to the original.
+export declare function runHostFunction(L: usize, index: u32): i32;
 export declare function luaD_throw(L: usize, status: i32): void;
 export declare function luaC_step(L: usize): void;
 export declare function luaO_str2d(text: usize, result: usize): bool;

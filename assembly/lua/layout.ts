@@ -1,12 +1,14 @@
 // The fields of Lua 5.1's structs that the routines use, as byte offsets in a 32-bit build.
 //
-//   lua_State     16 global state
+//   lua_State     12 first argument | 16 global state
 //   global_State  0 string buckets | 4 string count | 8 bucket count | 16 allocator state | 20 current white
 //                 40 objects to mark again | 64 collection threshold | 68 bytes in use
 //   TString       0 next in bucket | 4 type | 5 colour | 6 reserved word | 8 hash | 12 length | 16 bytes, NUL
 //   Table         5 colour | 12 array part | 24 next to mark
+//   CClosure      7 upvalue count | 24 upvalues
 //   TValue        0 content | 8 type
 
+export const BASE: usize = 12;
 export const GLOBAL: usize = 16;
 
 export const BUCKETS: usize = 0;
@@ -26,6 +28,9 @@ export const TEXT: usize = 16;
 
 export const ARRAY: usize = 12;
 export const NEXT_TO_MARK: usize = 24;
+
+export const UPVALUE_COUNT: usize = 7;
+export const UPVALUES: usize = 24;
 
 export const VALUE_BYTES: usize = 16;
 export const VALUE_TYPE: usize = 8;

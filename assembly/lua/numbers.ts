@@ -46,18 +46,40 @@ function divide(dividend: u64, divisor: u64): f64 {
   return <f64>(quotient | (<u64>(rest != 0))) * reinterpret<f64>((1023 - shift) << 52);
 }
 
-/** Replaces sprintf, whose result the interpreter never uses. Handles whole numbers in Lua's number format, `%.14g`, itself. */
+/** Replaces sprintf, whose result the interpreter never uses. */
 export function formatNumber(output: usize, format: usize, args: usize): void {
   const isLuaFormat = load<u32>(format) == 0x34312e25 && load<u16>(format, 4) == 0x67;
-  if (!isLuaFormat) return sprintf(output, format, args);
-  const value = load<f64>(args);
-  if (value != trunc(value) || abs(value) >= 1e14) return sprintf(output, format, args);
-  // Adding 2^52 leaves the integer in the mantissa.
-  let digits = reinterpret<u64>(abs(value) + 4503599627370496.0) & (((<u64>1) << 52) - 1);
+  if (!isLuaFormat || writeNumber(output, load<f64>(args)) == 0) sprintf(output, format, args);
+}
+
+/**
+ * Writes a number in Lua's format, `%.14g`, and a NUL. Returns the number's length, which is at most 20. Returns 0 if
+ * the number may need an exponent, or exact arithmetic for rounding.
+ */
+export function writeNumber(output: usize, value: f64): usize {
+  const size = abs(value);
+  let scaled = size;
+  let decimals: usize = 0;
+  if (size != trunc(size)) {
+    if (size < 1e-4) return 0;
+    for (let power: f64 = 10; scaled < 1e13; power *= 10, decimals++) scaled = size * power;
+    // The product is rounded once. That can move it onto a tie, but not across one.
+    if (scaled - trunc(scaled) == 0.5) return 0;
+  }
+  if (!(nearest(scaled) < 1e14)) return 0;
+  // Adding 2^52 leaves the nearest integer in the mantissa.
+  let digits = reinterpret<u64>(scaled + 4503599627370496.0) & (((<u64>1) << 52) - 1);
+  for (; decimals >= 4 && digits % 10000 == 0; decimals -= 4) digits /= 10000;
+  for (; decimals > 0 && digits % 10 == 0; decimals--) digits /= 10;
+  let count: usize = 1;
+  for (let limit: u64 = 10; digits >= limit || count <= decimals; limit *= 10) count++;
   const start = output + <usize>(reinterpret<i64>(value) < 0);
-  let end = start + 1;
-  for (let limit: u64 = 10; digits >= limit; limit *= 10) end++;
+  const end = start + count + <usize>(decimals > 0);
   store<u8>(output, MINUS);
   store<u8>(end, 0);
-  for (let at = end; at > start; digits /= 10) store<u8>(--at, ZERO + <u32>(digits % 10));
+  for (let at = end; at > start; digits /= 10) {
+    store<u8>(--at, ZERO + <u32>(digits % 10));
+    if (at == end - decimals) store<u8>(--at, POINT);
+  }
+  return end - output;
 }

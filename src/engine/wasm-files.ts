@@ -1,5 +1,5 @@
-// Locates the WebAssembly files: the engine builds in build/ of a source checkout, and the Lua interpreter in
-// its npm package. A bundle embeds the release engine and Lua, and replaces this module (see src/tooling/bundle.ts).
+// Locates the WebAssembly files: the engine builds and the Lua interpreter, in build/ of a source checkout.
+// A bundle embeds the release engine and Lua, and replaces this module (see src/tooling/bundle.ts).
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
@@ -11,7 +11,6 @@ export const checkout: string | undefined = fileURLToPath(new URL("../..", impor
  * @param name an engine build such as `engine`, or `lua` for the script interpreter
  */
 export function moduleFile(name: string): string {
-  if (name === "lua") return `${checkout}node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm`;
   return `${checkout}build/${name}.wasm`;
 }
 

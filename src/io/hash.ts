@@ -1,6 +1,6 @@
-// Hash functions, HMAC and constant-time comparison. All except CRC-32 are backed by node:crypto.
+// Hash functions, HMAC and constant-time comparison. The runtime provides all except CRC-32.
 import { plainBytes } from "../resp/copies.ts";
-import { builtin } from "./runtime.ts";
+import { builtin, runtimeName } from "./runtime.ts";
 
 /** Returns the 16-byte MD5 digest. */
 export function md5(data: Uint8Array): Uint8Array {
@@ -9,6 +9,8 @@ export function md5(data: Uint8Array): Uint8Array {
 
 /** Returns the digest in hexadecimal. */
 export function digest(algorithm: "sha1" | "sha256", data: string | Uint8Array): string {
+  // Loading node:crypto would stall the first EVAL or AUTH.
+  if (runtimeName === "Bun") return Bun.CryptoHasher.hash(algorithm, data, "hex");
   return builtin("node:crypto").createHash(algorithm).update(data).digest("hex");
 }
 

@@ -62,8 +62,8 @@ const withEngine: Bun.BunPlugin = {
   setup(build) {
     replaceModule(build, WASM_FILES, () => {
       // Each text has its own function, so that reading one module does not compile the others' texts.
-      const readers = Object.entries({ engine: embedded, lua: compressed, "lua.routines": embedded }).map(
-        ([name, embed]) => `"${name}": function () { return ${embed(readFileSync(moduleFile(name)))}; }`,
+      const readers = ["engine", "lua"].map(
+        (name) => `"${name}": function () { return ${embedded(readFileSync(moduleFile(name)))}; }`,
       );
       return {
         loader: "ts",

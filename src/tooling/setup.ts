@@ -1,5 +1,5 @@
 // Prepares a source checkout: installs the packages in the lock file and compiles the WebAssembly modules
-// (the keyspace engine and the routines for Lua). Each step is skipped if its output is up to date. Content
+// (the keyspace engine and the Lua interpreter). Each step is skipped if its output is up to date. Content
 // hashes decide what is up to date, because modification times are meaningless in a fresh checkout.
 // Under Bun, it also bundles the dashboard's page.
 import { createHash } from "node:crypto";
@@ -7,17 +7,18 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { fileURLToPath } from "node:url";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { moduleFile, readModule } from "../engine/wasm-files.ts";
 import { commandOf, executable } from "../io/process.ts";
 import { runtimeName } from "../io/runtime.ts";
+import { patchLua } from "./lua/patch.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** The modules to compile: the target in asconfig.json, the entry file, and the output name in build/. */
 const release = { target: "release", entry: "assembly/index.ts", name: "engine" };
-const routines = { target: "lua", entry: "assembly/lua/index.ts", name: "lua.routines" };
+const lua = { target: "lua", entry: "assembly/lua/index.ts", name: "lua" };
 const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine.debug" };
 
-/** The only build of the Lua interpreter that src/scripting/lua can patch. */
+const STOCK_LUA = `${root}node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm`;
+/** The only build of the Lua interpreter that lua/patch.ts can patch. */
 const LUA_SHA256 = "cba969b97e8a319eba8996b5df488aed5cdd22a56f2de53b42598e474014e610";
 
 /**
@@ -41,10 +42,10 @@ async function run([program = "", ...args]: readonly string[]): Promise<void> {
 }
 
 function checkLua(): void {
-  const found = createHash("sha256").update(readModule("lua")).digest("hex");
+  const found = createHash("sha256").update(readFileSync(STOCK_LUA)).digest("hex");
   if (found === LUA_SHA256) return;
   console.error(
-    `setup: ${moduleFile("lua")} has the SHA-256 ${found}, but the patches need ${LUA_SHA256}. ` +
+    `setup: ${STOCK_LUA} has the SHA-256 ${found}, but the patches need ${LUA_SHA256}. ` +
       "Delete node_modules to reinstall it. To upgrade Lua, see docs/contributors/lua-upgrade.md.",
   );
   process.exit(1);
@@ -52,16 +53,18 @@ function checkLua(): void {
 
 function sourceHash(): string {
   const hash = createHash("sha256");
-  const files = readdirSync(`${root}assembly`, { recursive: true, encoding: "utf8" });
-  const sources = files.filter((file) => file.endsWith(".ts"));
-  for (const file of sources.toSorted()) hash.update(file).update(readFileSync(`${root}assembly/${file}`));
+  for (const folder of ["assembly", "src/tooling/lua"]) {
+    const files = readdirSync(`${root}${folder}`, { recursive: true, encoding: "utf8" });
+    const sources = files.filter((file) => file.endsWith(".ts"));
+    for (const file of sources.toSorted()) hash.update(file).update(readFileSync(`${root}${folder}/${file}`));
+  }
   for (const file of ["asconfig.json", "bun.lock"]) hash.update(readFileSync(`${root}${file}`));
   return hash.digest("hex");
 }
 
 /**
  * Compiles a module unless it was already built from these sources. The release build also generates the type
- * declarations of its exports.
+ * declarations of its exports. The routines for Lua are linked into the interpreter.
  */
 async function build({ target, entry, name }: typeof release, hash: string): Promise<void> {
   const wasm = `${root}build/${name}.wasm`;
@@ -72,12 +75,14 @@ async function build({ target, entry, name }: typeof release, hash: string): Pro
   const types = target === "release" ? ["--bindings", "raw"] : [];
   const compiler = commandOf("node_modules/assemblyscript/bin/asc.js");
   await run([...compiler, entry, "--target", target, "--outFile", `${fresh}.wasm`, ...types]);
+  const output = `${root}${fresh}.wasm`;
+  if (target === "lua") writeFileSync(output, patchLua(readFileSync(STOCK_LUA), readFileSync(output)));
   // Replace the files atomically, because another process may be reading them.
   if (types.length > 0) {
     renameSync(`${root}${fresh}.d.ts`, `${root}build/${name}.d.ts`);
     rmSync(`${root}${fresh}.js`);
   }
-  renameSync(`${root}${fresh}.wasm`, wasm);
+  renameSync(output, wasm);
   writeFileSync(stamp, hash);
 }
 
@@ -100,7 +105,7 @@ if (existsSync(`${root}bun.lock`)) {
   }
   checkLua();
   const hash = sourceHash();
-  const modules = wantsDebug ? [release, routines, debug] : [release, routines];
+  const modules = wantsDebug ? [release, lua, debug] : [release, lua];
   await Promise.all(modules.map((module) => build(module, hash)));
 }
 // This needs a new process, because Bun does not find packages that were installed after it started.

@@ -58,7 +58,10 @@ export interface LuaApi {
   luaopen_string(L: Pointer): number;
   luaopen_math(L: Pointer): number;
 
-  /** Not part of the C API: see assembly/lua/strings.ts. */
+  /** Not part of the C API: see assembly/lua. */
+  readonly callHost: unknown;
+  readonly callHook: unknown;
+  writeNumber(output: Pointer, value: number): number;
   storeString(L: Pointer, table: Pointer, index: number, bytes: Pointer, length: number): void;
 
   lua_gettop(L: Pointer): number;

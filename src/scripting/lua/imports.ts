@@ -23,9 +23,10 @@ export const POLL_INTERVAL = 1 << 20;
 
 interface ImportHost {
   /** Returns the interpreter instance. Available only after instantiation. */
-  instance(): { readonly api: LuaApi; readonly functions: WebAssembly.Table };
+  instance(): { readonly api: LuaApi; readonly bytes: Uint8Array; readonly functions: WebAssembly.Table };
   /** Returns the limit for linear memory. At the limit, Lua raises "not enough memory". */
   limitBytes(): number;
+  readonly runHostFunction: (L: number, index: number) => number;
   onMemoryGrown(): void;
   /** Called when the memory could not grow. */
   onGrowthFailed(): void;
@@ -67,7 +68,7 @@ export function createImports(host: ImportHost): Imports {
       throw LONGJMP;
     },
     emscripten_memcpy_js(to: number, from: number, length: number): void {
-      new Uint8Array(host.instance().api.memory.buffer).copyWithin(to, from, from + length);
+      host.instance().bytes.copyWithin(to, from, from + length);
     },
     emscripten_resize_heap(requested: number): number {
       const { memory } = host.instance().api;
@@ -85,13 +86,16 @@ export function createImports(host: ImportHost): Imports {
       return 1;
     },
     emscripten_date_now: () => 0,
-    // This import is repurposed for polling. compile.ts patches the interpreter's long-running C loops to
+    // This import is repurposed for polling. The build patches the interpreter's long-running C loops to
     // call it periodically. The result is the number of loop iterations until the next call. The import's
     // only original caller is `os.clock`, which is not available to scripts.
     _emscripten_get_now_is_monotonic(): number {
       host.poll();
       return POLL_INTERVAL;
     },
+    // This import is repurposed for assembly/lua/host.ts. The C runtime never calls it, because
+    // `environ_sizes_get` fails.
+    environ_get: host.runHostFunction,
     exit: () => host.panic(),
   };
   const all = new Proxy<Imports[string]>(implemented, {

@@ -35,6 +35,8 @@ const C_STACK_BYTES = 1 << 20;
 const ESCAPE = 27;
 const SPACE = 32;
 
+const UTF8 = new TextEncoder();
+
 const SCRATCH_BYTES = 65_536;
 /** Size of the state of assembly/lua/allocator.ts. */
 const ALLOCATOR_BYTES = 140;
@@ -49,29 +51,6 @@ export const C_CALLS = 52;
  * remaining stack space.
  */
 const SHALLOW_C_CALLS = 16;
-
-/**
- * Builds a WebAssembly module that re-exports its single import, `e.f`. This turns a JavaScript function into
- * a WebAssembly function, the only kind that a function table can store.
- */
-const createWrapperModule = (parameters: number, results: number): WebAssembly.Module => {
-  const type = [
-    0x60,
-    parameters,
-    ...Array<number>(parameters).fill(0x7f),
-    results,
-    ...Array<number>(results).fill(0x7f),
-  ];
-  return new WebAssembly.Module(
-    // prettier-ignore
-    new Uint8Array([
-      0, 0x61, 0x73, 0x6d, 1, 0, 0, 0,
-      1, type.length + 1, 1, ...type, // type section: one function type
-      2, 7, 1, 1, 0x65, 1, 0x66, 0, 0, // imports: "e" "f"
-      7, 5, 1, 1, 0x66, 0, 0, // exports: "f"
-    ]),
-  );
-};
 
 export class Lua {
   readonly api: LuaApi;
@@ -103,7 +82,10 @@ export class Lua {
   /** Number of loop iterations that host functions may run before the next call of `onPoll`. */
   #fuel = POLL_INTERVAL;
   readonly #names = new Map<string, Pointer>();
-  readonly #hostFunction = createWrapperModule(1, 1);
+  /** The first host function is the hook. */
+  readonly #hostFunctions: HostFunction[] = [() => 0];
+  /** The function table index of `callHost`. */
+  readonly #callHost: number;
   /**
    * The host function that `protectedCall` is running. `#protectedCallReference` is the Lua registry
    * reference to the closure that invokes this function.
@@ -123,6 +105,7 @@ export class Lua {
       createImports({
         instance: () => this,
         limitBytes,
+        runHostFunction: (L, index) => this.#runHostFunction(L, index),
         onMemoryGrown: () => this.#refresh(),
         onGrowthFailed: () => (this.hasReachedLimit = true),
         poll: () => this.onPoll(),
@@ -144,6 +127,7 @@ export class Lua {
     this.#scratch = api.malloc(SCRATCH_BYTES);
     const allocator = api.malloc(ALLOCATOR_BYTES);
     this.bytes.fill(0, allocator, allocator + ALLOCATOR_BYTES);
+    this.#callHost = this.#addToTable(api.callHost);
     this.state = api.lua_newstate(this.#addToTable(exports["reallocate"]), allocator);
     this.pushFunction(this.state, (L) => this.#protectedFunction(L, this));
     this.#protectedCallReference = api.luaL_ref(this.state, LUA_REGISTRYINDEX);
@@ -193,7 +177,7 @@ export class Lua {
   name(text: string): Pointer {
     const cached = this.#names.get(text);
     if (cached !== undefined) return cached;
-    const encoded = new TextEncoder().encode(text);
+    const encoded = UTF8.encode(text);
     const at = this.api.malloc(encoded.length + 1);
     if (at === 0) throw new LuaOutOfMemory();
     this.bytes.set(encoded, at);
@@ -288,7 +272,7 @@ export class Lua {
 
   /** Pushes a string, encoded as UTF-8. */
   pushText(L: Pointer, text: string): void {
-    this.pushBytes(L, new TextEncoder().encode(text));
+    this.pushBytes(L, UTF8.encode(text));
   }
 
   /**
@@ -310,30 +294,31 @@ export class Lua {
     return this.bytes.subarray(at, at + this.u32[this.lengthAt >>> 2]!);
   }
 
-  /**
-   * Pushes a host function. Each call adds a permanent entry to the function table, so use this only during
-   * setup.
-   */
+  /** Pushes a host function. Each call adds the function permanently, so use this only during setup. */
   pushFunction(L: Pointer, run: HostFunction): void {
-    this.api.lua_pushcclosure(L, this.functionPointer(run), 0);
+    this.pushClosure(L, this.addFunction(run), 0);
   }
 
-  /**
-   * Adds a host function to the function table permanently. Returns its index, which lua_pushcclosure can use
-   * repeatedly.
-   */
-  functionPointer(run: HostFunction): number {
-    const call = (state: Pointer): number => {
-      try {
-        return run(state, this);
-      } catch (error) {
-        if (error instanceof LuaError) this.#raise(state, error);
-        // Rethrow other exceptions. An error that the C API raised is also a JavaScript exception, and Lua's
-        // enclosing protected call catches it. Any other exception unwinds the whole interpreter.
-        throw error;
-      }
-    };
-    return this.#addHostFunction(this.#hostFunction, call);
+  /** Adds a host function permanently. Returns its index, which `pushClosure` can use repeatedly. */
+  addFunction(run: HostFunction): number {
+    return this.#hostFunctions.push(run) - 1;
+  }
+
+  /** Like lua_pushcclosure, for a host function. */
+  pushClosure(L: Pointer, index: number, upvalues: number): void {
+    this.api.lua_pushlightuserdata(L, index);
+    this.api.lua_pushcclosure(L, this.#callHost, upvalues + 1);
+  }
+
+  #runHostFunction(L: Pointer, index: number): number {
+    try {
+      return this.#hostFunctions[index]!(L, this);
+    } catch (error) {
+      if (error instanceof LuaError) this.#raise(L, error);
+      // Rethrow other exceptions. An error that the C API raised is also a JavaScript exception, and Lua's
+      // enclosing protected call catches it. Any other exception unwinds the whole interpreter.
+      throw error;
+    }
   }
 
   /**
@@ -356,13 +341,13 @@ export class Lua {
     this.api.lua_setfield(L, -2, this.name(name));
   }
 
-  /** Creates a hook function for lua_sethook and returns its function table index. */
+  /** Sets the interpreter's only hook function. Returns its function table index, for lua_sethook. */
   hook(run: (L: Pointer) => void): number {
-    return this.#addHostFunction(createWrapperModule(2, 0), run);
-  }
-
-  #addHostFunction(module: WebAssembly.Module, run: (L: Pointer) => unknown): number {
-    return this.#addToTable(new WebAssembly.Instance(module, { e: { f: run } }).exports["f"]);
+    this.#hostFunctions[0] = (L) => {
+      run(L);
+      return 0;
+    };
+    return this.#addToTable(this.api.callHook);
   }
 
   /** Appends a WebAssembly function to the function table and returns its index. */

@@ -49,7 +49,7 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
   // below fetches the first piece itself, to check it for bytecode, and then passes this wrapper to Lua's own
   // `load`. The wrapper returns the first piece (upvalue 1) once, and then calls the script's reader (upvalue
   // 2) for the remaining pieces.
-  const reader = lua.functionPointer((L) => {
+  const reader = lua.addFunction((L) => {
     if (api.lua_type(L, upvalueIndex(1)) === LUA_TNIL) {
       api.lua_pushvalue(L, upvalueIndex(2));
       api.lua_call(L, 0, 1);
@@ -91,7 +91,7 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
         return loadResult(L, lua.load(L, piece.slice(), api.lua_tolstring(L, 2, 0)));
       // Delegate to Lua's own `load`, which stops reading at the first syntax error.
       api.lua_pushvalue(L, 1);
-      api.lua_pushcclosure(L, reader, 2);
+      lua.pushClosure(L, reader, 2);
       api.lua_replace(L, 1);
       api.lua_rawgeti(L, LUA_REGISTRYINDEX, originalLoad);
       api.lua_insert(L, 1);

@@ -7,7 +7,7 @@
 // `pcall` suspends its calling thread, and so on up to the script's thread.
 //
 // A library function cannot be suspended either, and the hook does not run inside it. Instead, its loops
-// "poll": they call `#poll` every few milliseconds (see lua/compile.ts). If the server aborts the script
+// "poll": they call `#poll` every few milliseconds (see src/tooling/lua/patch.ts). If the server aborts the script
 // during a poll, an exception unwinds the interpreter.
 import { ReplyError } from "../../resp/errors.ts";
 import { DEBUG, LUA_MASKCOUNT, LUA_MASKLINE, LUA_OK, LUA_YIELD, type Pointer } from "../lua/c-api.ts";

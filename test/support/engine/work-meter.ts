@@ -12,7 +12,7 @@ import {
   GLOBAL_SECTION,
   rewriteSections,
   skipImmediates,
-} from "../../../src/scripting/lua/wasm-binary.ts";
+} from "../../../src/tooling/lua/wasm-binary.ts";
 
 const EXPORT_SECTION = 7;
 const [LOOP, GLOBAL_GET, GLOBAL_SET, I32_CONST, I32_ADD, I32_SHR_U] = [0x03, 0x23, 0x24, 0x41, 0x6a, 0x76];

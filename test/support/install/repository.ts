@@ -14,7 +14,7 @@ export const SOURCES = [
   "assembly",
   "src",
   "tsconfig.json",
-  ...["engine.wasm", "engine.hash", "lua.routines.wasm", "lua.routines.hash"].map((file) => `build/${file}`),
+  ...["engine.wasm", "engine.hash", "lua.wasm", "lua.hash"].map((file) => `build/${file}`),
 ];
 
 export function copyFromCheckout(parts: readonly string[], dir: string): void {

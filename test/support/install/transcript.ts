@@ -112,7 +112,7 @@ export class Terminal {
     const clone = `${this.#dir}/clone`;
     // Do not copy bun.lock. If that file exists, src/tooling/setup.ts may reinstall the packages and recompile the
     // WebAssembly modules.
-    for (const part of ["LICENSE", "package.json", "src", "build/engine.wasm", "build/lua.routines.wasm"])
+    for (const part of ["LICENSE", "package.json", "src", "build/engine.wasm", "build/lua.wasm"])
       cpSync(`${ROOT}${part}`, `${clone}/${part}`, { recursive: true });
     for (const part of ["assembly", "node_modules"]) symlinkSync(`${ROOT}${part}`, `${clone}/${part}`);
     const example = "docs/operators/proxy/proxy.yml";

@@ -3,11 +3,10 @@
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { LUA_ERRMEM, LUA_GLOBALSINDEX, LUA_MULTRET, LUA_OK } from "../../../src/scripting/lua/c-api.ts";
-import { compileLua } from "../../../src/scripting/lua/compile.ts";
 import { LuaError } from "../../../src/scripting/lua/lua-error.ts";
 import { Lua } from "../../../src/scripting/lua/lua.ts";
 
-const modules = compileLua(readModule("lua"), readModule("lua.routines"));
+const modules = new WebAssembly.Module(readModule("lua"));
 const text = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString("latin1");
 
 function fresh(limitBytes = 64 << 20): Lua {

@@ -2,7 +2,6 @@
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { LUA_GLOBALSINDEX } from "../../../src/scripting/lua/c-api.ts";
-import { compileLua } from "../../../src/scripting/lua/compile.ts";
 import { Lua } from "../../../src/scripting/lua/lua.ts";
 import { formatG } from "../../../src/scripting/values/number-text.ts";
 import { type Random, seeded } from "../../support/random.ts";
@@ -32,7 +31,7 @@ const draw = (random: Random): number =>
   ]);
 
 test("formatG rounds like C's printf at every tested precision", async () => {
-  const lua = new Lua(compileLua(readModule("lua"), readModule("lua.routines")), () => 16 << 20);
+  const lua = new Lua(new WebAssembly.Module(readModule("lua")), () => 16 << 20);
   const { api, state } = lua;
   api.luaopen_string(state);
   api.lua_getfield(state, LUA_GLOBALSINDEX, lua.name("string"));

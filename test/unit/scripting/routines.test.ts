@@ -1,7 +1,6 @@
 // Tests the routines that replace functions of the Lua interpreter (assembly/lua), and the fast paths around them.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
-import { compileLua } from "../../../src/scripting/lua/compile.ts";
 import { Lua } from "../../../src/scripting/lua/lua.ts";
 import { formatG } from "../../../src/scripting/values/number-text.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -9,7 +8,7 @@ import { bareNode, Peer } from "../../support/node.ts";
 import { type Random, seeded } from "../../support/random.ts";
 
 const scope = fileScope();
-const lua = new Lua(compileLua(readModule("lua"), readModule("lua.routines")), () => 64 << 20);
+const lua = new Lua(new WebAssembly.Module(readModule("lua")), () => 64 << 20);
 const { api, state } = lua;
 
 function parsed(text: string): number | undefined {
@@ -63,6 +62,17 @@ test("numbers are formatted with %.14g", async () => {
       for (const value of [size, -size]) expect(formatted(value)).toBe(formatG(value, 14));
   });
   expect(formatted(NaN)).toEndWith("nan");
+});
+
+test("fractions are rounded to 14 digits, also beside a tie or a power of ten", async () => {
+  await seeded((random) => {
+    for (let i = 0; i < 20_000; i++) {
+      const head = i % 5 === 0 ? "9".repeat(14) : digits(random, i % 2 === 0 ? 14 : random.between(1, 17));
+      const tail = random.pick(["", "5", "499", "501"]);
+      const value = Number(`${i % 3 === 0 ? "-" : ""}0.${head}${tail}e${random.between(-5, 15)}`);
+      expect([value, formatted(value)]).toEqual([value, formatG(value, 14)]);
+    }
+  });
 });
 
 test("strings are the same object if and only if their bytes are equal", () => {

@@ -2,11 +2,10 @@
 // code propagate.
 import { expect, test } from "bun:test";
 import { readModule } from "../../../src/engine/wasm-files.ts";
-import { compileLua } from "../../../src/scripting/lua/compile.ts";
 import type { HostFunction } from "../../../src/scripting/lua/lua.ts";
 import { Sandbox, type ScriptStop } from "../../../src/scripting/sandbox/sandbox.ts";
 
-const modules = compileLua(readModule("lua"), readModule("lua.routines"));
+const modules = new WebAssembly.Module(readModule("lua"));
 
 /** Creates a sandbox in which scripts can call the global function `host`. */
 const sandboxWith = (host: HostFunction): Sandbox =>

@@ -102,16 +102,16 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     return 1;
   }
 
-  const pointers = Object.entries(functions).map(([name, run]) => ({ name, at: lua.functionPointer(run) }));
+  const indexes = Object.entries(functions).map(([name, run]) => ({ name, at: lua.addFunction(run) }));
 
   function push(L: Pointer): void {
     api.lua_createtable(L, 0, 0);
     const options = api.lua_newuserdata(L, OPTIONS_SIZE);
     for (const [name, { defaultValue }] of Object.entries(OPTIONS))
       setOption(lua, options, name as OptionName, defaultValue);
-    for (const { name, at } of pointers) {
+    for (const { name, at } of indexes) {
       api.lua_pushvalue(L, -1);
-      api.lua_pushcclosure(L, at, 1);
+      lua.pushClosure(L, at, 1);
       api.lua_setfield(L, -3, lua.name(name));
     }
     api.lua_settop(L, -2);

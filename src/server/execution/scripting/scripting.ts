@@ -16,7 +16,6 @@ import { SCRIPT_ERROR_MARK } from "../../../resp/bound-connection.ts";
 import { NO_SCRIPT, ReplyError } from "../../../resp/errors.ts";
 import { ScriptEngine } from "../../../scripting/engine.ts";
 import { cachedSize, type Script } from "../../../scripting/scripts.ts";
-import { compileLua } from "../../../scripting/lua/compile.ts";
 import type { Verdict } from "../../../scripting/sandbox/long-runs.ts";
 import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../../../scripting/sandbox/sandbox.ts";
 import {
@@ -103,7 +102,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       reply,
       host: this,
       limitBytes: () => config.number("lua-memory-limit"),
-      lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.routines"))),
+      lua: () => (lua ??= new WebAssembly.Module(readModule("lua"))),
       writeReturnedError: (text, isCounted, isWhole) => {
         reply.error(isWhole && this.#marksError ? text + SCRIPT_ERROR_MARK : text);
         if (!isCounted) stats.recordErrorReply(text);

@@ -1,5 +1,5 @@
 // A minimal reader and writer for the WebAssembly binary format, used to patch the Lua interpreter (see
-// compile.ts).
+// patch.ts).
 import { Buffer } from "node:buffer";
 
 export const GLOBAL_SECTION = 6;

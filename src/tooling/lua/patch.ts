@@ -1,4 +1,4 @@
-// Patches and compiles the WebAssembly binary of the Lua interpreter. The binary comes from an npm package
+// Patches the WebAssembly binary of the Lua interpreter. The binary comes from an npm package
 // and contains stock Lua 5.1.5. The patches fix known vulnerabilities and make long library calls
 // interruptible. The routines of assembly/lua replace hot functions, and match Redis's string hashing.
 import { Buffer } from "node:buffer";
@@ -54,7 +54,7 @@ const FUEL = 4;
 const FUEL_GLOBAL = Uint8Array.of(0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b);
 /**
  * Index of the imported JavaScript function that polls and returns new fuel: see `createImports` in
- * imports.ts.
+ * src/scripting/lua/imports.ts.
  */
 const REFUEL = 5;
 
@@ -70,13 +70,11 @@ const SPEND_FUEL = Uint8Array.of(
 );
 
 /** @param routines the module compiled from assembly/lua */
-export function compileLua(bytes: Uint8Array, routines: Uint8Array): WebAssembly.Module {
+export function patchLua(bytes: Uint8Array, routines: Uint8Array): Uint8Array {
   const withFuel = rewriteSections(bytes, {
     [GLOBAL_SECTION]: (section) => appendEntries(section, [FUEL_GLOBAL]),
   });
-  return new WebAssembly.Module(
-    link(withFuel, routines, patchFunction, (body) => prefixLoops(body, SPEND_FUEL)),
-  );
+  return link(withFuel, routines, patchFunction, (body) => prefixLoops(body, SPEND_FUEL));
 }
 
 function patchFunction(body: Uint8Array, index: number): Uint8Array {

@@ -27,6 +27,7 @@ const IMPORTED_FUNCTIONS = 27;
 
 /** The functions that the routines call or replace, and their indexes in the interpreter's code section. */
 const FUNCTIONS: Readonly<Record<string, number>> = {
+  runHostFunction: 14 - IMPORTED_FUNCTIONS, // the import `environ_get`
   luaD_throw: 204,
   luaC_step: 226,
   luaM_realloc_: 303,
