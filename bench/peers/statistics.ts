@@ -1,11 +1,12 @@
 // The order of interleaved runs, and ratios to the best peer.
-import { median, pairedRatio } from "../report.ts";
+import { median } from "../report.ts";
 import { FLOOR, OURS } from "./products.ts";
 
 export interface Comparison {
   readonly bestPeer: string;
-  /** The median of the per-round ratios. Above 1, slotmesh is better than the best peer. */
+  /** The ratio of the two medians. Above 1, slotmesh is better than the best peer. */
   readonly ratio: number;
+  /** The extremes of the per-round ratios. */
   readonly lowest: number;
   readonly highest: number;
 }
@@ -34,7 +35,7 @@ export function compareWithBest(
   const ratios = values.map((value, round) => value / bases[round]!);
   return {
     bestPeer: best[0],
-    ratio: pairedRatio(values, bases),
+    ratio: median(values) / median(bases),
     lowest: Math.min(...ratios),
     highest: Math.max(...ratios),
   };

@@ -27,7 +27,7 @@ const SEND_LAG: Metric = { field: "sendLagMs", label: "send lag", unit: "ms" };
 const GENERATOR: Metric = { field: "generatorUs", label: "generator", unit: "us" };
 
 const RATIO_NOTE =
-  "ratios to the best peer of each measure, above 1 = slotmesh is better: median (lowest-highest) of the rounds; us = CPU time per request";
+  "ratios to the best peer of each measure, above 1 = slotmesh is better: ratio of the medians (lowest-highest round); us = CPU time per request";
 
 const metricsOf = (section: Section): Metric[] => [
   CPU,

@@ -34,7 +34,7 @@ test("the best peer has the best median, and the floor is not a peer", () => {
   expect(compareWithBest(SERIES, "lower")).toEqual({ bestPeer: "steady", ratio: 2, lowest: 1, highest: 3 });
   expect(compareWithBest(SERIES, "higher")).toEqual({
     bestPeer: "erratic",
-    ratio: 0.5,
+    ratio: 0.25,
     lowest: 0.25,
     highest: 2,
   });
