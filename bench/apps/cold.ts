@@ -6,7 +6,7 @@ import { childrenOf, type Site } from "../../test/support/hosts/sites.ts";
 import { spawn } from "../../test/support/process.ts";
 import { attachReplica } from "../../test/support/replication/replication.ts";
 import { withScope } from "../load.ts";
-import { installedProducts, type Product, startProduct } from "../peers/products.ts";
+import { installedProducts, type Product, startCold } from "../peers/products.ts";
 import { AOF, STANDALONE } from "../peers/topologies.ts";
 import { type Options, selectRows } from "../report.ts";
 import { Replay, type Track } from "./replay.ts";
@@ -29,7 +29,7 @@ type Scenario = (
 
 /** The traffic begins at the first PONG. */
 const startServer: Scenario = async (scope, product) => {
-  const { port, child } = await startProduct(scope, product, { ...STANDALONE, ...AOF });
+  const { port, child } = await startCold(scope, product, { ...STANDALONE, ...AOF });
   return { port, pid: child.pid };
 };
 
@@ -40,14 +40,18 @@ const startHost: Scenario = async (scope) => {
     address: "127.0.0.1",
     spawn: (command) => spawn(scope, command),
   };
-  const group = await HostGroup.create(scope, async () => site as Site, { hosts: 1, nodes: 1 });
+  const group = await HostGroup.create(scope, async () => site as Site, {
+    hosts: 1,
+    nodes: 1,
+    warmsUp: true,
+  });
   await group.startAll();
   return { port: group.port, pid: childrenOf(group.hosts[0]!.child).get(`node ${group.port}`)! };
 };
 
 const promoteReplica: Scenario = async (scope, product, sendEarlierTraffic) => {
-  const master = await startProduct(scope, product, { ...STANDALONE, ...AOF });
-  const replica = await startProduct(scope, product, { ...STANDALONE, ...AOF });
+  const master = await startCold(scope, product, { ...STANDALONE, ...AOF });
+  const replica = await startCold(scope, product, { ...STANDALONE, ...AOF });
   const admin = await attachReplica(replica, master);
   sendEarlierTraffic(master.port);
   await master.stop("SIGKILL");

@@ -5,6 +5,7 @@ import { measureCold } from "./cold.ts";
 import { recordApplication } from "./recording.ts";
 import { tracksOf } from "./replay.ts";
 import { Results } from "./samples.ts";
+import { measureWarmUpCost } from "./warm-up-cost.ts";
 import { measureWarm } from "./warm.ts";
 
 const NOTE =
@@ -17,5 +18,6 @@ export async function run(options: Options): Promise<Findings> {
   const results = new Results();
   await withScope((scope) => measureWarm(scope, tracks, results, options));
   await measureCold([tracks, tracksOf(recording, 1)], results, options);
+  await measureWarmUpCost(results, options);
   return results.present("applications' traffic", NOTE);
 }

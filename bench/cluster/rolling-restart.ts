@@ -17,7 +17,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   for (const [name, setup] of Object.entries(SETUPS).slice(0, isQuick ? 1 : undefined)) {
     const scope = new Scope();
     try {
-      const group = await HostGroup.create(scope, loopbackSites(scope), setup);
+      const group = await HostGroup.create(scope, loopbackSites(scope), { ...setup, warmsUp: true });
       const { stopsMs, returnsMs, fullSyncs } = await restartInTurn(scope, await group.startAll(), rounds);
       const pausesMs = [stopsMs, returnsMs].flatMap((each) => [median(each), Math.max(...each)]);
       figures[`${name}: longest pause ms`] = Math.max(...pausesMs);

@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import manifest from "../../package.json" with { type: "json" };
 import type { Scope } from "../../test/support/cleanup.ts";
+import { eventually } from "../../test/support/eventually.ts";
 import { peerProgram, PEERS } from "../../test/support/peers.ts";
 import { type Flags, REDIS_FLAGS, ROOT, type Server, start } from "../../test/support/servers.ts";
 
@@ -44,6 +45,21 @@ export function installedProducts(): Product[] {
 }
 
 /** Starts one server. Persistence is off unless `flags` enables it. */
-export function startProduct(scope: Scope, { name, command }: Product, flags: Flags = {}): Promise<Server> {
+export function startCold(scope: Scope, { name, command }: Product, flags: Flags = {}): Promise<Server> {
   return start(scope, name, command, { ...REDIS_FLAGS, ...flags }, {});
+}
+
+/** Like `startCold`, and waits for slotmesh's warm-up, which would disturb the first measurements. */
+export async function startProduct(scope: Scope, product: Product, flags: Flags = {}): Promise<Server> {
+  const server = await startCold(scope, product, flags);
+  await untilWarm(server);
+  return server;
+}
+
+export async function untilWarm(server: Server): Promise<void> {
+  const client = await server.connect();
+  const isWarm = async (): Promise<boolean> =>
+    !(await client.text("INFO", "server")).includes("warm_up_in_progress");
+  await eventually(isWarm, 60_000, "the server is warm");
+  client.close();
 }

@@ -5,7 +5,7 @@ import { pollUntil } from "../io/time/polling.ts";
 import type { Info } from "../resp/info-fields.ts";
 import { count } from "./text/numbers.ts";
 import type { OperatorUi } from "./operator-ui.ts";
-import type { Health, Problem } from "./health/health.ts";
+import type { Health } from "./health/health.ts";
 import { measureHealth } from "./health/measure.ts";
 import { findNode, isAlive, type LiveCluster, namesOf } from "./live-cluster.ts";
 import { countSlots, type NodeLine, viewOf } from "./node-view.ts";
@@ -16,7 +16,7 @@ import { requirePinningOf } from "./pinned/guards.ts";
 /** The nodes themselves abort a manual failover after five seconds. */
 const CLUSTER_WAIT = { intervalMs: 10, timeoutMs: 6000 };
 const SENTINEL_WAIT = { intervalMs: 10, timeoutMs: 30_000 };
-const INDEX_POLL_INTERVAL_MS = 100;
+const HEALTH_POLL_INTERVAL_MS = 100;
 
 const interruptMessage = (): string => "Interrupted. The failover continues in the background.";
 
@@ -26,6 +26,9 @@ export async function promote(replica: Pick<CommandLink, "ask">): Promise<boolea
   const isMaster = async (): Promise<boolean> => (await viewOf(replica)).myself.masterId === undefined;
   return (await pollUntil(isMaster, CLUSTER_WAIT)) ?? false;
 }
+
+const isPreparing = (health: Health | undefined): boolean =>
+  health?.problem?.kind === "indexing" || health?.isWarmingUp === true;
 
 /** @param options.node the replica to promote, as the user typed it */
 export async function failover(
@@ -45,19 +48,19 @@ export async function failover(
     return await measureHealth(await readReplica(), await healthInfoOf(cluster, master), readReplica);
   };
   // A user that may not run INFO can still fail over.
-  const readProblem = async (): Promise<Problem | undefined> =>
-    (await readHealth().catch(ignoreErrorReply))?.problem;
-  const problem = await readProblem();
+  const tryReadHealth = (): Promise<Health | undefined> => readHealth().catch(ignoreErrorReply);
+  const { problem, isWarmingUp } = (await tryReadHealth()) ?? {};
   const isIndexing = problem?.kind === "indexing";
   const plan = [
     ...(isIndexing ? [`${name} finishes building its search indexes`] : []),
+    ...(isWarmingUp ? [`${name} finishes warming up`] : []),
     `${masterName} pauses writes until ${name} has received all of them`,
     `${name} becomes the master of ${count(countSlots(master.slots), "slot")}`,
     `${masterName} becomes a replica of ${name}`,
     ...(problem === undefined || isIndexing ? [] : [`Warning: ${name} ${problem.text}.`]),
   ];
   if (!(await ui.confirm(plan.join("\n"), `Promote ${name}?`))) return;
-  while ((await readProblem())?.kind === "indexing") await cluster.pause(INDEX_POLL_INTERVAL_MS);
+  while (isPreparing(await tryReadHealth())) await cluster.pause(HEALTH_POLL_INTERVAL_MS);
   ui.interruptMessage = interruptMessage;
   if (!(await promote(await cluster.connectTo(replica)))) {
     const cause = problem === undefined || isIndexing ? `see the log of ${name}` : `${name} ${problem.text}`;

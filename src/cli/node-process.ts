@@ -38,6 +38,7 @@ import { signalRequest } from "../server/lifecycle/shutdown.ts";
 import { VERSION } from "../config/version.ts";
 import { provideEngine } from "./engine-build.ts";
 import { SIMULATE_DATA_LOSS } from "./chaos/data-loss.ts";
+import { WarmUp } from "./warm-up/warm-up.ts";
 import type { NetworkFaultMessage } from "./chaos/node-network.ts";
 
 /** The exit code of redis-sentinel after SENTINEL SIMULATE-FAILURE. */
@@ -74,6 +75,7 @@ export async function runNode(
   // Replace the title before the data is loaded, because the command line may contain a password.
   if (canSetProcessTitle && config.flag("set-proc-title"))
     config.watch("proc-title-template", () => setProcessTitle(toUnicode(titleOf(config))));
+  const warmUp = config.flag("warm-up") && !config.isSentinel ? new WarmUp(node) : undefined;
   let removePidFile = (): void => {};
   node.onCrash = (cause) => {
     removePidFile();
@@ -106,14 +108,15 @@ export async function runNode(
   notifyReady(node, manager);
   after(BANNER_DELAY_MS, () => {
     logBanner(node);
+    warmUp?.start(); // before the code that builds a node is discarded
     releaseStartupMemory();
   });
-  limitGarbage();
+  limitGarbage(node);
 }
 
-function limitGarbage(): void {
+function limitGarbage({ memory }: Node): void {
   if (bunHeap === undefined) return;
-  const limiter = new NodeGarbageLimiter(bunHeap);
+  const limiter = new NodeGarbageLimiter(bunHeap, () => memory.bytes.length);
   every(GARBAGE_CHECK_MS, () => limiter.check(processMs()));
 }
 

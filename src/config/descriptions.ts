@@ -58,6 +58,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "always-show-logo": "slotmesh prints no logo",
   "set-proc-title": "set the process title that ps shows",
   "proc-title-template": "template of the process title",
+  "warm-up":
+    "compile the request path with sample requests after the start; off by default in a local cluster, and always off in an embedded node",
   "crash-log-enabled": "log a full report after a crash; no = log one line",
   "crash-memcheck-enabled": "slotmesh runs no memory test after a crash",
   "enable-protected-configs": "allow CONFIG SET to change dir and dbfilename: no, yes or local",

@@ -154,6 +154,7 @@ const general = {
   "always-show-logo": no(IGNORED_START),
   "set-proc-title": yes({ ...START, ...TITLE }),
   "proc-title-template": row(string(validateTitleTemplate), "{title} {listen-addr} {server-mode}", TITLE),
+  "warm-up": yes(START),
   "crash-log-enabled": yes(),
   "crash-memcheck-enabled": yes(IGNORED),
   "enable-protected-configs": guarded(),

@@ -109,7 +109,7 @@ export function startRedis(scope: Scope, flags: Flags = {}, options: StartOption
 
 /** Like `startRedis`, but runs `slotmesh server`. */
 export function startSlotmesh(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
-  const base = { bind: "127.0.0.1", save: "", "enable-debug-command": "yes" };
+  const base = { bind: "127.0.0.1", save: "", "enable-debug-command": "yes", "warm-up": "no" };
   const runtime = options.runtime ?? TESTED_RUNTIME;
   const engine = process.env["SLOTMESH_TEST_ENGINE"];
   const hasEngines = runtime === "bun" || runtime === "deno"; // the bundle and the executable lack the debug build of the engine

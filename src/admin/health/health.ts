@@ -23,6 +23,8 @@ export interface Health {
   readonly problem: Problem | undefined;
   /** The bytes of the master's stream that a replica lacks. Undefined if the offsets are not comparable. */
   readonly lagBytes: number | undefined;
+  /** The node could take over, but its first requests would be slow. The node ends this state within seconds. */
+  readonly isWarmingUp?: boolean;
 }
 
 /**
@@ -37,7 +39,7 @@ export function healthOf(node: Info, master?: Info): Health {
   const problem = lagBytes
     ? lagProblem(node, lagBytes)
     : (findPersistenceProblem(node) ?? findSettingsProblem(node) ?? findIndexProblem(node, master));
-  return { problem, lagBytes };
+  return { problem, lagBytes, ...(node.has("warm_up_in_progress") && { isWarmingUp: true }) };
 }
 
 export const isInSync = ({ problem }: Health): boolean =>

@@ -24,11 +24,12 @@ export async function checkNode(ask: Ask, address: Address, target: Target): Pro
   const name = `node ${address.port}`;
   try {
     const cluster = infoFields(String(await ask(address, "CLUSTER", "INFO")));
-    const { problem } = await healthAt(ask, address);
+    const { problem, isWarmingUp } = await healthAt(ask, address);
     const expiry = target.tls && (await findExpiry(ask, target));
     const isUp = isClusterOk(cluster);
     const hasDiskError = problem?.kind === "persistence";
-    const text = expiry?.text ?? (isUp || hasDiskError ? problem?.text : "reports that the cluster is down");
+    const healthText = problem?.text ?? (isWarmingUp ? "is warming up" : undefined);
+    const text = expiry?.text ?? (isUp || hasDiskError ? healthText : "reports that the cluster is down");
     const okSlots = numberIn(cluster, "cluster_slots_ok");
     const isFailingOver = numberIn(cluster, "cluster_slots_fail") > 0 && 2 * okSlots > SLOT_COUNT;
     const failMessages =

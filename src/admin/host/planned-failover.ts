@@ -139,7 +139,7 @@ async function promoteBest(
   return undefined;
 }
 
-/** Returns the candidates that may take over, best first. A stopping host first waits for a healthy one. */
+/** Returns the candidates that may take over, best first. A stopping host first waits for a healthy, warm one. */
 async function rankCandidates(run: FailoverRun, candidates: readonly Address[]): Promise<Address[]> {
   const { pool, isStopping, startedAtMs } = run;
   const measure = async (replica: Address): Promise<{ replica: Address; health: Health }[]> =>
@@ -147,14 +147,16 @@ async function rankCandidates(run: FailoverRun, candidates: readonly Address[]):
       ? []
       : [{ replica, health: await healthAt(pool.ask, replica) }];
   const rankOf = ({ health }: { health: Health }): number => TOLERATED.indexOf(health.problem?.kind);
+  const isCold = ({ health }: { health: Health }): boolean => health.isWarmingUp === true;
   for (; ; await pause(POLL_INTERVAL_MS)) {
     const running = (await Promise.all(candidates.map((each) => measure(each).catch(() => [])))).flat();
     const mayImprove =
-      running.every((each) => rankOf(each) !== 0) && running.some(({ health }) => !isLasting(health));
+      running.every((each) => rankOf(each) !== 0 || isCold(each)) &&
+      running.some(({ health }) => !isLasting(health));
     if (isStopping && mayImprove && monotonicMs() - startedAtMs < HEALTH_TIMEOUT_MS) continue;
     return running
       .filter((each) => (isStopping ? rankOf(each) >= 0 : rankOf(each) === 0))
-      .toSorted((a, b) => rankOf(a) - rankOf(b))
+      .toSorted((a, b) => rankOf(a) - rankOf(b) || Number(isCold(a)) - Number(isCold(b)))
       .map(({ replica }) => replica);
   }
 }

@@ -8,7 +8,7 @@ import type { LiveCluster } from "../live-cluster.ts";
 import type { NodeLine } from "../node-view.ts";
 
 const POLL_INTERVAL_MS = 50;
-/** The total time that a replica may spend neither loading, indexing, nor advancing its offset. */
+/** The total time that a replica may spend neither loading, indexing, warming up, nor advancing its offset. */
 const MAX_IDLE_MS = 60_000;
 const BUSY_PROBLEMS: ReadonlySet<string | undefined> = new Set(["loading", "full-sync", "indexing"]);
 const LOADING: Info = new Map([["loading", "1"]]);
@@ -39,7 +39,8 @@ export async function untilInSync(
     target = isStreaming ? (isSameHistory ? target : upstream) : undefined;
     const healths = infos.map((info) => healthOf(info, target ?? upstream));
     const chosen = healths.find((_, i) => replicas[i]!.id === candidate);
-    if (isStreaming && healths.every(isInSync) && chosen?.problem === undefined) return;
+    const mayTakeOver = chosen?.problem === undefined && chosen?.isWarmingUp !== true;
+    if (isStreaming && healths.every(isInSync) && mayTakeOver) return;
 
     const failure = (health: Health): OperatorError => {
       const text = health.problem?.text ?? `is not online on ${nameOf(master.id)}; see its log`;
@@ -49,7 +50,9 @@ export async function untilInSync(
     if (idleMs > MAX_IDLE_MS) throw failure(healths.find((health) => !isInSync(health)) ?? healths[0]!);
     await cluster.pause(POLL_INTERVAL_MS);
     const lagBytes = isStreaming ? Math.max(...healths.map((health) => health.lagBytes!)) : Infinity;
-    const isBusy = healths.some(({ problem }) => BUSY_PROBLEMS.has(problem?.kind));
+    const isBusy = healths.some(
+      ({ problem, isWarmingUp }) => isWarmingUp || BUSY_PROBLEMS.has(problem?.kind),
+    );
     if (lagBytes >= lastLagBytes && !isBusy) idleMs += monotonicMs() - polledAtMs;
     lastLagBytes = lagBytes;
   }

@@ -86,6 +86,8 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
   // A temporary directory is removed on exit, so snapshots would be useless.
   if (!own.has("dir") && config.isDefault("save")) directives.push('--save ""');
+  // The warm-up costs each node seconds of CPU time, which a development machine would not gain back.
+  if (!given.has("warm-up")) directives.push("--warm-up no");
   const source = impliedSourceAddress(config);
   if (source !== undefined) directives.push(...flagsOf({ "bind-source-addr": source }));
   const ports = Array.from({ length: nodes }, (_, i) => firstPort + i);

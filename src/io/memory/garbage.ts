@@ -7,7 +7,7 @@ import { builtin } from "../runtime.ts";
 export interface HeapUsage {
   /** The size after the last collection, including buffers and WebAssembly memory. */
   readonly sizeBytes: number;
-  /** The part of that size that is JavaScript objects. */
+  /** The part of that size that is JavaScript objects. Buffers that are newer than the collection reduce it. */
   readonly objectBytes: number;
   /** The current size of the blocks that hold objects, live or not. */
   readonly blockBytes: number;
@@ -69,15 +69,32 @@ export class NodeGarbageLimiter {
   /** The heap's smallest size since the last full collection was requested. */
   #smallestBytes = Infinity;
   #nextFullAtMs = 0;
+  /** The usage at the first check after the last collection, and the size of the engine's memory at that check. */
+  #collected: HeapUsage | undefined;
+  #engineBytes = 0;
 
-  constructor(private readonly heap: Heap) {}
+  constructor(
+    private readonly heap: Heap,
+    private readonly readEngineBytes: () => number,
+  ) {}
 
   /** Call about ten times per second. */
   check(atMs: number): void {
     const usage = this.heap.usage();
     if (usage === undefined) return;
-    this.#limitOld(atMs, usage);
-    this.#limitYoung(atMs, usage);
+    if (usage.sizeBytes !== this.#collected?.sizeBytes) {
+      this.#collected = usage;
+      this.#discountEngineGrowth();
+    }
+    this.#limitOld(atMs, this.#collected);
+    this.#limitYoung(atMs, usage.blockBytes, this.#collected.objectBytes);
+  }
+
+  /** A memory that grows gets a new buffer, whose whole length the runtime adds to the heap's size. */
+  #discountEngineGrowth(): void {
+    const engineBytes = this.readEngineBytes();
+    if (engineBytes > this.#engineBytes) this.#smallestBytes += engineBytes;
+    this.#engineBytes = engineBytes;
   }
 
   #limitOld(atMs: number, usage: HeapUsage): void {
@@ -90,7 +107,7 @@ export class NodeGarbageLimiter {
     this.heap.requestFullCollection(usage);
   }
 
-  #limitYoung(atMs: number, { objectBytes, blockBytes }: HeapUsage): void {
+  #limitYoung(atMs: number, blockBytes: number, objectBytes: number): void {
     if (blockBytes > this.#blockBytes && blockBytes - objectBytes > MAX_YOUNG_BYTES)
       this.#frequentMinorsUntilMs = atMs + FREQUENT_MINORS_MS;
     this.#blockBytes = blockBytes;

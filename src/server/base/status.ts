@@ -1,4 +1,4 @@
-// Whether the node has stopped, and the ways in which it can crash.
+// Whether the node is warming up or has stopped, and the ways in which it can crash.
 import { FaultDomain } from "../../io/fault-domain.ts";
 import { printError } from "../../io/process.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -18,6 +18,8 @@ export class NodeStatus {
   /** Emitted after a crash of any kind, when all resources are closed. */
   readonly crashed = new Emitter<[cause: unknown]>();
   isStopped = false;
+  /** True while readiness and planned failovers should wait for the process's warm-up. */
+  isWarmingUp = false;
 
   constructor(private readonly log: Log) {}
 

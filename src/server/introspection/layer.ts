@@ -142,7 +142,7 @@ function createInfo(
   shutdown: ShutdownControl,
   memoryUsage: Pick<Administration, "memoryStats">,
 ): Info {
-  const { conditions, config, keys, stats, table } = lower.base;
+  const { conditions, config, keys, stats, status, table } = lower.base;
   const { clients, tls } = lower.connections;
   const { acl } = lower.access;
   const { changes, defrag, eviction } = lower.writes;
@@ -157,7 +157,7 @@ function createInfo(
   const { replica } = replication;
 
   const sections = {
-    ...processSections(config, tls, shutdown),
+    ...processSections(config, tls, status, shutdown),
     ...peerSections({
       blockedClients,
       clients,

@@ -32,6 +32,8 @@ export interface GroupOptions {
   /** True if the nodes cannot save their ACL file. */
   readonly isReadOnly?: boolean;
   readonly hasProxy?: boolean;
+  /** Default: false, because each start of a node would take seconds of CPU time. */
+  readonly warmsUp?: boolean;
   /** Further arguments of every host. */
   readonly args?: readonly string[];
 }
@@ -114,7 +116,7 @@ export class HostGroup {
     readonly port: number,
   ) {
     const dir = tempDir(scope);
-    const lines = [];
+    const lines = options.warmsUp ? [] : ["warm-up no"];
     // A save fails even for root, as on a read-only mount, because the name of its temporary file is too long.
     this.aclFile = join(dir, options.isReadOnly ? "users.acl".padStart(255, "x") : "users.acl");
     if (options.isSecure) {

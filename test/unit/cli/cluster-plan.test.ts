@@ -31,6 +31,11 @@ describe("flags", () => {
     });
   });
 
+  test("the nodes warm up only on request", () => {
+    expect(plan("").directives).toContain("--warm-up no");
+    expect(plan("--warm-up yes").directives).not.toContain("--warm-up no");
+  });
+
   test("other flags are passed to every node as directives, in order", () => {
     const { directives } = plan("--maxmemory 1gb --masters 4 --bind 127.0.0.1 ::1");
     expect(directives.slice(0, 2)).toEqual(["--maxmemory 1gb", "--bind 127.0.0.1 ::1"]);

@@ -8,7 +8,10 @@ const MIB = 2 ** 20;
 const START: HeapUsage = { sizeBytes: 200 * MIB, objectBytes: 8 * MIB, blockBytes: 8 * MIB };
 
 /** Checks a heap every 100 ms for a minute. Returns the times at which collections were requested. */
-function requestTimes(changeAt: (atMs: number) => Partial<HeapUsage>): { minor: number[]; full: number[] } {
+function requestTimes(
+  changeAt: (atMs: number) => Partial<HeapUsage>,
+  engineBytesAt = (_atMs: number) => 0,
+): { minor: number[]; full: number[] } {
   const times = { minor: Array<number>(), full: Array<number>() };
   let atMs = 0;
   const heap: Heap = {
@@ -16,7 +19,8 @@ function requestTimes(changeAt: (atMs: number) => Partial<HeapUsage>): { minor: 
     requestMinorCollection: () => times.minor.push(atMs),
     requestFullCollection: () => times.full.push(atMs),
   };
-  for (const limiter = new NodeGarbageLimiter(heap); atMs < 60_000; atMs += 100) limiter.check(atMs);
+  const limiter = new NodeGarbageLimiter(heap, () => engineBytesAt(atMs));
+  for (; atMs < 60_000; atMs += 100) limiter.check(atMs);
   return times;
 }
 
@@ -27,6 +31,20 @@ test.each([
   const [objectBytes, sizeBytes] = [objects * MIB, START.sizeBytes + growth * MIB];
   expect(requestTimes(() => ({ objectBytes, sizeBytes: sizeBytes - 1 }))).toEqual({ minor: [], full: [] });
   expect(requestTimes(() => ({ objectBytes, sizeBytes }))).toEqual({ minor: [], full: [100] });
+});
+
+test("the growth of the engine's memory requests no collection, but garbage beside it does", () => {
+  // The new buffer hides the objects at once, and is part of the size from the next collection on.
+  const withGarbage = (garbageBytes: number) =>
+    requestTimes(
+      (atMs) =>
+        atMs < 1000
+          ? { objectBytes: 0, blockBytes: 13 * MIB }
+          : { sizeBytes: START.sizeBytes + 120 * MIB + garbageBytes },
+      (atMs) => (atMs === 0 ? 100 : 120) * MIB,
+    );
+  expect(withGarbage(0)).toEqual({ minor: [], full: [] });
+  expect(withGarbage(6 * MIB)).toEqual({ minor: [], full: [1000] });
 });
 
 test("full collections are at least 3 s apart", () => {

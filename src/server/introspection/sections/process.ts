@@ -27,6 +27,7 @@ import type { Sections } from "../info.ts";
 export function processSections(
   config: Config,
   tls: NodeTls,
+  status: { readonly isWarmingUp: boolean },
   shutdown: { readonly remainingMs: number | undefined },
 ): Sections<"Server" | "CPU" | "Modules"> {
   const startedAtMs = steadyMs();
@@ -69,6 +70,7 @@ export function processSections(
       ...(zone === "" ? [] : [["availability_zone", zone] as const]),
       ...expiryFields(tls.context),
       ...commonNameFields(tls.context),
+      ...(status.isWarmingUp ? [["warm_up_in_progress", 1] as const] : []),
       ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
     ];
   };

@@ -53,6 +53,22 @@ scenario("a repair waits for a candidate's indexes without a limit", async (sim)
   expect(sim.nowMs - startedAtMs).toBeGreaterThan(BUILD_MS);
 });
 
+scenario("a manual failover and a repair wait until the replica is warm", async (sim) => {
+  const { replica, cluster, wait } = await startShard(sim);
+  const { status } = replica.node!.layers.base;
+  for (const promote of [
+    () => wait(replica.id),
+    () => failover(cluster, { node: replica.id }, recordingIn([])),
+  ]) {
+    status.isWarmingUp = true;
+    await wait();
+    void sim.sleep(10_000).then(() => (status.isWarmingUp = false));
+    await promote();
+    expect(status.isWarmingUp).toBe(false);
+  }
+  expect(replica.isMaster).toBe(true);
+});
+
 scenario("a repair stops at a candidate whose disk is full, but not at another replica", async (sim) => {
   const { master, replica, wait } = await startShard(sim);
   replica.volume.capacityBytes = 0;

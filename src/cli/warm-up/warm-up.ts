@@ -1,0 +1,88 @@
+// Runs sample requests on a scratch node, so that the runtime compiles the request path before clients need it.
+// The work is divided into short steps, and stops while the real node is a busy master.
+import { after, monotonicMs } from "../../io/clock.ts";
+import { afterReplies } from "../../io/output/write-batch.ts";
+import { reasonOf } from "../../io/reason.ts";
+import type { Node } from "../../server/node.ts";
+import { ScratchNode } from "./scratch-node.ts";
+
+const ROUNDS = 40;
+const PASSES_PER_ROUND = 8;
+const STEP_MS = 0.5;
+/** Clients that have waited for the start come first. */
+const START_DELAY_MS = 50;
+/** The runtimes discard code that has not run for about a minute, such as a replica's code for reads and scripts. */
+const REFRESH_INTERVAL_MS = 20_000;
+
+/** A master is busy if it runs more commands than this within the window. Health checks stay below that. */
+const BUSY = { commands: 100, windowMs: 200 };
+/** Readiness and planned failovers wait for at most this long, or until clients have warmed a busy master. */
+export const MAX_WAIT_MS = 20_000;
+const MAX_BUSY_WINDOWS = 10;
+
+export class WarmUp {
+  readonly #startedAtMs = monotonicMs();
+  #windowAtMs = -Infinity;
+  #commandsBeforeWindow = 0;
+  #busyWindows = 0;
+
+  /** From now on, the node reports that it is warming up. */
+  constructor(private readonly node: Node) {
+    node.layers.base.status.isWarmingUp = true;
+  }
+
+  /** Call it when the node has loaded its data. A failure only ends the warm-up. */
+  start(): void {
+    let scratch: ScratchNode;
+    try {
+      scratch = new ScratchNode(this.node.config);
+    } catch (error) {
+      return this.#fail(error);
+    }
+    scratch.node.onCrash = (cause) => this.#fail(cause);
+    this.node.domain.own(scratch.node.domain);
+    scratch.node.domain.within(() => {
+      after(MAX_WAIT_MS, () => this.#endWait());
+      after(START_DELAY_MS, () => this.#step(scratch, this.#runFirstRounds(scratch)));
+    });
+  }
+
+  *#runFirstRounds(scratch: ScratchNode): Generator<void> {
+    for (let round = 0; round < ROUNDS; round++) yield* scratch.runRound(PASSES_PER_ROUND);
+    this.#endWait();
+    const seconds = (monotonicMs() - this.#startedAtMs) / 1000;
+    this.node.log.write("verbose", `Warmed up ${seconds.toFixed(1)} seconds after the start`);
+  }
+
+  #step(scratch: ScratchNode, work: Generator<void>): void {
+    const next = (): void => this.#step(scratch, work);
+    if (this.#measureLoad() === "busy") {
+      if (++this.#busyWindows === MAX_BUSY_WINDOWS) this.#endWait();
+      return void after(BUSY.windowMs, next);
+    }
+    const endAtMs = monotonicMs() + STEP_MS;
+    while (work.next().done !== true) if (monotonicMs() >= endAtMs) return afterReplies(next);
+    after(REFRESH_INTERVAL_MS, () => this.#step(scratch, scratch.runRound(1)));
+  }
+
+  /** A replica is never busy, because its master's stream does not warm the code that it needs after a promotion. */
+  #measureLoad(): "busy" | "quiet" {
+    const { role, stats } = this.node.layers.base;
+    const { commands } = stats.totals;
+    const isBusy = !role.isReplica && commands - this.#commandsBeforeWindow > BUSY.commands;
+    if (isBusy || monotonicMs() - this.#windowAtMs >= BUSY.windowMs) {
+      this.#windowAtMs = monotonicMs();
+      this.#commandsBeforeWindow = commands;
+    }
+    return isBusy ? "busy" : "quiet";
+  }
+
+  #endWait(): void {
+    this.node.layers.base.status.isWarmingUp = false;
+  }
+
+  #fail(cause: unknown): void {
+    this.#endWait();
+    this.node.log.warn(`The warm-up failed, so the first requests may be slow: ${reasonOf(cause)}`);
+  }
+}
