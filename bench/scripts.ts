@@ -1,5 +1,5 @@
 // Benchmark: the CPU time of Lua scripts, compared with the best installed peer. The first rows separate the
-// fixed cost of a script from the cost of each `redis.call`. The others are rate limiters and BullMQ, a job
+// fixed cost of a script from the cost of each `redis.call`. The others are rate limiters, codecs and BullMQ, a job
 // queue that is built on scripts.
 import { Queue, Worker } from "bullmq";
 import type { Scope } from "../test/support/cleanup.ts";
@@ -103,6 +103,19 @@ const CASES: readonly Case[] = [
     code: TOKEN_BUCKET,
     words: ["bucket:__rand_int__", "100", "0.01"],
     requests: 24_000,
+  }),
+  script("cjson, 80 bytes", {
+    code: "local user = cjson.decode(ARGV[1]) user.id = user.id + 1 return cjson.encode(user)",
+    words: [
+      ...STRING_KEY,
+      '{"id":1234567,"name":"Ada Lovelace","tags":["a","b"],"active":true,"score":12.5}',
+    ],
+    requests: 32_000,
+  }),
+  script("cmsgpack, four fields", {
+    code: "return cmsgpack.unpack(cmsgpack.pack({id = 1, name = KEYS[1], tags = {'a', 'b'}, score = 12.5})).name",
+    words: STRING_KEY,
+    requests: 32_000,
   }),
   script("1000 steps of arithmetic", {
     code: "local n = 0 for i = 1, 1000000 do n = (n * 31 + i) % 65521 end return n",

@@ -4,5 +4,12 @@
 // An export with the name of a function of the interpreter replaces that function.
 export { reallocate, resize as luaM_realloc_ } from "./allocator";
 export { callHook, callHost } from "./host";
+export {
+  byte as str_byte,
+  callToNumber,
+  find as str_find,
+  match as str_match,
+  sub as str_sub,
+} from "./library";
 export { formatNumber as sprintf, parseNumber as luaO_str2d, writeNumber } from "./numbers";
 export { intern as luaS_newlstr, storeString } from "./strings";

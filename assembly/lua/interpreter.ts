@@ -1,10 +1,18 @@
 // The functions of the Lua interpreter that the routines call. src/tooling/lua/link.ts has their indexes. If a
 // routine replaces a function, the import refers to the original.
 export declare function runHostFunction(L: usize, index: u32): i32;
+export declare function lua_isnumber(L: usize, index: i32): bool;
+export declare function lua_tonumber(L: usize, index: i32): f64;
+export declare function lua_pushnil(L: usize): void;
+export declare function lua_pushnumber(L: usize, value: f64): void;
 export declare function luaD_throw(L: usize, status: i32): void;
 export declare function luaC_step(L: usize): void;
 export declare function luaO_str2d(text: usize, result: usize): bool;
 export declare function luaS_resize(L: usize, buckets: u32): void;
+export declare function str_byte(L: usize): i32;
+export declare function str_find(L: usize): i32;
+export declare function str_match(L: usize): i32;
+export declare function str_sub(L: usize): i32;
 export declare function memcpy(to: usize, from: usize, length: usize): usize;
 export declare function sprintf(output: usize, format: usize, args: usize): void;
 export declare function malloc(size: usize): usize;

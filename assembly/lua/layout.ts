@@ -1,6 +1,6 @@
 // The fields of Lua 5.1's structs that the routines use, as byte offsets in a 32-bit build.
 //
-//   lua_State     12 first argument | 16 global state
+//   lua_State     8 top of the stack | 12 first argument | 16 global state
 //   global_State  0 string buckets | 4 string count | 8 bucket count | 16 allocator state | 20 current white
 //                 40 objects to mark again | 64 collection threshold | 68 bytes in use
 //   TString       0 next in bucket | 4 type | 5 colour | 6 reserved word | 8 hash | 12 length | 16 bytes, NUL
@@ -8,6 +8,7 @@
 //   CClosure      7 upvalue count | 24 upvalues
 //   TValue        0 content | 8 type
 
+export const TOP: usize = 8;
 export const BASE: usize = 12;
 export const GLOBAL: usize = 16;
 

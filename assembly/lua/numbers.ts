@@ -66,20 +66,24 @@ export function writeNumber(output: usize, value: f64): usize {
     // The product is rounded once. That can move it onto a tie, but not across one.
     if (scaled - trunc(scaled) == 0.5) return 0;
   }
-  if (!(nearest(scaled) < 1e14)) return 0;
-  // Adding 2^52 leaves the nearest integer in the mantissa.
-  let digits = reinterpret<u64>(scaled + 4503599627370496.0) & (((<u64>1) << 52) - 1);
-  for (; decimals >= 4 && digits % 10000 == 0; decimals -= 4) digits /= 10000;
-  for (; decimals > 0 && digits % 10 == 0; decimals--) digits /= 10;
+  let digits = nearest(scaled);
+  if (!(digits < 1e14)) return 0;
+  for (; decimals > 0 && tenthOf(digits) * 10 == digits; decimals--) digits = tenthOf(digits);
   let count: usize = 1;
-  for (let limit: u64 = 10; digits >= limit || count <= decimals; limit *= 10) count++;
+  for (let limit: f64 = 10; digits >= limit || count <= decimals; limit *= 10) count++;
   const start = output + <usize>(reinterpret<i64>(value) < 0);
   const end = start + count + <usize>(decimals > 0);
   store<u8>(output, MINUS);
   store<u8>(end, 0);
-  for (let at = end; at > start; digits /= 10) {
-    store<u8>(--at, ZERO + <u32>(digits % 10));
+  for (let at = end; at > start; digits = tenthOf(digits)) {
+    // Adding 2^52 leaves the digit in the mantissa.
+    store<u8>(--at, ZERO + <u32>reinterpret<u64>(digits - tenthOf(digits) * 10 + 4503599627370496.0));
     if (at == end - decimals) store<u8>(--at, POINT);
   }
   return end - output;
+}
+
+/** Drops the last digit of an integer below 10^14. Bun compiles a 64-bit division to a far slower instruction. */
+function tenthOf(digits: f64): f64 {
+  return trunc(digits * 0.1);
 }

@@ -50,7 +50,7 @@ export function pushRedisApi(
   callArgs: CallArguments,
 ): void {
   const { api } = lua;
-  const values = new ReplyValues(lua);
+  const values = new ReplyValues(lua, requests.memory);
 
   /** Raises {err = text}, the error format of the `redis` table's functions. */
   const raise = (at: Pointer, text: string): never => {
@@ -78,7 +78,7 @@ export function pushRedisApi(
         const from = start + host.replyAt;
         const isError = bytes[from] === 45; // -
         try {
-          values.push(at, bytes, from);
+          values.push(at, from);
         } finally {
           // Discard the reply even if Lua runs out of memory. Otherwise the client would receive it.
           host.discardReply();
@@ -95,7 +95,7 @@ export function pushRedisApi(
     sha1hex: (at) => {
       if (api.lua_gettop(at) !== 1) raise(at, "ERR wrong number of arguments");
       lua.spendFuel(api.lua_objlen(at, 1));
-      lua.pushText(at, host.sha1(lua.readBytes(at, 1) ?? new Uint8Array(0)));
+      lua.pushByteText(at, host.sha1(lua.readBytes(at, 1) ?? new Uint8Array(0)));
       return 1;
     },
     error_reply: (at) => {

@@ -118,8 +118,10 @@ export class ScriptRuntime {
   /** Writes the function's return value as the reply. */
   reply(): ScriptFailure | undefined {
     this.#results.protocol = this.parts.host.protocol;
-    return this.sandbox.finish(this.#writeResult);
+    return this.sandbox.finish(this.#writeResult, this.#writeFlatResult);
   }
+
+  readonly #writeFlatResult = (L: Pointer): boolean => this.#results.writeFlatReply(L);
 
   readonly #writeResult: HostFunction = (L) => {
     this.#results.writeReply(L);
@@ -133,7 +135,7 @@ export class ScriptRuntime {
   pushArguments(L: Pointer, from: number, to: number): Pointer {
     const { api } = this.sandbox.lua;
     api.lua_createtable(L, to - from, 0);
-    const table = api.lua_topointer(L, -1);
+    const table = this.#values.topTable(L);
     this.#storeArguments(L, table, from, to);
     return table;
   }
@@ -154,11 +156,11 @@ export class ScriptRuntime {
 
   #storeArguments(L: Pointer, table: Pointer, from: number, to: number): void {
     const { lua } = this.sandbox;
-    const { args } = this.parts;
+    const { args, requests } = this.parts;
     for (let i = from; i < to; i++) {
       // An allocation runs one fixed step of the collector, so the garbage of large arguments would pile up.
       if (args.length(i) > LARGE_ARGUMENT_BYTES) lua.api.lua_gc(L, LUA_GCSTEP, args.length(i) >> 10);
-      lua.storeFrom(L, table, i - from, args.buffer, args.ptr(i), args.length(i));
+      lua.storeFrom(L, table, i - from, requests.memory.u32, args.ptr(i), args.length(i));
     }
   }
 }

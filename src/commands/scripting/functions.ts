@@ -35,10 +35,10 @@ const runAs =
     const { functions } = ctx.server;
     const called = functions.catalogue.find(args.latin1(1));
     if (called === undefined) throw NO_FUNCTION;
-    const keyCount = args.integer(2);
+    const keyCount = args.number(2) ?? args.integer(2);
     if (keyCount === undefined) throw BAD_KEY_COUNT;
-    if (keyCount > BigInt(args.count - 3)) throw NUMKEYS_TOO_MANY;
-    if (keyCount < 0n) throw NUMKEYS_NEGATIVE;
+    if (keyCount > args.count - 3) throw NUMKEYS_TOO_MANY;
+    if (keyCount < 0) throw NUMKEYS_NEGATIVE;
     functions.run(ctx, called, isReadOnly, Number(keyCount));
   };
 

@@ -1,10 +1,13 @@
 // A growable output buffer for cjson, cmsgpack and struct. The buffer is allocated in Lua's memory, so
 // strings are copied within that memory and Lua can create the result string without an intermediate copy.
+import { copyBytes } from "../../resp/copies.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";
 
 const INITIAL_SIZE = 4096;
+/** The space that `writeNumber` needs. */
+const NUMBER_BYTES = 21;
 /** A buffer larger than this is freed after use. */
 const MAX_RETAINED_SIZE = 256 * 1024;
 /**
@@ -62,7 +65,14 @@ export class Output {
   /** Appends bytes from Lua's memory. */
   copy(start: Pointer, length: number): void {
     const at = this.#reserve(length);
-    this.lua.bytes.copyWithin(at, start, start + length);
+    copyBytes(this.lua.bytes, start, start + length, this.lua.bytes, at);
+  }
+
+  /** Appends a number in the format `%.14g`. Returns false for the rare numbers that need `formatG`. */
+  tryNumber(value: number): boolean {
+    const length = this.lua.api.writeNumber(this.#reserve(NUMBER_BYTES), value);
+    this.#length -= NUMBER_BYTES - length;
+    return length > 0;
   }
 
   fill(byte: number, length: number): void {

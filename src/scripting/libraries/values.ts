@@ -1,6 +1,6 @@
 // Reads Lua values directly from the interpreter's memory. The cjson and cmsgpack encoders visit every entry
-// of a table, and a C API call per entry would cost several times as much as the encoding. Reading does not
-// change Lua's state.
+// of a table, and a C API call per entry would cost several times as much as the encoding. It also pushes and
+// pops values where that needs no allocation.
 //
 // Layout of Lua 5.1 compiled for 32 bits, as byte offsets:
 //   TValue     0 content (8 bytes) | 8 type
@@ -8,7 +8,14 @@
 //   Node       0 value | 16 key | 28 pointer to the next node in the collision chain
 //   TString    12 length | 16 bytes
 //   lua_State  8 top (just past the last value) | 12 base (first argument of the running function)
-import { LUA_TNIL, LUA_TNUMBER, LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
+import {
+  LUA_REGISTRYINDEX,
+  LUA_TNIL,
+  LUA_TNUMBER,
+  LUA_TSTRING,
+  LUA_TTABLE,
+  type Pointer,
+} from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 import { doubleToWords, type Words } from "./number-bits.ts";
 
@@ -49,6 +56,47 @@ export class Values {
   /** Returns the value on top of the stack. The stack must not be empty. */
   top(L: Pointer): number {
     return this.#word(L + 8) - VALUE_SIZE;
+  }
+
+  /** Returns the address of the table on top of the stack. */
+  topTable(L: Pointer): Pointer {
+    return this.content(this.top(L));
+  }
+
+  /** Pushes a value with 32 bits of content, and returns the value. As in the C API, the stack must have room. */
+  push(L: Pointer, type: number, content: number): Pointer {
+    const { u32 } = this.lua;
+    const value = this.#word(L + 8);
+    u32[value >>> 2] = content;
+    u32[(value + 8) >>> 2] = type;
+    u32[(L + 8) >>> 2] = value + VALUE_SIZE;
+    return value;
+  }
+
+  pushNumber(L: Pointer, number: number): void {
+    this.lua.f64[this.push(L, LUA_TNUMBER, 0) >>> 3] = number;
+  }
+
+  pop(L: Pointer): void {
+    this.lua.u32[(L + 8) >>> 2] = this.top(L);
+  }
+
+  /** Creates a Lua string that is never collected, and returns its content. Use this only during setup. */
+  constant(text: string): Pointer {
+    const { api, state } = this.lua;
+    this.lua.pushText(state, text);
+    const content = this.content(this.top(state));
+    api.luaL_ref(state, LUA_REGISTRYINDEX);
+    return content;
+  }
+
+  /** Returns the string in a table whose only field is a string under the `constant` key. Otherwise returns 0. */
+  onlyString(table: Pointer, key: Pointer): Pointer {
+    const node = this.#word(table + 16);
+    const hasKey = this.type(node + VALUE_SIZE) === LUA_TSTRING && this.content(node + VALUE_SIZE) === key;
+    return hasKey && this.lua.bytes[table + 7] === 0 && this.type(node) === LUA_TSTRING
+      ? this.content(node)
+      : 0;
   }
 
   type(value: Pointer): number {
@@ -140,6 +188,10 @@ export class Values {
       const value = this.#word(table + 12) + (index - 1) * VALUE_SIZE;
       return this.type(value) === LUA_TNIL ? 0 : value;
     }
+    return this.hasFields(table) ? this.#hashedElement(table, index) : 0;
+  }
+
+  #hashedElement(table: Pointer, index: number): number {
     // Lua hashes a number as the sum of its two 32-bit halves, modulo `(nodeCount - 1) | 1`.
     const [low, high] = doubleToWords(index);
     const hash = (low + high) >>> 0;
@@ -164,10 +216,7 @@ export class Values {
 
   /** Pushes a number given as raw bits. */
   pushBits(L: Pointer, [low, high]: Words): void {
-    this.lua.api.lua_pushnumber(L, 0);
-    const value = (this.#word(L + 8) - VALUE_SIZE) >>> 2;
-    this.lua.u32[value] = low;
-    this.lua.u32[value + 1] = high;
+    this.lua.u32[(this.push(L, LUA_TNUMBER, low) + 4) >>> 2] = high;
   }
 
   #word(address: number): number {

@@ -60,6 +60,7 @@ export interface LuaApi {
 
   /** Not part of the C API: see assembly/lua. */
   readonly callHost: unknown;
+  readonly callToNumber: unknown;
   readonly callHook: unknown;
   writeNumber(output: Pointer, value: number): number;
   storeString(L: Pointer, table: Pointer, index: number, bytes: Pointer, length: number): void;

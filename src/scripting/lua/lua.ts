@@ -3,8 +3,7 @@
 //
 // When Lua's memory grows, the views `bytes`, `u32` and `f64` are replaced. Read them again after any call
 // into Lua.
-import { byteText } from "../../resp/byte-text.ts";
-import { copyBytes } from "../../resp/copies.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import {
   LUA_ERRMEM,
   LUA_GCCOUNT,
@@ -16,6 +15,7 @@ import {
 import { createImports, POLL_INTERVAL } from "./imports.ts";
 import { LuaError, LuaOutOfMemory } from "./lua-error.ts";
 import { requireStackHeadroom } from "./stack-headroom.ts";
+import { COPY_OVERRUN_BYTES, copyWords } from "./word-copy.ts";
 
 /**
  * A JavaScript function that scripts can call. Its arguments are on the stack of `L`, starting at index 1. It
@@ -38,6 +38,8 @@ const SPACE = 32;
 const UTF8 = new TextEncoder();
 
 const SCRATCH_BYTES = 65_536;
+/** A copy in whole words starts up to 3 bytes early. */
+const PADDING_BYTES = 3 + COPY_OVERRUN_BYTES;
 /** Size of the state of assembly/lua/allocator.ts. */
 const ALLOCATOR_BYTES = 140;
 
@@ -124,7 +126,7 @@ export class Lua {
     api.stackRestore((api.malloc(C_STACK_BYTES) + C_STACK_BYTES) & ~15);
     this.#refresh();
     this.lengthAt = api.malloc(8);
-    this.#scratch = api.malloc(SCRATCH_BYTES);
+    this.#scratch = api.malloc(SCRATCH_BYTES + PADDING_BYTES);
     const allocator = api.malloc(ALLOCATOR_BYTES);
     this.bytes.fill(0, allocator, allocator + ALLOCATOR_BYTES);
     this.#callHost = this.#addToTable(api.callHost);
@@ -224,18 +226,16 @@ export class Lua {
 
   /** Pushes the bytes as a Lua string. */
   pushBytes(L: Pointer, bytes: Uint8Array): void {
-    this.pushFrom(L, bytes, 0, bytes.length);
+    const at = this.#borrow(L, bytes.length);
+    this.bytes.set(bytes, at);
+    this.api.lua_pushlstring(L, at, bytes.length);
+    if (bytes.length > SCRATCH_BYTES) this.api.lua_remove(L, -2);
   }
 
-  /**
-   * Pushes `length` bytes at offset `from` as a Lua string. Avoids allocating a subarray for short strings.
-   */
-  pushFrom(L: Pointer, bytes: Uint8Array, from: number, length: number): void {
-    const { api } = this;
-    if (length > SCRATCH_BYTES) return this.#pushLarge(L, bytes.subarray(from, from + length));
-    const at = this.#scratch;
-    copyBytes(bytes, from, from + length, this.bytes, at);
-    api.lua_pushlstring(L, at, length);
+  /** Pushes `length` bytes of another memory, at the byte offset `from`, as a Lua string. */
+  pushFrom(L: Pointer, words: Uint32Array, from: number, length: number): void {
+    this.api.lua_pushlstring(L, this.#copyIn(L, words, from, length), length);
+    if (length > SCRATCH_BYTES) this.api.lua_remove(L, -2);
   }
 
   /**
@@ -246,28 +246,34 @@ export class Lua {
     L: Pointer,
     table: Pointer,
     index: number,
-    bytes: Uint8Array,
+    words: Uint32Array,
     from: number,
     length: number,
   ): void {
-    const { api } = this;
-    const isLarge = length > SCRATCH_BYTES;
-    const at = isLarge ? api.lua_newuserdata(L, length) : this.#scratch;
-    copyBytes(bytes, from, from + length, this.bytes, at);
-    api.storeString(L, table, index, at, length);
-    if (isLarge) api.lua_settop(L, -2);
+    this.api.storeString(L, table, index, this.#copyIn(L, words, from, length), length);
+    if (length > SCRATCH_BYTES) this.api.lua_settop(L, -2);
+  }
+
+  #copyIn(L: Pointer, words: Uint32Array, from: number, length: number): Pointer {
+    const at = this.#borrow(L, length);
+    const offset = from & 3;
+    copyWords(words, from - offset, this.u32, at, offset + length);
+    return at + offset;
   }
 
   /**
-   * Pushes a large string through a temporary userdata block. Lua collects the block even if allocating the
-   * string fails.
+   * Returns temporary space for a string. Above SCRATCH_BYTES, it pushes a userdata block, which the caller must
+   * remove. Lua collects the block even if allocating the string fails.
    */
-  #pushLarge(L: Pointer, bytes: Uint8Array): void {
-    const { api } = this;
-    const at = api.lua_newuserdata(L, bytes.length);
-    this.bytes.set(bytes, at);
-    api.lua_pushlstring(L, at, bytes.length);
-    api.lua_remove(L, -2);
+  #borrow(L: Pointer, length: number): Pointer {
+    return length > SCRATCH_BYTES ? this.api.lua_newuserdata(L, length + PADDING_BYTES) : this.#scratch;
+  }
+
+  /** Pushes a string that has one character per byte. */
+  pushByteText(L: Pointer, text: string): void {
+    if (text.length > SCRATCH_BYTES) return this.pushBytes(L, bytesOf(text));
+    for (let i = 0; i < text.length; i++) this.bytes[this.#scratch + i] = text.charCodeAt(i);
+    this.api.lua_pushlstring(L, this.#scratch, text.length);
   }
 
   /** Pushes a string, encoded as UTF-8. */
@@ -304,10 +310,21 @@ export class Lua {
     return this.#hostFunctions.push(run) - 1;
   }
 
-  /** Like lua_pushcclosure, for a host function. */
-  pushClosure(L: Pointer, index: number, upvalues: number): void {
+  /**
+   * Like lua_pushcclosure, for a host function.
+   * @param routine a C function of assembly/lua that handles common calls itself; only during setup
+   */
+  pushClosure(L: Pointer, index: number, upvalues: number, routine?: unknown): void {
     this.api.lua_pushlightuserdata(L, index);
-    this.api.lua_pushcclosure(L, this.#callHost, upvalues + 1);
+    this.api.lua_pushcclosure(
+      L,
+      routine === undefined ? this.#callHost : this.#addToTable(routine),
+      upvalues + 1,
+    );
+  }
+
+  isHostFunction(L: Pointer, index: number): boolean {
+    return this.api.lua_tocfunction(L, index) === this.#callHost;
   }
 
   #runHostFunction(L: Pointer, index: number): number {

@@ -256,7 +256,7 @@ export class Sandbox {
       // No protected call is needed. Only an allocation can fail, which breaks the sandbox in any case.
       prepare(state, this.lua);
       const L = this.thread;
-      api.lua_settop(L, 0); // the previous result may still be on the stack
+      if (this.#values.argumentCount(L) > 0) api.lua_settop(L, 0); // the previous result
       api.lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
       if (args > 0) api.lua_xmove(state, L, args);
     } catch (error) {
@@ -279,7 +279,7 @@ export class Sandbox {
       if (status === LUA_YIELD) return SUSPENDED;
       if (status !== LUA_OK) return this.#fail(L, status);
       this.#tables.restore(state);
-      api.lua_settop(L, 1); // keep the first result, or nil if there is none
+      if (this.#values.argumentCount(L) !== 1) api.lua_settop(L, 1); // keep the first result, or nil
       return undefined;
     } catch (error) {
       return this.#handleException(error);
@@ -292,13 +292,15 @@ export class Sandbox {
     api.lua_setfield(state, GLOBALS, name);
   }
 
-  /** Passes the last script's result to `use` as its argument, and removes the result from the stack. */
-  finish(use: HostFunction): ScriptFailure | undefined {
+  /**
+   * Passes the last script's result to `use` as its argument, and removes the result from the stack.
+   * @param tryFirst runs without a protected call, so it must not allocate in Lua. Returns true if `use` is not needed.
+   */
+  finish(use: HostFunction, tryFirst?: (L: Pointer) => boolean): ScriptFailure | undefined {
     const { thread } = this;
     try {
-      if (this.#values.isFlat(this.#values.argument(thread, 1))) {
-        use(thread, this.lua); // a flat result needs no Lua allocation, so no protected call
-        this.lua.api.lua_settop(thread, 0);
+      if (tryFirst?.(thread) === true) {
+        this.#values.pop(thread);
         this.#breakIfOutOfMemory();
         return undefined;
       }

@@ -2,11 +2,11 @@
 // Redis but 32 bits in this WebAssembly interpreter, too few for a timestamp in milliseconds.
 //
 // - `string.format` formats its integers here if any numeric argument is negative or above 2^31 - 1.
-// - `string.sub`, `byte`, `find` and `match` have their positions clamped to 32 bits.
+// - `string.sub`, `byte`, `find` and `match` have their positions clamped to 32 bits, in assembly/lua/library.ts.
 // - `tonumber` parses its argument here for every valid base other than 10.
 //
 // Lua's original functions do the rest of the work.
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
+import { byteText } from "../../resp/byte-text.ts";
 import { toInt64, toUint64 } from "../libraries/arguments.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
@@ -18,7 +18,7 @@ const MAX_UINT64 = 2n ** 64n - 1n;
 const SPECIFIER = /%(?:([-+ #0]{0,6})(\d{0,2})(?:\.(\d{0,2}))?([a-zA-Z])|%)/g;
 
 /**
- * Installs the wrappers for `tonumber` and the `string` functions. `globals` is the stack index of the
+ * Installs the wrappers for `tonumber` and `string.format`. `globals` is the stack index of the
  * globals table.
  */
 export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
@@ -32,56 +32,32 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     table: number,
     name: string,
     wrapper: (at: Pointer, original: HostFunction) => number,
+    routine?: unknown,
   ): void => {
     api.lua_getfield(L, table, lua.name(name));
     const original: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
     api.lua_settop(L, -2);
-    api.lua_pushvalue(L, table);
-    lua.register(L, name, (at) => wrapper(at, original));
-    api.lua_settop(L, -2);
-  };
-
-  /** Clamps a string position to 32 bits. Lua allows positions arbitrarily far past the end of a string. */
-  const clampPosition = (at: Pointer, index: number): void => {
-    if (api.lua_isnumber(at, index) === 0) return;
-    const value = api.lua_tonumber(at, index);
-    if (Math.abs(value) <= MAX_INT32) return;
-    api.lua_pushnumber(at, value > 0 && value < 2 ** 63 ? MAX_INT32 : -MAX_INT32);
-    api.lua_replace(at, index);
+    const index = lua.addFunction((at) => wrapper(at, original));
+    lua.pushClosure(L, index, 0, routine);
+    api.lua_setfield(L, table, lua.name(name));
   };
 
   api.lua_getfield(L, globals, lua.name("string"));
   const strings = api.lua_gettop(L);
-  for (const [name, positions] of [
-    ["sub", [2, 3]],
-    ["byte", [2, 3]],
-    ["find", [3]],
-    ["match", [3]],
-  ] as const)
-    wrap(strings, name, (at, original) => {
-      for (const index of positions) clampPosition(at, index);
-      return original(at, lua);
-    });
   wrap(strings, "format", (at, original) => {
     if (hasWideNumber(lua, at)) {
       const format = byteText(lua.checkBytes(at, 1));
       lua.spendFuel(format.length);
-      lua.pushBytes(
+      lua.pushByteText(
         at,
-        bytesOf(withIntegers(format, api.lua_gettop(at), (index) => numberAt(lua, at, index))),
+        withIntegers(format, api.lua_gettop(at), (index) => numberAt(lua, at, index)),
       );
       api.lua_replace(at, 1);
     }
     return original(at, lua);
   });
   api.lua_settop(L, strings - 1);
-  wrap(globals, "tonumber", (at, original) => {
-    // The original parses its argument twice. Zero may stand for a value that is not a number.
-    const number = api.lua_gettop(at) === 1 ? api.lua_tonumber(at, 1) : 0;
-    if (number > 0) {
-      api.lua_pushnumber(at, number);
-      return 1;
-    }
+  const toNumber = (at: Pointer, original: HostFunction): number => {
     const base = api.luaL_optinteger(at, 2, 10);
     if (base === 10 || base < 2 || base > 36) return original(at, lua);
     const text = byteText(lua.checkBytes(at, 1));
@@ -90,7 +66,8 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     if (value === undefined) api.lua_pushnil(at);
     else api.lua_pushnumber(at, Number(value));
     return 1;
-  });
+  };
+  wrap(globals, "tonumber", toNumber, api.callToNumber);
 }
 
 const numberAt = ({ api }: Lua, L: Pointer, index: number): number | undefined =>
@@ -119,7 +96,8 @@ function withIntegers(
   let copied = 0;
   // Avoid `replaceAll`: it collects all matches first, and a format can have enough matches to exhaust the
   // heap.
-  for (const match of format.matchAll(SPECIFIER)) {
+  SPECIFIER.lastIndex = 0;
+  for (let match = SPECIFIER.exec(format); match !== null; match = SPECIFIER.exec(format)) {
     const [whole, flags = "", width, precision, kind] = match;
     if (kind === undefined) continue;
     if (++index > count) break;
@@ -141,6 +119,8 @@ interface Specifier {
 /** Formats an integer like C's printf. */
 function integerText(number: number, { flags, width, precision, kind }: Specifier): string {
   const isSigned = kind === "d" || kind === "i";
+  const isPlain = isSigned && flags === "" && width === 0 && precision === undefined;
+  if (isPlain && Number.isSafeInteger(number)) return String(number);
   const base = kind === "o" ? 8 : kind === "x" || kind === "X" ? 16 : 10;
   const value = isSigned ? toInt64(number) : toUint64(number);
   const magnitude = value < 0n ? -value : value;

@@ -4,7 +4,7 @@
 import { STATE_ARGC } from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import { copyWords } from "../../resp/copies.ts";
+import { COPY_OVERRUN_BYTES, copyWords } from "../lua/word-copy.ts";
 import type { Lua } from "../lua/lua.ts";
 import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
 import type { ScriptHost } from "../script-host.ts";
@@ -62,7 +62,8 @@ export class CallArguments {
     if (count === 0) return "none";
     const { requests } = this;
     if (!requests.reserveArgv(count)) return "memory";
-    this.#reset();
+    if (this.#outgrown.length > 0 || this.#capacity > MAX_RETAINED_CAPACITY) this.#shrink();
+    this.#at = this.#block;
     const { memory, argv } = requests;
     for (let i = 0; i < count; i++) {
       const value = base + i * VALUE_BYTES;
@@ -87,24 +88,23 @@ export class CallArguments {
     return undefined;
   }
 
-  #reset(): void {
+  #shrink(): void {
     const { memory } = this.requests;
-    if (this.#outgrown.length > 0) {
-      for (const block of this.#outgrown) memory.free(block);
-      this.#outgrown.length = 0;
-    }
+    for (const block of this.#outgrown.splice(0)) memory.free(block);
     if (this.#capacity > MAX_RETAINED_CAPACITY) {
       memory.free(this.#block);
       this.#block = this.#capacity = 0;
     }
-    this.#at = this.#block;
   }
 
   #reserve(length: number): boolean {
-    if (this.#at + length + 3 <= this.#block + this.#capacity && this.#block !== 0) return true;
+    return this.#at + length + COPY_OVERRUN_BYTES <= this.#block + this.#capacity || this.#grow(length);
+  }
+
+  #grow(length: number): boolean {
     const capacity = Math.max(
       INITIAL_CAPACITY,
-      length + 3,
+      length + COPY_OVERRUN_BYTES,
       Math.min(this.#capacity * 2, MAX_DOUBLING_CAPACITY),
     );
     this.requests.memory.ceiling.compact(capacity, false);

@@ -2,9 +2,11 @@
 // strings become strings, arrays become tables, a RESP2 null becomes false, `+text` becomes {ok = text} and
 // `-text` becomes {err = text}. A RESP3 null or boolean becomes nil or a boolean. Other RESP3 types become a
 // table with a field named after the type.
+import type { Memory } from "../../engine/memory.ts";
+import { Values } from "../libraries/values.ts";
 import type { Lua } from "../lua/lua.ts";
-import type { Pointer } from "../lua/c-api.ts";
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
+import { LUA_TBOOLEAN, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
+import { byteText } from "../../resp/byte-text.ts";
 
 const MINUS = 45;
 
@@ -15,7 +17,7 @@ const MINUS = 45;
 export function pushError(L: Pointer, lua: Lua, text: string, isCounted: boolean): void {
   const { api } = lua;
   api.lua_createtable(L, 0, 2);
-  lua.pushBytes(L, bytesOf(text));
+  lua.pushByteText(L, text);
   api.lua_setfield(L, -2, lua.name("err"));
   if (!isCounted) return;
   api.lua_pushboolean(L, 1);
@@ -25,13 +27,25 @@ export function pushError(L: Pointer, lua: Lua, text: string, isCounted: boolean
 export class ReplyValues {
   /** Offset of the next byte to parse. */
   #at = 0;
+  readonly #values: Values;
+  readonly #okKey: Pointer;
+  readonly #bigNumberKey: Pointer;
+  readonly #overflowText: Pointer;
 
-  constructor(private readonly lua: Lua) {}
+  constructor(
+    private readonly lua: Lua,
+    private readonly memory: Memory,
+  ) {
+    this.#values = new Values(lua);
+    this.#okKey = this.#values.constant("ok");
+    this.#bigNumberKey = this.#values.constant("big_number");
+    this.#overflowText = lua.name("reply");
+  }
 
-  /** Parses the reply at offset `at` in `bytes` and pushes it as a Lua value. */
-  push(L: Pointer, bytes: Uint8Array, at: number): void {
+  /** Parses the reply at an address in the engine's memory and pushes it as a Lua value. */
+  push(L: Pointer, at: number): void {
     this.#at = at;
-    this.#push(L, bytes);
+    this.#push(L, this.memory.bytes);
   }
 
   #push(L: Pointer, bytes: Uint8Array): void {
@@ -42,18 +56,17 @@ export class ReplyValues {
       case 36: {
         // $
         const length = this.#integer(bytes);
-        if (length < 0) return api.lua_pushboolean(L, 0);
-        lua.pushFrom(L, bytes, this.#at, length);
+        if (length < 0) return void this.#values.push(L, LUA_TBOOLEAN, 0);
+        lua.pushFrom(L, this.memory.u32, this.#at, length);
         this.#at += length + 2;
         return;
       }
       case 58: // :
-        return api.lua_pushnumber(L, this.#integer(bytes));
+        return this.#values.pushNumber(L, this.#integer(bytes));
       case 42: // *
         return this.#array(L, bytes);
       case 43: // +
-        api.lua_createtable(L, 0, 1);
-        return this.#field(L, bytes, "ok");
+        return this.#field(L, bytes, this.#okKey);
       case 45: // -
         return pushError(L, lua, this.#line(bytes), true);
       case 95: // _
@@ -65,11 +78,10 @@ export class ReplyValues {
         return;
       case 44: // ,
         api.lua_createtable(L, 0, 1);
-        api.lua_pushnumber(L, numberOf(this.#line(bytes)));
+        this.#values.pushNumber(L, numberOf(this.#line(bytes)));
         return api.lua_setfield(L, -2, lua.name("double"));
       case 40: // (
-        api.lua_createtable(L, 0, 1);
-        return this.#field(L, bytes, "big_number");
+        return this.#field(L, bytes, this.#bigNumberKey);
       case 61: // =
         return this.#verbatim(L, bytes);
       case 37: // %
@@ -89,15 +101,15 @@ export class ReplyValues {
   #array(L: Pointer, bytes: Uint8Array): void {
     const { api } = this.lua;
     const count = this.#integer(bytes);
-    if (count < 0) return api.lua_pushboolean(L, 0);
-    api.luaL_checkstack(L, 4, this.lua.name("reply"));
+    if (count < 0) return void this.#values.push(L, LUA_TBOOLEAN, 0);
+    api.luaL_checkstack(L, 4, this.#overflowText);
     api.lua_createtable(L, count, 0);
-    const table = api.lua_topointer(L, -1);
+    const table = this.#values.topTable(L);
     for (let i = 0; i < count; i++) {
       if (bytes[this.#at] === 36 && bytes[this.#at + 1] !== MINUS) {
         this.#at++; // $
         const length = this.#integer(bytes);
-        this.lua.storeFrom(L, table, i, bytes, this.#at, length);
+        this.lua.storeFrom(L, table, i, this.memory.u32, this.#at, length);
         this.#at += length + 2;
         continue;
       }
@@ -111,7 +123,7 @@ export class ReplyValues {
     const { lua } = this;
     const { api } = lua;
     const count = this.#integer(bytes);
-    api.luaL_checkstack(L, 6, lua.name("reply"));
+    api.luaL_checkstack(L, 6, this.#overflowText);
     api.lua_createtable(L, 0, 1);
     api.lua_createtable(L, 0, count);
     for (let n = 0; n < count; n++) {
@@ -129,19 +141,23 @@ export class ReplyValues {
     const length = this.#integer(bytes);
     api.lua_createtable(L, 0, 1);
     api.lua_createtable(L, 0, 2);
-    lua.pushFrom(L, bytes, this.#at + 4, length - 4);
+    lua.pushFrom(L, this.memory.u32, this.#at + 4, length - 4);
     api.lua_setfield(L, -2, lua.name("string"));
-    lua.pushFrom(L, bytes, this.#at, 3);
+    lua.pushFrom(L, this.memory.u32, this.#at, 3);
     api.lua_setfield(L, -2, lua.name("format"));
     api.lua_setfield(L, -2, lua.name("verbatim_string"));
     this.#at += length + 2;
   }
 
-  #field(L: Pointer, bytes: Uint8Array, name: string): void {
+  /** Pushes {key = the rest of the line}. */
+  #field(L: Pointer, bytes: Uint8Array, key: Pointer): void {
     const { lua } = this;
-    const end = bytes.indexOf(13, this.#at);
-    lua.pushFrom(L, bytes, this.#at, end - this.#at);
-    lua.api.lua_setfield(L, -2, lua.name(name));
+    let end = this.#at;
+    while (bytes[end] !== 13) end++;
+    lua.api.lua_createtable(L, 0, 1);
+    this.#values.push(L, LUA_TSTRING, key);
+    lua.pushFrom(L, this.memory.u32, this.#at, end - this.#at);
+    lua.api.lua_rawset(L, -3);
     this.#at = end + 2;
   }
 

@@ -48,6 +48,8 @@ export class Results {
    */
   readonly #open: OpenTable[] = [];
   readonly #values: Values;
+  readonly #okKey: Pointer;
+  readonly #okText: Pointer;
   /** Number of elements in the current reply so far. */
   #elements = 0;
 
@@ -63,6 +65,31 @@ export class Results {
     private readonly fail: (text: string, isCounted: boolean, isTopLevel: boolean) => void,
   ) {
     this.#values = new Values(lua);
+    this.#okKey = this.#values.constant("ok");
+    this.#okText = this.#values.constant("OK");
+  }
+
+  /**
+   * Writes the value on top of the stack if it is a scalar, an array of scalars or the status OK. Those need no Lua
+   * allocation. Returns false for any other value.
+   */
+  writeFlatReply(L: Pointer): boolean {
+    const { lua, reply } = this;
+    const values = this.#values;
+    const value = values.top(L);
+    const table = values.content(value);
+    const isFlat = values.isFlat(value);
+    if (!isFlat && values.onlyString(table, this.#okKey) !== this.#okText) return false;
+    lua.enterServer(L);
+    if (!isFlat) reply.ok();
+    else if (values.type(value) !== LUA_TTABLE) this.#replyWith(value);
+    else {
+      const count = this.#arrayLength(table);
+      reply.array(count);
+      for (let n = 1; n <= count; n++) this.#replyWith(values.element(table, n));
+    }
+    lua.leaveServer();
+    return true;
   }
 
   /** Pops the value on top of the stack and writes it as the reply. */
@@ -72,7 +99,6 @@ export class Results {
     if (open.length > 0) open.length = 0; // left over from a reply that failed
     this.#elements = 0;
     this.#write(L);
-    if (open.length === 0) return;
     for (let table = open.at(-1); table !== undefined; table = open.at(-1)) {
       if (table.kind === "array") {
         if (table.written < table.count) {
@@ -91,7 +117,7 @@ export class Results {
         continue;
       }
       open.pop();
-      api.lua_settop(L, -2);
+      this.#values.pop(L);
     }
   }
 
@@ -101,7 +127,7 @@ export class Results {
    */
   #writeElement(L: Pointer, n: number): void {
     const values = this.#values;
-    const value = values.element(values.content(values.top(L)), n);
+    const value = values.element(values.topTable(L), n);
     if (values.type(value) !== LUA_TTABLE && values.argumentCount(L) < SAFE_STACK_DEPTH)
       return this.#writeScalar(L, value);
     this.lua.api.lua_rawgeti(L, -1, n);
@@ -116,9 +142,9 @@ export class Results {
     const { api } = this.lua;
     if (this.#open.length > 0 && api.lua_checkstack(L, SLOTS_PER_VALUE) === 0)
       this.lua.inServer(L, () => this.fail("ERR reached lua stack limit", false, false));
-    else if (api.lua_type(L, -1) !== LUA_TTABLE) this.#writeScalar(L, this.#values.top(L));
+    else if (this.#values.type(this.#values.top(L)) !== LUA_TTABLE) this.#writeScalar(L, this.#values.top(L));
     else if (this.#writeTable(L)) return;
-    api.lua_settop(L, -2);
+    this.#values.pop(L);
   }
 
   /** Writes a non-table value, given by its address in Lua's memory. */
@@ -151,7 +177,7 @@ export class Results {
   #writeTable(L: Pointer): boolean {
     const { lua, reply } = this;
     const { api } = lua;
-    if (!this.#values.hasFields(this.#values.content(this.#values.top(L)))) {
+    if (!this.#values.hasFields(this.#values.topTable(L))) {
       this.#openArray(L);
       return true;
     }
@@ -233,11 +259,14 @@ export class Results {
     this.#open.push({ kind, count, written: 0 });
   }
 
-  #openArray(L: Pointer): void {
-    const values = this.#values;
-    const table = values.content(values.top(L));
+  #arrayLength(table: Pointer): number {
     let count = 0;
-    while (values.element(table, count + 1) !== 0) count++;
+    while (this.#values.element(table, count + 1) !== 0) count++;
+    return count;
+  }
+
+  #openArray(L: Pointer): void {
+    const count = this.#arrayLength(this.#values.topTable(L));
     this.#countElements(count);
     this.lua.enterServer(L);
     this.reply.array(count);

@@ -28,12 +28,20 @@ const IMPORTED_FUNCTIONS = 27;
 /** The functions that the routines call or replace, and their indexes in the interpreter's code section. */
 const FUNCTIONS: Readonly<Record<string, number>> = {
   runHostFunction: 14 - IMPORTED_FUNCTIONS, // the import `environ_get`
+  lua_isnumber: 14,
+  lua_tonumber: 20,
+  lua_pushnil: 29,
+  lua_pushnumber: 30,
   luaD_throw: 204,
   luaC_step: 226,
   luaM_realloc_: 303,
   luaO_str2d: 320,
   luaS_resize: 361,
   luaS_newlstr: 362,
+  str_byte: 364,
+  str_find: 368,
+  str_match: 379,
+  str_sub: 382,
   memcpy: 433,
   sprintf: 471,
   malloc: 510,

@@ -128,6 +128,22 @@ test.each([
   expect(new Peer(bareNode(scope)).ask("EVAL", `return ${value}`, 0)).toBe(reply);
 });
 
+test("strings cross the boundary whole at every alignment, around each buffer size", async () => {
+  const peer = new Peer(bareNode(scope));
+  const script = "return {redis.call('ECHO', ARGV[2]), ARGV[1]}";
+  await seeded((random) => {
+    const text = digits(random, 66_000);
+    for (const size of [20, 400, 4090, 65_536])
+      for (let length = size - 20; length < size + 20; length++)
+        for (const padding of ["", "a", "ab", "abc"]) {
+          const value = text.slice(0, length);
+          expect(peer.ask("EVAL", script, 0, padding, value)).toBe(
+            `*2\r\n$${length}\r\n${value}\r\n$${padding.length}\r\n${padding}\r\n`,
+          );
+        }
+  });
+});
+
 test("large arguments are collected as fast as they arrive", () => {
   const peer = new Peer(bareNode(scope, { "lua-memory-limit": "32mb" }));
   const functions = (i: number): string[] =>

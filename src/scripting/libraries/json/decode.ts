@@ -6,7 +6,8 @@ import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
 import type { Output } from "../output.ts";
-import { option } from "./options.ts";
+import type { Values } from "../values.ts";
+import { option, OPTIONS } from "./options.ts";
 import { JsonTokens, type Token } from "./tokens.ts";
 
 /** Value in `#indexes` that marks a JSON object. */
@@ -22,6 +23,7 @@ export class JsonDecoder {
 
   constructor(
     private readonly lua: Lua,
+    private readonly values: Values,
     unescaped: Output,
   ) {
     this.#tokens = new JsonTokens(lua, unescaped);
@@ -55,7 +57,7 @@ export class JsonDecoder {
         api.lua_pushlstring(this.#L, tokens.start, tokens.length);
         break;
       case "T_NUMBER":
-        api.lua_pushnumber(this.#L, tokens.number);
+        this.values.pushNumber(this.#L, tokens.number);
         break;
       case "T_BOOLEAN":
         api.lua_pushboolean(this.#L, tokens.number);
@@ -88,7 +90,7 @@ export class JsonDecoder {
     this.#depth++;
     const slots = index === OBJECT ? 3 : 2;
     if (
-      this.#depth > option(this.lua, this.#options, "decodeMaxDepth") ||
+      this.#depth > option(this.lua, this.#options, OPTIONS.decodeMaxDepth) ||
       api.lua_checkstack(this.#L, slots) === 0
     )
       throw new LuaError(

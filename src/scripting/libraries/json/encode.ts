@@ -15,11 +15,15 @@ import type { Lua } from "../../lua/lua.ts";
 import { formatG } from "../../values/number-text.ts";
 import type { Output } from "../output.ts";
 import { STACK_SLOTS, TYPE_NAMES, type Values } from "../values.ts";
-import { option } from "./options.ts";
+import { option, OPTIONS } from "./options.ts";
 
 const QUOTE = 0x22;
 const COMMA = 0x2c;
 const COLON = 0x3a;
+const ARRAY_BEGIN = 0x5b;
+const ARRAY_END = 0x5d;
+const OBJECT_BEGIN = 0x7b;
+const OBJECT_END = 0x7d;
 
 const SHORT_ESCAPES: Readonly<Record<number, string>> = {
   8: "\\b",
@@ -82,7 +86,7 @@ export class JsonEncoder {
 
   #element(level: number, length: number): void {
     const index = this.#positions[level]!;
-    if (index === length) return this.#close(level, "]");
+    if (index === length) return this.#close(level, ARRAY_END);
     this.#positions[level] = index + 1;
     if (index > 0) this.output.byte(COMMA);
     this.#value(this.values.element(this.#tables[level]!, index + 1));
@@ -93,7 +97,7 @@ export class JsonEncoder {
     const table = this.#tables[level]!;
     const from = this.#positions[level]!;
     const position = values.next(table, from);
-    if (position < 0) return this.#close(level, "}");
+    if (position < 0) return this.#close(level, OBJECT_END);
     this.#positions[level] = position + 1;
     if (from > 0) output.byte(COMMA);
     const key = values.key(table, position);
@@ -108,8 +112,8 @@ export class JsonEncoder {
     this.#value(values.value(table, position));
   }
 
-  #close(level: number, bracket: string): void {
-    this.output.text(bracket);
+  #close(level: number, bracket: number): void {
+    this.output.byte(bracket);
     this.#depth--;
     this.#slots -= this.#lengths[level] === OBJECT ? 2 : 1;
   }
@@ -128,7 +132,10 @@ export class JsonEncoder {
 
   #open(table: Pointer): void {
     const level = this.#depth++;
-    if (this.#depth > option(this.lua, this.#options, "encodeMaxDepth") || this.#slots + 3 > STACK_SLOTS)
+    if (
+      this.#depth > option(this.lua, this.#options, OPTIONS.encodeMaxDepth) ||
+      this.#slots + 3 > STACK_SLOTS
+    )
       throw new LuaError(`Cannot serialise, excessive nesting (${this.#depth})`);
     this.lua.spendFuel(this.values.capacity(table));
     const length = this.#arrayLength(table);
@@ -136,7 +143,7 @@ export class JsonEncoder {
     this.#lengths[level] = length > 0 ? length : OBJECT;
     this.#positions[level] = 0;
     this.#slots += length > 0 ? 1 : 2;
-    this.output.text(length > 0 ? "[" : "{");
+    this.output.byte(length > 0 ? ARRAY_BEGIN : OBJECT_BEGIN);
   }
 
   /**
@@ -158,27 +165,25 @@ export class JsonEncoder {
       if (index > largest) largest = index > 0x7fffffff ? -0x80000000 : index;
       count++;
     }
-    const ratio = option(this.lua, this.#options, "sparseRatio");
+    const ratio = option(this.lua, this.#options, OPTIONS.sparseRatio);
     const isSparse =
       ratio > 0 &&
       largest > Math.imul(count, ratio) &&
-      largest > option(this.lua, this.#options, "sparseSafe");
+      largest > option(this.lua, this.#options, OPTIONS.sparseSafe);
     if (!isSparse) return largest;
-    if (option(this.lua, this.#options, "sparseConvert") === 0)
+    if (option(this.lua, this.#options, OPTIONS.sparseConvert) === 0)
       this.#raise(LUA_TTABLE, "excessively sparse array");
     return OBJECT;
   }
 
   #number(value: number): void {
     const { output } = this;
-    const precision = option(this.lua, this.#options, "encodePrecision");
+    const precision = option(this.lua, this.#options, OPTIONS.encodePrecision);
     if (!Number.isFinite(value)) {
-      const invalid = option(this.lua, this.#options, "encodeInvalidNumbers");
+      const invalid = option(this.lua, this.#options, OPTIONS.encodeInvalidNumbers);
       if (invalid === 0) this.#raise(LUA_TNUMBER, "must not be NaN or Inf");
       output.text(invalid === 1 ? formatG(value, precision) : "null");
-    } else if (Math.floor(value) === value && Math.abs(value) < 10 ** precision && !Object.is(value, -0)) {
-      output.text(String(value));
-    } else output.text(formatG(value, precision));
+    } else if (precision !== 14 || !output.tryNumber(value)) output.text(formatG(value, precision));
   }
 
   #string(value: Pointer): void {

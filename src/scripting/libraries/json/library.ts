@@ -7,7 +7,7 @@ import type { Output } from "../output.ts";
 import type { Values } from "../values.ts";
 import { JsonDecoder } from "./decode.ts";
 import { JsonEncoder } from "./encode.ts";
-import { type OptionName, OPTIONS, OPTIONS_SIZE, option, setOption } from "./options.ts";
+import { type JsonOption, OPTIONS, OPTIONS_SIZE, option, setOption } from "./options.ts";
 
 const MAX_INT = 0x7fffffff;
 
@@ -15,7 +15,7 @@ const MAX_INT = 0x7fffffff;
 export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Pointer) => void {
   const { api } = lua;
   const encoder = new JsonEncoder(lua, values, output);
-  const decoder = new JsonDecoder(lua, output);
+  const decoder = new JsonDecoder(lua, values, output);
   /** Returns the address of the options block of the `cjson` table that the running function belongs to. */
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
@@ -33,14 +33,14 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
 
   const functions: Record<string, HostFunction> = {
     encode(L) {
-      if (api.lua_gettop(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
+      if (values.argumentCount(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
       output.clear();
       encoder.encode(values.argument(L, 1), optionsOf(L));
       output.push(L);
       return 1;
     },
     decode(L) {
-      if (api.lua_gettop(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
+      if (values.argumentCount(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
       const text = api.luaL_checklstring(L, 1, lua.lengthAt);
       const length = lua.u32[lua.lengthAt >>> 2]!;
       if (length >= 2 && (lua.bytes[text] === 0 || lua.bytes[text + 1] === 0))
@@ -51,19 +51,19 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     },
     encode_sparse_array(L) {
       checkMaxArguments(L, 3);
-      enumOption(L, 1, "sparseConvert");
-      integerOption(L, 2, "sparseRatio", 0, MAX_INT);
-      integerOption(L, 3, "sparseSafe", 0, MAX_INT);
+      enumOption(L, 1, OPTIONS.sparseConvert);
+      integerOption(L, 2, OPTIONS.sparseRatio, 0, MAX_INT);
+      integerOption(L, 3, OPTIONS.sparseSafe, 0, MAX_INT);
       return 3;
     },
-    encode_max_depth: withOptionalArgument((L) => integerOption(L, 1, "encodeMaxDepth", 1, MAX_INT)),
-    decode_max_depth: withOptionalArgument((L) => integerOption(L, 1, "decodeMaxDepth", 1, MAX_INT)),
-    encode_number_precision: withOptionalArgument((L) => integerOption(L, 1, "encodePrecision", 1, 14)),
-    encode_keep_buffer: withOptionalArgument((L) => enumOption(L, 1, "keepBuffer")),
+    encode_max_depth: withOptionalArgument((L) => integerOption(L, 1, OPTIONS.encodeMaxDepth, 1, MAX_INT)),
+    decode_max_depth: withOptionalArgument((L) => integerOption(L, 1, OPTIONS.decodeMaxDepth, 1, MAX_INT)),
+    encode_number_precision: withOptionalArgument((L) => integerOption(L, 1, OPTIONS.encodePrecision, 1, 14)),
+    encode_keep_buffer: withOptionalArgument((L) => enumOption(L, 1, OPTIONS.keepBuffer)),
     encode_invalid_numbers: withOptionalArgument((L) =>
-      enumOption(L, 1, "encodeInvalidNumbers", ["off", "on", "null"]),
+      enumOption(L, 1, OPTIONS.encodeInvalidNumbers, ["off", "on", "null"]),
     ),
-    decode_invalid_numbers: withOptionalArgument((L) => enumOption(L, 1, "decodeInvalidNumbers")),
+    decode_invalid_numbers: withOptionalArgument((L) => enumOption(L, 1, OPTIONS.decodeInvalidNumbers)),
     new(L) {
       push(L);
       return 1;
@@ -71,15 +71,21 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   };
 
   /** Sets an integer option unless the argument is nil, then pushes the option's value. */
-  function integerOption(L: Pointer, argument: number, name: OptionName, min: number, max: number): number {
+  function integerOption(
+    L: Pointer,
+    argument: number,
+    setting: JsonOption,
+    min: number,
+    max: number,
+  ): number {
     if (api.lua_type(L, argument) !== LUA_TNIL) {
       const value = toInt(api.luaL_checknumber(L, argument));
       // cjson always reports argument 1, whichever argument is out of range.
       if (value < min || value > max)
         raiseArgumentError(lua, L, 1, `expected integer between ${min} and ${max}`);
-      setOption(lua, optionsOf(L), name, value);
+      setOption(lua, optionsOf(L), setting, value);
     }
-    api.lua_pushnumber(L, option(lua, optionsOf(L), name));
+    api.lua_pushnumber(L, option(lua, optionsOf(L), setting));
     return 1;
   }
 
@@ -87,16 +93,16 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
    * Sets an enumerated option unless the argument is nil, then pushes the option's value. The first two names
    * correspond to false and true.
    */
-  function enumOption(L: Pointer, argument: number, name: OptionName, names = ["off", "on"]): number {
+  function enumOption(L: Pointer, argument: number, setting: JsonOption, names = ["off", "on"]): number {
     const type = api.lua_type(L, argument);
-    if (type === LUA_TBOOLEAN) setOption(lua, optionsOf(L), name, api.lua_toboolean(L, argument));
+    if (type === LUA_TBOOLEAN) setOption(lua, optionsOf(L), setting, api.lua_toboolean(L, argument));
     else if (type !== LUA_TNIL) {
       const [given = ""] = String.fromCharCode(...lua.checkBytes(L, argument).subarray(0, 1000)).split("\0");
       const value = names.indexOf(given);
       if (value < 0) raiseArgumentError(lua, L, argument, `invalid option '${given}'`);
-      setOption(lua, optionsOf(L), name, value);
+      setOption(lua, optionsOf(L), setting, value);
     }
-    const value = option(lua, optionsOf(L), name);
+    const value = option(lua, optionsOf(L), setting);
     if (value < 2) api.lua_pushboolean(L, value);
     else lua.pushText(L, names[value]!);
     return 1;
@@ -107,8 +113,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   function push(L: Pointer): void {
     api.lua_createtable(L, 0, 0);
     const options = api.lua_newuserdata(L, OPTIONS_SIZE);
-    for (const [name, { defaultValue }] of Object.entries(OPTIONS))
-      setOption(lua, options, name as OptionName, defaultValue);
+    for (const setting of Object.values(OPTIONS)) setOption(lua, options, setting, setting.defaultValue);
     for (const { name, at } of indexes) {
       api.lua_pushvalue(L, -1);
       lua.pushClosure(L, at, 1);

@@ -18,15 +18,15 @@ export const OPTIONS = {
   decodeInvalidNumbers: { at: 8, defaultValue: 1 },
 } as const;
 
-export type OptionName = keyof typeof OPTIONS;
+export type JsonOption = (typeof OPTIONS)[keyof typeof OPTIONS];
 
 export const OPTIONS_SIZE = 4 * Object.keys(OPTIONS).length;
 
 /** @param block address of the options block */
-export function option(lua: Lua, block: Pointer, name: OptionName): number {
-  return lua.u32[(block >>> 2) + OPTIONS[name].at]! | 0;
+export function option(lua: Lua, block: Pointer, { at }: JsonOption): number {
+  return lua.u32[(block >>> 2) + at]! | 0;
 }
 
-export function setOption(lua: Lua, block: Pointer, name: OptionName, value: number): void {
-  lua.u32[(block >>> 2) + OPTIONS[name].at] = value;
+export function setOption(lua: Lua, block: Pointer, { at }: JsonOption, value: number): void {
+  lua.u32[(block >>> 2) + at] = value;
 }

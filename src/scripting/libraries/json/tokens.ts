@@ -3,7 +3,7 @@
 import type { Lua } from "../../lua/lua.ts";
 import { NumberReader } from "../number-reader.ts";
 import type { Output } from "../output.ts";
-import { option } from "./options.ts";
+import { option, OPTIONS } from "./options.ts";
 
 export type Token =
   | "T_OBJ_BEGIN"
@@ -28,6 +28,7 @@ const PUNCTUATION = new Map<number, Token>([
   [0x7b, "T_OBJ_BEGIN"],
   [0x7d, "T_OBJ_END"],
 ]);
+const PUNCTUATION_BY_BYTE = Array.from({ length: 256 }, (_, byte) => PUNCTUATION.get(byte));
 
 const LITERALS = [
   { text: "true", token: "T_BOOLEAN" },
@@ -85,12 +86,14 @@ export class JsonTokens {
     while (byte === 0x20 || byte === 0x0a || byte === 0x09 || byte === 0x0d) byte = bytes[++this.#at]!;
     this.index = this.offset;
     if (byte === QUOTE) return this.#string();
-    const punctuation = PUNCTUATION.get(byte);
-    if (punctuation !== undefined) {
-      if (byte !== 0) this.#at++;
-      return punctuation;
-    }
-    const allowsInvalidNumbers = option(this.lua, this.#options, "decodeInvalidNumbers") !== 0;
+    const punctuation = PUNCTUATION_BY_BYTE[byte];
+    if (punctuation === undefined) return this.#numberOrLiteral(byte);
+    if (byte !== 0) this.#at++;
+    return punctuation;
+  }
+
+  #numberOrLiteral(byte: number): Token {
+    const allowsInvalidNumbers = option(this.lua, this.#options, OPTIONS.decodeInvalidNumbers) !== 0;
     if (byte === MINUS || (byte >= 0x30 && byte <= 0x39))
       return !allowsInvalidNumbers && this.#isInvalidNumber()
         ? this.#error("invalid number")

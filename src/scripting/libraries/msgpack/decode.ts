@@ -39,7 +39,7 @@ export class MsgpackDecoder {
     this.#L = L;
     this.#at = start;
     this.#end = start + length;
-    this.#slots = this.#reservedSlots = this.lua.api.lua_gettop(L);
+    this.#slots = this.#reservedSlots = this.values.argumentCount(L);
   }
 
   get remainingBytes(): number {
@@ -100,11 +100,11 @@ export class MsgpackDecoder {
     const byte = this.lua.bytes[this.#consume(1)]!;
     this.reserve("too many return values at once; use unpack_one or unpack_limit instead.");
     this.#slots++;
-    if (byte < 0x80) api.lua_pushnumber(L, byte);
+    if (byte < 0x80) this.values.pushNumber(L, byte);
     else if (byte < 0x90) return this.#map(byte & 0xf);
     else if (byte < 0xa0) return this.#array(byte & 0xf);
     else if (byte < 0xc0) this.#string(byte & 0x1f);
-    else if (byte >= 0xe0) api.lua_pushnumber(L, byte - 0x100);
+    else if (byte >= 0xe0) this.values.pushNumber(L, byte - 0x100);
     else
       switch (byte) {
         case 0xc0:
@@ -125,21 +125,21 @@ export class MsgpackDecoder {
         case 0xcc:
         case 0xcd:
         case 0xce:
-          api.lua_pushnumber(L, this.#unsigned(1 << (byte - 0xcc)));
+          this.values.pushNumber(L, this.#unsigned(1 << (byte - 0xcc)));
           break;
         case 0xd0:
-          api.lua_pushnumber(L, (this.#unsigned(1) << 24) >> 24);
+          this.values.pushNumber(L, (this.#unsigned(1) << 24) >> 24);
           break;
         case 0xd1:
-          api.lua_pushnumber(L, (this.#unsigned(2) << 16) >> 16);
+          this.values.pushNumber(L, (this.#unsigned(2) << 16) >> 16);
           break;
         case 0xd2:
-          api.lua_pushnumber(L, this.#unsigned(4) | 0);
+          this.values.pushNumber(L, this.#unsigned(4) | 0);
           break;
         case 0xcf: // uint64, but read as signed because Lua's integer type is signed
         case 0xd3: {
           const at = this.#consume(8);
-          api.lua_pushnumber(L, (this.#word(at) | 0) * HIGH + this.#word(at + 4));
+          this.values.pushNumber(L, (this.#word(at) | 0) * HIGH + this.#word(at + 4));
           break;
         }
         case 0xd9:
