@@ -1,6 +1,7 @@
-// Benchmark: resident memory per key and of an empty node, compared with every installed peer.
+// Benchmark: resident memory per key, of a full cache and of an empty node, compared with every installed peer.
 import type { Scope } from "../test/support/cleanup.ts";
 import type { Server } from "../test/support/servers.ts";
+import { CACHES, measureCaches } from "./cache-fill.ts";
 import { feed, numbered, type RequestOf } from "./feed.ts";
 import { ceilingTarget, keyOf, steadyBytes, valueOf, withScope } from "./load.ts";
 import { FLOOR, installedProducts, type Product, startProduct } from "./peers/products.ts";
@@ -150,5 +151,9 @@ export async function run(options: Options): Promise<Findings> {
     rows.push(await withScope((scope) => measureEmpty(scope, products)));
   const figures: Record<string, number> = {};
   const groups = [...Map.groupBy(rows, ({ title }) => title)];
-  return { tables: groups.map(([title, group]) => tabulate(title, group, keys, figures)), figures };
+  const tables = groups.map(([title, group]) => tabulate(title, group, keys, figures));
+  return {
+    tables: [...tables, ...(await measureCaches(products, selectRows(CACHES, options), figures))],
+    figures,
+  };
 }

@@ -113,6 +113,7 @@ export const EXCEPTIONS: readonly string[] = [
   "unit/server/replication/replica.test.ts",
   "unit/server/writes/eviction.test.ts",
   "unit/server/writes/memory-ceiling.test.ts",
+  "unit/server/writes/value-sizes.test.ts",
 ];
 
 /** True if `bun run test` runs the file. The path is relative to the project root. */

@@ -1,6 +1,7 @@
 // Consistency checks for the allocator (heap/heap.ts): slabs and their free lists, runs of consecutive pages,
-// and block addresses. A slab is a page that is divided into blocks of one size.
-import { CARVED, CLASS_CAPACITY, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
+// and block addresses. A slab is a page, or a few, divided into blocks of one size.
+import { CLASS_CAPACITY, CLASS_SIZE } from "../heap/classes";
+import { CARVED, CLASS_SLAB, USED } from "../heap/heap";
 import { CLASS, FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
 import { Quarantine } from "../heap/quarantine";
 
@@ -9,7 +10,7 @@ const MAX_CHECKED_SPANS: u32 = 16384;
 
 /** Asserts that `ptr` is the start of a heap block, which may be allocated or freed. */
 export function assertBlock(ptr: usize): void {
-  const page = Page.of(ptr);
+  const page = Page.headOf(ptr);
   assert(page >= Page.first() && page < Page.end(), "a pointer is outside the heap");
   const record = Page.record(page);
   const offset = <u32>(ptr - Page.start(page));
@@ -60,13 +61,13 @@ function checkSlab(page: u32, record: usize): void {
   const index = (<u32>load<u8>(record, CLASS)) << 2;
   const size = load<u32>(CLASS_SIZE + index);
   const bump = size * load<u16>(record, CARVED);
-  assert(bump <= PAGE, "a slab has more blocks than fit in its page");
+  assert(bump <= Page.span(page) * PAGE, "a slab has more blocks than fit in its pages");
   const carved = bump / size;
   let freed: u32 = 0;
   for (let block: usize = load<u32>(record, FIRST); block != 0; block = load<u32>(block)) {
     const offset = <u32>(block - Page.start(page));
     assert(
-      Page.of(block) == page && offset % size == 0 && offset < bump,
+      Page.headOf(block) == page && offset % size == 0 && offset < bump,
       "a slab's free list contains an invalid address",
     );
     freed++;

@@ -1,7 +1,9 @@
 // Lets tests move every block that defragmentation and compaction could move, however full the pages are.
-import { CLASS_SIZE, USED } from "../heap/heap";
+import { CLASS_SIZE } from "../heap/classes";
+import { USED } from "../heap/heap";
 import { CLASS, Page } from "../heap/pages";
 import { nextQuarantined } from "../heap/quarantine";
+import { reclaim } from "../heap/reclaim";
 import { forgetOwners, isMovable, isSlab, slideBlocks } from "../heap/slide";
 import { endQuarantine, quarantine } from "../heap/sparse";
 import { beginDefrag, defrag } from "../host/defrag";
@@ -16,16 +18,17 @@ export function beginFullDefrag(): void {
 /** Returns the size of the blocks that the pass has not moved. */
 export function quarantinedBytes(): u32 {
   let bytes: u32 = 0;
-  for (let page = nextQuarantined(0); page != 0; page = nextQuarantined(page + 1)) {
+  for (let page = nextQuarantined(0); page != 0; page = nextQuarantined(page + Page.span(page))) {
     const record = Page.record(page);
     bytes += load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2)) * load<u16>(record, USED);
   }
   return bytes;
 }
 
-/** Moves each large block whose owner is known, and returns their number. */
+/** Moves each large block and wide slab whose owners are known, and returns their number. */
 export function moveLargeBlocks(): u32 {
   endQuarantine();
+  while (reclaim()) {} // the pass does not visit deleted values
   forgetOwners();
   beginDefrag();
   while (defrag(65536)) {}

@@ -1,7 +1,8 @@
 // Worst-case memory estimates for hash commands that allocate several times. A command checks its estimate
 // before the first write, so that it cannot fail halfway. `entry` is the hash, or 0 if it does not exist yet.
 import { MAX_TIME_BYTES } from "../formats/listpackex";
-import { canAllocate, classes, roundUp, sizeOf } from "../heap/heap";
+import { WIDE_FROM, basicClasses } from "../heap/classes";
+import { canAllocate, roundUp, sizeOf } from "../heap/heap";
 import { Members } from "../prefetch/members";
 import { INDEX_BYTES } from "../table/deadlines";
 import { Entry } from "../table/entry";
@@ -25,10 +26,12 @@ const PAGE: u32 = 65536;
 /** Bytes of the current estimate in small blocks and in large blocks. */
 let small: f64 = 0;
 let large: f64 = 0;
+/** The number of its blocks that may be in wide slabs. */
+let wide: f64 = 0;
 
 /** Returns true if the field-value pairs in the arguments `from` to `to` (exclusive) can be set. */
 export function hasRoomForPairs(entry: usize, from: u32, to: u32, hasTime: bool): bool {
-  small = large = 0;
+  small = large = wide = 0;
   let listpackGrowth: f64 = 0;
   for (let i = from; i < to; i += 2) {
     addBlock(itemSize(Args.length(i), payloadSize(Args.length(i + 1))));
@@ -36,12 +39,12 @@ export function hasRoomForPairs(entry: usize, from: u32, to: u32, hasTime: bool)
   }
   if (entry == 0 || isListpack(entry)) addListpack(entry, (to - from) >> 1, listpackGrowth);
   if (hasTime) addScheduling(entry);
-  return canAllocate(small, large);
+  return canAllocate(small, large, wide);
 }
 
 /** Returns true if the fields in the arguments `from` to `to` (exclusive) can get an expiry. */
 export function hasRoomForTimes(entry: usize, from: u32, to: u32): bool {
-  small = large = 0;
+  small = large = wide = 0;
   addScheduling(entry);
   if (isListpack(entry)) {
     addListpack(entry, to - from, <f64>countFields(entry) * MAX_TIME_BYTES);
@@ -52,13 +55,14 @@ export function hasRoomForTimes(entry: usize, from: u32, to: u32): bool {
       if (item != 0) addBlock(sizeOf(item));
     }
   }
-  return canAllocate(small, large);
+  return canAllocate(small, large, wide);
 }
 
 function addBlock(bytes: u32): void {
   const size = roundUp(bytes + INDEX_BYTES);
   if (size > LARGE) large += size;
   else small += size;
+  if (size > WIDE_FROM) wide++;
   small += ITEM_OVERHEAD_BYTES;
 }
 
@@ -66,9 +70,11 @@ function addBlock(bytes: u32): void {
 function addListpack(entry: usize, steps: u32, growth: f64): void {
   const bytes: f64 = entry == 0 ? 0 : <f64>Entry.valueLength(entry);
   if (entry != 0) small += 3 * bytes + <f64>countFields(entry) * ITEM_OVERHEAD_BYTES;
-  small += <f64>min(steps, classes) * PAGE;
+  small += <f64>min(steps, basicClasses) * PAGE;
   const entryBytes = bytes + growth + Args.length(1);
   if (entryBytes > LARGE) large += 2 * entryBytes;
+  // Two versions of the listpack, and the long fields that it already has.
+  if (entryBytes > WIDE_FROM) wide += 2 + bytes / WIDE_FROM;
 }
 
 /** The entry is reallocated, three queues may grow, and the schedule may need its directory. */

@@ -1,8 +1,8 @@
 // The engine's memory allocator: a slab allocator on top of 64 KiB pages (pages.ts).
 //
-// A small block comes from a slab, which is one page divided into blocks of one size class. Blocks whose size
-// is a multiple of 64 are cache-line aligned. A large block is a run of consecutive pages. A slab's page
-// record is:
+// A small block comes from a slab, which is one page or a few divided into blocks of one size class (classes.ts).
+// Blocks whose size is a multiple of 64 are cache-line aligned. A large block is a run of consecutive pages. The
+// record of a slab's first page is:
 //
 //   | kind u8 | class u8 | … | free u32 | used u16 | carved u16 | prev u16 | next u16 |
 //
@@ -17,6 +17,18 @@
 //
 // Defragmentation can quarantine sparsely used slabs (sparse.ts) in order to empty and free them.
 import { STATE_RESERVE_PAGES, STATE_WRITE_KIND, WRITE_NONE } from "../abi";
+import {
+  CLASS_CAPACITY,
+  CLASS_SIZE,
+  Class,
+  NO_CLASS,
+  OWNER_BYTES,
+  SMALL_LIMIT,
+  classes,
+  initClasses,
+  narrowPagesFor,
+  widePagesFor,
+} from "./classes";
 import { Loan } from "./loans";
 import { QUARANTINED, unmarkQuarantined } from "./quarantine";
 import {
@@ -35,6 +47,7 @@ import {
   heapPages,
   initPages,
   link,
+  markSlab,
   resizeRun,
   takePages,
   unlink,
@@ -52,9 +65,6 @@ import {
   weightOf,
 } from "./reserve";
 
-/** Maximum size in bytes of a block in a slab. */
-const SMALL_LIMIT: u32 = 32768;
-const FINE_LIMIT: u32 = 1024;
 /** Lower bound on the usable bytes of a slab, across all size classes. */
 const MIN_USABLE_PAGE_BYTES: u32 = 60000;
 /**
@@ -65,17 +75,6 @@ const SPARE_PAGES: u32 = 4;
 const RECLAIM_INTERVAL_BYTES: u64 = 16384;
 /** Enough steps to visit all slots of a flushed database, whose directory is freed only after the last slot. */
 const MAX_RECLAIM_STEPS: u32 = 256;
-/**
- * Size classes are 4 bytes apart up to this size. Above it, there are eight classes per doubling of the size.
- */
-const FINEST: u32 = 64;
-/**
- * In this size range, which is typical of small collections, there are sixteen classes per doubling of the
- * size. Finer classes are not used everywhere because each class may occupy a partly filled page, which
- * `canAllocate` must count in its worst-case estimate.
- */
-const FINER_FROM: u32 = 128;
-const FINER_TO: u32 = 512;
 
 /** The debug build fills new and freed blocks with these patterns, up to MAX_POISON_BYTES per block. */
 const UNWRITTEN: u8 = 0xcd;
@@ -87,23 +86,14 @@ const MAX_POISON_BYTES: u32 = 4096;
 export const USED: usize = 8;
 export const CARVED: usize = 10;
 
-export const CLASS_SIZE: usize = memory.data(512);
-export const CLASS_CAPACITY: usize = memory.data(512);
 /** Per size class, the first slab that has free space. */
 export const CLASS_SLAB: usize = memory.data(512);
-/** Lookup tables from size to size class: in steps of 4 bytes up to FINE_LIMIT, then in steps of 64. */
-const FINE: usize = memory.data(264);
-const COARSE: usize = memory.data(520);
 
 let used: u64 = 0;
 /** Bytes at the ends of all slabs that are too short for a block. */
 let tailBytes: u32 = 0;
 let allocatedSinceReclaim: u64 = 0;
 let allocationsLeft: i32 = -1;
-/** Number of size classes, at most 128. */
-export let classes: u32 = 0;
-let fineEnd: u32 = 0;
-let coarseEnd: u32 = (FINE_LIMIT >> 6) + 1;
 
 /** Returns the total size in bytes of all allocated blocks. */
 export function usedBytes(): f64 {
@@ -125,43 +115,8 @@ export function headroomBytes(): f64 {
 }
 
 export function initHeap(): void {
-  let size: u32 = 8;
-  while (size <= FINE_LIMIT) {
-    addClass(size);
-    size += step(size);
-  }
-  // A value of 1 KiB is common, and its key and header put it just above FINE_LIMIT.
-  addClass(FINE_LIMIT + 64);
-  // Larger classes divide a page into fewer and fewer blocks, each a multiple of the cache line size.
-  for (let blocks: u32 = 56; blocks >= 2;) {
-    addClass((PAGE / blocks) & ~63);
-    blocks -= blocks > 40 ? 6 : blocks > 28 ? 4 : blocks > 18 ? 3 : blocks > 12 ? 2 : 1;
-  }
+  initClasses();
   initPages();
-}
-
-/** Returns the distance in bytes to the next size class, for sizes up to FINE_LIMIT. */
-function step(size: u32): u32 {
-  if (size < FINEST) return 4;
-  return 1 << ((size >= FINER_FROM && size < FINER_TO ? 27 : 28) - clz(size));
-}
-
-function addClass(size: u32): void {
-  const index = classes++;
-  store<u32>(CLASS_SIZE + (index << 2), size);
-  store<u32>(CLASS_CAPACITY + (index << 2), PAGE / size);
-  // Map all sizes above the previous class to this class.
-  if (size <= FINE_LIMIT) {
-    for (; fineEnd <= size >> 2; fineEnd++) store<u8>(FINE + fineEnd, <u8>index);
-  } else {
-    for (; coarseEnd <= size >> 6; coarseEnd++) store<u8>(COARSE + coarseEnd, <u8>index);
-  }
-}
-
-abstract class Class {
-  @inline static of(size: u32): u32 {
-    return size <= FINE_LIMIT ? load<u8>(FINE + ((size + 3) >> 2)) : load<u8>(COARSE + ((size + 63) >> 6));
-  }
 }
 
 /**
@@ -173,8 +128,7 @@ export type NewAddress = usize;
 
 /** Returns the actual size of a block allocated for `size` bytes. */
 export function roundUp(size: u32): u32 {
-  if (size <= SMALL_LIMIT) return load<u32>(CLASS_SIZE + (Class.of(size) << 2));
-  return (size + (PAGE - 1)) & ~(PAGE - 1);
+  return Class.blockSize(Class.of(size), size);
 }
 
 /**
@@ -200,8 +154,8 @@ export function alloc(size: u32): usize {
   }
   allocatedSinceReclaim += size;
   if (allocatedSinceReclaim >= RECLAIM_INTERVAL_BYTES) reclaimForAllocations();
-  if (size > SMALL_LIMIT) return allocRun(size);
   const index = Class.of(size);
+  if (index == NO_CLASS) return allocRun(size);
   let page = load<u32>(CLASS_SLAB + (index << 2));
   if (page == 0) {
     page = newSlab(index);
@@ -230,11 +184,11 @@ export function alloc(size: u32): usize {
 }
 
 export function free(ptr: usize): void {
-  const page = Page.of(ptr);
+  const page = Page.headOf(ptr);
   const record = Page.record(page);
+  Loan.recall(ptr);
   if (load<u8>(record, KIND) == LARGE) {
     assert(ptr == Page.start(page), "free: the address is inside a large block");
-    Loan.recall(ptr);
     const length = load<u32>(record, FIRST);
     used -= (<u64>length) << PAGE_SHIFT;
     untrackLarge(page);
@@ -250,20 +204,22 @@ export function free(ptr: usize): void {
   used -= load<u32>(CLASS_SIZE + (index << 2));
   if (inUse == load<u32>(CLASS_CAPACITY + (index << 2))) {
     if (<u32>load<u16>(record, PREV) != QUARANTINED) link(head, page, record);
-  } else if (inUse == 1 && <u32>load<u16>(record, PREV) + <u32>load<u16>(record, NEXT) != 0) {
-    // The slab is empty and is not the class's only slab with free space, so release its page. A class keeps
-    // its last slab. Otherwise, repeatedly allocating and freeing one block would acquire and release a page
-    // each time.
+  } else if (
+    inUse == 1 &&
+    (<u32>load<u16>(record, PREV) + <u32>load<u16>(record, NEXT) != 0 || Class.pages(index) > 1)
+  ) {
+    // The slab is empty. A class keeps its last slab with free space, unless that is wide. Otherwise, repeatedly
+    // allocating and freeing one block would acquire and release a page each time.
     if (<u32>load<u16>(record, PREV) == QUARANTINED) unmarkQuarantined(page);
     else unlink(head, record);
     freeSlab(page);
   }
 }
 
-/** Releases the page of an empty slab that is in no list. */
+/** Releases the pages of an empty slab that is in no list. */
 export function freeSlab(page: u32): void {
   tailBytes -= tailOf(load<u8>(Page.record(page), CLASS));
-  freeRun(page, 1);
+  freeRun(page, Page.span(page));
 }
 
 /** Releases the empty slabs that `free` has kept. */
@@ -277,7 +233,16 @@ export function freeEmptySlabs(): void {
 }
 
 function tailOf(index: u32): u32 {
-  return PAGE % load<u32>(CLASS_SIZE + (index << 2));
+  return (Class.pages(index) << PAGE_SHIFT) % Class.size(index);
+}
+
+/** Returns the address of the owners (slide.ts) of a wide slab's first block. */
+export function ownersOfSlab(page: u32): usize {
+  return Page.start(page + Page.span(page)) - Class.capacity(Page.classOf(page)) * OWNER_BYTES;
+}
+
+export function clearOwnersOfSlab(page: u32): void {
+  memory.fill(ownersOfSlab(page), 0, Class.capacity(Page.classOf(page)) * OWNER_BYTES);
 }
 
 /**
@@ -286,7 +251,7 @@ function tailOf(index: u32): u32 {
  */
 function markFreed(ptr: usize, record: usize): void {
   const size = load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
-  const offset = (<u32>ptr) & (PAGE - 1);
+  const offset = <u32>(ptr - Page.start(Page.headOf(ptr)));
   assert(
     load<u8>(record, KIND) == SLAB && offset % size == 0,
     "free: the address is not the start of a block",
@@ -320,9 +285,11 @@ export function sizeOf(ptr: usize): u32 {
  */
 export function resize(ptr: usize, keep: u32, size: u32): NewAddress {
   if (roundUp(size) == sizeOf(ptr)) return ptr;
-  if (size > SMALL_LIMIT && sizeOf(ptr) > SMALL_LIMIT && resizeLarge(ptr, size)) return ptr;
+  const isLarge = load<u8>(Page.record(Page.of(ptr)), KIND) == LARGE;
+  if (isLarge && Class.of(size) == NO_CLASS && resizeLarge(ptr, size)) return ptr;
   const moved = alloc(size);
-  if (moved == 0) return 0;
+  // A block above SMALL_LIMIT can shrink in full memory.
+  if (moved == 0) return size > SMALL_LIMIT && size <= sizeOf(ptr) ? ptr : 0;
   memory.copy(moved, ptr, keep);
   free(ptr);
   return moved;
@@ -331,14 +298,18 @@ export function resize(ptr: usize, keep: u32, size: u32): NewAddress {
 /**
  * Returns true if allocating `small` bytes of small blocks and `large` bytes of large blocks is guaranteed to
  * succeed. Completes pending lazy frees if necessary.
+ * @param wideBlocks the most blocks above WIDE_FROM among them, if known
  */
-export function canAllocate(small: f64, large: f64): bool {
+export function canAllocate(small: f64, large: f64, wideBlocks: f64 = Infinity): bool {
   const estimate = large / <f64>PAGE + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES;
   let pages = <u32>Math.ceil(min(estimate, 1e6));
   // Counting the size classes takes time, and matters only if memory is nearly full.
-  const classPages = hasRun((pages + classes) << 3) ? classes : classesOf(small);
-  // Slabs fit anywhere. Larger blocks need a run that is long enough for everything.
-  const run = large > <f64>PAGE ? pages + classPages : 1;
+  const isAmple = hasRun((pages + classes) << 3);
+  const widePages = isAmple ? 0 : widePagesFor(small + large, wideBlocks);
+  const classPages = isAmple ? classes : narrowPagesFor(small) + widePages;
+  // One-page slabs fit anywhere, and take the shortest runs first. Large blocks need a run that is long enough for
+  // everything.
+  const run = large > <f64>PAGE ? pages + classPages : widePages != 0 ? pages + widePages : 1;
   pages += classPages - min(classPages, lendablePages());
   while (!hasRun(run) && reclaim()) {}
   if (!mayTake(pages, 0) || !hasRun(run)) {
@@ -347,19 +318,6 @@ export function canAllocate(small: f64, large: f64): bool {
   }
   store<u32>(STATE_WRITE_KIND, WRITE_NONE); // the reserve must not stop the command halfway
   return true;
-}
-
-/**
- * Returns the maximum number of size classes that blocks totalling `bytes` can use. Each class may need a
- * partly filled page.
- */
-function classesOf(bytes: f64): u32 {
-  let index: u32 = 0;
-  for (let left = bytes; index < classes; index++) {
-    left -= <f64>load<u32>(CLASS_SIZE + (index << 2));
-    if (left < 0) break;
-  }
-  return index;
 }
 
 function acquirePages(length: u32): u32 {
@@ -377,11 +335,11 @@ function takeAllowedPages(length: u32): u32 {
 }
 
 function newSlab(index: u32): u32 {
-  const page = acquirePages(1);
+  const page = acquirePages(Class.pages(index));
   if (page == 0) return 0;
   const record = Page.record(page);
-  store<u8>(record, SLAB, KIND);
-  store<u8>(record, <u8>index, CLASS);
+  markSlab(page, index);
+  if (Class.pages(index) > 1) clearOwnersOfSlab(page);
   store<u16>(record, 0, USED);
   store<u32>(record, 0, FIRST);
   store<u16>(record, 0, CARVED);

@@ -2,15 +2,22 @@
 // a lent block changes, moves or is freed, the engine recalls the loan, and the host copies the string. Only the host
 // knows which blocks are lent.
 import { recallLoan } from "../env";
-import { PAGE, Page } from "./pages";
+import { Class, LARGE_ALIGNMENT, SMALL_LIMIT } from "./classes";
+import { KIND, LARGE, Page } from "./pages";
 
 export abstract class Loan {
-  /** The host finds the block from the address of the bytes, so they must start in its first page. */
+  /** The host finds the loan from the address of the block, so the bytes must start near that address. */
   @inline static canLend(block: usize, bytes: usize): bool {
-    return Page.of(bytes) == Page.of(block);
+    return bytes - block < SMALL_LIMIT;
   }
-  /** A large block starts a page, and few small blocks do. */
+  /** The alignment excludes most small blocks without a memory access. */
   @inline static recall(block: usize): void {
-    if ((block & (PAGE - 1)) == 0) recallLoan(block);
+    if ((block & (LARGE_ALIGNMENT - 1)) == 0) recallIfLendable(block);
   }
+}
+
+function recallIfLendable(block: usize): void {
+  const page = Page.of(block);
+  if (load<u8>(Page.record(page), KIND) == LARGE || Class.size(Page.classOf(page)) > SMALL_LIMIT)
+    recallLoan(block);
 }

@@ -6,7 +6,8 @@
 //   page record (16 bytes)
 //   | kind u8 | class u8 | touched u8 | fixed u8 | free u32 | used u16 | carved u16 | prev u16 | next u16 |
 //
-//   slab          a page divided into small blocks; heap.ts describes its fields
+//   slab          pages divided into small blocks; heap.ts describes the first page's fields
+//   inside a slab `kind` = INSIDE, `class` = the size class, `free` = the slab's first page
 //   large block   `free` = length in pages, stored in the first page's record; `class` = its weight
 //                 (reserve.ts); the last 8 bytes and `fixed` are used only during compaction (slide.ts)
 //   free run      `free` = length in pages, stored in the first and last page's records;
@@ -40,6 +41,9 @@ const TOUCHED: usize = 2;
 /** Heads of the lists of free runs, indexed by floor(log2(length)). */
 const RUNS: usize = memory.data(68);
 
+/** Per size class (classes.ts), the length of a slab in pages (u8). */
+export const CLASS_PAGES: usize = memory.data(128);
+
 let map: usize = 0;
 /** First page of the heap, after the static data and the page map. */
 let firstPage: u32 = 0;
@@ -63,6 +67,14 @@ export abstract class Page {
   @inline static of(ptr: usize): u32 {
     return <u32>(ptr >> PAGE_SHIFT);
   }
+  /** Returns the first page of the slab or large block that contains the start of a block. */
+  @inline static headOf(block: usize): u32 {
+    const record = Page.record(Page.of(block));
+    return load<u8>(record, KIND) == INSIDE ? load<u32>(record, FIRST) : Page.of(block);
+  }
+  @inline static classOf(page: u32): u32 {
+    return load<u8>(Page.record(page), CLASS);
+  }
   @inline static start(page: u32): usize {
     return (<usize>page) << PAGE_SHIFT;
   }
@@ -72,12 +84,10 @@ export abstract class Page {
   @inline static end(): u32 {
     return pages;
   }
-  /**
-   * Returns the length in pages of the large block, free run or slab that starts at `page`. A slab is always
-   * one page.
-   */
+  /** Returns the length in pages of the large block, free run or slab that starts at `page`. */
   @inline static span(page: u32): u32 {
     const record = Page.record(page);
+    if (load<u8>(record, KIND) == SLAB) return load<u8>(CLASS_PAGES + Page.classOf(page));
     return load<u8>(record, KIND) >= LARGE ? load<u32>(record, FIRST) : 1;
   }
 }
@@ -214,7 +224,17 @@ export function takePages(length: u32): u32 {
   return page;
 }
 
-/** Moves a large block to the start of the free run before it, if there is one. Returns its first page. */
+/** Marks allocated pages as a slab of a size class. */
+export function markSlab(page: u32, index: u32): void {
+  store<u8>(Page.record(page), SLAB, KIND);
+  store<u8>(Page.record(page), <u8>index, CLASS);
+  for (let inner = page + Page.span(page) - 1; inner > page; inner--) {
+    store<u8>(Page.record(inner), <u8>index, CLASS);
+    store<u32>(Page.record(inner), page, FIRST);
+  }
+}
+
+/** Moves an allocated run to the start of the free run before it, if there is one. Returns its first page. */
 export function slideRun(page: u32): u32 {
   const before = Page.record(page - 1);
   if (load<u8>(before, KIND) != FREE) return page;
@@ -231,7 +251,7 @@ export function slideRun(page: u32): u32 {
   return target;
 }
 
-/** Moves a large block's bytes and its record. The caller allocates the new pages and frees the old ones. */
+/** Moves a run's bytes and its record. The caller allocates the new pages and frees the old ones. */
 export function moveRun(page: u32, target: u32): void {
   memory.copy(Page.start(target), Page.start(page), Page.span(page) << PAGE_SHIFT);
   v128.store(Page.record(target), v128.load(Page.record(page)));

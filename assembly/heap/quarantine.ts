@@ -1,4 +1,4 @@
-// Tracks quarantined slabs. A slab is a page that is divided into heap blocks of one size (heap.ts). It is
+// Tracks quarantined slabs. A slab is a page, or a few, divided into heap blocks of one size (heap.ts). It is
 // quarantined while defragmentation moves its blocks elsewhere. The allocator does not allocate from a
 // quarantined slab, and frees the slab when it becomes empty. sparse.ts chooses the slabs.
 //
@@ -8,7 +8,7 @@
 import { PAGE_SHIFT, PREV, Page } from "./pages";
 
 export const QUARANTINED: u32 = 0xffff;
-/** Bitmap with one bit per page, set if the page is a quarantined slab. */
+/** Bitmap with one bit per page, set if the page belongs to a quarantined slab. */
 const MAP: usize = memory.data(8192);
 const MAP_END: usize = MAP + 8192;
 
@@ -22,15 +22,20 @@ export abstract class Quarantine {
 /** Marks a slab as quarantined. The caller must have unlinked it from its list. */
 export function markQuarantined(page: u32): void {
   store<u16>(Page.record(page), QUARANTINED, PREV);
-  const at = MAP + (page >> 3);
-  store<u8>(at, load<u8>(at) | ((<u8>1) << ((<u8>page) & 7)));
+  flipPages(page);
 }
 
 /** Clears the quarantine mark. Does not link the slab back into a list. */
 export function unmarkQuarantined(page: u32): void {
   store<u16>(Page.record(page), 0, PREV);
-  const at = MAP + (page >> 3);
-  store<u8>(at, load<u8>(at) & ~((<u8>1) << ((<u8>page) & 7)));
+  flipPages(page);
+}
+
+function flipPages(slab: u32): void {
+  for (let page = slab + Page.span(slab) - 1; page >= slab; page--) {
+    const at = MAP + (page >> 3);
+    store<u8>(at, load<u8>(at) ^ ((<u8>1) << ((<u8>page) & 7)));
+  }
 }
 
 /** Returns the first quarantined page at or after `from`, or 0 if there is none. */

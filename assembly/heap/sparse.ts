@@ -1,23 +1,21 @@
-// Selects sparsely used slabs for active defragmentation. A slab is a page that is divided into heap blocks
+// Selects sparsely used slabs for active defragmentation. A slab is a page, or a few, divided into heap blocks
 // of one size class (heap.ts).
 //
 // Deletions leave many slabs with only a few blocks in use. If the blocks of a size class would fit into
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
 // host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
-import {
-  CLASS_CAPACITY,
-  CLASS_SIZE,
-  CLASS_SLAB,
-  NewAddress,
-  USED,
-  alloc,
-  classes,
-  free,
-  freeSlab,
-  sizeOf,
-} from "./heap";
+import { CLASS_CAPACITY, CLASS_SIZE, Class, classes } from "./classes";
+import { CLASS_SLAB, NewAddress, USED, alloc, free, freeSlab, sizeOf } from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 import { CLASS, KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
+
+/** Copying this many bytes takes about as long as visiting one element. */
+const BYTES_PER_ELEMENT: u32 = 1024;
+
+export abstract class DefragBudget {
+  /** Approximate number of elements that the current step may still visit. */
+  static left: i32 = 0;
+}
 
 /** Number of blocks moved since the last `takeMovedCount`. */
 let movedCount: u32 = 0;
@@ -43,6 +41,7 @@ export function copyIfQuarantined(block: usize): usize {
   const fresh = alloc(size);
   if (fresh == 0) return 0;
   memory.copy(fresh, block, size);
+  DefragBudget.left -= size / BYTES_PER_ELEMENT;
   movedCount++;
   return fresh;
 }
@@ -92,7 +91,7 @@ export function sparseBytes(): f64 {
     const record = Page.record(page);
     if (load<u8>(record, KIND) != SLAB) continue;
     const size = load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
-    bytes += <f64>(PAGE - <u32>load<u16>(record, USED) * size);
+    bytes += <f64>(Page.span(page) * PAGE - <u32>load<u16>(record, USED) * size);
   }
   return bytes;
 }
@@ -128,7 +127,7 @@ export function beginQuarantine(): u32 {
   return count;
 }
 
-/** Returns the number of slabs that would be free if each size class were packed tightly. Scans every page. */
+/** Returns the pages of the slabs that would be free if each size class were packed tightly. Scans every page. */
 export function surplusSlabs(): u32 {
   memory.fill(FREE_BLOCKS, 0, classes << 2);
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
@@ -140,7 +139,7 @@ export function surplusSlabs(): u32 {
   }
   let count: u32 = 0;
   for (let at: u32 = 0; at < classes << 2; at += 4)
-    count += load<u32>(FREE_BLOCKS + at) / load<u32>(CLASS_CAPACITY + at);
+    count += (load<u32>(FREE_BLOCKS + at) / load<u32>(CLASS_CAPACITY + at)) * Class.pages(at >> 2);
   return count;
 }
 
@@ -175,7 +174,7 @@ function isPartlyUsed(record: usize): bool {
   return load<u8>(record, KIND) == SLAB && load<u16>(record, USED) != 0 && !isFull(record);
 }
 
-function isFull(record: usize): bool {
+export function isFull(record: usize): bool {
   return <u32>load<u16>(record, USED) == load<u32>(CLASS_CAPACITY + ((<u32>load<u8>(record, CLASS)) << 2));
 }
 

@@ -1,7 +1,7 @@
 // Selects the window of a compaction (host/compact.ts): a range of pages in which the slabs are emptied and the
 // large blocks slide together, which leaves one free run. The window's "gain" is the length of that run.
 import { FREE, KIND, Page } from "./pages";
-import { FIXED, isLarge } from "./slide";
+import { FIXED, IMMOVABLE, isEmptied } from "./slide";
 
 /** The pages [from, to). */
 export abstract class Window {
@@ -14,11 +14,11 @@ function isFree(page: u32): bool {
 }
 
 function isFixed(page: u32): bool {
-  return !isFree(page) && load<u8>(Page.record(page), FIXED) != 0;
+  return !isFree(page) && load<u8>(Page.record(page), FIXED) == IMMOVABLE;
 }
 
 function gainOf(page: u32): u32 {
-  return isLarge(page) ? 0 : Page.span(page);
+  return isFree(page) || isEmptied(page) ? Page.span(page) : 0;
 }
 
 function costOf(page: u32): u32 {

@@ -8,7 +8,17 @@ import { Page, availablePages, growToLimit, hasRun, setFence } from "../heap/pag
 import { Quarantine } from "../heap/quarantine";
 import { reclaim } from "../heap/reclaim";
 import { isBuffer } from "../heap/reserve";
-import { FIXED, forgetOwners, isLarge, isMovable, isSlab, slideBlocks } from "../heap/slide";
+import {
+  FIXED,
+  IMMOVABLE,
+  MUST_EMPTY,
+  forgetOwners,
+  isEmptied,
+  isLarge,
+  isMovable,
+  isSliding,
+  slideBlocks,
+} from "../heap/slide";
 import { endQuarantine, quarantine, quarantineSurplus, relocate, surplusSlabs } from "../heap/sparse";
 import { Window, selectCheapest, selectLongest } from "../heap/window";
 import { beginList } from "../keyspace/keylist";
@@ -93,7 +103,7 @@ function runPass(): void {
 function joinFreePages(run: u32, maxWindows: u32): void {
   if (!growToLimit()) return;
   for (let page = Page.first(); page < Page.end(); page++)
-    store<u8>(Page.record(page), <u8>(isLarge(page) && isBuffer(page)), FIXED);
+    store<u8>(Page.record(page), isLarge(page) && isBuffer(page) ? IMMOVABLE : 0, FIXED);
   const preferred = max(run, min(availablePages() >> 1, PREFERRED_RUN));
   for (let windows: u32 = 0; windows < maxWindows && !hasRun(run); windows++) {
     const isLast = !selectCheapest(preferred) && !selectCheapest(run);
@@ -111,12 +121,14 @@ function joinFreePages(run: u32, maxWindows: u32): void {
 /** Moves the small blocks out of the window. The same pass finds the owners of all large blocks. */
 function emptySlabs(): void {
   endQuarantine();
-  for (let page = Window.from; page < Window.to; page++) if (isSlab(page)) quarantine(page);
+  for (let page = Window.from; page < Window.to; page++) if (isEmptied(page)) quarantine(page);
   forgetOwners();
   runPass();
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
-    if (isLarge(page)) store<u8>(Page.record(page), <u8>!isMovable(page), FIXED);
-    else if (Quarantine.has(Page.start(page))) store<u8>(Page.record(page), 1, FIXED);
+    const record = Page.record(page);
+    if (isMovable(page)) store<u8>(record, 0, FIXED);
+    else if (isLarge(page) || Quarantine.has(Page.start(page))) store<u8>(record, IMMOVABLE, FIXED);
+    else if (isSliding(page) && load<u8>(record, FIXED) == 0) store<u8>(record, MUST_EMPTY, FIXED);
   }
   endQuarantine();
 }

@@ -12,7 +12,8 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { CLASS_CAPACITY, CLASS_SIZE, USED, classes, sizeOf } from "../heap/heap";
+import { CLASS_CAPACITY, CLASS_SIZE, classes } from "../heap/classes";
+import { USED, sizeOf } from "../heap/heap";
 import { CLASS, FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
 import { Database } from "../keyspace/database";
 import { find } from "../keyspace/slottable";
@@ -42,7 +43,7 @@ function add(at: usize, n: u32): void {
 /**
  * Stores an array of u32 in STATE_RESULT_PTR and STATE_RESULT_LENGTH:
  * - pages in large blocks, number of large blocks, free pages, number of free runs;
- * - then for each size class: block size, slabs, used blocks, total capacity in blocks.
+ * - then for each size class: block size, pages, used blocks, total capacity in blocks.
  */
 export function heapStats(): void {
   const length = CLASS_WORDS * WORD * (classes + 1);
@@ -57,7 +58,7 @@ export function heapStats(): void {
       add(at + WORD, 1);
     } else if (kind == SLAB) {
       const at = classAt(load<u8>(record, CLASS));
-      add(at + WORD, 1);
+      add(at + WORD, Page.span(page));
       add(at + 2 * WORD, load<u16>(record, USED));
       add(at + 3 * WORD, load<u32>(CLASS_CAPACITY + ((<usize>load<u8>(record, CLASS)) << 2)));
     }

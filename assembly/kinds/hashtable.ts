@@ -4,7 +4,7 @@
 import { TYPE_HASH, TYPE_SET, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
 import { Page } from "../heap/pages";
-import { isLarge, noteOwner } from "../heap/slide";
+import { isSliding, noteOwner } from "../heap/slide";
 import { copyIfQuarantined, relocate } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
@@ -106,15 +106,16 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
         const cell = Cell.of(line, ctz(taken));
         const item = Cell.element(cell);
         DefragBudget.left--;
-        if (tree == 0 && isLarge(Page.of(item))) noteOwners(record, cell);
         const moved = copyIfQuarantined(item);
-        if (moved == 0) continue;
-        Cell.setElement(cell, moved);
-        const queuedAt = ItemExpiry.indexOf(record, item);
-        if (queuedAt != NOT_QUEUED) Deadlines.setBlock(queue, queuedAt, moved);
-        // `movedItem` searches the tree, which still reads the old item. Free the old item only afterwards.
-        if (tree != 0) movedItem(tree, Item.score(moved), moved);
-        free(item);
+        if (moved != 0) {
+          Cell.setElement(cell, moved);
+          const queuedAt = ItemExpiry.indexOf(record, item);
+          if (queuedAt != NOT_QUEUED) Deadlines.setBlock(queue, queuedAt, moved);
+          // `movedItem` searches the tree, which still reads the old item. Free the old item only afterwards.
+          if (tree != 0) movedItem(tree, Item.score(moved), moved);
+          free(item);
+        }
+        if (tree == 0 && isSliding(Page.headOf(Cell.element(cell)))) noteOwners(record, cell);
       }
     }
   }

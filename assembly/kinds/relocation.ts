@@ -1,8 +1,7 @@
 // Shared helpers for active defragmentation: the work budget of one step, and the relocation of single blocks
 // and of hash table buckets (for both the keyspace and collections).
-import { Page } from "../heap/pages";
-import { isSlab, noteOwner } from "../heap/slide";
-import { relocate } from "../heap/sparse";
+import { noteOwner } from "../heap/slide";
+import { DefragBudget, relocate } from "../heap/sparse";
 import { Bucket, NEXT, SEGMENT, SEGMENTED, SEGMENT_SHIFT } from "../table/bucket";
 import { TableRecord } from "../table/record";
 
@@ -11,22 +10,19 @@ export const RELOCATED: u32 = 0xffffffff;
 /** Budget cost of visiting a list node or tree node, where visiting one element costs 1. */
 export const NODE_COST: u32 = 4;
 
-export abstract class DefragBudget {
-  /** Approximate number of elements that the current step may still visit. */
-  static left: i32 = 0;
-}
+export { DefragBudget };
 
 /**
  * Relocates a block of any size, and charges the budget. `owner` is the address of the only pointer to the
- * block, which may be 0. A large block moves later, during compaction, and only if `owner` is in a small
- * block.
+ * block, which may be 0. A large block moves later, during compaction, and only if `owner` is in a
+ * one-page slab.
  */
 export function relocateBlock(owner: usize): void {
   const block = load<usize>(owner);
   DefragBudget.left--;
   if (block == 0) return;
   store<usize>(owner, relocate(block));
-  if (isSlab(Page.of(owner))) noteOwner(owner);
+  noteOwner(owner);
 }
 
 /**

@@ -55,7 +55,7 @@ function push(atFront: bool, isForExisting: bool): i32 {
   }
   const count = Args.count() - 2;
   const bytes = bytesToPush();
-  if (count > 1 && !hasRoomToPush(bytes)) return REFUSED_OUT_OF_MEMORY;
+  if (count > 1 && !hasRoomToPush(bytes, count)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0 && !createList(Args.slot(), key, keyLength, bytes)) return REFUSED_OUT_OF_MEMORY;
   if (!pushArguments(atFront)) {
     if (List.count() == 0) removeFound(Args.slot());
@@ -90,11 +90,13 @@ function bytesToPush(): u32 {
  * Returns true if there is certainly enough memory to push `bytes` bytes of elements. Checked up front so
  * that the command cannot fail halfway.
  */
-export function hasRoomToPush(bytes: u32): bool {
-  if (bytes < LARGE) return canAllocate(<f64>bytes * 3 + 16384, 65536);
+export function hasRoomToPush(bytes: u32, elements: f64 = Infinity): bool {
+  // Each element may start a node, and cause another to be compressed. A growing node has two blocks.
+  const blocks = 2 * elements + 2;
+  if (bytes < LARGE) return canAllocate(<f64>bytes * 3 + 16384, 65536, blocks);
   // Allow for overhead: a list node of 64 KiB takes an extra page, and the first node may have twice the
   // capacity that it needs while it grows.
-  return canAllocate(<f64>bytes, <f64>bytes * 2 + 262144);
+  return canAllocate(<f64>bytes, <f64>bytes * 2 + 262144, blocks);
 }
 
 /** LPOP key [count] */

@@ -125,7 +125,7 @@ export function checkRoomForPairs(first: u32, end: u32, mayExpire: bool): i32 {
   // Allocate the database's slot directory (its array of per-slot tables) now if it does not exist yet. The
   // directory needs contiguous pages, which the memory check below does not account for.
   if (slotForInsert(Database.selected(), Args.slot()) == 0) return REFUSED_OUT_OF_MEMORY;
-  return canAllocate(small, large) ? 0 : REFUSED_OUT_OF_MEMORY;
+  return canAllocate(small, large, (end - first) >> 1) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 function storePairs(): void {

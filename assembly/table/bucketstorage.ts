@@ -5,7 +5,8 @@
 // more than 32 KiB of buckets. The directory (the array of segment pointers) is also copied when it grows; it
 // takes 16 KiB for a million buckets.
 import { Bucket, LINE, SEGMENT, SEGMENTED, SEGMENT_SHIFT, bucketAt } from "./bucket";
-import { alloc, free, resize, roundUp, sizeOf } from "../heap/heap";
+import { basicSize } from "../heap/classes";
+import { alloc, free, resize, sizeOf } from "../heap/heap";
 import { TableRecord } from "./record";
 
 /** Number of buckets above which a table switches from one block to segments. */
@@ -23,7 +24,7 @@ export function createFirstBucket(record: usize): bool {
 
 /** Allocates `count` buckets for an empty table, or fewer if out of memory. */
 export function createBuckets(record: usize, count: u32): void {
-  const root = alloc(min(count, BLOCK_BUCKETS) << 6);
+  const root = alloc(basicSize(min(count, BLOCK_BUCKETS) << 6));
   if (root == 0) return;
   TableRecord.setRoot(record, root);
   for (let index: u32 = 0; index < count && reserveBucket(record, index); index++) {
@@ -41,7 +42,7 @@ export function reserveBucket(record: usize, index: u32): bool {
   }
   if (sizeOf(root) >= (index + 1) << 6) return true;
   if (index < BLOCK_BUCKETS) {
-    const moved = resize(root, index << 6, (index + 1) << 6);
+    const moved = resize(root, index << 6, basicSize((index + 1) << 6));
     if (moved == 0) return false;
     TableRecord.setRoot(record, moved);
     return true;
@@ -96,8 +97,8 @@ export function trimBuckets(record: usize, buckets: u32): void {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) {
     const size = buckets << 6;
-    if (sizeOf(root) <= size + (size >> 2) + LINE || roundUp(size) == sizeOf(root)) return;
-    const moved = resize(root, size, size);
+    if (sizeOf(root) <= size + (size >> 2) + LINE || basicSize(size) == sizeOf(root)) return;
+    const moved = resize(root, size, basicSize(size));
     if (moved != 0) TableRecord.setRoot(record, moved);
     return;
   }

@@ -60,7 +60,7 @@ export function heapShape(memory: Memory): HeapShape {
   return {
     large: { blocks: large, pages: largePages },
     free: { pages: freePages, runs },
-    classes: classes.filter(({ pages }) => pages > 0),
+    classes: classes.filter(({ pages }) => pages > 0).toSorted((a, b) => a.bytes - b.bytes),
   };
 }
 

@@ -120,10 +120,11 @@ test("the reserve follows the largest document", () => {
   const empty = ceiling.reserveBytes;
   const escaped = "\u0001".repeat(70_000);
   set([escaped]);
-  for (let i = 0; i < 2; i++) engine.must("JSON.ARRAPPEND", "k", "$", JSON.stringify(escaped));
+  // The fixed part of the reserve covers a document that fits in a slab.
+  for (let i = 0; i < 7; i++) engine.must("JSON.ARRAPPEND", "k", "$", JSON.stringify(escaped));
   engine.must("COPY", "k", "copy");
   engine.must("JSON.DEL", "k", "$[1:]");
-  expect(ceiling.reserveBytes).toBeGreaterThan(2 * 3 * 6 * escaped.length);
+  expect(ceiling.reserveBytes).toBeGreaterThan(2 * 8 * 6 * escaped.length);
   engine.must("JSON.CLEAR", "copy");
   engine.must("JSON.CLEAR", "k");
   expect(ceiling.reserveBytes).toBe(empty);

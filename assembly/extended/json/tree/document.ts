@@ -10,6 +10,7 @@
 import { alloc, free, resize, sizeOf } from "../../../heap/heap";
 import { PAGE, Page } from "../../../heap/pages";
 import { claimWeight, setWeight, weightFor } from "../../../heap/reserve";
+import { isLarge } from "../../../heap/slide";
 import { CELL_BYTES, Cell, Cells, NULL } from "./cell";
 import { ArrayNode, ObjectNode } from "./nodes";
 
@@ -105,7 +106,7 @@ export class Document {
 
   /** The fixed part of the reserve covers a smaller document. */
   @inline isLarge(): bool {
-    return this.capacity >= PAGE;
+    return this.capacity >= PAGE && isLarge(Page.of(this.block));
   }
 
   /**
@@ -129,7 +130,7 @@ export class Document {
     if (bytes > MAX_BLOCK_BYTES - this.usedBytes) return false;
     const needed = this.usedBytes + bytes;
     // The heap's size classes give a small block enough room to grow.
-    const spare = this.isLarge() ? needed >> 3 : 0;
+    const spare = this.capacity >= PAGE ? needed >> 3 : 0;
     return this.resizeTo(min(needed + spare, MAX_BLOCK_BYTES)) || this.resizeTo(needed);
   }
 

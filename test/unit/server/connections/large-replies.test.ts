@@ -145,6 +145,30 @@ test("a reply is intact after compaction has moved the value", () => {
   });
 });
 
+test("a reply is intact after defragmentation has moved the value", () => {
+  expectIntact((_, memory) => {
+    (memory.wasm as unknown as Checks).beginFullDefrag();
+    while (memory.defrag(1000));
+    memory.wasm.endQuarantine();
+    expect(memory.sharedStrings.count).toBe(0);
+  });
+});
+
+test.each([32_768, 36_864, 45_000, 90_000])(
+  "neighbours of %d bytes in a slab are copied one by one",
+  (size) => {
+    const { node, writer, memory } = start();
+    const keys = Array.from({ length: 12 }, (_, i) => `${i};`.padEnd(600, "k"));
+    for (const key of keys) writer.must("SET", key, key.padEnd(size, key));
+    const readers = keys.map((key) => new Reader(node, 0).send(`GET ${key}\r\n`));
+    for (const [i, key] of keys.entries()) {
+      expect(memory.sharedStrings.count).toBe(keys.length - i);
+      writer.must("SETRANGE", key, 0, "changed");
+      expect(readers[i]!.drain() === bulk(key.padEnd(size, key))).toBe(true);
+    }
+  },
+);
+
 test("a reply is intact after eviction", () => {
   expectIntact((writer) => {
     writer.must("CONFIG", "SET", "maxmemory-policy", "allkeys-random", "maxmemory", 1);

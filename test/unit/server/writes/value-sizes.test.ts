@@ -1,0 +1,102 @@
+// How much of `maxmemory` a cache's values fill, by their size.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+import { seeded } from "../../../support/random.ts";
+import { encodeRequest } from "../../../support/resp.ts";
+
+const scope = fileScope();
+const MIB = 2 ** 20;
+const MAX_MEMORY = 64 * MIB;
+const MIN_FILL = 0.85;
+const BYTES = Buffer.alloc(MIB, "v");
+const keyOf = (index: number): string => `cache:${String(index).padStart(10, "0")}`;
+
+class Cache {
+  readonly node;
+  readonly peer;
+
+  constructor(directives: Record<string, string> = {}) {
+    const limit = {
+      maxmemory: `${MAX_MEMORY}`,
+      "maxmemory-policy": "allkeys-lru",
+      "maxmemory-eviction-tenacity": "100",
+    };
+    this.node = bareNode(scope, { ...limit, ...directives });
+    this.peer = new Peer(this.node);
+  }
+
+  set(index: number, size: number, options: readonly string[]): void {
+    const request = encodeRequest(["SET", keyOf(index), BYTES.subarray(0, size), ...options]);
+    for (let at = 0; at < request.length; at += 65_536)
+      this.peer.mustChunk(request.subarray(at, at + 65_536));
+  }
+
+  number(...args: string[]): number {
+    return Number(this.peer.ask(...args).slice(1));
+  }
+
+  /** Returns the sizes at which a value needs a larger block than with one byte less. */
+  worstSizes(options: readonly string[]): number[] {
+    const usage = (size: number): number => {
+      this.set(0, size, options);
+      return this.number("MEMORY", "USAGE", keyOf(0));
+    };
+    const sizes = [1000];
+    while (sizes.at(-1)! < MIB) {
+      let low = sizes.at(-1)!;
+      let high = Math.min(MIB, low * 3);
+      for (const bytes = usage(low); high - low > 1;) {
+        const middle = (low + high) >> 1;
+        if (usage(middle) === bytes) low = middle;
+        else high = middle;
+      }
+      sizes.push(high);
+    }
+    return sizes;
+  }
+
+  /** Empties the cache, writes `totalBytes` of values, and returns the bytes of those that remain. */
+  refill(totalBytes: number, nextSize: () => number, options: readonly string[] = []): number {
+    this.peer.must("FLUSHALL", "SYNC");
+    while (this.node.keys.reclaim.release(1000));
+    const sizes: number[] = [];
+    for (let written = 0; written < totalBytes; written += sizes.at(-1)!) {
+      sizes.push(nextSize());
+      this.set(sizes.length - 1, sizes.at(-1)!, options);
+    }
+    return sizes.reduce((sum, size, i) => (this.node.keys.has(Buffer.from(keyOf(i))) ? sum + size : sum), 0);
+  }
+}
+
+test.each([[[]], [["EX", "86400"]]])(
+  "values just above each block size fill 85 percent of maxmemory, with options %j",
+  (options) => {
+    const cache = new Cache();
+    const { memory } = cache.node;
+    for (const size of cache.worstSizes(options)) {
+      cache.refill(0, () => size);
+      const emptyGapBytes = memory.activeBytes - memory.usedBytes;
+      const valueBytes = cache.refill(MAX_MEMORY, () => size, options);
+      expect(valueBytes / MAX_MEMORY, `${size} bytes`).toBeGreaterThanOrEqual(MIN_FILL);
+      expect(memory.activeBytes - emptyGapBytes, `pages for ${size} bytes`).toBeLessThan(MAX_MEMORY * 1.06);
+    }
+  },
+);
+
+test.each(["4gb", "256mb"])(
+  "values of mixed sizes fill 85 percent of maxmemory under a ceiling of %s",
+  async (ceiling) => {
+    const cache = new Cache({ "memory-ceiling": ceiling });
+    await seeded((random) => {
+      for (const doublings of [3, 7, 10]) {
+        const valueBytes = cache.refill(3 * MAX_MEMORY, () =>
+          Math.floor(1024 * 2 ** (random.unit() * doublings)),
+        );
+        expect(valueBytes / MAX_MEMORY).toBeGreaterThanOrEqual(MIN_FILL);
+        // Each size class has a partly filled slab.
+        expect(cache.node.memory.activeBytes).toBeLessThan(MAX_MEMORY + 16 * MIB);
+      }
+    });
+  },
+);
