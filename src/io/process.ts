@@ -120,7 +120,7 @@ export const usageSources = {
   residentBytes: (): number => process.memoryUsage.rss(),
   memory: (): { heapUsed: number; heapTotal: number; external: number } => process.memoryUsage(),
   cpuUs: (): { user: number; system: number } => process.cpuUsage(),
-  threadStat: (): string => readFileSync("/proc/thread-self/stat", "latin1"),
+  threadCpuUs: (): { user: number; system: number } => process.threadCpuUsage?.() ?? threadCpuFromProc(),
 };
 
 /** Returns the resident set size, in bytes. */
@@ -158,13 +158,18 @@ export function cpuSeconds(): { user: number; system: number } {
 /** Returns the CPU time of the main thread in seconds, or undefined if the system does not report it. */
 export function threadCpuSeconds(): { user: number; system: number } | undefined {
   try {
-    // The fields follow the parenthesized thread name, which may contain any character. Times are in ticks of
-    // 10 ms.
-    const fields = usageSources.threadStat().split(") ").at(-1)!.split(" ");
-    return { user: Number(fields[11]) / 100, system: Number(fields[12]) / 100 };
+    const { user, system } = usageSources.threadCpuUs();
+    return { user: user / 1e6, system: system / 1e6 };
   } catch {
     return undefined;
   }
+}
+
+/** For runtimes without `process.threadCpuUsage`. */
+function threadCpuFromProc(): { user: number; system: number } {
+  // The fields follow the parenthesized thread name, which may contain any character. Times are in ticks of 10 ms.
+  const fields = readFileSync("/proc/thread-self/stat", "latin1").split(") ").at(-1)!.split(" ");
+  return { user: Number(fields[11]) * 10_000, system: Number(fields[12]) * 10_000 };
 }
 
 /** Name of the I/O multiplexing API. */

@@ -32,15 +32,42 @@ function renderValue(value: Field[1]): string {
     .join(",");
 }
 
+const renderField = (field: Field): string => `${safeFieldName(field[0])}:${renderValue(field[1])}\r\n`;
+
 /**
  * Formats fields as lines. Names and values are sanitized, so that they cannot inject a line, a field or an
  * attribute.
  */
-export const renderFields = (fields: readonly Field[]): string =>
-  fields.map(([name, value]) => `${safeFieldName(name)}:${renderValue(value)}\r\n`).join("");
+export const renderFields = (fields: readonly Field[]): string => fields.map(renderField).join("");
 
 export const renderSections = (sections: readonly Section[]): string =>
   sections.map(([name, fields]) => `# ${name}\r\n${renderFields(fields)}`).join("\r\n");
+
+/** Like `renderFields`, for a list that is formatted often. It formats only the fields that differ from the last call. */
+export class FieldRenderer {
+  #fields: readonly Field[] = [];
+  readonly #lines: string[] = [];
+  #text = "";
+
+  render(fields: readonly Field[]): string {
+    const previous = this.#fields;
+    const lines = this.#lines;
+    let hasChanged = fields.length !== previous.length;
+    if (hasChanged) lines.length = fields.length;
+    for (let i = 0; i < fields.length; i++) {
+      const field = fields[i]!;
+      const old = previous[i];
+      // An object of attributes may have changed in place.
+      if (old !== undefined && old[0] === field[0] && old[1] === field[1] && typeof old[1] !== "object")
+        continue;
+      lines[i] = renderField(field);
+      hasChanged = true;
+    }
+    this.#fields = fields;
+    if (hasChanged) this.#text = lines.join("");
+    return this.#text;
+  }
+}
 
 /** The fields of another server's reply to INFO or CLUSTER INFO. See client/info.ts for the requests. */
 export type Info = ReadonlyMap<string, string>;

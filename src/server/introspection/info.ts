@@ -2,7 +2,7 @@
 // them. Fields for features that slotmesh lacks (forks, I/O threads) are zero. The fields of Redis 8
 // follow at the end of their section.
 import type { Config } from "../../config/config.ts";
-import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";
+import { type Field, FieldRenderer, type Section } from "../../resp/info-fields.ts";
 
 const SECTION_NAMES = [
   "Server",
@@ -33,6 +33,12 @@ export type Sections<Name extends SectionName = SectionName> = Readonly<Record<N
 export const ratio = (part: number, whole: number): string => (whole === 0 ? 0 : part / whole).toFixed(2);
 
 export class Info {
+  readonly #renderers = SECTION_NAMES.map((name) => ({
+    name,
+    lowerName: name.toLowerCase(),
+    renderer: new FieldRenderer(),
+  }));
+
   constructor(
     private readonly config: Config,
     private readonly sections: Omit<Sections, "Threads">,
@@ -45,12 +51,16 @@ export class Info {
     return this.config.isSentinel ? SENTINEL_SECTIONS.has(name) : name !== "Sentinel";
   }
 
-  read(isWanted: (name: string) => boolean, withRedis8 = true): readonly Section[] {
-    const sources: readonly Partial<Sections>[] = withRedis8 ? [this.sections, this.redis8] : [this.sections];
-    const names = SECTION_NAMES.filter((name) => this.has(name) && isWanted(name));
-    return names
-      .filter((name) => sources.some((source) => name in source))
-      .map((name) => [name, sources.flatMap((source) => source[name]?.() ?? [])]);
+  read(isWanted: (name: string) => boolean): readonly Section[] {
+    return SECTION_NAMES.filter((name) => this.has(name) && isWanted(name)).map((name) => [
+      name,
+      this.#fieldsOf(name, true),
+    ]);
+  }
+
+  #fieldsOf(name: SectionName, withRedis8: boolean): readonly Field[] {
+    const fields = name === "Threads" ? [] : this.sections[name]();
+    return withRedis8 ? fields.concat(this.redis8[name]?.() ?? []) : fields;
   }
 
   /**
@@ -60,12 +70,18 @@ export class Info {
   render(requested: ReadonlySet<string>): string {
     const all = requested.has("all") || requested.has("everything");
     const byDefault = requested.size === 0 || requested.has("default");
-    const isWanted = (name: string): boolean =>
-      all || (byDefault && !NON_DEFAULT_SECTIONS.has(name)) || requested.has(name.toLowerCase());
-    // Redis 7.0 lacks these two sections, so they appear only on request or while their feature is in use.
-    const isShown = ([name, fields]: Section): boolean =>
-      requested.has(name.toLowerCase()) ||
-      (name === "Search" ? this.indexes.isActive : name !== "Hotkeys" || fields.length > 0);
-    return renderSections(this.read(isWanted, this.config.compatVersion === "8").filter(isShown));
+    const withRedis8 = this.config.compatVersion === "8";
+    let text = "";
+    for (const { name, lowerName, renderer } of this.#renderers) {
+      const isNamed = requested.has(lowerName);
+      const isWanted = isNamed || all || (byDefault && !NON_DEFAULT_SECTIONS.has(name));
+      if (!isWanted || !this.has(name) || (name === "Threads" && !withRedis8)) continue;
+      // Redis 7.0 lacks Search and Hotkeys, so they appear only on request or while their feature is in use.
+      if (name === "Search" && !isNamed && !this.indexes.isActive) continue;
+      const fields = this.#fieldsOf(name, withRedis8);
+      if (name === "Hotkeys" && !isNamed && fields.length === 0) continue;
+      text += `${text === "" ? "" : "\r\n"}# ${name}\r\n${renderer.render(fields)}`;
+    }
+    return text;
   }
 }

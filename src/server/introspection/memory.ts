@@ -1,6 +1,7 @@
 // Memory accounting for MEMORY and INFO.
 import type { Administration, MemoryStats } from "../../commands/administration.ts";
 import { heapShape } from "../../engine/shapes.ts";
+import { monotonicMs } from "../../io/clock.ts";
 import { jsHeapUsage, machineBytes, residentBytes } from "../../io/process.ts";
 import type { Parts } from "./parts.ts";
 
@@ -23,22 +24,37 @@ interface MemoryParts extends Parts<
   readonly master: { readonly fullSyncBytes: number };
 }
 
+/** The operating system's figures come from files in /proc. Redis samples them at the same interval. */
+const SAMPLE_MS = 100;
+
+class ProcessSample {
+  readonly takenAtMs = monotonicMs();
+  readonly resident = residentBytes();
+  readonly jsHeap = jsHeapUsage();
+  readonly systemMemory = machineBytes();
+}
+
 export function memoryAdmin(
   parts: MemoryParts,
 ): Pick<Administration, "memoryStats" | "heapShape" | "purgeMemory"> {
   const { idleMemory, memory } = parts;
   const startupBytes = memory.usedBytes;
+  let sample: ProcessSample | undefined;
   return {
-    memoryStats: () => measure(parts, startupBytes),
+    memoryStats() {
+      if (sample === undefined || monotonicMs() - sample.takenAtMs >= SAMPLE_MS) sample = new ProcessSample();
+      return measure(parts, startupBytes, sample);
+    },
     heapShape: () => heapShape(memory),
     purgeMemory() {
       idleMemory.purge();
+      sample = undefined;
       return idleMemory.isSupported;
     },
   };
 }
 
-function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
+function measure(parts: MemoryParts, startupBytes: number, sample: ProcessSample): MemoryStats {
   const { aof, backlog, clients, cluster, config, defrag, functions, keys, memory, scripting, stats } = parts;
   const totals = clients.totals.read();
   let replicaBuffers = parts.master.fullSyncBytes + totals.replicaBytes;
@@ -62,9 +78,9 @@ function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
     peak: stats.peakMemoryBytes,
     startup: startupBytes,
     overhead: startupBytes + buffers,
-    resident: residentBytes(),
+    resident: sample.resident,
     scripts,
-    jsHeap: jsHeapUsage(),
+    jsHeap: sample.jsHeap,
     engineUsed,
     engineActive: memory.activeBytes,
     engineResident: memory.activeBytes + memory.idleBytes,
@@ -72,7 +88,7 @@ function measure(parts: MemoryParts, startupBytes: number): MemoryStats {
     ceiling: config.number("memory-ceiling"),
     reserve: memory.ceiling.reserveBytes,
     headroom: Math.max(0, memory.ceiling.headroomBytes),
-    systemMemory: machineBytes(),
+    systemMemory: sample.systemMemory,
     backlog: backlogBytes,
     aofBuffer,
     replicaBuffers,

@@ -26,7 +26,7 @@ const FIXED_USAGE: typeof usageSources = {
   residentBytes: () => 2 ** 26,
   memory: () => ({ heapUsed: 2 ** 23, heapTotal: 2 ** 24, external: 0 }),
   cpuUs: () => ({ user: 0, system: 0 }),
-  threadStat: () => "0 ".repeat(13),
+  threadCpuUs: () => ({ user: 0, system: 0 }),
 };
 
 /** Virtual time does not pass while Lua code runs, so a script asks for CPU time with this log line. */

@@ -33,6 +33,7 @@ export function processSections(
   const startedAtMs = steadyMs();
   const runId = randomHex(20);
   const os = fromUnicode(operatingSystem());
+  const executablePath = fromUnicode(executable);
   const supervisor = serviceManager(config.value("supervised")) ?? "no";
   const serverFields = (): readonly Field[] => {
     const us = nowUs();
@@ -64,7 +65,7 @@ export function processSections(
       ["hz", config.number("hz")],
       ["configured_hz", config.number("hz")],
       ["lru_clock", Math.floor(us / 1e6) % 2 ** 24],
-      ["executable", fromUnicode(executable)],
+      ["executable", executablePath],
       ["config_file", fromUnicode(config.file ?? "")],
       ["io_threads_active", 0],
       ...(zone === "" ? [] : [["availability_zone", zone] as const]),
@@ -78,8 +79,8 @@ export function processSections(
 }
 
 function cpuFields(): readonly Field[] {
-  const { user, system } = cpuSeconds();
   const thread = threadCpuSeconds();
+  const { user, system } = cpuSeconds();
   return [
     ["used_cpu_sys", system.toFixed(6)],
     ["used_cpu_user", user.toFixed(6)],

@@ -92,10 +92,17 @@ export function latencyOf(stats: Stats, id: number): ReturnType<Administration["
 
 /** Returns the databases that contain keys. */
 export function databaseSizes({ config, keys }: SeriesParts): readonly DatabaseSize[] {
-  return Array.from({ length: config.number("databases") }, (_, database) => ({
-    database,
-    keys: keys.databases.size(database),
-    expires: keys.expiry.expiring(database),
-    averageTtlMs: keys.expiry.averageTtlMs(database),
-  })).filter((line) => line.keys > 0);
+  const sizes: DatabaseSize[] = [];
+  for (let database = 0, count = config.number("databases"); database < count; database++) {
+    const size = keys.databases.size(database);
+    if (size === 0) continue;
+    const { expiry } = keys;
+    sizes.push({
+      database,
+      keys: size,
+      expires: expiry.expiring(database),
+      averageTtlMs: expiry.averageTtlMs(database),
+    });
+  }
+  return sizes;
 }
