@@ -115,8 +115,11 @@ export const STATE_KEY_FILTER_COUNT = 1004;
 export const STATE_KEY_FILTER = 2048;
 export const MAX_KEY_PREFIXES = 32;
 export const KEY_PREFIX_BYTES = 32;
-/** The filter of hash fields (keyspace/keyfilter.ts) reads only this many bytes of a name. */
+/** The Bloom filters of keys and hash fields (keyspace/keyfilter.ts) read only this many bytes of a name. */
 export const FILTERED_NAME_BYTES = 256;
+/** The size of a Bloom filter of keys, and the multiplier of its hash. */
+export const KEY_BITMAP_BITS = 65536;
+export const KEY_HASH_FACTOR = 0x61c88647;
 /** u32: non-zero if a lookup has found an entry with a value above 64 KiB, or a long key. The host resets it. */
 export const STATE_FOUND_LARGE = 992;
 /** u32: the number of commands at STATE_RECORD_PTR. */
@@ -471,6 +474,9 @@ export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
 /** The events of the data types that are modules in Redis. */
 export const CLASS_MODULE = 0xc00;
+/** Like CLASS_MODIFIED, for the keys in the Bloom filter of the class (keyspace/keyfilter.ts). */
+export const CLASS_WATCHED = 0x1c00;
+export const CLASS_TRACKED = 0x1d00;
 /** Has no events. While it is selected, a change of a key marks its slot instead (keyspace/unreported.ts). */
 export const CLASS_UNREPORTED = 0x1e00;
 /**

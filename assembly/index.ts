@@ -39,7 +39,7 @@ export { collectNewKeys, takeNewKeys } from "./keyspace/newkeys";
 export { randomKey } from "./keyspace/randomkey";
 export { isWorthPrefetching, locateKeys } from "./prefetch/keys";
 export { runRequests } from "./pipeline/run";
-export { clearEvents, takeEvents } from "./keyspace/events";
+export { clearEvents, isChangeWanted, takeEvents } from "./keyspace/events";
 export { takeUnreportedSlots } from "./keyspace/unreported";
 export { evict, isEvictionDelayed } from "./eviction/evict";
 export { setEviction } from "./eviction/rule";
@@ -208,7 +208,7 @@ export { jsonNumincrby, jsonNummultby, jsonNumpowby } from "./extended/json/comm
 export { jsonClear, jsonDel } from "./extended/json/commands/remove";
 export { jsonStrappend, jsonToggle } from "./extended/json/commands/scalars";
 export { jsonMerge, jsonSet } from "./extended/json/commands/set";
-export { addToFieldFilter, resetFieldFilter } from "./keyspace/keyfilter";
+export { addToFieldFilter, keyBitmapOf, resetFieldFilter } from "./keyspace/keyfilter";
 export { sourceBuffer, sourceExpiry, sourceFingerprintedBytes, sourceOpen } from "./search/source/document";
 export * from "./search/source/hash";
 export * from "./search/source/json";

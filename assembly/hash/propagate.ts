@@ -1,6 +1,6 @@
 // Builds the command that is propagated for a `Request` (request.ts). The command has an absolute time and
 // only the fields that changed. It uses only the options, and the order, that Redis and Valkey both accept.
-import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
+import { STATE_RECORD_COUNT, STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
 import { KEEP_TIME } from "../base/fieldtime";
 import { Args } from "../wire/args";
 import { RECORD_HEAD, Record } from "../wire/record";
@@ -44,6 +44,7 @@ export abstract class Propagation {
     const block = <usize>load<u32>(STATE_RECORD_PTR);
     const bodyBytes = load<u32>(STATE_RECORD_LENGTH) - headBytes;
     store<u32>(STATE_RECORD_LENGTH, 0);
+    store<u32>(STATE_RECORD_COUNT, 0);
     writeHead(added);
     const bodyAt = load<u32>(STATE_RECORD_LENGTH);
     memory.copy(block + bodyAt, block + headBytes, bodyBytes);

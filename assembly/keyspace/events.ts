@@ -11,6 +11,8 @@ import {
   CLASS_MODIFIED,
   CLASS_NEW,
   CLASS_READY,
+  CLASS_TRACKED,
+  CLASS_WATCHED,
   EVENT_NEW,
   EVENT_READY,
   EVENT_STREAM_REMOVED,
@@ -31,7 +33,7 @@ import { spillEvents } from "../env";
 import { Entry } from "../table/entry";
 import { allocBuffer, resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
-import { hasFieldFilter, passesKeyFilter } from "./keyfilter";
+import { bitOfKey, hasFieldFilter, hasKeyBit, passesKeyFilter } from "./keyfilter";
 
 const INITIAL_CAPACITY: u32 = 4096;
 const MAX_RETAINED_CAPACITY: u32 = 65536;
@@ -47,6 +49,7 @@ export function initEvents(): void {
 
 const CREATED: u32 = (1 << (CLASS_NEW >> 8)) | (1 << (CLASS_READY >> 8));
 const MODIFIED: u32 = 1 << (CLASS_MODIFIED >> 8);
+const OBSERVED: u32 = (1 << (CLASS_WATCHED >> 8)) | (1 << (CLASS_TRACKED >> 8));
 
 let modifications: u32 = 0;
 
@@ -62,7 +65,7 @@ export function modificationCount(): u32 {
 export abstract class Events {
   /**
    * Reports that a key in the selected database was modified. `kind` is an EVENT_ constant. The event is
-   * recorded if its class or CLASS_MODIFIED is enabled. Every command that modifies a key must call this.
+   * recorded if `isChangeWanted`. Every command that modifies a key must call this.
    */
   @inline static changed(kind: u32, key: usize, length: u32): void {
     if (!ASC_NO_ASSERT) countModification();
@@ -72,16 +75,17 @@ export abstract class Events {
   @inline static changedForIndexes(kind: u32, key: usize, length: u32, concernsIndexes: bool): void {
     if (!ASC_NO_ASSERT) countModification();
     if (concernsIndexes || !hasFieldFilter) Events.signal(kind, key, length);
+    else if (isObserved(key, length)) record(kind, key, length);
     else Events.emit(kind, key, length);
   }
   /** Like `changed`, for an event that may occur although the command has nothing to propagate. */
   @inline static signal(kind: u32, key: usize, length: u32): void {
-    if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED)) != 0)
+    if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED | OBSERVED)) != 0)
       recordChange(kind, key, length);
   }
   /** Records an event that is not a modification, if its class is enabled. */
   @inline static emit(kind: u32, key: usize, length: u32): void {
-    if ((load<u32>(STATE_EVENTS_WANTED) & (1 << (kind >> 8))) != 0) record(kind, key, length);
+    if ((load<u32>(STATE_EVENTS_WANTED) & (1 << (kind >> 8))) != 0) recordOther(kind, key, length);
   }
   /**
    * Reports that a key was created. As in Redis, overwriting a key does not count: a blocked client is not
@@ -108,9 +112,27 @@ export abstract class Events {
   }
 }
 
+/** Returns true if a client may be watching or caching the key. */
+function isObserved(key: usize, length: u32): bool {
+  if ((load<u32>(STATE_EVENTS_WANTED) & OBSERVED) == 0) return false;
+  const bit = bitOfKey(key, length);
+  return hasKeyBit(CLASS_WATCHED, bit) || hasKeyBit(CLASS_TRACKED, bit);
+}
+
+/** Returns true if the event's class is enabled, or if the host needs every modification of the key. */
+export function isChangeWanted(kind: u32, key: usize, length: u32): bool {
+  const wanted = load<u32>(STATE_EVENTS_WANTED);
+  if ((wanted & (1 << (kind >> 8))) != 0 || isObserved(key, length)) return true;
+  return (wanted & MODIFIED) != 0 && passesKeyFilter(key, length);
+}
+
 function recordChange(kind: u32, key: usize, length: u32): void {
-  const isClassWanted = (load<u32>(STATE_EVENTS_WANTED) & (1 << (kind >> 8))) != 0;
-  if (isClassWanted || passesKeyFilter(key, length)) record(kind, key, length);
+  if (isChangeWanted(kind, key, length)) record(kind, key, length);
+}
+
+function recordOther(kind: u32, key: usize, length: u32): void {
+  if ((kind & 0xff00) != CLASS_READY || hasKeyBit(CLASS_READY, bitOfKey(key, length)))
+    record(kind, key, length);
 }
 
 function emitStreamRemoved(entry: usize): void {

@@ -48,12 +48,25 @@ export interface Blocking {
   wait(client: Client, keys: readonly Uint8Array[], condition: WaitCondition, timeoutMs: number): void;
 }
 
+/** The last timeout that needed the slow arithmetic of long doubles. A worker repeats its timeout. */
+let lastTimeout = { text: "0", ms: 0n };
+
 /** Parses a timeout in seconds and returns milliseconds; 0 means no timeout. */
 export function timeoutSecondsAt(ctx: Context, args: Args, index: number): number {
-  const value = parseLongDouble(args.latin1(index));
+  const seconds = args.number(index);
+  if (seconds !== undefined && seconds >= 0 && seconds < 2 ** 32) return seconds * 1000;
+  if (!args.equals(index, lastTimeout.text)) {
+    const text = args.latin1(index);
+    lastTimeout = { text, ms: parseTimeoutMs(text) };
+  }
+  return checkedTimeoutMs(ctx, lastTimeout.ms);
+}
+
+function parseTimeoutMs(seconds: string): bigint {
+  const value = parseLongDouble(seconds);
   if (value === undefined || value.kind === "nan") throw NOT_A_TIME;
-  if (value.kind === "finite") return checkedTimeoutMs(ctx, ceilOfProduct(value, 1000n));
-  return checkedTimeoutMs(ctx, value.negative ? -INT64_LIMIT : INT64_LIMIT);
+  if (value.kind === "finite") return ceilOfProduct(value, 1000n);
+  return value.negative ? -INT64_LIMIT : INT64_LIMIT;
 }
 
 /**
@@ -167,5 +180,7 @@ function findWhereArgument(args: Args, directions: readonly string[]): number {
 
 /** Returns copies of the arguments in [from, to). The copies remain valid after the request. */
 export function copyArguments(args: Args, from: number, to: number): Uint8Array[] {
-  return Array.from({ length: to - from }, (_, i) => args.bytes(from + i));
+  const copies: Uint8Array[] = [];
+  for (let i = from; i < to; i++) copies.push(args.bytes(i));
+  return copies;
 }

@@ -3,6 +3,7 @@
 // name. Methods do not copy the argument unless they return a string or are documented to return a copy.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
 import { byteText } from "../resp/byte-text.ts";
+import { copyBytes } from "../resp/copies.ts";
 import type { Slice } from "../resp/reply.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -35,23 +36,29 @@ export class Args {
 
   /** Copies the arguments from index `first` on, as a request that outlives the current one. */
   copy(first = 0): Args {
-    return Args.of(Array.from({ length: this.count - first }, (_, i) => this.view(first + i)));
+    const copy = Args.#allocate(this.count - first, (i) => this.length(first + i));
+    for (let i = first; i < this.count; i++)
+      copyBytes(this.buffer, this.ptr(i), this.ptr(i) + this.length(i), copy.buffer, copy.ptr(i - first));
+    return copy;
   }
 
   /** Builds a request from copies of its words. */
   static of(words: readonly Uint8Array[]): Args {
-    const count = words.length;
+    const copy = Args.#allocate(words.length, (i) => words[i]!.length);
+    for (const [i, word] of words.entries()) copy.buffer.set(word, copy.ptr(i));
+    return copy;
+  }
+
+  static #allocate(count: number, lengthOf: (index: number) => number): Args {
     const u32 = new Uint32Array(COPY_HEADER_WORDS + count * 2);
     u32[STATE_ARGC >>> 2] = count;
     u32[STATE_ARGV >>> 2] = COPY_HEADER_WORDS * 4;
     let size = 0;
     for (let i = 0; i < count; i++) {
       u32[COPY_HEADER_WORDS + i * 2] = size;
-      size += u32[COPY_HEADER_WORDS + i * 2 + 1] = words[i]!.length;
+      size += u32[COPY_HEADER_WORDS + i * 2 + 1] = lengthOf(i);
     }
-    const copy = new Args({ bytes: new Uint8Array(size), u32 });
-    for (let i = 0; i < count; i++) copy.buffer.set(words[i]!, copy.ptr(i));
-    return copy;
+    return new Args({ bytes: new Uint8Array(size), u32 });
   }
 
   /** Returns the address of an argument's bytes. */

@@ -17,6 +17,9 @@ import { SharedStrings } from "./keyspace/shared-strings.ts";
 import { prepareRegex, testRegex } from "./regex/matcher.ts";
 
 const EVENT_HEADER_BYTES = 16;
+/** The bits of the classes that select modifications of any kind. */
+const ANY_CHANGE =
+  (1 << (abi.CLASS_MODIFIED >>> 8)) | (1 << (abi.CLASS_WATCHED >>> 8)) | (1 << (abi.CLASS_TRACKED >>> 8));
 
 /** A key event that the engine recorded. */
 export interface EngineEvent {
@@ -202,7 +205,7 @@ export class Memory {
 
   /** Returns true if recording is enabled for an event (an EVENT_ constant). */
   isEventEnabled(kind: number): boolean {
-    const modified = isChange(kind) ? 1 << (abi.CLASS_MODIFIED >>> 8) : 0;
+    const modified = isChange(kind) ? ANY_CHANGE : 0;
     return (this.getU32(abi.STATE_EVENTS_WANTED) & ((1 << (kind >>> 8)) | modified)) !== 0;
   }
 

@@ -4,7 +4,6 @@
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../../assembly/abi.ts";
 import type { RequestMemory } from "../resp/decoder.ts";
 import { ReplyError } from "../resp/errors.ts";
-import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
 /** A socket delivers at most 512 KiB at once. */
@@ -76,17 +75,6 @@ export class RequestArena implements RequestMemory {
       if (error instanceof ReplyError) saved.restore();
       throw error;
     }
-  }
-
-  /** Makes the given slices the arguments of the current request. `keyAt` is the index of the first key. */
-  place(words: readonly Slice[], keyAt: number): void {
-    const { memory, argv } = this;
-    for (const [i, { ptr, length }] of words.entries()) {
-      memory.u32[argv + i * 2] = ptr;
-      memory.u32[argv + i * 2 + 1] = length;
-    }
-    memory.u32[ARGC] = words.length;
-    memory.u32[SLOT] = memory.slotOf(words[keyAt]!);
   }
 
   /** Shrinks an argv table that a large request has grown. Call it between requests. */

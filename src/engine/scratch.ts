@@ -21,15 +21,21 @@ export class Scratch {
 
   copyIn(value: Bytes): Slice {
     if (!(value instanceof Uint8Array)) return value;
-    if (value.length > this.#capacity) {
+    const ptr = this.reserve(value.length);
+    this.memory.bytes.set(value, ptr);
+    return { ptr, length: value.length };
+  }
+
+  /** Returns the address of `length` bytes. The last slice becomes invalid. Throws OUT_OF_MEMORY. */
+  reserve(length: number): number {
+    if (length > this.#capacity) {
       this.shrink();
-      this.#ptr = this.memory.alloc(value.length);
-      this.#capacity = value.length;
-    } else if (this.#capacity > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {
+      this.#ptr = this.memory.alloc(length);
+      this.#capacity = length;
+    } else if (this.#capacity > SCRATCH_KEPT && length <= SCRATCH_FIRST) {
       this.shrink();
     }
-    this.memory.bytes.set(value, this.#ptr);
-    return { ptr: this.#ptr, length: value.length };
+    return this.#ptr;
   }
 
   /** Returns to the preallocated block. The last slice becomes invalid. */

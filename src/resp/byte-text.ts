@@ -4,7 +4,15 @@
 import { Buffer } from "node:buffer";
 import { plainBytes } from "./copies.ts";
 
-export const bytesOf = (text: string): Uint8Array => plainBytes(Buffer.from(text, "latin1"));
+/** Up to this length, a loop is faster than a Buffer and a view of it. */
+const MAX_LOOPED_LENGTH = 128;
+
+export function bytesOf(text: string): Uint8Array {
+  if (text.length > MAX_LOOPED_LENGTH) return plainBytes(Buffer.from(text, "latin1"));
+  const bytes = new Uint8Array(text.length);
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+  return bytes;
+}
 
 /** Copying a short text here is faster than creating a view, above all of an array whose `buffer` was never read. */
 const SHORT = Buffer.alloc(48);

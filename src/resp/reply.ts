@@ -1,6 +1,7 @@
 // Encodes RESP2 and RESP3 replies into an arena (a growable output buffer). Command handlers write all their
 // replies through the `Reply` class.
 import { Buffer } from "node:buffer";
+import { isAscii } from "./ascii.ts";
 import { fromUnicode } from "./byte-text.ts";
 import { copyBytes } from "./copies.ts";
 import type { ReplyError } from "./errors.ts";
@@ -27,7 +28,7 @@ const CR = 13;
 const LF = 10;
 const ZERO = 48;
 
-/** Values up to this length are copied in a loop, which is cheaper than creating a subarray. */
+/** Texts up to this length are copied in a loop, which is cheaper than creating a Buffer. */
 const FEW_BYTES = 64;
 
 const encoder = new TextEncoder();
@@ -90,7 +91,10 @@ export class Reply {
 
   /** Writes a bulk string from a string (as UTF-8), a byte array or a slice of the arena's memory. */
   bulk(value: string | Uint8Array | Slice): void {
-    if (typeof value === "string") return this.bulk(encoder.encode(value));
+    if (typeof value === "string")
+      return value.length <= FEW_BYTES && isAscii(value)
+        ? this.bulkLatin1(value)
+        : this.bulk(encoder.encode(value));
     this.#number(36, value.length);
     this.#raw(value);
     this.#crlf();
@@ -106,14 +110,10 @@ export class Reply {
 
   /** Writes bytes[from, from + length) as a bulk string. `bytes` must not be the arena's memory. */
   bulkFrom(bytes: Uint8Array, from: number, length: number): void {
-    if (length > FEW_BYTES) return this.bulk(bytes.subarray(from, from + length));
     this.#number(36, length);
     const { arena } = this;
     arena.reserve(length);
-    const to = arena.end;
-    const target = arena.bytes;
-    for (let i = 0; i < length; i++) target[to + i] = bytes[from + i]!;
-    arena.end = to + length;
+    arena.end = copyBytes(bytes, from, from + length, arena.bytes, arena.end);
     this.#crlf();
   }
 

@@ -7,26 +7,28 @@ import { engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { timeoutSecondsAt, serveOrBlock, type WaitCondition, copyArguments } from "../blocking.ts";
+import { timeoutSecondsAt, serveOrBlock, type WaitCondition } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
 /** BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout */
 export function blmove(ctx: Context, args: Args, reply: Reply): void {
   for (const at of [3, 4]) if (!args.is(at, "LEFT") && !args.is(at, "RIGHT")) throw SYNTAX;
   const timeoutMs = timeoutSecondsAt(ctx, args, 5);
-  const [source, target, ...ends] = copyArguments(args, 1, 5) as [Uint8Array, Uint8Array, ...Uint8Array[]];
+  const [source, target] = [args.bytes(1), args.bytes(2)];
   // If the client has to block, Redis propagates the directions in lower case. Do the same.
-  const waits = ctx.keys.type(source) === TYPE_NONE;
-  const words = waits ? [3, 4].map((at) => (args.is(at, "LEFT") ? "left" : "right")) : ends;
-  move(ctx, source, target, ["LMOVE", source, target, ...words], timeoutMs, reply);
+  const waits = ctx.keys.type(args.at(1)) === TYPE_NONE;
+  const endAt = (at: number): Word => (waits ? args.latin1(at).toLowerCase() : args.at(at));
+  move(ctx, source, target, ["LMOVE", source, target, endAt(3), endAt(4)], timeoutMs, reply);
 }
 
 /** BRPOPLPUSH source destination timeout */
 export function brpoplpush(ctx: Context, args: Args, reply: Reply): void {
   const timeoutMs = timeoutSecondsAt(ctx, args, 3);
-  const [source, target] = copyArguments(args, 1, 3) as [Uint8Array, Uint8Array];
+  const [source, target] = [args.bytes(1), args.bytes(2)];
   move(ctx, source, target, ["RPOPLPUSH", source, target], timeoutMs, reply);
 }
+
+const { lmove, rpoplpush } = engine;
 
 function move(
   ctx: Context,
@@ -36,12 +38,12 @@ function move(
   timeoutMs: number,
   reply: Reply,
 ): void {
-  const command = words.length === 3 ? engine.rpoplpush : engine.lmove;
+  const command = words.length === 3 ? rpoplpush : lmove;
   const want: WaitCondition = {
     type: TYPE_LIST,
     take: (context) => void context.run(command, words),
     target,
   };
-  if (ctx.keys.type(source) === TYPE_NONE && ctx.client.cannotBlock) return reply.null();
+  if (ctx.client.cannotBlock && ctx.keys.type(source) === TYPE_NONE) return reply.null();
   serveOrBlock(ctx, [source], want, timeoutMs, reply);
 }

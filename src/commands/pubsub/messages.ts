@@ -3,6 +3,7 @@ import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
+import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
@@ -31,10 +32,7 @@ const unsubscribeFrom =
   (ctx, args, reply) => {
     const { client } = ctx;
     const { pubsub } = ctx.server;
-    const all =
-      args.count > 1
-        ? Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1))
-        : [...(client.subscriptions?.[kind] ?? [])];
+    const all = args.count > 1 ? textsFrom(args, 1) : [...(client.subscriptions?.[kind] ?? [])];
     for (const name of all.length === 0 ? [undefined] : all)
       confirm(ctx, reply, pubsub.unsubscribe(client, kind, name));
   };

@@ -29,8 +29,8 @@ interface ReadRequest {
   /** The command name and the options, except BLOCK and COUNT. */
   readonly head: readonly Word[];
   readonly sources: readonly Source[];
-  /** The first source of each key, by the key as a latin1 string. */
-  readonly byKey: ReadonlyMap<string, Source>;
+  /** The first source of each key, by the key as a latin1 string. Undefined for a single source. */
+  readonly byKey: ReadonlyMap<string, Source> | undefined;
 }
 
 /** Parses a request that the engine has already validated, and resolves `$`. */
@@ -59,7 +59,10 @@ function parseReadRequest(ctx: Context, args: Args): ReadRequest {
     key,
     id: args.equals(idsAt + i, "$") ? ctx.keys.values.lastId(args.at(at + 1 + i)) : args.bytes(idsAt + i),
   }));
-  const byKey = new Map(sources.toReversed().map((source) => [byteText(source.key), source]));
+  const byKey =
+    sources.length === 1
+      ? undefined
+      : new Map(sources.toReversed().map((source) => [byteText(source.key), source]));
   return { timeoutMs, count, minIdleMs, group, head, sources, byKey };
 }
 
@@ -67,7 +70,9 @@ const keysOf = (sources: readonly Source[]): Uint8Array[] => sources.map(({ key 
 
 /** Returns the streams to read when `key` is ready. */
 const sourcesFor = (ctx: Context, request: ReadRequest, key: Uint8Array): readonly Source[] =>
-  ctx.server.compatVersion === "8" ? request.sources : [request.byKey.get(byteText(key))!];
+  ctx.server.compatVersion === "8" || request.byKey === undefined
+    ? request.sources
+    : [request.byKey.get(byteText(key))!];
 
 /** Returns the request without BLOCK, and the index of its first key. */
 function nonBlocking(

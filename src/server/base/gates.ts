@@ -40,7 +40,7 @@ export const NEEDS_NO_FAILOVER = 2097152;
 export const PAUSE_GATES = NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED | NEEDS_NO_FAILOVER;
 /** Closed during a snapshot, which must save a key before a write changes it. */
 export const NEEDS_SNAPSHOT = 256;
-/** Closed while client tracking is in use, to keep the tracking table within its limit. */
+/** Closed while the table of client tracking exceeds its limit. */
 export const NEEDS_TRACKING = 1024;
 /** Closed while MIGRATE has keys in flight. A write to such a key waits for the outcome. */
 export const NEEDS_KEYS_NOT_IN_FLIGHT = 16384;

@@ -167,7 +167,7 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
   const { blockedClients, notifications, pubsub, tracking } = lower.pubsub;
   const { admission, transactions } = lower.execution;
 
-  const journals = new Journals(lower.writes.feed);
+  const journals = new Journals(lower.writes.feed, notifications);
   const subscriberGate = new SubscriberGate(gates, table);
   const bindings = new BoundConnections({
     acl,

@@ -79,8 +79,8 @@ export abstract class ClientSession {
   /** The log offsets after the client's last batch or, inside a transaction, after MULTI. */
   backlogOffset = 0;
   aofOffset = 0;
-  /** For the command logs: the arguments of a request that is blocked on keys, and its time so far. */
-  pendingLogEntry: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
+  /** For the command logs: the time that a request took before it blocked on keys. */
+  pendingLogUs: number | undefined;
 
   /** Called with each error reply. Set for the master, which receives no replies. */
   onError: ((text: string, command: string) => void) | undefined;

@@ -224,6 +224,10 @@ export class ClientConnection extends ClientSession implements Client, Connectio
     return bytes + this.#bufferedInput.byteCount;
   }
 
+  get hasBufferedInput(): boolean {
+    return this.#bufferedInput.byteCount > 0;
+  }
+
   get argumentBytes(): number {
     if (this.isRunning) return this.host.requests.argumentBytes;
     return "argumentBytes" in this.state ? this.state.argumentBytes : this.decoder.argumentBytes;
@@ -366,7 +370,8 @@ export class ClientConnection extends ClientSession implements Client, Connectio
 
   #suspend(state: ClientState, inputFrom: number): void {
     this.#enter(state);
-    this.#bufferedInput.putBack(this.host.requests.bytes.slice(inputFrom, this.input.end));
+    if (inputFrom < this.input.end)
+      this.#bufferedInput.putBack(this.host.requests.bytes.slice(inputFrom, this.input.end));
     this.decoder.reset();
   }
 

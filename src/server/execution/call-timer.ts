@@ -13,6 +13,8 @@ import type { Stats } from "../base/stats.ts";
 const MAX_QUICK_BYTES = 1024;
 /** The most time that a call gets if it shares its measurement with a call on a large value. */
 const QUICK_US = 1;
+/** The slow log must see a call at once if it may block, or if it has a password to redact. */
+const QUICK_MASK = flagBit.fast | flagBit.blocking | flagBit.no_auth;
 
 export class CallTimer {
   /** True if each call needs its own `join`. */
@@ -41,7 +43,7 @@ export class CallTimer {
     this.#ids = new Int16Array(rows.length + 1);
     this.#callsOf = new Int32Array(rows.length);
     this.#isQuick = Uint8Array.from(rows, ({ id, command, group }) =>
-      (command.isQuick ?? ((flags[id]! & flagBit.fast) !== 0 && group !== "stream")) ? 1 : 0,
+      (command.isQuick ?? ((flags[id]! & QUICK_MASK) === flagBit.fast && group !== "stream")) ? 1 : 0,
     );
   }
 

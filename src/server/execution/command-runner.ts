@@ -210,16 +210,19 @@ export class CommandRunner {
     if (client.replyMode !== "on") this.parts.output.suppressReply(client, replyAt);
     const replyBytes = sentBytes + this.parts.replies.length - replyAt;
     this.#count(client, id, source.at - source.start, replyBytes);
-    const { u32 } = this.parts.requests.memory;
-    if (u32[FOUND_LARGE] !== 0 || replyBytes > LARGE_REPLY_BYTES) {
-      u32[FOUND_LARGE] = 0;
-      this.timer.stopAfterLargeValue(client);
-    }
+    this.#stopTimerIfLarge(client, replyBytes);
     const { observer, feed } = this.parts;
     if (this.#needsUnit(id, status) || feed.isActive || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
     this.#propagate(client, source, status);
     if (observer.isTimingEachCall) this.timer.stop(client);
+  }
+
+  #stopTimerIfLarge(client: ClientConnection, replyBytes: number): void {
+    const { u32 } = this.parts.requests.memory;
+    if (u32[FOUND_LARGE] === 0 && replyBytes <= LARGE_REPLY_BYTES) return;
+    u32[FOUND_LARGE] = 0;
+    this.timer.stopAfterLargeValue(client);
   }
 
   #runInEngine(client: ClientConnection, id: number): number {
@@ -319,7 +322,9 @@ export class CommandRunner {
     const { database, writtenBytes } = client;
     const requestBytes = source.at - source.start; // blocking resets the decoder
     if (!client.isExecuting) pushes.begin(client, replyAt);
-    this.timer.start(id);
+    const isQuick = this.timer.isQuick(id, requestBytes) && !this.timer.samplesEachCall;
+    if (isQuick) this.timer.join(id, requestBytes);
+    else this.timer.start(id);
     context.begin(client);
     if (observer.hasMonitors) observer.feedMonitorsBeforeRun(client, id);
     const isUnit = !client.isExecuting && this.#deletesExpiredKeys[id] === 0;
@@ -348,7 +353,8 @@ export class CommandRunner {
     if (isUnit) changes.endUnit();
     const replyBytes = client.writtenBytes - writtenBytes + this.parts.replies.length - replyAt;
     this.#count(client, id, requestBytes, replyBytes);
-    this.timer.stop(client);
+    if (isQuick) this.#stopTimerIfLarge(client, replyBytes);
+    else this.timer.stop(client);
     this.afterCommand(client, id);
     context.clearRedactions();
   }

@@ -159,7 +159,6 @@ export function createExecution(lower: LowerLayers): ExecutionLayer {
       replies,
       router,
       table,
-      tracking,
     },
     runner,
   );

@@ -1,6 +1,7 @@
 // Feeds requests to the command logs, the latency monitor and MONITOR clients.
 import { DATABASE_COUNT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
+import type { Args } from "../../engine/args.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { RequestContext } from "./request-context.ts";
@@ -65,7 +66,7 @@ export class CommandObserver implements LoggedArgs {
     const flags = table.flags[id]!;
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
-    if (client.isBlockedOnKeys) client.pendingLogEntry = { args: this.#truncatedArgs(), us };
+    if (client.isBlockedOnKeys) client.pendingLogUs = us;
     else if ((flags & flagBit.skip_slowlog) === 0) this.#record(commandLogs.slow, us, client);
   }
 
@@ -78,17 +79,18 @@ export class CommandObserver implements LoggedArgs {
   }
 
   /** Records a blocking command once it is served. The time spent blocked does not count. */
-  recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void {
+  recordUnblocked(client: ClientConnection, request: Args, extraUs: number, replyBytes: number): void {
     const { commandLogs } = this.parts;
-    if (client.pendingLogEntry === undefined) return;
-    const { args, us } = client.pendingLogEntry;
-    client.pendingLogEntry = undefined;
+    const us = client.pendingLogUs;
+    if (us === undefined) return;
+    client.pendingLogUs = undefined;
+    const args = { count: request.count, view: (i: number) => request.view(i), isRedacted: () => false };
     this.#record(commandLogs.slow, us + extraUs, client, args);
     this.#record(commandLogs["large-reply"], replyBytes, client, args);
   }
 
   /** @param args default: the arguments in the argv table */
-  #record(log: CommandLog, value: number, client: ClientConnection, args?: readonly Uint8Array[]): void {
+  #record(log: CommandLog, value: number, client: ClientConnection, args: LoggedArgs = this): void {
     if (value < log.threshold) return;
     const [address, clientName] = client.isInScript
       ? [SCRIPT_ADDRESS[this.parts.config.compatVersion], ""]
@@ -97,16 +99,16 @@ export class CommandObserver implements LoggedArgs {
     log.add({
       atSeconds,
       value: Math.floor(value),
-      args: args ?? this.#truncatedArgs(),
+      args: this.#truncatedArgs(args),
       address,
       clientName,
     });
   }
 
-  #truncatedArgs(): readonly Uint8Array[] {
+  #truncatedArgs(args: LoggedArgs): readonly Uint8Array[] {
     const { config } = this.parts;
     return truncateArgs(
-      this,
+      args,
       config.number("slowlog-entry-max-argc"),
       config.number("slowlog-entry-max-string-len"),
     );

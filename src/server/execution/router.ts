@@ -257,6 +257,10 @@ export class Router {
   #routeMultiKey(id: number, client: ClientConnection, knownSlot: number): RouteRejection | undefined {
     const { args, authority } = this;
     const { memory } = this.requests;
+    if (knownSlot >= 0 && this.table.hasPlainKeys[id] === 1 && !this.bindsKeys) {
+      memory.u32[SLOT] = knownSlot;
+      return undefined;
+    }
     const positions = this.#keyPositions;
     if (!findKeys(this.table, id, args, positions) || positions.count === 0) return undefined;
     const { earliest } = positions;

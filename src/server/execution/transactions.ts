@@ -37,7 +37,7 @@ export class NodeTransactions implements Transactions {
 
   constructor(private readonly parts: TransactionParts) {
     const { table, requests, keys, feed } = parts;
-    this.watches = new Watches(requests.memory, keys, () => feed.refresh());
+    this.watches = new Watches(requests.memory, keys);
     feed.add(this.watches);
     this.#roles = Uint8Array.from(table.rows, ({ command: { duringMulti } }) =>
       duringMulti === undefined ? QUEUED : ROLES[duringMulti],

@@ -1,5 +1,7 @@
 // Watched keys. Any change to such a key makes the watching client's EXEC fail. Deleting a key that had
 // already expired before WATCH is not a change.
+import { CLASS_WATCHED } from "../../../assembly/abi.ts";
+import { FilteredKeyMap, KeyFilter } from "../../engine/key-filter.ts";
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
@@ -11,7 +13,8 @@ interface Watch {
   readonly client: ClientConnection;
   readonly database: number;
   readonly key: Uint8Array;
-  readonly qualifiedKey: string;
+  /** The key, one character per byte. */
+  readonly name: string;
   readonly existed: boolean;
   /** The key was still stored at WATCH, but had expired. */
   readonly hadExpired: boolean;
@@ -20,21 +23,17 @@ interface Watch {
 /** A watched key, one character per byte, and whether it existed at WATCH. */
 export type SavedWatch = readonly [key: string, existed: boolean];
 
-const qualifyKey = (database: number, key: string): string => `${database} ${key}`;
-
 export class Watches implements KeyListener {
-  readonly #byKey = new Map<string, Watch[]>();
-  /** By client id. */
-  readonly #byClient = new Map<number, Watch[]>();
+  /** The key filter enables the events, and the client that has caused a change does not matter. */
+  readonly isActive = false;
+  readonly #byKey: FilteredKeyMap<Watch[]>;
+  readonly #byClient = new WeakMap<ClientConnection, Watch[]>();
 
   constructor(
     private readonly memory: Memory,
     private readonly keys: Keys,
-    private readonly onActiveChanged: () => void,
-  ) {}
-
-  get isActive(): boolean {
-    return this.#byClient.size > 0;
+  ) {
+    this.#byKey = new FilteredKeyMap(new KeyFilter(memory, CLASS_WATCHED));
   }
 
   get keyCount(): number {
@@ -42,7 +41,7 @@ export class Watches implements KeyListener {
   }
 
   get hasWatchedKeys(): boolean {
-    return this.isActive;
+    return this.#byKey.size > 0;
   }
 
   /** Returns the watched keys of all databases. */
@@ -57,7 +56,7 @@ export class Watches implements KeyListener {
 
   /** Returns the client's watches for the database's next owner, or null if EXEC must fail there. */
   save(client: ClientConnection, database: number): SavedWatch[] | null {
-    const watches = this.#byClient.get(client.id) ?? [];
+    const watches = this.#byClient.get(client) ?? [];
     if (client.isDirty || watches.some((watch) => watch.database !== database)) return null;
     return watches.map(({ key, existed }) => [byteText(key), existed]);
   }
@@ -67,38 +66,33 @@ export class Watches implements KeyListener {
   }
 
   #add(client: ClientConnection, database: number, bytes: Uint8Array, existedAtWatch?: boolean): void {
-    const qualifiedKey = qualifyKey(database, byteText(bytes));
-    const clientWatches = this.#byClient.get(client.id) ?? [];
-    const keyWatches = this.#byKey.get(qualifiedKey) ?? [];
-    if (keyWatches.some((watch) => watch.client === client)) return;
+    const name = byteText(bytes);
+    const keyWatches = this.#byKey.get(database, name);
+    if (keyWatches?.some((watch) => watch.client === client) === true) return;
     const existed = existedAtWatch ?? this.keys.hasIn(database, bytes, LOOKUP_PEEK);
     const hadExpired = !existed && this.keys.isStored(database, bytes);
-    const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
-    keyWatches.push(watch);
+    const watch = { client, database, key: bytes, name, existed, hadExpired };
+    if (keyWatches === undefined) this.#byKey.add(database, name, [watch]);
+    else keyWatches.push(watch);
+    if (client.watchedCount++ === 0) this.#byClient.set(client, [watch]);
+    else this.#byClient.get(client)!.push(watch);
     client.entryNameBytes += bytes.length;
-    client.watchedCount = clientWatches.push(watch);
-    this.#byKey.set(qualifiedKey, keyWatches);
-    this.#byClient.set(client.id, clientWatches);
-    if (this.#byClient.size === 1 && clientWatches.length === 1) this.onActiveChanged();
   }
 
   drop(client: ClientConnection): void {
     if (client.watchedCount === 0) return;
-    const clientWatches = this.#byClient.get(client.id);
-    if (clientWatches === undefined) return;
-    this.#byClient.delete(client.id);
-    client.watchedCount = 0;
-    for (const { key, qualifiedKey } of clientWatches) {
-      client.entryNameBytes -= key.length;
-      const remaining = (this.#byKey.get(qualifiedKey) ?? []).filter((watch) => watch.client !== client);
-      if (remaining.length > 0) this.#byKey.set(qualifiedKey, remaining);
-      else this.#byKey.delete(qualifiedKey);
+    const clientWatches = this.#byClient.get(client)!;
+    for (; client.watchedCount > 0; client.watchedCount--) {
+      const watch = clientWatches.pop()!;
+      const keyWatches = this.#byKey.get(watch.database, watch.name)!;
+      if (keyWatches.length === 1) this.#byKey.delete(watch.database, watch.name);
+      else keyWatches.splice(keyWatches.indexOf(watch), 1);
+      client.entryNameBytes -= watch.key.length;
     }
-    if (!this.isActive) this.onActiveChanged();
   }
 
   changed(database: number, key: string): void {
-    const watches = this.#byKey.get(qualifyKey(database, key));
+    const watches = this.#byKey.get(database, key);
     if (watches !== undefined)
       this.#markDirtyIf(watches, (watch) => !watch.hadExpired || this.#exists(watch));
   }
@@ -108,7 +102,7 @@ export class Watches implements KeyListener {
    */
   recheck(client: ClientConnection): void {
     if (client.watchedCount === 0) return;
-    const clientWatches = this.#byClient.get(client.id);
+    const clientWatches = this.#byClient.get(client);
     if (clientWatches?.some((watch) => watch.existed !== this.#exists(watch))) this.#markDirty(client);
   }
 
@@ -135,7 +129,7 @@ export class Watches implements KeyListener {
   /** @param isAffected Default: all watches. */
   beforeReplace(isAffected?: (database: number, client: ClientConnection) => boolean): void {
     for (const watches of Array.from(this.#byKey.values()))
-      for (const { database, client } of watches)
+      for (const { database, client } of Array.from(watches))
         if (isAffected?.(database, client) !== false) this.#markDirty(client);
   }
 

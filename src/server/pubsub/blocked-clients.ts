@@ -71,17 +71,32 @@ export class BlockedClients {
     write: (reply: Reply) => void,
     resume = () => client.resume(),
   ): number {
+    if (!this.has(client)) return 0;
+    const replyBytes = this.#reply(client, write);
+    soon(resume);
+    return replyBytes;
+  }
+
+  /** Like `unblockAfterWrite`, in a frame, where `write` logs its changes. A client without further input is ready at once. */
+  serve(client: ClientConnection, write: (reply: Reply) => void): number {
+    if (client.isRunning || client.hasBufferedInput) return this.unblockAfterWrite(client, write);
+    const replyBytes = this.#reply(client, write);
+    client.recordLogOffsets(this.parts.logs);
+    client.resume();
+    return replyBytes;
+  }
+
+  #reply(client: ClientConnection, write: (reply: Reply) => void): number {
     const entry = this.#remove(client);
     if (entry === undefined) return 0;
     const { replies, pushes } = this.parts;
     const from = replies.length;
     this.#write(client, write, from);
-    const bytes = replies.written().slice(from);
+    const bytes = replies.bytes.slice(replies.start + from, replies.end);
     replies.truncate(from);
     if (!entry.isReplySuppressed) pushes.send(client, bytes);
     this.slotStats.answered(client, entry.isReplySuppressed ? 0 : bytes.length);
     client.unblock();
-    soon(resume);
     return bytes.length;
   }
 

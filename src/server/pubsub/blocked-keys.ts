@@ -9,6 +9,7 @@ import {
   STATE_DB,
   STATE_NO_TOUCH,
   STATE_PROTOCOL,
+  TYPE_NONE,
   TYPE_STREAM,
 } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
@@ -20,6 +21,7 @@ import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import type { Args } from "../../engine/args.ts";
+import { FilteredKeyMap, KeyFilter } from "../../engine/key-filter.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { every, monotonicUs, type Timer } from "../../io/clock.ts";
@@ -48,6 +50,8 @@ interface BlockedClient {
   readonly client: ClientConnection;
   readonly database: number;
   readonly keys: readonly Uint8Array[];
+  /** The entry of each key. */
+  readonly entries: readonly BlockingKey[];
   readonly want: WaitCondition;
   /** Checked again before it is served, because the rules of its user may have changed. */
   readonly request: Args;
@@ -56,8 +60,14 @@ interface BlockedClient {
 interface BlockingKey {
   readonly database: number;
   readonly key: Uint8Array;
+  /** The key, one character per byte. */
+  readonly name: string;
   /** In the order in which they blocked. */
   readonly clients: Set<BlockedClient>;
+  /** The number of those that the key's deletion unblocks. */
+  onDeletionCount: number;
+  /** True while the key is in the list of ready keys. */
+  isReady: boolean;
 }
 
 interface BlockedKeysParts {
@@ -83,21 +93,20 @@ interface BlockingCluster {
   acceptsWrites(slot: number): boolean;
 }
 
-const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
-
-const unblocksOnDeletion = ({ clients }: BlockingKey): boolean =>
-  [...clients].some(({ want }) => want.errorIfDeleted !== undefined);
+const unblocksOnDeletion = ({ onDeletionCount }: BlockingKey): boolean => onDeletionCount > 0;
 
 export class BlockedKeys implements Blocking {
   /** Upward links to the modules that serving a blocked client needs. */
   context!: ServingContext;
-  observer!: { recordUnblocked(client: ClientConnection, extraUs: number, replyBytes: number): void };
+  observer!: {
+    recordUnblocked(client: ClientConnection, request: Args, extraUs: number, replyBytes: number): void;
+  };
   snapshots!: { prepare(key: Uint8Array): boolean };
   keysInFlight!: { has(key: Uint8Array): boolean };
   cluster: BlockingCluster | undefined;
   hasReady = false;
-  readonly #blockingKeys = new Map<string, BlockingKey>();
-  #ready = new Set<BlockingKey>();
+  readonly #blockingKeys: FilteredKeyMap<BlockingKey>;
+  #ready: BlockingKey[] = [];
   /** Ready keys whose clients must write a key that is locked. See `#mayWrite`. */
   #postponed = new Set<BlockingKey>();
   /** Number of blocked clients by value type. */
@@ -106,7 +115,9 @@ export class BlockedKeys implements Blocking {
   readonly #polled = new Set<BlockedClient>();
   #pollTimer: Timer | undefined;
 
-  constructor(private readonly parts: BlockedKeysParts) {}
+  constructor(private readonly parts: BlockedKeysParts) {
+    this.#blockingKeys = new FilteredKeyMap(new KeyFilter(parts.memory, CLASS_READY));
+  }
 
   /** Counts the keys with blocked clients, and those of them whose deletion unblocks a client. */
   keyCounts(): { all: number; onDeletion: number } {
@@ -129,11 +140,14 @@ export class BlockedKeys implements Blocking {
       client: connection,
       database: client.database,
       keys,
+      entries: keys.map((key) => this.#entryOf(client.database, key)),
       want,
       request: this.parts.args.copy(),
     };
-    for (const key of keys) this.#addBlockingKey(blocked, key);
-    this.parts.memory.enableEvents(CLASS_READY, true);
+    for (const entry of blocked.entries) {
+      if (want.errorIfDeleted !== undefined && !entry.clients.has(blocked)) entry.onDeletionCount++;
+      entry.clients.add(blocked);
+    }
     this.#count[want.type]!++;
     if (want.dependsOnTime === true) {
       this.#polled.add(blocked);
@@ -154,7 +168,7 @@ export class BlockedKeys implements Blocking {
   signalReady({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
     const isRemoval = kind === EVENT_STREAM_REMOVED;
     if (this.#count[isRemoval ? TYPE_STREAM : kind - EVENT_READY] === 0) return;
-    const blockingKey = this.#blockingKeys.get(qualifyKey(database, key));
+    const blockingKey = this.#blockingKeys.get(database, byteText(key));
     if (blockingKey === undefined) return;
     if (isRemoval && this.parts.config.compatVersion === "8" && !unblocksOnDeletion(blockingKey)) return;
     this.#markReady(blockingKey);
@@ -180,9 +194,10 @@ export class BlockedKeys implements Blocking {
 
   /** Repeats until no key is ready, because serving a client (BLMOVE) can make another key ready. */
   serve(): void {
-    while (this.#ready.size > 0) {
+    while (this.#ready.length > 0) {
       const ready = this.#ready;
-      this.#ready = new Set();
+      this.#ready = [];
+      for (const blockingKey of ready) blockingKey.isReady = false;
       for (const blockingKey of ready) this.#serveKey(blockingKey);
     }
     this.hasReady = false;
@@ -226,22 +241,27 @@ export class BlockedKeys implements Blocking {
     }
   }
 
-  #addBlockingKey(blocked: BlockedClient, key: Uint8Array): void {
-    const { database } = blocked;
-    const qualifiedKey = qualifyKey(database, key);
-    const blockingKey = this.#blockingKeys.get(qualifiedKey) ?? { database, key, clients: new Set() };
-    blockingKey.clients.add(blocked);
-    this.#blockingKeys.set(qualifiedKey, blockingKey);
+  #entryOf(database: number, key: Uint8Array): BlockingKey {
+    const name = byteText(key);
+    const entry = this.#blockingKeys.get(database, name);
+    if (entry !== undefined) return entry;
+    const added: BlockingKey = {
+      database,
+      key,
+      name,
+      clients: new Set(),
+      onDeletionCount: 0,
+      isReady: false,
+    };
+    return this.#blockingKeys.add(database, name, added);
   }
 
   #remove(blocked: BlockedClient): void {
-    for (const key of blocked.keys) {
-      const qualifiedKey = qualifyKey(blocked.database, key);
-      const blockingKey = this.#blockingKeys.get(qualifiedKey);
-      if (blockingKey?.clients.delete(blocked) === true && blockingKey.clients.size === 0)
-        this.#blockingKeys.delete(qualifiedKey);
+    for (const entry of blocked.entries) {
+      if (!entry.clients.delete(blocked)) continue; // the request repeats the key
+      if (blocked.want.errorIfDeleted !== undefined) entry.onDeletionCount--;
+      if (entry.clients.size === 0) this.#blockingKeys.delete(entry.database, entry.name);
     }
-    if (this.#blockingKeys.size === 0) this.parts.memory.enableEvents(CLASS_READY, false);
     this.#count[blocked.want.type]!--;
     if (!this.#polled.delete(blocked) || this.#polled.size > 0) return;
     this.#pollTimer?.stop();
@@ -249,14 +269,17 @@ export class BlockedKeys implements Blocking {
   }
 
   #markReady(blockingKey: BlockingKey): void {
-    this.#ready.add(blockingKey);
+    if (!blockingKey.isReady) this.#ready.push(blockingKey);
+    blockingKey.isReady = true;
     this.hasReady = true;
   }
 
   #serveKey(blockingKey: BlockingKey): void {
     const { config, memory, keys } = this.parts;
     const { database, key, clients } = blockingKey;
-    for (const blocked of Array.from(clients)) {
+    let remaining = clients.size; // `#requeue` appends to the set
+    for (const blocked of clients) {
+      if (remaining-- === 0) return;
       const { target, dependsOnTime } = blocked.want;
       if (dependsOnTime === true && !this.#admitsWrite(database, key)) continue;
       // Redis 8 runs the request again, so any of its keys may serve the client.
@@ -272,6 +295,7 @@ export class BlockedKeys implements Blocking {
       memory.database = database;
       // Redis 8 does not delete an expired key here.
       const type = keys.type(key, config.compatVersion === "8" ? LOOKUP_PEEK : LOOKUP_NO_TOUCH);
+      if (type === TYPE_NONE && !unblocksOnDeletion(blockingKey)) return;
       const { has, errorIfDeleted } = blocked.want;
       if (type !== blocked.want.type) {
         if (errorIfDeleted === undefined) continue;
@@ -287,10 +311,7 @@ export class BlockedKeys implements Blocking {
 
   /** In Redis 8, a request that finds nothing blocks again, behind the other clients of its keys. */
   #requeue(blocked: BlockedClient): void {
-    for (const key of blocked.keys) {
-      const clients = this.#blockingKeys.get(qualifyKey(blocked.database, key))?.clients;
-      if (clients?.delete(blocked) === true) clients.add(blocked);
-    }
+    for (const { clients } of blocked.entries) if (clients.delete(blocked)) clients.add(blocked);
   }
 
   /** A polled client is served without a preceding write that has passed the gates and the router. */
@@ -321,8 +342,8 @@ export class BlockedKeys implements Blocking {
     memory.slot = this.parts.keys.slotOf(key);
     context.begin(client);
     const startUs = monotonicUs();
-    const replyBytes = blockedClients.unblockAfterWrite(client, (reply) => want.take(context, key, reply));
+    const replyBytes = blockedClients.serve(client, (reply) => want.take(context, key, reply));
     context.end(client.database, 0, 0);
-    observer.recordUnblocked(client, monotonicUs() - startUs, replyBytes);
+    observer.recordUnblocked(client, request, monotonicUs() - startUs, replyBytes);
   }
 }

@@ -15,6 +15,10 @@ export class Broadcasts {
     return this.#prefixes.size;
   }
 
+  get prefixes(): string[] {
+    return [...this.#prefixes.keys()];
+  }
+
   add(prefix: string, id: number): void {
     let entry = this.#prefixes.get(prefix);
     if (entry === undefined) {

@@ -18,6 +18,6 @@ export const keyEventRouter =
     const database = liveDatabase(change.database);
     const event = database === change.database ? change : { ...change, database };
     if (event.kind < CLASS_NEW) return blocking.signalReady(event);
-    if (feed.isActive && isChange(event.kind)) feed.onEngineEvent(event);
+    if (isChange(event.kind)) feed.onEngineEvent(event);
     notifications.notify(event);
   };

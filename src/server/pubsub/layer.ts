@@ -34,9 +34,9 @@ export function createPubSub(lower: LowerLayers): PubSubLayer {
   const { changes, feed, frame } = lower.writes;
 
   const pushes = new Pushes(replies);
-  const pubsub = new NodePubSub({ keys, pushes, replyBarrier });
+  const pubsub = new NodePubSub({ keys, memory, pushes, replyBarrier });
   const notifications = new Notifications(memory, pubsub, pushes, conditions, config);
-  const tracking = new KeyTracking({ args, clients, config, feed, gates, pushes, table });
+  const tracking = new KeyTracking({ args, clients, config, feed, gates, memory, pushes, table });
   const blockedClients = new BlockedClients({ logs, pushes, replies, reply, stats });
   const blocking = new BlockedKeys({
     acl,

@@ -1,6 +1,7 @@
 // Publishes keyspace notifications. The engine reports only the event classes that `notify-keyspace-events`
-// enables.
+// enables, and none while no subscription can match a notification.
 import { EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW } from "../../../assembly/abi.ts";
+import type { SubscriptionKind } from "../../commands/subscriptions.ts";
 import { EVENT_CLASSES, EVENT_NAMES } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -18,9 +19,32 @@ const CLASS_MASK = 0xff00;
  */
 const LOOKUP_EVENTS: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW]);
 
+const KEYSPACE = "__keyspace@";
+const KEYEVENT = "__keyevent@";
+
+/** Returns false if a subscription cannot match any channel with this prefix. */
+function mayMatch(kind: SubscriptionKind, name: string, prefix: string): boolean {
+  const specialAt = kind === "pattern" ? name.search(/[*?[\\]/) : -1;
+  return kind !== "shard" && name.startsWith(specialAt < 0 ? prefix : prefix.slice(0, specialAt));
+}
+
+/** The constant parts of an event's notifications in one database. */
+interface EventTexts {
+  readonly name: Uint8Array;
+  readonly keyspacePrefix: Uint8Array;
+  readonly keyeventChannel: Uint8Array;
+}
+
 export class Notifications {
-  /** The value of `notify-keyspace-events`; empty if it has neither `K` nor `E`. */
+  /** The value of `notify-keyspace-events`. */
   #classes = "";
+  /** The numbers of subscribed channels and patterns that may match each kind of notification. */
+  #keyspaceNames = 0;
+  #keyeventNames = 0;
+  #isRecorded = false;
+  #sendsKeyspace = false;
+  #sendsKeyevent = false;
+  readonly #texts = new Map<number, EventTexts>();
   /** The enabled classes as CLASS_ constants. */
   readonly #wanted = new Set<number>();
   /** Position of notifications relative to the reply, for the client that caused them. */
@@ -38,34 +62,59 @@ export class Notifications {
     private readonly conditions: Conditions,
     config: Config,
   ) {
-    config.watch("notify-keyspace-events", (classes) => this.#setClasses(classes));
+    config.watch("notify-keyspace-events", (classes) => {
+      this.#classes = classes;
+      this.#refresh();
+    });
+    pubsub.namesChanged.on((kind, name, change) => {
+      const before = this.#keyspaceNames + this.#keyeventNames;
+      if (mayMatch(kind, name, KEYSPACE)) this.#keyspaceNames += change;
+      if (mayMatch(kind, name, KEYEVENT)) this.#keyeventNames += change;
+      if (this.#keyspaceNames + this.#keyeventNames !== before) this.#refresh();
+    });
     config.watch(
       "compat-version",
       (version) => (pubsub.ownMessagePosition = version === "8" ? "after" : undefined),
     );
   }
 
-  /** Returns true if an event is enabled and any client is subscribed to anything. */
+  /** While set, `published` is emitted even for notifications without a subscriber. */
+  setRecorded(isRecorded: boolean): void {
+    this.#isRecorded = isRecorded;
+    this.#refresh();
+  }
+
+  /** Returns true if an event is enabled and may have a recipient. */
   mayPublish(kind: number): boolean {
-    return this.#wanted.has(kind & CLASS_MASK) && this.pubsub.channelCount + this.pubsub.patternCount > 0;
+    return this.#wanted.has(kind & CLASS_MASK);
   }
 
   notify({ kind, database, key, replyOffset }: EngineEvent): void {
-    const event = EVENT_NAMES.get(kind);
-    if (event === undefined || !this.#wanted.has(kind & CLASS_MASK)) return;
+    if (!this.mayPublish(kind) || !EVENT_NAMES.has(kind)) return;
     if (this.conditions.isLoading) return; // the writes in an AOF were notified when they first ran
     const position = this.#positionOf(kind, replyOffset);
-    const name = bytesOf(event);
-    if (this.#classes.includes("K")) {
-      const channel = joinBytes([bytesOf(`__keyspace@${database}__:`), key]);
-      this.pubsub.publish("channel", channel, name, position);
-      this.published.emit(database, channel, name);
-    }
-    if (this.#classes.includes("E")) {
-      const channel = bytesOf(`__keyevent@${database}__:${event}`);
-      this.pubsub.publish("channel", channel, key, position);
-      this.published.emit(database, channel, key);
-    }
+    const { name, keyspacePrefix, keyeventChannel } = this.#textsOf(kind, database);
+    if (this.#sendsKeyspace) this.#publish(database, joinBytes([keyspacePrefix, key]), name, position);
+    if (this.#sendsKeyevent) this.#publish(database, keyeventChannel, key, position);
+  }
+
+  #publish(database: number, channel: Uint8Array, payload: Uint8Array, position: PushPosition): void {
+    this.pubsub.publish("channel", channel, payload, position);
+    if (this.#isRecorded) this.published.emit(database, channel, payload);
+  }
+
+  #textsOf(kind: number, database: number): EventTexts {
+    const id = (database << 16) | kind;
+    let texts = this.#texts.get(id);
+    if (texts !== undefined) return texts;
+    const name = EVENT_NAMES.get(kind)!;
+    texts = {
+      name: bytesOf(name),
+      keyspacePrefix: bytesOf(`${KEYSPACE}${database}__:`),
+      keyeventChannel: bytesOf(`${KEYEVENT}${database}__:${name}`),
+    };
+    this.#texts.set(id, texts);
+    return texts;
   }
 
   #positionOf(kind: number, replyOffset: number | undefined): PushPosition {
@@ -75,11 +124,12 @@ export class Notifications {
     return this.pushes.positionAt(replyOffset);
   }
 
-  #setClasses(classes: string): void {
-    this.#classes = /[KE]/.test(classes) ? classes : "";
+  #refresh(): void {
+    this.#sendsKeyspace = this.#classes.includes("K") && (this.#isRecorded || this.#keyspaceNames > 0);
+    this.#sendsKeyevent = this.#classes.includes("E") && (this.#isRecorded || this.#keyeventNames > 0);
     this.#wanted.clear();
     for (const [letter, eventClass] of Object.entries(EVENT_CLASSES)) {
-      const isWanted = this.#classes.includes(letter);
+      const isWanted = (this.#sendsKeyspace || this.#sendsKeyevent) && this.#classes.includes(letter);
       if (isWanted) this.#wanted.add(eventClass);
       this.memory.enableEvents(eventClass, isWanted);
     }

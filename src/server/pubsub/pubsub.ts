@@ -3,6 +3,7 @@
 //
 // When a slot leaves this node, the subscribers of its sharded channels are unsubscribed, so that they
 // subscribe at the new owner. A promoted replica keeps its subscriptions, and so does a bound connection.
+import { STATE_FOUND_LARGE } from "../../../assembly/abi.ts";
 import {
   type Interest,
   buildInterest,
@@ -16,6 +17,8 @@ import type { PubSub, SubscriptionKind } from "../../commands/subscriptions.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
+import type { Memory } from "../../engine/memory.ts";
+import { Emitter } from "../base/emitter.ts";
 import { connectionOf, type ClientConnection } from "../connections/client.ts";
 import type { ReplyBarrier } from "../connections/reply-barrier.ts";
 import { ChannelNames } from "./channel-names.ts";
@@ -39,6 +42,8 @@ const typeByte = (protocol: 2 | 3): string => (protocol === 3 ? ">" : "*");
 const HEADS = { channel: `3\r\n${bulk("message")}`, shard: `3\r\n${bulk("smessage")}` } as const;
 const patternHead = (pattern: string): string => `4\r\n${bulk("pmessage")}${bulk(pattern)}`;
 const NO_PATTERNS: readonly Pattern[] = [];
+/** With more recipients and patterns, a message is timed like a call on a large value (execution/call-timer.ts). */
+const MAX_QUICK_FAN_OUT = 32;
 
 /** Encodes a message for one subscription of one client. */
 export function encodeMessage(
@@ -71,6 +76,7 @@ interface PubSubParts {
   readonly pushes: Pushes;
   readonly replyBarrier: ReplyBarrier;
   readonly keys: Keys;
+  readonly memory: Memory;
 }
 
 interface PubSubCluster {
@@ -91,6 +97,8 @@ export class NodePubSub implements PubSub {
   /** Upward links. */
   cluster: PubSubCluster | undefined;
   slotStats!: { published(slot: number, bytes: number): void };
+  /** Emitted with 1 for the first subscriber of a name, and with -1 when the last one has left. */
+  readonly namesChanged = new Emitter<[kind: SubscriptionKind, name: string, change: 1 | -1]>();
   readonly #subscribers: Readonly<Record<"channel" | "shard", Map<string, Subscribers>>> = {
     channel: new Map(),
     shard: new Map(),
@@ -183,7 +191,9 @@ export class NodePubSub implements PubSub {
     if (!this.#hasSubscriptions(kind)) return 0;
     const name = this.#channelNames.read(args, 1);
     const patterns = this.#matching(kind, args.buffer, args.ptr(1), args.length(1));
-    return this.#publish(kind, name, patterns, args.buffer, args.ptr(2), args.length(2), "here");
+    const count = this.#publish(kind, name, patterns, args.buffer, args.ptr(2), args.length(2), "here");
+    if (count + this.patternCount > MAX_QUICK_FAN_OUT) this.parts.memory.setU32(STATE_FOUND_LARGE, 1);
+    return count;
   }
 
   #hasSubscriptions(kind: "channel" | "shard"): boolean {
@@ -257,6 +267,7 @@ export class NodePubSub implements PubSub {
 
   #addFirstSubscriber(kind: SubscriptionKind, name: string): Subscribers {
     this.#interest = undefined;
+    this.namesChanged.emit(kind, name, 1);
     this.cluster?.subscribed(subscriptionKey(kind, name));
     const subscribers: Subscribers = new Set();
     if (kind === "pattern") {
@@ -280,6 +291,7 @@ export class NodePubSub implements PubSub {
     const subscribers = this.subscribersOf(kind, name);
     if (subscribers?.delete(client) !== true || subscribers.size > 0) return;
     this.#interest = undefined;
+    this.namesChanged.emit(kind, name, -1);
     if (kind === "pattern") this.#patterns.delete(name);
     else this.#subscribers[kind].delete(name);
     if (kind === "shard") this.#shardChannelSlots.delete(name);

@@ -1,5 +1,6 @@
 // Records which clients may have cached which keys. A key stays until it changes or the table is too large.
 // IDs are not reused, so the IDs of closed clients remain until they are the majority for a key.
+import type { KeyFilter } from "../../engine/key-filter.ts";
 
 /** A smaller set of IDs is not searched for closed clients. */
 const MIN_PRUNED_IDS = 16;
@@ -11,7 +12,10 @@ export class TrackingTable {
   itemCount = 0;
 
   /** @param connectedIds the connected clients that have ever enabled tracking */
-  constructor(private readonly connectedIds: ReadonlySet<number>) {}
+  constructor(
+    private readonly connectedIds: ReadonlySet<number>,
+    private readonly filter?: KeyFilter,
+  ) {}
 
   get keyCount(): number {
     return this.#ids.size;
@@ -28,6 +32,7 @@ export class TrackingTable {
     else if (typeof before === "number") this.#ids.set(key, new Set([before, id]));
     else if (before.has(id)) return;
     else this.#prune(before.add(id));
+    if (before === undefined) this.filter?.add(key);
     this.itemCount++;
   }
 
@@ -41,6 +46,7 @@ export class TrackingTable {
     const found = this.#ids.get(key);
     if (found === undefined) return [];
     this.#ids.delete(key);
+    this.filter?.delete(key);
     const ids = typeof found === "number" ? [found] : [...found];
     this.itemCount -= ids.length;
     return ids;
@@ -57,6 +63,7 @@ export class TrackingTable {
 
   clear(): void {
     this.#ids.clear();
+    this.filter?.clear();
     this.itemCount = 0;
   }
 }

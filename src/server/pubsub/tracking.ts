@@ -3,6 +3,7 @@
 //
 // A request's changes are collected and sent when its reply is complete. The caller's own invalidations
 // follow the reply. Invalidations that are redirected to the caller usually precede it.
+import { CLASS_TRACKED } from "../../../assembly/abi.ts";
 import type { Client } from "../../commands/context.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
@@ -15,6 +16,8 @@ import {
   type TrackingRequest,
 } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
+import { KeyFilter } from "../../engine/key-filter.ts";
+import type { Memory } from "../../engine/memory.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -53,6 +56,7 @@ interface TrackingParts {
   readonly clients: Clients;
   readonly feed: KeyFeed;
   readonly gates: Gates;
+  readonly memory: Memory;
 }
 
 export class KeyTracking implements Tracking, KeyListener {
@@ -62,7 +66,7 @@ export class KeyTracking implements Tracking, KeyListener {
   maxKeys = 0;
   /** Connected clients that have ever enabled tracking. The table may contain their IDs. */
   readonly #members = new Set<number>();
-  readonly #table = new TrackingTable(this.#members);
+  readonly #table: TrackingTable;
   readonly #broadcasts = new Broadcasts();
   readonly #keyPositions = new KeyPositions();
   /** By row ID: 1 if the command does not reset the CLIENT CACHING flag. */
@@ -79,8 +83,12 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#preservesCachingFlag = Uint8Array.from(parts.table.rows, ({ container }) =>
       container?.command === clientRow ? 1 : 0,
     );
+    this.#table = new TrackingTable(this.#members, new KeyFilter(parts.memory, CLASS_TRACKED));
     parts.feed.add(this);
-    parts.config.watch("tracking-table-max-keys", (count) => (this.maxKeys = count));
+    parts.config.watch("tracking-table-max-keys", (count) => {
+      this.maxKeys = count;
+      this.#updateGate();
+    });
   }
 
   /** Returns the tracked keys, oldest first. */
@@ -100,6 +108,14 @@ export class KeyTracking implements Tracking, KeyListener {
     return this.#broadcasts.prefixCount;
   }
 
+  get prefixes(): readonly string[] {
+    return this.#broadcasts.prefixes;
+  }
+
+  get isFiltered(): boolean {
+    return this.prefixCount === 0;
+  }
+
   start(client: Client, request: TrackingRequest): void {
     const before = client.tracking;
     if (before === undefined) this.clientCount++;
@@ -114,6 +130,7 @@ export class KeyTracking implements Tracking, KeyListener {
     for (const prefix of client.tracking.prefixes) this.#broadcasts.remove(prefix, client.id);
     client.tracking = undefined;
     this.clientCount--;
+    this.parts.feed.refresh();
   }
 
   onClientClosed(client: Client): void {
@@ -134,12 +151,10 @@ export class KeyTracking implements Tracking, KeyListener {
   afterCommand(client: ClientConnection, id: number): void {
     if (this.#changes.length > 0)
       this.#invalidateForCaller(client, this.#repliesBeforeWrite(id) ? "after" : "before", "after");
+    if (client.tracking === undefined) return;
     this.#remember(client, id);
-    if (
-      client.transaction === undefined &&
-      client.tracking !== undefined &&
-      this.#preservesCachingFlag[id] === 0
-    )
+    this.#updateGate();
+    if (client.transaction === undefined && this.#preservesCachingFlag[id] === 0)
       client.tracking.hasCaching = false;
   }
 
@@ -154,7 +169,7 @@ export class KeyTracking implements Tracking, KeyListener {
    */
   flush(): void {
     if (!this.isActive || this.parts.feed.currentClient !== undefined) return;
-    this.#invalidateChanged();
+    if (this.#changes.length > 0) this.#invalidateChanged();
     this.broadcast();
   }
 
@@ -177,9 +192,18 @@ export class KeyTracking implements Tracking, KeyListener {
     return this.#table.keyCount > 0 || this.#broadcasts.prefixCount > 0;
   }
 
+  get #isOverLimit(): boolean {
+    return this.maxKeys > 0 && this.clientCount > 0 && this.#table.keyCount > this.maxKeys;
+  }
+
+  #updateGate(): void {
+    this.parts.gates.set(NEEDS_TRACKING, this.#isOverLimit);
+    if (!this.#isOverLimit) this.#overLimitCount = 0;
+  }
+
   #updateActive(): void {
     this.isActive = this.#members.size > 0;
-    this.parts.gates.set(NEEDS_TRACKING, this.isActive);
+    this.#updateGate();
     this.parts.feed.refresh();
     if (this.isActive) return;
     this.#table.clear();
@@ -267,10 +291,7 @@ export class KeyTracking implements Tracking, KeyListener {
    * Evicts and invalidates keys above `tracking-table-max-keys`. Called before each request and by the cron.
    */
   enforceKeyLimit(): void {
-    if (this.maxKeys === 0 || this.clientCount === 0 || this.#table.keyCount <= this.maxKeys) {
-      this.#overLimitCount = 0;
-      return;
-    }
+    if (!this.#isOverLimit) return this.#updateGate();
     this.#overLimitCount++;
     let effort = EVICTIONS_PER_CALL * this.#overLimitCount;
     while (effort-- > 0 && this.#table.keyCount > this.maxKeys) {

@@ -7,13 +7,14 @@ import {
   EVENT_EVICTED,
   EVENT_EXPIRED,
   STATE_EVENT_COUNT,
+  STATE_RECORD_COUNT,
   STATE_RECORD_LENGTH,
+  STATE_RECORD_PTR,
   STATE_SLOT,
   EVENT_FIELD_EXPIRED,
 } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
-import { eachRecord, recordBytes } from "../../engine/record.ts";
 import {
   ByteRange,
   type PropagationTarget,
@@ -153,9 +154,12 @@ export class Changes {
     // XREADGROUP may leave no record.
     if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return;
     this.flush();
-    const isSeveral = this.#unit.isEmpty && (planned !== undefined || this.#hasSeveralRecords());
+    const { memory } = this;
+    const isSeveral = planned !== undefined || memory.getU32(STATE_RECORD_COUNT) > 1;
+    const from = memory.getU32(STATE_RECORD_PTR);
+    const record = planned ?? this.#range.set(memory.bytes, from, from + memory.getU32(STATE_RECORD_LENGTH));
     this.loggedWrites++;
-    this.#unit.append(database, this.memory.slot, planned ?? recordBytes(this.memory), isSeveral);
+    this.#unit.append(database, memory.slot, record, isSeveral);
   }
 
   /** Logs the current request, which has published a message and changed no data. */
@@ -226,6 +230,8 @@ export class Changes {
   /** Reports a key event on behalf of a handler. */
   notify(database: number, kind: number, key: Slice | Uint8Array): void {
     if (!this.memory.isEventEnabled(kind)) return;
+    if (!(key instanceof Uint8Array) && this.memory.wasm.isChangeWanted(kind, key.ptr, key.length) === 0)
+      return;
     this.handleEvents();
     const bytes = key instanceof Uint8Array ? key : this.memory.copy(key);
     this.listener({ kind, database, slot: this.memory.slot, key: bytes, replyOffset: undefined });
@@ -283,12 +289,6 @@ export class Changes {
   get isInsideUnit(): boolean {
     this.flush();
     return this.#unit.hasRecords || this.#suspended?.hasRecords === true;
-  }
-
-  #hasSeveralRecords(): boolean {
-    let count = 0;
-    eachRecord(this.memory, () => count++);
-    return count > 1;
   }
 
   /** A running total of record bytes. Only differences are meaningful. */

@@ -1,5 +1,5 @@
-// Distributes key changes to client tracking, WATCH and other listeners. The engine reports every change
-// (assembly/keyspace/events.ts) only while a listener is active.
+// Distributes key changes to client tracking, WATCH and other listeners. The engine reports only the changes
+// that may concern a listener (assembly/keyspace/events.ts).
 import { CLASS_MODIFIED, EVENT_EVICTED, EVENT_EXPIRED } from "../../../assembly/abi.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
@@ -14,8 +14,10 @@ export interface KeyChangeSink {
 }
 
 export interface KeyListener extends KeyChangeSink {
-  /** True if the listener needs key events. */
+  /** True if the listener needs key events and the client that has caused them. */
   readonly isActive: boolean;
+  /** True if the listener's `KeyFilter` has all the keys that concern it. The engine then omits the others. */
+  readonly isFiltered?: boolean;
   /** The prefixes of the keys that concern the listener, one character per byte. Default: all keys. */
   readonly prefixes?: readonly string[];
   /**
@@ -41,13 +43,14 @@ export class KeyFeed implements KeyChangeSink {
     this.#listeners.push(listener);
   }
 
-  /** Call when a listener's `isActive`, `prefixes` or `fields` has changed. */
+  /** Call when a listener's `isActive`, `isFiltered`, `prefixes` or `fields` has changed. */
   refresh(): void {
-    const active = this.#listeners.filter((listener) => listener.isActive);
-    this.isActive = active.length > 0;
-    this.memory.filterModifiedKeys(active.length === 1 ? (active[0]!.prefixes ?? []) : []);
-    this.memory.filterModifiedFields(active.length === 1 ? active[0]!.fields : undefined);
-    this.memory.enableEvents(CLASS_MODIFIED, this.isActive);
+    this.isActive = this.#listeners.some(({ isActive }) => isActive);
+    const unfiltered = this.#listeners.filter(({ isActive, isFiltered }) => isActive && isFiltered !== true);
+    const prefixes = unfiltered.map((listener) => listener.prefixes ?? []);
+    this.memory.filterModifiedKeys(prefixes.some(({ length }) => length === 0) ? [] : prefixes.flat());
+    this.memory.filterModifiedFields(unfiltered.length === 1 ? unfiltered[0]!.fields : undefined);
+    this.memory.enableEvents(CLASS_MODIFIED, unfiltered.length > 0);
     if (!this.isActive) this.currentClient = undefined;
   }
 

@@ -1,6 +1,7 @@
 // Encodes the log records that are not a copy of a request's bytes: the commands of scripts, and commands that
 // their handler rewrites. Short records share one buffer, so a record is valid only until the next one.
 import type { Args } from "../../engine/args.ts";
+import { isAscii } from "../../resp/ascii.ts";
 import { bulkBytes, head, headerLength, writeAscii, writeBulk } from "../../resp/encode.ts";
 import type { Slice } from "../../resp/reply.ts";
 
@@ -55,7 +56,5 @@ export class RecordEncoder {
 }
 
 function isNonAsciiText(part: RecordPart): boolean {
-  if (typeof part !== "string") return false;
-  for (let i = 0; i < part.length; i++) if (part.charCodeAt(i) > 127) return true;
-  return false;
+  return typeof part === "string" && !isAscii(part);
 }

@@ -14,7 +14,7 @@ import { InnerRequests } from "../../../src/engine/inner.ts";
 import { Keys } from "../../../src/engine/keys.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
 import { Memory } from "../../../src/engine/memory.ts";
-import { eachRecord } from "../../../src/engine/record.ts";
+import { eachRecord } from "./records.ts";
 import { RequestArena } from "../../../src/engine/request-memory.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { Reply } from "../../../src/resp/reply.ts";

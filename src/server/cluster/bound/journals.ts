@@ -4,6 +4,7 @@ import type { PubSubMessage } from "../../../cluster/bus/pubsub.ts";
 import { FORWARD_ALL_MS } from "../../../cluster/handover.ts";
 import type { Handover, StreamPosition } from "../../../cluster/state/handovers.ts";
 import { monotonicMs } from "../../../io/clock.ts";
+import type { Notifications } from "../../pubsub/notifications.ts";
 import type { KeyFeed, KeyListener } from "../../writes/key-feed.ts";
 import { type Transfer, Journal } from "./journal.ts";
 
@@ -20,8 +21,16 @@ export class Journals implements KeyListener {
   /** The journals that still record, by database. */
   readonly #open = new Map<number, Journal>();
 
-  constructor(private readonly feed: KeyFeed) {
+  constructor(
+    private readonly feed: KeyFeed,
+    private readonly notifications: Notifications,
+  ) {
     feed.add(this);
+  }
+
+  #refresh(): void {
+    this.feed.refresh();
+    this.notifications.setRecorded(this.isActive);
   }
 
   get isActive(): boolean {
@@ -47,7 +56,7 @@ export class Journals implements KeyListener {
       this.#all.push(journal);
       this.#open.set(database, journal);
     }
-    this.feed.refresh();
+    this.#refresh();
   }
 
   onHandoverEnded(id: string, database: number, isTaken: boolean): void {
@@ -63,7 +72,7 @@ export class Journals implements KeyListener {
     if (journal?.phase !== "owning") return;
     journal.phase = transfer;
     this.#open.delete(database);
-    this.feed.refresh();
+    this.#refresh();
   }
 
   expire(): void {
@@ -80,7 +89,7 @@ export class Journals implements KeyListener {
     if (journal === undefined) return;
     this.#all = this.#all.filter((each) => each !== journal);
     if (this.#open.get(journal.database) === journal) this.#open.delete(journal.database);
-    this.feed.refresh();
+    this.#refresh();
   }
 
   /** The messages before a publisher's marker precede every valid ticket, unless the publisher was silent. */

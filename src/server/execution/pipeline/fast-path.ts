@@ -38,16 +38,7 @@ const ACKE = 0x656b6361;
 const DELR = 0x726c6564;
 
 interface FastPathParts extends Parts<
-  | "acl"
-  | "changes"
-  | "conditions"
-  | "eviction"
-  | "gates"
-  | "memory"
-  | "output"
-  | "replies"
-  | "table"
-  | "tracking"
+  "acl" | "changes" | "conditions" | "eviction" | "gates" | "memory" | "output" | "replies" | "table"
 > {
   readonly lookahead: Lookahead;
   readonly observer: CommandObserver;
@@ -101,14 +92,14 @@ export class FastPath {
 
   /** Returns false if something must see each request, or if the client's state changes what a request does. */
   isOpen(
-    { asking, isMaster, movedError, replyMode, transaction }: ClientConnection,
+    { asking, isMaster, movedError, replyMode, tracking, transaction }: ClientConnection,
     { timer }: CommandRunner,
   ): boolean {
-    const { memory, observer, tracking } = this.parts;
+    const { memory, observer } = this.parts;
     if (transaction !== undefined || asking || replyMode !== (isMaster ? "off" : "on")) return false;
     if (movedError !== undefined) return false;
     if (isMaster && memory.ceiling.isNear) return false; // values may have to shrink between the requests
-    if (tracking.isActive || timer.samplesEachCall) return false;
+    if (tracking !== undefined || timer.samplesEachCall) return false;
     return !observer.isTimingEachCall && !observer.hasMonitors && observer.hotKeys === undefined;
   }
 

@@ -15,7 +15,7 @@ function reportedKeys(prefixes: readonly string[], isWatching = false): string[]
   const peer = new Peer(node);
   for (const [i, prefix] of prefixes.entries())
     peer.must("FT.CREATE", `index${i}`, "PREFIX", 1, prefix, "SCHEMA", "f", "TAG");
-  if (isWatching) peer.must("WATCH", "watched");
+  if (isWatching) peer.must("WATCH", "other");
   const reported: string[] = [];
   node.layers.writes.feed.add({
     isActive: false,
@@ -30,8 +30,11 @@ test("keys that no index covers are not reported", () => {
   expect(reportedKeys(["doc:", "user:", LONG])).toEqual(["doc:1", "user:1", `${LONG}1`]);
 });
 
-test("an empty prefix, too many prefixes or another listener make the engine report all keys", () => {
+test("an empty prefix or too many prefixes make the engine report all keys", () => {
   expect(reportedKeys(["doc:", ""])).toEqual(KEYS);
   expect(reportedKeys(Array.from({ length: MAX_KEY_PREFIXES + 1 }, (_, i) => `${i}:`))).toEqual(KEYS);
-  expect(reportedKeys(["doc:"], true)).toEqual(KEYS);
+});
+
+test("a watched key is reported beside the keys of an index", () => {
+  expect(reportedKeys(["doc:"], true)).toEqual(["doc:1", "other"]);
 });
