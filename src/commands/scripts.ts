@@ -20,8 +20,8 @@ export interface Scripting {
    * @param keyCount the number of KEYS, which start at argument 3 and are followed by ARGV
    */
   run(ctx: Context, form: ScriptForm, keyCount: number): void;
-  /** Compiles and caches a script, and returns its digest. Throws a ReplyError if it does not compile. */
-  load(code: Uint8Array): string;
+  /** Compiles and caches the script in an argument, and returns its digest. Throws a ReplyError if it does not compile. */
+  loadArgument(index: number): string;
   find(digest: Uint8Array): { readonly code: Uint8Array } | undefined;
   flush(): void;
   /** Stops the running script. Throws a ReplyError if none is running or it cannot be killed. */

@@ -57,6 +57,8 @@ export class ScriptEngine {
   load(code: Uint8Array): Script {
     const script = this.#findOrAdd(code);
     this.scripts.pin(script);
+    this.#recent.delete(script);
+    this.#recent.add(script);
     return script;
   }
 
@@ -137,11 +139,13 @@ export class ScriptEngine {
     return this.scripts.find(bytes, 0, bytes.length);
   }
 
-  /** Empties the script cache and discards the interpreter. */
+  /** Empties the script cache. Keeps an interpreter that behaves like a new one, which takes milliseconds to create. */
   clear(): void {
+    if (this.#runtime?.isLarge || this.#runtime?.sandbox.lua.hasLibraryState) this.#runtime = undefined;
+    if (this.#runtime !== undefined) for (const script of this.scripts.all()) this.#release(script);
+    this.#runtime?.resetCollector();
     this.scripts.clear();
     this.#recent.clear();
-    this.#runtime = undefined;
   }
 
   /**

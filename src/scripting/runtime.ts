@@ -5,7 +5,7 @@ import type { CompatVersion } from "../resp/compatibility.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import { Values } from "./libraries/values.ts";
-import { LUA_GCSTEP, type Pointer } from "./lua/c-api.ts";
+import { LUA_GCSETPAUSE, LUA_GCSETSTEPMUL, LUA_GCSTEP, type Pointer } from "./lua/c-api.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { type ApiParts, pushRedisApi } from "./redis-api.ts";
 import { describeException } from "./sandbox/failures.ts";
@@ -14,6 +14,9 @@ import { CallArguments } from "./values/call-arguments.ts";
 import { Results } from "./values/results.ts";
 
 const LARGE_ARGUMENT_BYTES = 4096;
+const MAX_RETAINED_BYTES = 32 << 20;
+/** Lua's default for the collector's pause and step multiplier. */
+const COLLECTOR_PERCENT = 200;
 
 export interface RuntimeParts extends ApiParts {
   readonly args: Args;
@@ -94,6 +97,19 @@ export class ScriptRuntime {
   /** True if `compat-version` has changed, so that the `redis` table reports the wrong version. */
   get isOutdated(): boolean {
     return this.#compatVersion !== this.parts.host.compatVersion;
+  }
+
+  /** True if a flush should discard the interpreter, because WebAssembly memory never shrinks. */
+  get isLarge(): boolean {
+    return this.sandbox.lua.bytes.length > MAX_RETAINED_BYTES;
+  }
+
+  /** Restores the settings that scripts can change with `collectgarbage`, and collects all garbage. */
+  resetCollector(): void {
+    const { api, state } = this.sandbox.lua;
+    api.lua_gc(state, LUA_GCSETPAUSE, COLLECTOR_PERCENT);
+    api.lua_gc(state, LUA_GCSETSTEPMUL, COLLECTOR_PERCENT);
+    this.sandbox.collectGarbage();
   }
 
   /** Bytes used by Lua values. */

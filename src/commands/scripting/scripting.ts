@@ -35,8 +35,8 @@ export const evaluateDigest = runAs({ byDigest: true, isReadOnly: false });
 export const evaluateReadOnly = runAs({ byDigest: false, isReadOnly: true });
 export const evaluateDigestReadOnly = runAs({ byDigest: true, isReadOnly: true });
 
-export function load({ server }: Context, args: Args, reply: Reply): void {
-  reply.bulk(server.scripting.load(args.bytes(2)));
+export function load({ server }: Context, _args: Args, reply: Reply): void {
+  reply.bulk(server.scripting.loadArgument(2));
 }
 
 export function exists({ server }: Context, args: Args, reply: Reply): void {

@@ -33,9 +33,6 @@ const LOAD_TIME_FIELDS = [
 /** Fields of the `redis` table that are available only to EVAL scripts. */
 const EVAL_ONLY_FIELDS = ["breakpoint", "debug", "replicate_commands"];
 
-/** `clear` discards an interpreter whose memory is larger than this. */
-const MAX_RETAINED_BYTES = 32 << 20;
-
 const TIMEOUT: Verdict = { error: "ERR FUNCTION LOAD timeout" };
 
 interface FunctionRuntime {
@@ -139,9 +136,9 @@ export class FunctionEngine {
   clear(): void {
     this.#replace(new Catalogue());
     if (this.#current === undefined || this.#isSuspended) return;
-    const { sandbox } = this.#current.runtime;
-    if (sandbox.lua.bytes.length > MAX_RETAINED_BYTES) this.#current = undefined;
-    else sandbox.collectGarbage();
+    const { runtime } = this.#current;
+    if (runtime.isLarge) this.#current = undefined;
+    else runtime.sandbox.collectGarbage();
   }
 
   #replace(catalogue: Catalogue): void {

@@ -31,6 +31,8 @@ export const LUA_GCCOLLECT = 2;
 export const LUA_GCCOUNT = 3;
 export const LUA_GCCOUNTB = 4;
 export const LUA_GCSTEP = 5;
+export const LUA_GCSETPAUSE = 6;
+export const LUA_GCSETSTEPMUL = 7;
 
 export const LUA_MASKLINE = 4;
 export const LUA_MASKCOUNT = 8;

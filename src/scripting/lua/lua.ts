@@ -76,6 +76,8 @@ export class Lua {
   isInServer = false;
   /** True once an allocation has failed. */
   hasReachedLimit = false;
+  /** True once a script may have changed state that later scripts see: cjson's options, or the random generator. */
+  hasLibraryState = false;
   /**
    * Called every few milliseconds while a Lua library function runs, so that the server can abort a long
    * call. It must not call into Lua, but may throw.

@@ -45,6 +45,7 @@ export function registerRandom(lua: Lua, L: Pointer): void {
   };
   const randomFunction: HostFunction = (at) => {
     const count = api.lua_gettop(at);
+    lua.hasLibraryState = true;
     const fraction = random.next(); // a failing call also advances the generator
     if (count > 2) throw new LuaError("wrong number of arguments");
     let value: number;
@@ -56,6 +57,7 @@ export function registerRandom(lua: Lua, L: Pointer): void {
   };
   lua.register(L, "random", randomFunction);
   lua.register(L, "randomseed", (at) => {
+    lua.hasLibraryState = true;
     random.seed(integer(at, 1));
     return 0;
   });

@@ -2,8 +2,8 @@
 // WebAssembly module). The bytes go into a reusable block of engine memory, and each argument's address and
 // length go into the engine's argv table.
 import { STATE_ARGC } from "../../../assembly/abi.ts";
-import type { Memory } from "../../engine/memory.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
+import { copyBytes } from "../../resp/copies.ts";
 import { COPY_OVERRUN_BYTES, copyWords } from "../lua/word-copy.ts";
 import type { Lua } from "../lua/lua.ts";
 import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
@@ -11,6 +11,7 @@ import type { ScriptHost } from "../script-host.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const INITIAL_CAPACITY = 4096;
+const MAX_NUMBER_BYTES = 32;
 /** A block larger than this is freed at the start of the next call. */
 const MAX_RETAINED_CAPACITY = 1_048_576;
 /** The block size stops doubling at this limit, well before it would overflow 32 bits. */
@@ -29,11 +30,6 @@ const TEXT_LENGTH = 12;
 const TEXT = 16;
 
 export type BadArguments = "none" | "type" | "memory";
-
-function numberText(value: number, memory: Memory, host: ScriptHost): string {
-  if (Object.is(value, -0) && host.compatVersion === "7.0") return "-0";
-  return Number.isSafeInteger(value) ? String(value) : memory.doubleText(value);
-}
 
 export class CallArguments {
   #block = 0;
@@ -75,10 +71,8 @@ export class CallArguments {
         if (!this.#reserve(length)) return "memory";
         copyWords(u32, text + TEXT, memory.u32, this.#at, length);
       } else if (type === LUA_TNUMBER) {
-        const text = numberText(f64[value >>> 3]!, memory, this.host);
-        ({ length } = text);
-        if (!this.#reserve(length)) return "memory";
-        for (let at = 0; at < length; at++) memory.bytes[this.#at + at] = text.charCodeAt(at);
+        if (!this.#reserve(MAX_NUMBER_BYTES)) return "memory";
+        length = this.#writeNumber(f64[value >>> 3]!);
       } else return "type";
       memory.u32[argv + i * 2] = this.#at;
       memory.u32[argv + i * 2 + 1] = length;
@@ -86,6 +80,19 @@ export class CallArguments {
     }
     memory.u32[ARGC] = count;
     return undefined;
+  }
+
+  /** Returns the length of the number's text. */
+  #writeNumber(value: number): number {
+    const { bytes, wasm } = this.requests.memory;
+    const at = this.#at;
+    if (!Number.isSafeInteger(value)) {
+      const from = wasm.scoreText(value) + 1; // after the length
+      return copyBytes(bytes, from, from + bytes[from - 1]!, bytes, at) - at;
+    }
+    const text = Object.is(value, -0) && this.host.compatVersion === "7.0" ? "-0" : String(value);
+    for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+    return text.length;
   }
 
   #shrink(): void {

@@ -23,6 +23,34 @@ test("EVAL caches a recent script again after SCRIPT FLUSH", () => {
   expect(peer.ask("EVALSHA", digest("sha1", "return 1"), 0)).toBe(":1\r\n");
 });
 
+test.each([
+  "math.random()",
+  "math.randomseed(7)",
+  "cjson.encode_number_precision(3)",
+  "cjson.encode_sparse_array(true)",
+  "collectgarbage('setpause', 500) collectgarbage('setstepmul', 500)",
+  "collectgarbage('stop')",
+])("SCRIPT FLUSH undoes %s", (change) => {
+  const probe = `
+    for i = 1, 100000 do local garbage = {} end
+    return {math.random(1e9), cjson.encode(1 / 3), (cjson.encode_sparse_array()), collectgarbage('count') < 1000,
+      collectgarbage('setpause', 200), collectgarbage('setstepmul', 200)}`;
+  const peer = new Peer(bareNode(scope));
+  peer.must("EVAL", change, 0);
+  peer.must("SCRIPT", "FLUSH");
+  const reply = peer.ask("EVAL", probe, 0);
+  expect(reply).toStartWith("*6");
+  expect(reply).toBe(new Peer(bareNode(scope)).ask("EVAL", probe, 0));
+});
+
+test("SCRIPT FLUSH frees the compiled scripts and keeps a small interpreter", () => {
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  for (let i = 0; i < 100; i++) peer.must("SCRIPT", "LOAD", `return '${String(i).padEnd(10_000)}'`);
+  peer.must("SCRIPT", "FLUSH");
+  expect(node.layers.execution.scripting.facts.memoryBytes).toBeWithin(1, 100_000);
+});
+
 test("a recent script is found after the engine's memory has grown", () => {
   const node = bareNode(scope);
   const peer = new Peer(node);

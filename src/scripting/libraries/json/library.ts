@@ -19,15 +19,17 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   /** Returns the address of the options block of the `cjson` table that the running function belongs to. */
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
-  const checkMaxArguments = (L: Pointer, count: number): void => {
+  /** Every function that sets options calls this first. */
+  const beginSetter = (L: Pointer, count: number): void => {
     if (api.lua_gettop(L) > count) raiseArgumentError(lua, L, count + 1, "found too many arguments");
     api.lua_settop(L, count);
+    lua.hasLibraryState = true;
   };
   /** Wraps an option setter that takes at most one argument. */
   const withOptionalArgument =
     (set: (L: Pointer) => number): HostFunction =>
     (L) => {
-      checkMaxArguments(L, 1);
+      beginSetter(L, 1);
       return set(L);
     };
 
@@ -50,7 +52,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
       return 1;
     },
     encode_sparse_array(L) {
-      checkMaxArguments(L, 3);
+      beginSetter(L, 3);
       enumOption(L, 1, OPTIONS.sparseConvert);
       integerOption(L, 2, OPTIONS.sparseRatio, 0, MAX_INT);
       integerOption(L, 3, OPTIONS.sparseSafe, 0, MAX_INT);

@@ -120,6 +120,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     return { count: scripts.count, codeBytes: scripts.codeBytes, memoryBytes };
   }
 
+  loadArgument(index: number): string {
+    const recent = this.#engine.findRecent(index);
+    return recent?.isEvictable === false ? recent.name : this.load(this.parts.args.bytes(index));
+  }
+
   load(code: Uint8Array): string {
     const engine = this.#engine;
     const isLoaded = engine.find(this.sha1(code))?.isEvictable === false;
