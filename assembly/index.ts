@@ -34,6 +34,7 @@ export { moveSlot } from "./keyspace/moveslot";
 export { flushDatabase, flushSlot, slotKeys } from "./keyspace/flush";
 export { resetReleasedObjects, releaseWaiting, releasedObjects, waitingObjects } from "./keyspace/lazyfree";
 export { listSlot, scan, scanSlot } from "./keyspace/scan";
+export { replyKeys, replyScanned } from "./keyspace/scanreply";
 export { stepItems } from "./keyspace/steps";
 export { collectNewKeys, takeNewKeys } from "./keyspace/newkeys";
 export { randomKey } from "./keyspace/randomkey";
@@ -67,7 +68,7 @@ export {
   kindVersion,
 } from "./kinds/extended";
 export { fieldOf, setField } from "./hash/access";
-export { collectionOf, freeElements, listElements, setList } from "./host/collection";
+export { collectionOf, freeElements, listElements, patternValueOf, setList } from "./host/collection";
 // Fault injection and introspection
 export { fault, inspect } from "./keyspace/fault";
 export { listNode, listpackElement } from "./host/listpacks";
@@ -101,9 +102,11 @@ export { slotBytes } from "./host/slotbytes";
 export { rdbExpand } from "./rdb/read";
 export { rdbText, setRdbCompression } from "./rdb/write";
 // Commands
-export { get, psetex, set, setex, setnx, strlen } from "./string/strings";
+export { get, setnx, strlen } from "./string/strings";
+export { getset, psetex, set, setex } from "./string/set";
+export { getdel, getex } from "./string/getex";
 export { append, getrange, setrange } from "./string/ranges";
-export { decr, decrby, incr, incrby } from "./string/counters";
+export { decr, decrby, incr, incrby, incrbyfloat } from "./string/counters";
 export { checkRoomForPairs, del, exists, mget, mset, msetnx, touch } from "./string/manykeys";
 export { getbit, setbit } from "./bitmap/bits";
 export { bitcount, bitpos } from "./bitmap/range";
@@ -121,12 +124,12 @@ export {
   geosearchstore,
 } from "./geo/search";
 export { restore } from "./rdb/restore";
-export { expire, pexpire, pexpireat } from "./keys/expire";
+export { expire, expireat, pexpire, pexpireat } from "./keys/expire";
 export { dbsize, expiretime, persist, pexpiretime, pttl, ttl, type } from "./keys/keys";
 export { hdel, hmset, hset, hsetnx } from "./hash/hashes";
 export { hexists, hget, hlen, hmget, hstrlen } from "./hash/read";
 export { hgetall, hkeys, hvals } from "./hash/whole";
-export { hincrby } from "./hash/counter";
+export { hincrby, hincrbyfloat } from "./hash/counter";
 export { hrandfield } from "./hash/random";
 export { hscan } from "./hash/scan";
 export { hexpire, hexpireat, hgetdel, hgetex, hpersist, hpexpire, hpexpireat } from "./hash/expire";

@@ -14,7 +14,6 @@ import { multiply, productHigh } from "./wide";
 
 const DIGITS: i32 = 17;
 const TEN_POW_17: u64 = 100000000000000000;
-const TEN_POW_8: u64 = 100000000;
 const SCRATCH: usize = memory.data(24);
 
 /** The length of the longest text: -123456789012345670000000. */
@@ -129,7 +128,7 @@ function scale(mantissa: u64, exponent: i32, power: i32): u64 {
 }
 
 /** Returns the 128-bit number (high, low) / 2^by, rounded half to even. Requires 0 < by < 128. */
-function shiftRight(high: u64, low: u64, by: i32): u64 {
+export function shiftRight(high: u64, low: u64, by: i32): u64 {
   let quotient: u64 = 0;
   let rest: u64 = 0; // the highest 64 bits that were shifted out
   let isSticky = false; // true if any lower bit that was shifted out is set
@@ -152,14 +151,9 @@ function shiftRight(high: u64, low: u64, by: i32): u64 {
  * Writes the digits in %g format, without trailing zeros. `first` is the decimal exponent of the first digit.
  */
 function formatDigits(digits: u64, first: i32, precision: i32, at: usize): u32 {
-  let rest = digits;
-  let count = precision;
-  if (rest % TEN_POW_8 == 0) {
-    rest /= TEN_POW_8;
-    count -= 8;
-  }
-  for (; rest % 10 == 0; rest /= 10) count--;
-  render(rest, SCRATCH);
+  // Trimming the text is cheaper than a 64-bit division for each zero.
+  let count = <i32>render(digits, SCRATCH);
+  while (load<u8>(SCRATCH + count - 1) == 48) count--;
   if (first < -4 || first >= precision) return formatScientific(count, first, at, true);
   return formatPlain(count, first, at);
 }

@@ -1,4 +1,4 @@
-// Redis-style glob matching on bytes, for the MATCH option of HSCAN, SSCAN and ZSCAN. Supports `*`, `?`,
+// Redis-style glob matching on bytes, for KEYS and the MATCH option of the scans. Supports `*`, `?`,
 // `[a-z]`, `[^a]` and `\` escapes. An unterminated character class is not an error: it extends to the end of
 // the pattern.
 
@@ -20,12 +20,19 @@ export function matchesGlob(pattern: usize, patternLength: u32, text: usize, len
   const end = text + length;
   let at = text;
   let p = pattern;
+  // Most patterns start with a literal prefix, which rejects most texts.
+  for (; p < patternEnd && at < end; p++, at++) {
+    const byte = load<u8>(p);
+    if (byte == STAR || byte == QUESTION || byte == OPEN || byte == BACKSLASH) break;
+    if (byte != load<u8>(at)) return false;
+  }
   // Backtrack only to the most recent star: it can absorb any bytes that an earlier star could.
   let star: usize = 0;
   let starAt: usize = 0;
   while (at < end) {
     if (p < patternEnd && load<u8>(p) == STAR) {
       star = ++p;
+      if (star == patternEnd) return true;
       starAt = at;
     } else if (p < patternEnd && matchesByte(p, patternEnd, load<u8>(at))) {
       p = next;

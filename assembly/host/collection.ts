@@ -23,6 +23,8 @@ import { Entry } from "../table/entry";
 import { lookup, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 import { WHOLE_TEXT } from "../rdb/text";
+import { fieldOf } from "../hash/access";
+import { returnString } from "../keyspace/access";
 import { hasRoomToPush } from "../list/lists";
 import { List, createList, openList, pushElement } from "../list/value";
 import { convertBeforeGrowth } from "../list/encoding";
@@ -113,6 +115,34 @@ function add(ptr: usize, size: u32): bool {
   Bytes.copy(block + length + HEAD, ptr, size);
   length += need;
   return true;
+}
+
+/**
+ * Reads the string or the hash field that a BY or GET pattern names for an element, and returns it by reference.
+ * @param star the offset of the star in the pattern
+ * @param arrow the offset of the `->` before a field name, or else the pattern's length
+ * @returns 1, 0 if the value is missing or the key has another type, or a REFUSED_ code
+ */
+export function patternValueOf(
+  pattern: usize,
+  patternLength: u32,
+  star: u32,
+  arrow: u32,
+  element: usize,
+  size: u32,
+): i32 {
+  const keyLength = arrow - 1 + size;
+  const key = alloc(max(keyLength, 1));
+  if (key == 0) return REFUSED_OUT_OF_MEMORY;
+  Bytes.copy(key, pattern, star);
+  Bytes.copy(key + star, element, size);
+  Bytes.copy(key + star + size, pattern + star + 1, arrow - star - 1);
+  const entry = lookupRead(slotOf(key, keyLength), key, keyLength);
+  let status = 0;
+  if (entry != 0 && arrow == patternLength) status = returnString(entry);
+  else if (entry != 0) status = fieldOf(key, keyLength, pattern + arrow + 2, patternLength - arrow - 2);
+  free(key);
+  return status == REFUSED_WRONG_TYPE ? 0 : status;
 }
 
 /**

@@ -184,9 +184,12 @@ function mergeAll(): i32 {
 
 /** Merges REGISTERS into the sparse draft. Returns false if the result needs the dense encoding. */
 function raiseAll(): bool {
-  for (let index: u32 = 0; index < REGISTER_COUNT; index++) {
-    const rank = <u32>load<u8>(REGISTERS + index);
-    if (rank != 0 && raiseSparse(index, rank) == TOO_DENSE) return false;
+  for (let first: u32 = 0; first < REGISTER_COUNT; first += 16) {
+    const nonzero = i8x16.bitmask(i8x16.ne(v128.load(REGISTERS + first), i8x16.splat(0)));
+    for (let left = nonzero; left != 0; left &= left - 1) {
+      const index = first + ctz(left);
+      if (raiseSparse(index, load<u8>(REGISTERS + index)) == TOO_DENSE) return false;
+    }
   }
   return true;
 }

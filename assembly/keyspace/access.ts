@@ -62,7 +62,11 @@ export function typeAndEncodingOf(key: usize, length: u32, mode: u32): u32 {
  */
 export function stringOf(key: usize, length: u32, mode: u32): i32 {
   const entry = lookupByMode(key, length, mode);
-  if (entry == 0) return 0;
+  return entry == 0 ? 0 : returnString(entry);
+}
+
+/** Like `stringOf`, for the entry of an existing key. */
+export function returnString(entry: usize): i32 {
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
   store<u32>(STATE_RESULT_LENGTH, stringLength(entry));
   store<u32>(STATE_RESULT_PTR, <u32>stringBytes(entry, DIGITS));

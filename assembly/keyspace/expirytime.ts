@@ -1,14 +1,13 @@
-// Reads the expiry time of a request, for the shortcuts of SET, SETEX and EXPIRE.
+// Reads the expiry time of a request, for the shortcuts of SET, GETEX and EXPIRE.
 import { STATE_COMMAND_MS } from "../abi";
 import { parse, parsed } from "../base/integers";
-import { Args } from "../wire/args";
+import { Args, isWord } from "../wire/args";
 
-/** The units of a time argument: milliseconds per unit of a relative time, or Unix milliseconds. */
+/** The units of a time argument: milliseconds per unit, negated for a Unix time. */
 export const SECONDS: i64 = 1000;
 export const MILLISECONDS: i64 = 1;
-export const UNIX_MS: i64 = 0;
-/** The handlers take longer keys and values, because they copy them only if the write is logged. */
-export const MAX_RECORDED_BYTES: u32 = 4096;
+export const UNIX_SECONDS: i64 = -1000;
+export const UNIX_MS: i64 = -1;
 /** Up to this number, also of seconds, the expiry time in milliseconds is exact in a double. */
 const MAX_EXACT_TIME: i64 = 0x40000000000;
 
@@ -16,6 +15,15 @@ const MAX_EXACT_TIME: i64 = 0x40000000000;
 export function futureTimeAt(index: u32, unit: i64): f64 {
   if (!parse(Args.ptr(index), Args.length(index)) || parsed <= 0 || parsed > MAX_EXACT_TIME) return 0;
   const nowMs = load<f64>(STATE_COMMAND_MS);
-  const atMs = unit == UNIX_MS ? <f64>parsed : nowMs + <f64>(parsed * unit);
+  const atMs = <f64>(parsed * abs(unit)) + (unit < 0 ? 0 : nowMs);
   return atMs > nowMs ? atMs : 0;
+}
+
+/** Like `futureTimeAt`, for the option EX, PX, EXAT or PXAT at `index`. Returns 0 for any other argument. */
+export function optionTimeAt(index: u32): f64 {
+  if (index + 1 >= Args.count()) return 0;
+  if (isWord(index, "EX")) return futureTimeAt(index + 1, SECONDS);
+  if (isWord(index, "PX")) return futureTimeAt(index + 1, MILLISECONDS);
+  if (isWord(index, "EXAT")) return futureTimeAt(index + 1, UNIX_SECONDS);
+  return isWord(index, "PXAT") ? futureTimeAt(index + 1, UNIX_MS) : 0;
 }

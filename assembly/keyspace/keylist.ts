@@ -46,6 +46,15 @@ export abstract class List {
   @inline static count(): u32 {
     return count;
   }
+  @inline static key(index: u32): usize {
+    return load<u32>(list + index * TRIPLE);
+  }
+  @inline static keyLength(index: u32): u32 {
+    return load<u32>(list + index * TRIPLE, 4);
+  }
+  @inline static type(index: u32): i32 {
+    return load<i32>(list + index * TRIPLE, 8);
+  }
 }
 
 /**

@@ -11,7 +11,7 @@ import { Database } from "./database";
 import { hasExpired } from "./expiry";
 import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/scangroups";
 import { List, addToList, beginList, endList } from "./keylist";
-import { TableRecord } from "../table/record";
+import { TABLE_RECORD, TableRecord } from "../table/record";
 
 /**
  * Maximum number of cache lines of hash table buckets to visit per requested key. The limit keeps the scan of
@@ -45,13 +45,14 @@ export function scan(slot: u32, group: u32, budget: u32, withExpired: bool): i32
     const record = Database.slot(db, at);
     if (TableRecord.count(record) == 0) {
       from = 0;
-    } else {
-      do {
-        const currentGroup = from;
-        from = nextScanGroup(record, currentGroup);
-        if (!listGroup(record, currentGroup)) return REFUSED_OUT_OF_MEMORY;
-      } while (from != 0 && List.count() < budget && <u64>visited < maxVisited);
+      at += countEmptySlots(record, 128 - (at & 127));
+      continue;
     }
+    do {
+      const currentGroup = from;
+      from = nextScanGroup(record, currentGroup);
+      if (!listGroup(record, currentGroup)) return REFUSED_OUT_OF_MEMORY;
+    } while (from != 0 && List.count() < budget && <u64>visited < maxVisited);
     if (from == 0) at++;
     if (List.count() >= budget || <u64>visited >= maxVisited) {
       store<f64>(STATE_RESULT_NUMBER, at == <u32>SLOT_COUNT ? 0 : <f64>from * <f64>SLOT_COUNT + <f64>at);
@@ -60,6 +61,19 @@ export function scan(slot: u32, group: u32, budget: u32, withExpired: bool): i32
   }
   store<f64>(STATE_RESULT_NUMBER, 0);
   return endList();
+}
+
+/** Counts up to `limit` consecutive empty slots. Most slots of a small database are empty, so four are tested at once. */
+function countEmptySlots(first: usize, limit: u32): u32 {
+  const end = first + limit * TABLE_RECORD;
+  let at = first;
+  for (; end - at >= 4 * TABLE_RECORD; at += 4 * TABLE_RECORD) {
+    const low = TableRecord.count(at) | TableRecord.count(at + TABLE_RECORD);
+    const high = TableRecord.count(at + 2 * TABLE_RECORD) | TableRecord.count(at + 3 * TABLE_RECORD);
+    if ((low | high) != 0) break;
+  }
+  while (at < end && TableRecord.count(at) == 0) at += TABLE_RECORD;
+  return <u32>(at - first) / TABLE_RECORD;
 }
 
 /**

@@ -1,7 +1,10 @@
-// INCR, DECR, INCRBY and DECRBY. Integer-encoded values are updated in place.
+// INCR, DECR, INCRBY, DECRBY and INCRBYFLOAT. Integer-encoded values are updated in place.
 import {
   ENCODING_INT,
   EVENT_INCRBY,
+  EVENT_INCRBYFLOAT,
+  LEFT_TO_HANDLER,
+  RECORDED,
   REFUSED_DECREMENT_OVERFLOW,
   REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
@@ -9,12 +12,16 @@ import {
   REFUSED_WRONG_TYPE,
 } from "../abi";
 import { Args } from "../wire/args";
-import { Entry, isString } from "../table/entry";
+import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
-import { lookupWrite } from "../keyspace/expiry";
+import { lookupPeek, lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
-import { KEEP_EXPIRY, storeInteger } from "../keyspace/stringvalue";
+import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger } from "../wire/reply";
+import { addDecimals, SUM } from "../base/longdouble";
+import { Record } from "../wire/record";
+import { prepareRewrite } from "../keyspace/rewrite";
+import { recordSet } from "./set";
+import { DIGITS, KEEP_EXPIRY, storeInteger, storePlain } from "../keyspace/stringvalue";
 
 /** INCR key */
 export function incr(): i32 {
@@ -57,4 +64,24 @@ function add(by: i64): i32 {
   Events.changed(EVENT_INCRBY, Args.ptr(1), Args.length(1));
   replyInteger(sum);
   return 1;
+}
+
+/** INCRBYFLOAT key increment. The handler takes the errors, and the numbers that `addDecimals` does not cover. */
+export function incrbyfloat(): i32 {
+  const key = Args.ptr(1);
+  const keyLength = Args.length(1);
+  const old = lookupPeek(Args.slot(), key, keyLength);
+  if (old != 0 && !isString(old)) return LEFT_TO_HANDLER;
+  const value: usize = old == 0 ? 0 : stringBytes(old, DIGITS);
+  const length = addDecimals(value, old == 0 ? 0 : stringLength(old), Args.ptr(2), Args.length(2));
+  if (length == 0) return LEFT_TO_HANDLER;
+  const refused = prepareRewrite(0);
+  if (refused < 0) return refused;
+  const entry = lookupWrite(Args.slot(), key, keyLength);
+  if (!storePlain(Args.slot(), key, keyLength, entry, SUM, length, KEEP_EXPIRY)) return REFUSED_OUT_OF_MEMORY;
+  Events.changed(EVENT_INCRBYFLOAT, key, keyLength);
+  replyBulk(SUM, length);
+  recordSet(4, SUM, length);
+  Record.text("KEEPTTL");
+  return 1 | RECORDED;
 }

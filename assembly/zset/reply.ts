@@ -2,7 +2,16 @@
 // array of alternating members and scores, and RESP3 uses an array of [member, score] pairs.
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../abi";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyDouble } from "../wire/reply";
-import { cellLength, cellMember, cellScore, nextCell, previousCell, readCell, seekCell } from "./zset";
+import {
+  cellLength,
+  cellMember,
+  cellScore,
+  nextCell,
+  previousCell,
+  readCell,
+  readCellMember,
+  seekCell,
+} from "./zset";
 
 /** Returns true if each member-score pair is an array of its own (RESP3). */
 export function pairsAreNested(): bool {
@@ -42,7 +51,8 @@ export function replyElements(
  * Replies with the member at the iteration cursor (`seekCell` in zset.ts). Returns false if out of memory.
  */
 export function replyCell(withScores: bool, isNested: bool): bool {
-  readCell();
+  if (withScores) readCell();
+  else readCellMember();
   if (!Reply.reserve(cellLength + 3 * MAX_LINE_BYTES)) return false;
   if (isNested) replyArray(2);
   replyBulk(cellMember, cellLength);

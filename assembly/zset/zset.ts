@@ -126,14 +126,18 @@ export function seekCell(rank: u32): void {
  * the next read overwrites.
  */
 export function readCell(): void {
+  cellScore = isPacked ? packedScore(position) : Leaf.score(position, index);
+  readCellMember();
+}
+
+/** Like `readCell`, without the score, which a listpack may store as text. */
+export function readCellMember(): void {
   if (isPacked) {
-    cellScore = packedScore(position);
     readText(position);
     cellMember = elementPtr;
     cellLength = elementLength;
   } else {
     const item = Leaf.item(position, index);
-    cellScore = Leaf.score(position, index);
     cellMember = Item.key(item);
     cellLength = Item.keyLength(item);
   }

@@ -22,12 +22,17 @@ export function integerAt(args: Args, index: number): bigint {
   return value;
 }
 
+/** Like `integerAt`, but rounds values beyond 2^53, and allocates no BigInt for the others. */
+export function roundedIntegerAt(args: Args, index: number): number {
+  return args.number(index) ?? Number(integerAt(args, index));
+}
+
 /**
  * Parses an argument as a signed 32-bit integer. If `error` is given, it is thrown instead of the standard
  * errors.
  */
 export function intAt(args: Args, index: number, error?: ReplyError): number {
-  const value = args.integer(index);
+  const value = args.number(index) ?? args.integer(index);
   if (value === undefined) throw error ?? NOT_INTEGER;
   if (value < INT_MIN || value > INT_MAX) throw error ?? outOfRange(INT_MIN, INT_MAX);
   return Number(value);
@@ -38,6 +43,8 @@ export function intAt(args: Args, index: number, error?: ReplyError): number {
  * timeout.
  */
 export function timeoutAt(ctx: Context, args: Args, index: number): number {
+  const small = args.number(index);
+  if (small !== undefined && small >= 0) return small;
   const value = args.integer(index);
   if (value === undefined) throw NOT_A_TIMEOUT;
   return checkedTimeoutMs(ctx, value);

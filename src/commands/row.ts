@@ -183,7 +183,7 @@ export interface Command {
    * The command writes its reply before it modifies the key that it reads. If the change causes a push
    * message to the same connection, such as a tracking invalidation, that message follows the reply. Without
    * this flag, the push message precedes the reply. With "ifItReads", only the forms that read the key reply first, and
-   * the engine serves none of those.
+   * the engine serves those only while they cause no notification.
    */
   readonly repliesFirst?: true | "ifItReads";
   /**

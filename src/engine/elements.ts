@@ -32,9 +32,16 @@ export class Elements {
     return { ptr: address + 4, length: this.memory.getU32(address) };
   }
 
-  /** Returns an element as a view that is valid until the next engine call. */
-  view(index: number): Uint8Array {
-    const address = this.#addresses[index]!;
-    return this.memory.bytes.subarray(address + 4, address + 4 + this.memory.getU32(address));
+  /** Compares two elements bytewise. With `stopsAtZero`, an element ends at its first NUL byte, like a C string. */
+  compare(a: number, b: number, stopsAtZero: boolean): number {
+    const { bytes } = this.memory;
+    const x = this.at(a);
+    const y = this.at(b);
+    const end = stopsAtZero ? 0 : -1;
+    for (let i = 0; ; i++) {
+      const left = i < x.length ? bytes[x.ptr + i]! : end;
+      const right = i < y.length ? bytes[y.ptr + i]! : end;
+      if (left !== right || left === end) return left - right;
+    }
   }
 }

@@ -13,6 +13,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { NOVALUES_OUTSIDE_HSCAN, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
+import { Glob } from "../../resp/glob.ts";
 import { readScanOptions, type ScanOptions } from "../generic/scan.ts";
 import { clusterOf } from "./info.ts";
 import { slotAt } from "./slot-arguments.ts";
@@ -27,6 +28,7 @@ const CURSOR = /^([^-]*)-\{[^}]*\}-(\d{1,20})$/;
 const SLOTS = BigInt(SLOT_COUNT);
 
 interface Options extends ScanOptions {
+  readonly pattern: Uint8Array | undefined;
   readonly slot: number | undefined;
   readonly typeCode: TypeCode | undefined;
 }
@@ -67,10 +69,11 @@ function readOptions(keys: Keys, args: Args): Options {
     if (slot !== undefined) throw SLOT_REPEATED;
     slot = slotAt(args, index + 1);
   });
-  if (options.type === undefined) return { ...options, slot, typeCode: undefined };
+  const pattern = options.patternAt === undefined ? undefined : args.bytes(options.patternAt);
+  if (options.type === undefined) return { ...options, pattern, slot, typeCode: undefined };
   const typeCode = keys.inspection.typeNamed(options.type);
   if (typeCode === undefined) throw new ReplyError(`ERR unknown type name '${options.type}'`);
-  return { ...options, slot, typeCode };
+  return { ...options, pattern, slot, typeCode };
 }
 
 /** Returns undefined for the cursor that starts a scan. */
@@ -106,9 +109,10 @@ function scanSlots(
   keys: Keys,
   from: Cursor,
   last: number,
-  { glob, count, typeCode }: Options,
+  { pattern, count, typeCode }: Options,
   found: Uint8Array[],
 ): Cursor {
+  const glob = pattern && new Glob(pattern);
   const matching: Uint8Array[] = [];
   const next = keys.databases.scan(from.position * SLOTS + BigInt(from.slot), count, (key, code) => {
     if (typeCode !== undefined && code !== typeCode) return;

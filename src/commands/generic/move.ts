@@ -26,14 +26,14 @@ import { intAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { requireSameShard } from "./same-shard.ts";
 
-function isSame(args: Args, a: number, b: number): boolean {
-  return args.latin1(a) === args.latin1(b);
+function isSameKey({ keys }: Context, args: Args): boolean {
+  return keys.values.areEqual(args.at(1), args.at(2));
 }
 
 export function rename(ctx: Context, args: Args, reply: Reply): void {
   const from = args.at(1);
   if (!ctx.keys.has(from)) throw NO_SUCH_KEY;
-  if (!isSame(args, 1, 2)) {
+  if (!isSameKey(ctx, args)) {
     ctx.keys.rename(from, args.at(2));
     notifyRename(ctx, args);
     ctx.changed();
@@ -87,7 +87,7 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
   // During an atomic slot migration, the target node replays the source node's writes in a staging database.
   // A copy to `DB 0` must stay in that database until the target node owns the slot.
   const target = named === undefined || stagingName(here) !== undefined ? here : named;
-  if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
+  if (target === here && isSameKey(ctx, args)) throw SAME_OBJECT;
   const from = args.at(1);
   const to = args.at(2);
   if (target !== here) requireSameShard(ctx, [here, from], [target, to]);

@@ -73,6 +73,7 @@ export const generic = family("generic", [
     history: [["7.0.0", "`NX`, `XX`, `GT` and `LT` make the change depend on the current expiry time."]],
     repliesFirst: true,
     run: expireat,
+    shortcut: engine.expireat,
   },
   {
     name: "expiretime",

@@ -1,41 +1,19 @@
 // KEYS, SCAN and RANDOMKEY: commands that enumerate the keyspace.
 import { TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import type { TypeCode } from "../../engine/keyspace/value-types.ts";
 import type { CompatVersion } from "../../resp/compatibility.ts";
 import { INVALID_CURSOR, NOVALUES_OUTSIDE_HSCAN, SYNTAX } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
-import { integerAt } from "../arguments.ts";
+import { roundedIntegerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { Glob } from "../../resp/glob.ts";
 import { slotAt } from "../../engine/keyspace/databases.ts";
 
-/** Collects matching keys as address-length pairs, to avoid allocating an object per key. */
-class Found {
-  #pairs: number[] = [];
+/** Returns the pattern at `index`, or undefined if all keys match. Unlike other patterns, `*` matches the empty key. */
+const filterAt = (args: Args, index: number | undefined): Slice | undefined =>
+  index === undefined || args.equals(index, "*") ? undefined : args.at(index);
 
-  add(key: Slice): void {
-    this.#pairs.push(key.ptr, key.length);
-  }
-
-  /**
-   * Writes the keys as an array of bulk strings. The addresses are still valid because the keyspace has not
-   * changed since `add`.
-   */
-  write(reply: Reply): void {
-    const pairs = this.#pairs;
-    reply.array(pairs.length / 2);
-    for (let i = 0; i < pairs.length; i += 2) reply.bulk({ ptr: pairs[i]!, length: pairs[i + 1]! });
-  }
-}
-
-export function keys(ctx: Context, args: Args, reply: Reply): void {
-  const glob = new Glob(args.bytes(1));
-  const found = new Found();
-  ctx.keys.databases.keys((key) => {
-    if (glob.matchesAll || glob.matches(ctx.keys.linear, key.ptr, key.length)) found.add(key);
-  });
-  found.write(reply);
+export function keys(ctx: Context, args: Args): void {
+  ctx.keys.databases.replyKeys(filterAt(args, 1));
 }
 
 const MAX_CURSOR = 2n ** 64n - 1n;
@@ -56,8 +34,8 @@ export function cursorAt(args: Args, index: number, version: CompatVersion): big
 }
 
 export interface ScanOptions {
-  readonly pattern: Uint8Array | undefined;
-  readonly glob: Glob | undefined;
+  /** The argument index of the MATCH pattern. */
+  readonly patternAt: number | undefined;
   readonly count: number;
   /** The TYPE filter in lower case. It is not checked against the known types. */
   readonly type: string | undefined;
@@ -72,20 +50,19 @@ export function readOptions(args: Args, version: CompatVersion): ScanOptions {
 
 /** @param readOther reads or rejects any other option and its value */
 export function readScanOptions(args: Args, readOther: (index: number) => void): ScanOptions {
-  let pattern: Uint8Array | undefined;
+  let patternAt: number | undefined;
   let count = 10;
   let type: string | undefined;
   for (let i = 2; i < args.count; i += 2) {
     const hasValue = i + 1 < args.count;
     if (args.is(i, "COUNT") && hasValue) {
-      const given = integerAt(args, i + 1);
-      if (given < 1n) throw SYNTAX;
-      count = Number(given);
-    } else if (args.is(i, "MATCH") && hasValue) pattern = args.bytes(i + 1);
+      count = roundedIntegerAt(args, i + 1);
+      if (count < 1) throw SYNTAX;
+    } else if (args.is(i, "MATCH") && hasValue) patternAt = i + 1;
     else if (args.is(i, "TYPE") && hasValue) type = args.latin1(i + 1).toLowerCase();
     else readOther(i);
   }
-  return { pattern, glob: pattern && new Glob(pattern), count, type };
+  return { patternAt, count, type };
 }
 
 /** On a bound connection, a cursor is the engine's cursor * TAG_RANGE + the tag of the process. */
@@ -95,34 +72,28 @@ const TAG_RANGE = 0x1_0000n;
 const untag = (cursor: bigint, tag: bigint): bigint =>
   cursor % TAG_RANGE === tag ? cursor / TAG_RANGE : BigInt(slotAt(cursor / TAG_RANGE));
 
+function engineCursorOf(args: Args, version: CompatVersion, tag: bigint | undefined): number {
+  const plain = args.number(1);
+  if (tag === undefined && plain !== undefined && plain >= 0) return plain;
+  const cursor = cursorAt(args, 1, version);
+  return Number(BigInt.asUintN(53, tag === undefined ? cursor : untag(cursor, tag)));
+}
+
 /**
  * SCAN. COUNT limits the work per call, not the number of results: keys that the filters reject count too.
  * Expired keys that match the pattern are deleted.
  */
 export function scan(ctx: Context, args: Args, reply: Reply): void {
-  const cursor = cursorAt(args, 1, ctx.server.compatVersion);
-  const { glob, count, type } = readOptions(args, ctx.server.compatVersion);
-  const found = new Found();
-  const expired: Uint8Array[] = [];
-  const wanted = type === undefined ? undefined : ctx.keys.inspection.typeNamed(type);
-  let lookups = 0;
-  const visit = (key: Slice, code: TypeCode): void => {
-    if (glob !== undefined && !glob.matchesAll && !glob.matches(ctx.keys.linear, key.ptr, key.length)) return;
-    if (code === TYPE_NONE) return void expired.push(ctx.keys.bytesOf(key));
-    if (type !== undefined) {
-      lookups++;
-      if (code !== wanted) return;
-    }
-    found.add(key);
-  };
+  const { databases, inspection } = ctx.keys;
+  const { compatVersion } = ctx.server;
   const tag = ctx.client.boundDatabase === 0 ? undefined : ctx.server.bindings.scanTag;
-  const next = ctx.keys.databases.scan(tag === undefined ? cursor : untag(cursor, tag), count, visit, true);
-  // Redis looks up each key for the TYPE filter, which counts as a keyspace hit.
-  ctx.keys.databases.noteHits(lookups);
+  const cursor = engineCursorOf(args, compatVersion, tag);
+  const { patternAt, count, type } = readOptions(args, compatVersion);
+  const wanted = type === undefined ? undefined : (inspection.typeNamed(type) ?? TYPE_NONE);
+  const next = databases.listKeys(cursor, count, true);
   reply.array(2);
-  reply.bulk(String(tag === undefined || next === 0n ? next : next * TAG_RANGE + tag));
-  found.write(reply);
-  for (const key of expired) ctx.keys.has(key);
+  reply.bulkLatin1(String(tag === undefined || next === 0 ? next : BigInt(next) * TAG_RANGE + tag));
+  databases.replyScanned(filterAt(args, patternAt), wanted);
 }
 
 export function randomkey(ctx: Context, _args: Args, reply: Reply): void {

@@ -77,7 +77,9 @@ export const hashes = family("hash", [
     complexity: "O(1)",
     summary: "Adds a floating-point number to a hash field, treating a missing field as 0.",
     syntax: "key field increment:double",
+    repliesFirst: true,
     run: hincrbyfloat,
+    shortcut: engine.hincrbyfloat,
   },
   {
     name: "hkeys",

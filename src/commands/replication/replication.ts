@@ -21,7 +21,7 @@ import {
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { requestDenied } from "../acl/denials.ts";
-import { integerAt, timeoutAt } from "../arguments.ts";
+import { integerAt, roundedIntegerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
 import { serveSearch, wordsOf } from "../search/handlers.ts";
@@ -208,9 +208,8 @@ export function role(ctx: Context, _args: Args, reply: Reply): void {
 export function wait(ctx: Context, args: Args, reply: Reply): void {
   const { replication } = ctx.server;
   if (replication.role.name === "slave") throw WAIT_ON_REPLICA;
-  const count = args.integer(1); // any 64-bit value; if there are fewer replicas, WAIT times out
-  if (count === undefined) throw NOT_INTEGER;
-  replication.waiters.wait(ctx.client, Number(count), timeoutAt(ctx, args, 2), reply);
+  const count = roundedIntegerAt(args, 1); // if there are fewer replicas, WAIT times out
+  replication.waiters.wait(ctx.client, count, timeoutAt(ctx, args, 2), reply);
 }
 
 export function waitaof(ctx: Context, args: Args, reply: Reply): void {

@@ -6,6 +6,7 @@
 import { Buffer } from "node:buffer";
 import type { Elements } from "../../engine/elements.ts";
 import { SORT_NOT_DOUBLE } from "../../resp/errors.ts";
+import type { Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { latin1, parseLongDouble } from "../longdouble.ts";
 import { lookUp } from "./pattern.ts";
@@ -13,9 +14,10 @@ import type { SortOrder } from "./request.ts";
 
 type Comparison = (a: number, b: number) => number;
 
-export function inGivenOrder(elements: Elements, isBackwards: boolean): Uint32Array {
-  const order = Uint32Array.from({ length: elements.count }, (_, i) => i);
-  return isBackwards ? order.toReversed() : order;
+export function inGivenOrder({ count }: Elements, isBackwards: boolean): Uint32Array {
+  const order = new Uint32Array(count);
+  for (let i = 0; i < count; i++) order[i] = isBackwards ? count - 1 - i : i;
+  return order;
 }
 
 /** Called if a replica of another version might reject the weights of a stored sort, or order them differently. */
@@ -32,7 +34,22 @@ export function sortElements(
   onUnportable: OnUnportable,
 ): Uint32Array {
   const compare = (order.isAlpha ? byText : byNumber)(ctx, order, elements, onUnportable);
-  return inGivenOrder(elements, false).toSorted(order.isDescending ? (a, b) => -compare(a, b) : compare);
+  return sorted(inGivenOrder(elements, false), order.isDescending ? (a, b) => -compare(a, b) : compare);
+}
+
+/** Up to this count, an insertion sort costs less than the calls from the runtime's sort into a comparison. */
+const MAX_INSERTED = 24;
+
+/** Sorts stably, and may reuse the array. */
+function sorted(indexes: Uint32Array, compare: Comparison): Uint32Array {
+  if (indexes.length > MAX_INSERTED) return indexes.toSorted(compare);
+  for (let i = 1; i < indexes.length; i++) {
+    const index = indexes[i]!;
+    let at = i;
+    for (; at > 0 && compare(indexes[at - 1]!, index) > 0; at--) indexes[at] = indexes[at - 1]!;
+    indexes[at] = index;
+  }
+  return indexes;
 }
 
 function byNumber(
@@ -50,6 +67,8 @@ function byNumber(
     const element = elements.at(i);
     const found = by === undefined ? element : lookUp(ctx, by, element);
     if (found === undefined) continue; // a missing weight counts as 0
+    weights[i] = shortDecimalOf(ctx.keys.linear, found);
+    if (!Number.isNaN(weights[i])) continue;
     const text = latin1(ctx.keys.bytesOf(found));
     const weight = parse(text);
     if (weight === undefined) isNumber = false;
@@ -58,8 +77,9 @@ function byNumber(
   }
   if (!isNumber) throw SORT_NOT_DOUBLE;
   return (a, b) => {
-    const [x, y] = [weights[a]!, weights[b]!];
-    return x < y ? -1 : x > y ? 1 : Buffer.compare(elements.view(a), elements.view(b));
+    const x = weights[a]!;
+    const y = weights[b]!;
+    return x < y ? -1 : x > y ? 1 : elements.compare(a, b, false);
   };
 }
 
@@ -70,7 +90,7 @@ function byText(
   onUnportable: OnUnportable,
 ): Comparison {
   const part = isStored ? (bytes: Uint8Array): Uint8Array => bytes : untilZero;
-  if (by === undefined) return (a, b) => Buffer.compare(part(elements.view(a)), part(elements.view(b)));
+  if (by === undefined) return (a, b) => elements.compare(a, b, !isStored);
   const weights = Array.from({ length: elements.count }, (_, i) => {
     const found = lookUp(ctx, by, elements.at(i));
     return found === undefined ? undefined : part(ctx.keys.bytesOf(found));
@@ -91,6 +111,30 @@ function byText(
 function untilZero(bytes: Uint8Array): Uint8Array {
   const end = bytes.indexOf(0);
   return end < 0 ? bytes : bytes.subarray(0, end);
+}
+
+const MINUS = 45;
+const POINT = 46;
+const ZERO = 48;
+/** This many digits and their power of ten are exact in doubles, so their quotient is correctly rounded. */
+const MAX_SHORT_LENGTH = 15;
+
+/** Parses a short `[-]digits[.digits]`, which all versions read alike. Returns NaN for any other text. */
+function shortDecimalOf(bytes: Uint8Array, { ptr, length }: Slice): number {
+  const first = bytes[ptr] === MINUS ? 1 : 0;
+  if (length <= first || length > MAX_SHORT_LENGTH) return NaN;
+  let digits = 0;
+  let divisor = 0; // 0 before the point
+  for (let i = first; i < length; i++) {
+    const byte = bytes[ptr + i]!;
+    if (byte === POINT && divisor === 0 && i > first) divisor = 1;
+    else if (byte < ZERO || byte > ZERO + 9) return NaN;
+    else {
+      digits = digits * 10 + (byte - ZERO);
+      divisor *= 10;
+    }
+  }
+  return (first === 0 ? digits : -digits) / Math.max(divisor, 1);
 }
 
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;

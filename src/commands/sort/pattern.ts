@@ -4,10 +4,9 @@
 //   prefix*suffix          the string at that key, with the element substituted for the star
 //   prefix*suffix->field   a field of the hash at that key
 //   #                      the element itself (GET)
-import { TYPE_HASH, TYPE_STRING } from "../../../assembly/abi.ts";
-import { LOOKUP_READ, LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
+import type { Args } from "../../engine/args.ts";
+import type { SortKeyPattern } from "../../engine/keyspace/values.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import { joinBytes } from "../../resp/copies.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 
@@ -15,20 +14,24 @@ export type SortPattern =
   | "element"
   /** A pattern without a star, which never resolves to a value. */
   | "nothing"
-  | { readonly prefix: Uint8Array; readonly suffix: Uint8Array; readonly field: Uint8Array | undefined };
+  | SortKeyPattern;
 
 const STAR = 42;
+const DASH = 45;
+const GREATER = 62;
 
-export function readPattern(bytes: Uint8Array): SortPattern {
-  if (bytes.length === 1 && bytes[0] === 35) return "element";
-  const star = bytes.indexOf(STAR);
-  if (star < 0) return "nothing";
-  const prefix = bytes.subarray(0, star);
-  const rest = bytes.subarray(star + 1);
-  const arrow = arrowIn(rest);
+export function readPattern(args: Args, index: number): SortPattern {
+  if (args.equals(index, "#")) return "element";
+  const { buffer } = args;
+  const { ptr, length } = args.at(index);
+  let star = 0;
+  while (star < length && buffer[ptr + star] !== STAR) star++;
+  if (star === length) return "nothing";
   // A trailing `->` with no field name is part of the key.
-  if (arrow < 0 || arrow + 2 === rest.length) return { prefix, suffix: rest, field: undefined };
-  return { prefix, suffix: rest.subarray(0, arrow), field: rest.subarray(arrow + 2) };
+  for (let arrow = star + 1; arrow + 2 < length; arrow++)
+    if (buffer[ptr + arrow] === DASH && buffer[ptr + arrow + 1] === GREATER)
+      return { ptr, length, star, arrow };
+  return { ptr, length, star, arrow: length };
 }
 
 /**
@@ -41,21 +44,11 @@ export function hasFixedSlot(bytes: Uint8Array): boolean {
   return glob < 0 || /^[^{]*\{[^}]+\}/.test(text.slice(0, glob));
 }
 
-function arrowIn(bytes: Uint8Array): number {
-  for (let i = 0; i + 1 < bytes.length; i++) if (bytes[i] === 45 && bytes[i + 1] === 62) return i;
-  return -1;
-}
-
 /**
  * Resolves a pattern for one element. Returns undefined if the key or field is missing or the key has the
  * wrong type.
  */
 export function lookUp(ctx: Context, pattern: SortPattern, element: Slice): Slice | undefined {
   if (pattern === "element") return element;
-  if (pattern === "nothing") return undefined;
-  const { prefix, suffix, field } = pattern;
-  const key = joinBytes([prefix, ctx.keys.bytesOf(element), suffix]);
-  const type = ctx.keys.type(key, LOOKUP_READ);
-  if (field !== undefined) return type === TYPE_HASH ? ctx.keys.values.field(key, field) : undefined;
-  return type === TYPE_STRING ? ctx.keys.string(key, LOOKUP_NO_TOUCH) : undefined;
+  return pattern === "nothing" ? undefined : ctx.keys.values.byPattern(pattern, element);
 }

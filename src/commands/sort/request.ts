@@ -4,7 +4,7 @@
 import type { Args } from "../../engine/args.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
-import { integerAt } from "../arguments.ts";
+import { roundedIntegerAt } from "../arguments.ts";
 import type { KeyFinder, KeyPositions, Words } from "../getkeys.ts";
 import { readPattern, type SortPattern } from "./pattern.ts";
 
@@ -43,16 +43,14 @@ export function byBytes(order: SortOrder): SortOrder {
   };
 }
 
-const STAR = 42;
-
 /**
- * @param checkPattern throws a ReplyError if the pattern may not read other keys. `isFirst` is true for the
+ * @param checkPattern throws a ReplyError if the pattern at `index` may not read other keys. `isFirst` is true for the
  * request's first such pattern.
  */
 export function readSort(
   args: Args,
   canStore: boolean,
-  checkPattern: (option: "BY" | "GET", pattern: Uint8Array, isFirst: boolean) => void,
+  checkPattern: (option: "BY" | "GET", index: number, isFirst: boolean) => void,
 ): SortRequest {
   let [offset, limit] = [0, -1];
   let [isUnsorted, isDescending, isAlpha] = [false, false, false];
@@ -66,18 +64,17 @@ export function readSort(
     else if (args.is(i, "DESC")) isDescending = true;
     else if (args.is(i, "ALPHA")) isAlpha = true;
     else if (args.is(i, "LIMIT") && left >= 2) {
-      [offset, limit] = [Number(integerAt(args, ++i)), Number(integerAt(args, ++i))];
+      offset = roundedIntegerAt(args, ++i);
+      limit = roundedIntegerAt(args, ++i);
     } else if (args.is(i, "STORE") && left >= 1 && canStore) store = args.at(++i);
     else if (args.is(i, "BY") && left >= 1) {
-      const pattern = args.bytes(++i);
-      by = readPattern(pattern);
+      by = readPattern(args, ++i);
       // A pattern without a star gives every element the same weight, which means "do not sort".
-      if (!pattern.includes(STAR)) isUnsorted = true;
-      else checkPattern("BY", pattern, patternCount++ === 0);
+      if (typeof by === "string") isUnsorted = true;
+      else checkPattern("BY", i, patternCount++ === 0);
     } else if (args.is(i, "GET") && left >= 1) {
-      const pattern = args.bytes(++i);
-      checkPattern("GET", pattern, patternCount++ === 0);
-      gets.push(readPattern(pattern));
+      checkPattern("GET", ++i, patternCount++ === 0);
+      gets.push(readPattern(args, i));
     } else throw SYNTAX;
   }
   return { offset, limit, isUnsorted, isDescending, isAlpha, by, gets, store, isStored: store !== undefined };

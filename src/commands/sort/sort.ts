@@ -17,9 +17,9 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   const isReplayed = canStore && ctx.server.keepsExpired;
   // False if some replica could not repeat the sort.
   let isPortable = true;
-  const request = readSort(args, canStore, (option, pattern, isFirst) => {
+  const request = readSort(args, canStore, (option, index, isFirst) => {
     // A pattern can name any key. That key may be on another node, or outside the user's key patterns.
-    if (ctx.server.requiresSameSlot && !isReplayed && !isAllowedInCluster(ctx, args.at(1), pattern))
+    if (ctx.server.requiresSameSlot && !isReplayed && !isAllowedInCluster(ctx, args, index))
       throw option === "BY" ? SORT_BY_IN_CLUSTER : SORT_GET_IN_CLUSTER;
     if (isFirst && !canReadAllKeys(ctx, args)) throw sortPatternDenied(option);
     // A replica treats expired data as alive until the master has propagated its deletion.
@@ -38,19 +38,21 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   // If no sorting is needed, read only the elements within LIMIT.
   const first = sortOrder.isUnsorted ? (isBackwards ? count - from - wanted : from) : 0;
   ctx.keys.values.withElements(key, first, sortOrder.isUnsorted ? wanted : count, (elements) => {
-    const order = sortOrder.isUnsorted
+    const all = sortOrder.isUnsorted
       ? inGivenOrder(elements, isBackwards)
-      : sortElements(ctx, sortOrder, elements, () => (isPortable = false)).subarray(from, from + wanted);
+      : sortElements(ctx, sortOrder, elements, () => (isPortable = false));
+    const order = wanted === all.length ? all : all.slice(from, from + wanted);
     if (request.store === undefined) write(ctx, request, elements, order, reply);
-    else store(ctx, request.store, outputValues(ctx, request, elements, order), isPortable, reply);
+    else store(ctx, request.store, copyValues(ctx, request, elements, order), isPortable, reply);
   });
 }
 
 /** Redis 7.0 allows no pattern in a cluster. Redis 8 allows those that stay in the slot of the sorted key. */
-function isAllowedInCluster(ctx: Context, key: Slice, pattern: Uint8Array): boolean {
+function isAllowedInCluster(ctx: Context, args: Args, index: number): boolean {
   if (ctx.server.compatVersion === "7.0") return false;
-  if (readPattern(pattern) === "element") return true;
-  return hasFixedSlot(pattern) && ctx.keys.slotOf(pattern) === ctx.keys.slotOf(key);
+  if (readPattern(args, index) === "element") return true;
+  const pattern = args.bytes(index);
+  return hasFixedSlot(pattern) && ctx.keys.slotOf(pattern) === ctx.keys.slotOf(args.at(1));
 }
 
 function canReadAllKeys({ client: { user }, server }: Context, args: Args): boolean {
@@ -60,18 +62,19 @@ function canReadAllKeys({ client: { user }, server }: Context, args: Args): bool
 }
 
 /**
- * Yields the output values: each element, or the results of its GET patterns (undefined for a missing value).
+ * Visits the output values: each element, or the results of its GET patterns (undefined for a missing value).
  */
-function* outputValues(
+function visitValues(
   ctx: Context,
   { gets }: SortRequest,
   elements: Elements,
   order: Uint32Array,
-): Generator<Slice | undefined> {
-  for (const index of order) {
-    const element = elements.at(index);
-    if (gets.length === 0) yield element;
-    for (const pattern of gets) yield lookUp(ctx, pattern, element);
+  visit: (value: Slice | undefined) => void,
+): void {
+  for (let i = 0; i < order.length; i++) {
+    const element = elements.at(order[i]!);
+    if (gets.length === 0) visit(element);
+    for (const pattern of gets) visit(lookUp(ctx, pattern, element));
   }
 }
 
@@ -83,23 +86,34 @@ function write(
   reply: Reply,
 ): void {
   reply.array(order.length * Math.max(request.gets.length, 1));
-  for (const value of outputValues(ctx, request, elements, order)) {
-    if (value === undefined) reply.null();
-    else reply.bulk(value);
-  }
+  visitValues(ctx, request, elements, order, (value) =>
+    value === undefined ? reply.null() : reply.bulk(value),
+  );
 }
 
 const NOTHING = new Uint8Array(0);
 const ELEMENTS_PER_RECORD = 1024;
 
+function copyValues(
+  ctx: Context,
+  request: SortRequest,
+  elements: Elements,
+  order: Uint32Array,
+): Uint8Array[] {
+  const copies: Uint8Array[] = [];
+  visitValues(ctx, request, elements, order, (value) =>
+    copies.push(value === undefined ? NOTHING : ctx.keys.bytesOf(value)),
+  );
+  return copies;
+}
+
 function store(
   ctx: Context,
   key: Slice,
-  values: Iterable<Slice | undefined>,
+  copies: readonly Uint8Array[],
   isPortable: boolean,
   reply: Reply,
 ): void {
-  const copies = Array.from(values, (value) => (value === undefined ? NOTHING : ctx.keys.bytesOf(value)));
   if (copies.length > 0) ctx.keys.values.setList(key, copies);
   else if (!ctx.keys.delete(key)) return reply.integer(0);
   if (isPortable) ctx.changed();

@@ -41,8 +41,16 @@ export interface Arithmetic<T> {
 
 const MAX_INTEGER_LENGTH = 20;
 
-export const INTEGERS: Arithmetic<bigint> = {
-  zero: 0n,
+/** A number is always a safe integer. It spares the usual counters the allocation of BigInts. */
+export type Integer = number | bigint;
+
+function addIntegers(a: Integer, b: Integer): Integer {
+  const isSafe = typeof a === "number" && typeof b === "number" && Number.isSafeInteger(a + b);
+  return isSafe ? a + b : BigInt(a) + BigInt(b);
+}
+
+export const INTEGERS: Arithmetic<Integer> = {
+  zero: 0,
   min: -(2n ** 63n),
   max: 2n ** 63n - 1n,
   event: EVENT_INCRBY,
@@ -51,15 +59,15 @@ export const INTEGERS: Arithmetic<bigint> = {
   overflow: APPLIED_OVERFLOW,
   parse(bytes, { ptr, length }) {
     const near = integerAt(bytes, ptr, ptr + length);
-    if (near !== NOT_INTEGER && Number.isSafeInteger(near)) return BigInt(near);
+    if (near !== NOT_INTEGER && Number.isSafeInteger(near)) return near;
     // The marker for invalid text is itself a valid integer.
     const text = byteText(bytes, ptr, ptr + Math.min(length, MAX_INTEGER_LENGTH));
     return near !== NOT_INTEGER || text === String(near) ? BigInt(text) : undefined;
   },
-  add: (a, b) => a + b,
-  subtract: (a, b) => a - b,
+  add: addIntegers,
+  subtract: (a, b) => addIntegers(a, -b),
   isLess: (a, b) => a < b,
-  isInRange: (value) => value >= INTEGERS.min && value <= INTEGERS.max,
+  isInRange: (value) => typeof value === "number" || (value >= INTEGERS.min && value <= INTEGERS.max),
   format: String,
   write: (reply, value) => reply.integer(Number.isSafeInteger(Number(value)) ? Number(value) : value),
 };

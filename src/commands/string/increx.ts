@@ -16,11 +16,11 @@ import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { hasPassed, positiveExpiryAt, unitAt } from "../expiry.ts";
 import type { LongDouble } from "../longdouble.ts";
-import { type Arithmetic, FLOATS, INTEGERS } from "./arithmetic.ts";
+import { type Arithmetic, FLOATS, type Integer, INTEGERS } from "./arithmetic.ts";
 import { deleteKey, propagateSet } from "./effects.ts";
 
 class Options {
-  increment: bigint | LongDouble | undefined;
+  increment: Integer | LongDouble | undefined;
   /** Argument indexes of the values of LBOUND, UBOUND and the expiry option. 0 if the option is absent. */
   lowerIndex = 0;
   upperIndex = 0;
@@ -69,8 +69,8 @@ function parse<T>(type: Arithmetic<T>, bytes: Uint8Array, text: Slice, name: str
 
 export function increx(ctx: Context, args: Args, reply: Reply): void {
   const options = new Options(args);
-  const { increment = 1n } = options;
-  if (typeof increment === "bigint") writePair(reply, INTEGERS, add(ctx, args, options, INTEGERS, increment));
+  const { increment = 1 } = options;
+  if (typeof increment !== "object") writePair(reply, INTEGERS, add(ctx, args, options, INTEGERS, increment));
   else writePair(reply, FLOATS, add(ctx, args, options, FLOATS, increment));
 }
 

@@ -47,8 +47,7 @@ function fill(a: Uint8Array, b: Uint8Array, up: Uint8Array | undefined): number 
         left = above;
         if (up !== undefined) {
           const bit = i * width + j - 1;
-          const at = Math.floor(bit / 8);
-          up[at] = (up[at] ?? 0) | (1 << (bit % 8));
+          up[bit >>> 3]! |= 1 << (bit & 7);
         }
       }
       row[j] = left;
@@ -84,7 +83,7 @@ export function commonSubsequence(a: Uint8Array, b: Uint8Array): Subsequence {
       continue;
     }
     const bit = (i - 1) * width + j - 1;
-    if (((up[Math.floor(bit / 8)] ?? 0) >> (bit % 8)) & 1) i--;
+    if ((up[bit >>> 3]! >> (bit & 7)) & 1) i--;
     else j--;
   }
   return { bytes, matches };

@@ -106,6 +106,7 @@ export const strings = family("string", [
     syntax: "key",
     repliesFirst: true,
     run: getdel,
+    shortcut: engine.getdel,
   },
   {
     name: "getex",
@@ -123,6 +124,7 @@ export const strings = family("string", [
     syntax: `key [expiration(${EXPIRY} | PERSIST)]`,
     repliesFirst: true,
     run: getex,
+    shortcut: engine.getex,
   },
   {
     name: "getrange",
@@ -147,6 +149,7 @@ export const strings = family("string", [
     deprecated: { since: "6.2.0", replacedBy: "`SET` using `!GET`" },
     repliesFirst: true,
     run: getset,
+    shortcut: engine.getset,
   },
   {
     name: "incr",
@@ -180,6 +183,7 @@ export const strings = family("string", [
     summary: "Adds a floating-point number to a value, treating a missing key as 0.",
     syntax: "key increment:double",
     run: incrbyfloat,
+    shortcut: engine.incrbyfloat,
   },
   {
     name: "increx",

@@ -1,5 +1,4 @@
-// Handlers for SET, GETSET and GETDEL. SET without options, or with only EX, PX or PXAT, runs in the engine (the
-// WebAssembly module); see `shortcut` in rows.ts.
+// Handlers for SET, GETSET and GETDEL. The usual forms run in the engine; see `shortcut` in rows.ts.
 import { EVENT_EXPIRE, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";

@@ -4,6 +4,7 @@ import type { Slice } from "../../resp/reply.ts";
 import type { Memory } from "../memory.ts";
 import { orThrow } from "../refused.ts";
 import { type KeyVisitor, visitKeyList } from "./key-list.ts";
+import type { TypeCode } from "./value-types.ts";
 
 /**
  * Returns the hash slot at which a SCAN cursor continues. SCAN goes through the keyspace slot by slot, and
@@ -45,21 +46,27 @@ export class Databases {
    * @returns the next cursor, or 0n when the scan is complete
    */
   scan(cursor: bigint, count: number, visit: KeyVisitor, withExpired = false): bigint {
-    const at = BigInt.asUintN(53, cursor);
-    const slot = slotAt(at);
-    const place = Number(BigInt.asUintN(32, at >> 14n));
-    const budget = Math.min(Math.max(count, 1), 0xffffffff);
-    const found = orThrow(this.memory.wasm.scan(slot, place, budget, withExpired));
-    const next = BigInt(this.memory.getF64(abi.STATE_RESULT_NUMBER));
-    visitKeyList(this.memory, found, visit);
-    return next;
+    const next = this.listKeys(Number(BigInt.asUintN(53, cursor)), count, withExpired);
+    visitKeyList(this.memory, this.memory.getU32(abi.STATE_RESULT_LENGTH), visit);
+    return BigInt(next);
   }
 
-  /** Visits every non-expired key once. */
-  keys(visit: KeyVisitor): void {
-    let cursor = 0n;
-    do cursor = this.scan(cursor, 4096, visit);
-    while (cursor !== 0n);
+  /** Like `scan`, but leaves the keys in the engine for `replyScanned`. The cursor is below 2^53. */
+  listKeys(cursor: number, count: number, withExpired: boolean): number {
+    const budget = Math.min(Math.max(count, 1), 0xffffffff);
+    const group = (cursor / abi.SLOT_COUNT) >>> 0;
+    orThrow(this.memory.wasm.scan(cursor & (abi.SLOT_COUNT - 1), group, budget, withExpired));
+    return this.memory.getF64(abi.STATE_RESULT_NUMBER);
+  }
+
+  /** Replies with the matches among the keys of `listKeys`, and deletes the expired matches. */
+  replyScanned(pattern: Slice | undefined, type: TypeCode | undefined): void {
+    orThrow(this.memory.wasm.replyScanned(pattern?.ptr ?? 0, pattern?.length ?? 0, type ?? -1));
+  }
+
+  /** Replies with all keys that match a pattern. */
+  replyKeys(pattern: Slice | undefined): void {
+    orThrow(this.memory.wasm.replyKeys(pattern?.ptr ?? 0, pattern?.length ?? 0));
   }
 
   /** Deletes all keys of a database and returns their number. */
@@ -82,14 +89,6 @@ export class Databases {
   /** Keyspace hits and misses in all databases since `resetLookups`. */
   get lookups(): { readonly hits: number; readonly misses: number } {
     return { hits: this.memory.getF64(abi.STATE_HITS), misses: this.memory.getF64(abi.STATE_MISSES) };
-  }
-
-  /**
-   * Adds `count` to the `keyspace_hits` statistic. For example, SCAN with the TYPE option counts one hit for
-   * each key whose type it checks, as Redis does.
-   */
-  noteHits(count: number): void {
-    this.memory.setF64(abi.STATE_HITS, this.memory.getF64(abi.STATE_HITS) + count);
   }
 
   resetLookups(): void {

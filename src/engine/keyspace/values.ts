@@ -7,6 +7,14 @@ import { orThrow } from "../refused.ts";
 import type { Bytes, Scratch } from "../scratch.ts";
 import type { TypeCode } from "./value-types.ts";
 
+/** A BY or GET pattern of SORT that names a key. */
+export interface SortKeyPattern extends Slice {
+  /** The offset of the star. */
+  readonly star: number;
+  /** The offset of the `->` before a field name, or else `length`. */
+  readonly arrow: number;
+}
+
 export class Values {
   constructor(
     private readonly memory: Memory,
@@ -110,6 +118,14 @@ export class Values {
     } finally {
       wasm.freeElements();
     }
+  }
+
+  /** Reads the string or the hash field that a pattern names for an element. Throws OUT_OF_MEMORY. */
+  byPattern({ ptr, length, star, arrow }: SortKeyPattern, element: Slice): Slice | undefined {
+    const found = orThrow(
+      this.memory.wasm.patternValueOf(ptr, length, star, arrow, element.ptr, element.length),
+    );
+    return found === 0 ? undefined : this.memory.result();
   }
 
   /** Sets a key to a list, replacing any existing value. Throws OUT_OF_MEMORY before making any change. */

@@ -3,6 +3,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { addressText } from "../../client/address.ts";
 import { cursorAt, readOptions } from "../../commands/generic/scan.ts";
+import { Glob } from "../../resp/glob.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -99,7 +100,8 @@ function listMoved(
   slots: SlotHistory<ProxyShard>,
   stop: SlotScanPosition,
 ): void {
-  const { glob, type, count } = readOptions(args, router.pool.settings.compatVersion);
+  const { patternAt, type, count } = readOptions(args, router.pool.settings.compatVersion);
+  const glob = patternAt === undefined ? undefined : new Glob(args.bytes(patternAt));
   const pendingReply = router.client.replies.reserve();
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
   void movedKeys(router, slots, stop, count)

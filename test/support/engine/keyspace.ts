@@ -89,7 +89,7 @@ export class Keyspace {
 
   names(): string[] {
     const names: string[] = [];
-    this.keys.databases.keys((key) => names.push(this.text(key)!));
+    this.keys.databases.scan(0n, Infinity, (key) => names.push(this.text(key)!));
     return names;
   }
 }

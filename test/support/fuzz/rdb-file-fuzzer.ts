@@ -86,7 +86,7 @@ export class RdbFileFuzzer implements Fuzzer {
 
   #check(): void {
     const names: Uint8Array[] = [];
-    this.executor.keys.databases.keys((key) => names.push(this.executor.memory.copy(key)));
+    this.executor.keys.databases.scan(0n, Infinity, (key) => names.push(this.executor.memory.copy(key)));
     for (const name of names) checkValue(this.executor, name);
   }
 

@@ -4,12 +4,14 @@ import { beforeAll, expect, test } from "bun:test";
 import { addLongDoubles, parseLongDouble, printLongDouble } from "../../../src/commands/longdouble.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { type Client } from "../../support/client.ts";
+import { bareNode, Peer } from "../../support/node.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { plain } from "../../support/resp.ts";
 import { startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
+const peer = new Peer(bareNode(scope));
 let redis: Client;
 beforeAll(async () => {
   redis = await (await startRedis(scope)).connect();
@@ -26,6 +28,12 @@ function sum(a: string, b: string): string {
   return printLongDouble(total);
 }
 
+/** Returns a node's sum, which the engine computes for short decimal numbers. */
+function nodeSum(a: string, b: string): string {
+  peer.must("SET", "n", a);
+  return peer.ask("INCRBYFLOAT", "n", b).split("\r\n").at(-2)!;
+}
+
 async function redisSums(pairs: readonly (readonly [string, string])[]): Promise<string[]> {
   const requests = pairs.flatMap(([a, b]) => [
     ["SET", "n", a],
@@ -38,8 +46,8 @@ async function redisSums(pairs: readonly (readonly [string, string])[]): Promise
 async function compareWithRedis(pairs: readonly (readonly [string, string])[]): Promise<void> {
   const theirs = await redisSums(pairs);
   const wrong = pairs
-    .map(([a, b], i) => ({ a, b, theirs: theirs[i], ours: sum(a, b) }))
-    .filter((one) => one.ours !== one.theirs);
+    .map(([a, b], i) => ({ a, b, theirs: theirs[i], ours: sum(a, b), node: nodeSum(a, b) }))
+    .filter((one) => one.ours !== one.theirs || one.node !== one.theirs);
   expect(wrong.slice(0, 5)).toEqual([]);
 }
 
@@ -87,3 +95,30 @@ test("sums of random numbers match redis-server", async () => {
     }
   });
 }, 60_000);
+
+/** Returns a number around the engine's limit of 18 digits on each side of the point, often with carries or ties. */
+function shortDecimal(random: Random): string {
+  const length = random.between(1, 19);
+  const power = 2n ** BigInt(random.below(62));
+  const whole = random.pick([0, 0, power, power - 1n, digits(random, random.between(1, 19))]);
+  const binaryFraction = String(BigInt(random.below(2 ** length)) * 5n ** BigInt(length));
+  const fraction = random.pick([
+    digits(random, length),
+    digits(random, 1),
+    "9".repeat(length),
+    binaryFraction,
+  ]);
+  return `${random.pick(["", "-"])}${whole}${random.below(6) === 0 ? "" : `.${fraction.padStart(length, "0")}`}`;
+}
+
+test("sums of short decimal numbers match redis-server, also if they nearly cancel", async () => {
+  await seeded(async (random) => {
+    const pair = (): [string, string] => {
+      const a = shortDecimal(random);
+      const opposite = `-${a.slice(0, -1)}${random.below(10)}`.replace("--", "");
+      return [a, random.below(5) === 0 ? opposite : shortDecimal(random)];
+    };
+    for (let round = 0; round < repetitions(5, 200); round++)
+      await compareWithRedis(Array.from({ length: 1000 }, pair));
+  });
+}, 240_000);

@@ -144,7 +144,7 @@ describe.each([
   ])("traps when it is %s", (_name, operation) => {
     const engine = new InProcess();
     expect(restore(engine, logForm(0, ["a"]))).toBe("OK");
-    engine.keys.databases.keys(({ ptr }) => {
+    engine.keys.databases.scan(0n, Infinity, ({ ptr }) => {
       const [at, byte] = damage(ptr - 8); // the key follows a header of 8 bytes
       engine.memory.bytes[at!] = byte!;
     });

@@ -156,7 +156,7 @@ test("a change of the user's rules or of the login applies to the next request",
 });
 
 test("the master's stream takes the fast path, and gets no reply", () => {
-  const requests = [...mixed(["a", "b"]), ["INCR", "a"], ["SET", "c", "v", "NX"], ...mixed(["d"])];
+  const requests = [...mixed(["a", "b"]), ["INCR", "a"], ["SET", "c", "v", "IFNE", "w"], ...mixed(["d"])];
   const [fast, slow] = [true, false].map((isEnabled) => {
     const node = bareNode(scope);
     const failures: string[] = [];
