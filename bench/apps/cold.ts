@@ -75,12 +75,20 @@ function productsFor(scenario: Scenario): Product[] {
   return scenario === startHost ? [own!] : [own!, ...peers.slice(-1)];
 }
 
+/** The compilation of the generator itself would delay the first run. */
+async function warmGeneratorUp(scope: Scope, tracks: readonly Track[]): Promise<void> {
+  const { port } = await startCold(scope, installedProducts().at(-1)!, STANDALONE);
+  new Replay(scope, port, tracks).pace(40_000, 20_000);
+}
+
 export async function measureCold(
   [tracks, earlierTracks]: readonly [readonly Track[], readonly Track[]],
   results: Results,
   options: Options,
 ): Promise<void> {
-  for (const { name, scenario, rate } of selectRows(LOADS, options)) {
+  const loads = selectRows(LOADS, options);
+  if (loads.length > 0 && !options.isQuick) await withScope((scope) => warmGeneratorUp(scope, tracks));
+  for (const { name, scenario, rate } of loads) {
     const requests = rate * (options.isQuick ? QUICK_SECONDS : FIRST_SECONDS);
     const runOn = async (scope: Scope, product: Product): Promise<void> => {
       const sendEarlierTraffic = (port: number) =>

@@ -22,7 +22,8 @@ export function yieldCpu(): void {
 }
 
 const THREADS = "/proc/self/task";
-const COMPILER = "JITWorker\n";
+/** The names of the threads that compile JavaScript and WebAssembly. The runtime keeps the last 15 characters. */
+const COMPILERS = new Set(["JITWorker\n", "t Helper Thread\n"]);
 const NICE = 10;
 /** Longest time slice that the kernel accepts, in nanoseconds. */
 const MAX_TIME_SLICE_NS = 100_000_000n;
@@ -57,7 +58,7 @@ export function deprioritizeJitThreads(): void {
 }
 
 const isCompiler = (thread: string): boolean =>
-  readFileSync(`${THREADS}/${thread}/comm`, "latin1") === COMPILER;
+  COMPILERS.has(readFileSync(`${THREADS}/${thread}/comm`, "latin1"));
 
 function lowerPriority(thread: string): void {
   const at = addressOf(new Uint8Array(attributes.buffer));

@@ -28,6 +28,8 @@ export class ScriptEngine {
   readonly scripts = new Scripts();
   readonly #recent = new RecentSources();
   #runtime: ScriptRuntime | undefined;
+  /** See `prepareInterpreter`. */
+  #unused: ScriptRuntime | undefined;
   /**
    * Sequence number of the current interpreter. Each script stores the number of the interpreter that
    * compiled it, because a direct reference would keep a discarded interpreter's memory alive.
@@ -47,7 +49,18 @@ export class ScriptEngine {
   #ensureRuntime(): ScriptRuntime {
     if (this.#runtime !== undefined) return this.#runtime;
     this.#generation++;
-    return (this.#runtime = new ScriptRuntime(this.parts, () => (this.#runtime = undefined)));
+    this.#runtime = this.#unused ?? this.#createRuntime();
+    this.#unused = undefined;
+    return this.#runtime;
+  }
+
+  #createRuntime(): ScriptRuntime {
+    return new ScriptRuntime(this.parts, () => (this.#runtime = undefined));
+  }
+
+  /** Creates the interpreter ahead of the first script, which would otherwise stall the node. Throws a ReplyError. */
+  prepareInterpreter(): void {
+    if (this.#generation === 0) this.#unused ??= this.#createRuntime();
   }
 
   /**

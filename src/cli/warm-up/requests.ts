@@ -28,7 +28,7 @@ const TRAFFIC = `
   XREADGROUP GROUP group worker COUNT 10 BLOCK 1000 STREAMS stream >; XACK stream group 1-1; DEL stream
   MULTI; SET text @value PX 60000; INCR visits; EXPIRE visits 60; EXEC
   WATCH text; GET text; MULTI; DEL text visits; EXEC
-  PUBLISH channel @value; SCAN 0 MATCH b* COUNT 100; LPUSH jobs @value; PING`;
+  PUBLISH channel @value; SCAN 0 MATCH b* COUNT 100; LPUSH jobs @value; INFO`;
 
 /** What two further clients send, so that the traffic has messages to deliver and a client to unblock. */
 const SUBSCRIBER = "SUBSCRIBE channel";

@@ -3,11 +3,12 @@
 import { after, monotonicMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/output/write-batch.ts";
 import { reasonOf } from "../../io/reason.ts";
+import { deprioritizeJitThreads } from "../../io/scheduling.ts";
 import type { Node } from "../../server/node.ts";
 import { ScratchNode } from "./scratch-node.ts";
 
-const ROUNDS = 40;
-const PASSES_PER_ROUND = 8;
+const ROUNDS = 120;
+const PASSES_PER_ROUND = 3;
 const STEP_MS = 0.5;
 /** Clients that have waited for the start come first. */
 const START_DELAY_MS = 50;
@@ -39,6 +40,7 @@ export class WarmUp {
     } catch (error) {
       return this.#fail(error);
     }
+    this.#favourClients();
     scratch.node.onCrash = (cause) => this.#fail(cause);
     this.node.domain.own(scratch.node.domain);
     scratch.node.domain.within(() => {
@@ -47,7 +49,17 @@ export class WarmUp {
     });
   }
 
+  /** Real traffic differs from the sample, so it starts further compilations, which must not take its CPU time. */
+  #favourClients(): void {
+    const { base, writes } = this.node.layers;
+    const tick = (): void => {
+      if (base.status.isWarmingUp || !writes.cron.isIdle) deprioritizeJitThreads();
+    };
+    writes.cron.addPeriodic({ tick });
+  }
+
   *#runFirstRounds(scratch: ScratchNode): Generator<void> {
+    yield this.node.layers.execution.scripting.prepareInterpreter();
     for (let round = 0; round < ROUNDS; round++) yield* scratch.runRound(PASSES_PER_ROUND);
     this.#endWait();
     const seconds = (monotonicMs() - this.#startedAtMs) / 1000;

@@ -147,6 +147,10 @@ export class NodeScripting implements Scripting, ScriptHost {
     return Array.from(this.#engine.scripts.all(), ({ code }) => code);
   }
 
+  prepareInterpreter(): void {
+    this.#engine.prepareInterpreter();
+  }
+
   flush(): void {
     this.#engine.clear();
   }
