@@ -176,7 +176,7 @@ export class ScriptRuntime {
     for (let i = from; i < to; i++) {
       // An allocation runs one fixed step of the collector, so the garbage of large arguments would pile up.
       if (args.length(i) > LARGE_ARGUMENT_BYTES) lua.api.lua_gc(L, LUA_GCSTEP, args.length(i) >> 10);
-      lua.storeFrom(L, table, i - from, requests.memory.u32, args.ptr(i), args.length(i));
+      lua.storeFrom(L, table, i - from, requests.memory, args.ptr(i), args.length(i));
     }
   }
 }

@@ -1,7 +1,7 @@
 // Wraps one instance of the Lua 5.1 interpreter: its C API (`api`), its memory, and helpers for host
 // functions (JavaScript functions that Lua can call). Strings are byte arrays, as in Lua.
 //
-// When Lua's memory grows, the views `bytes`, `u32` and `f64` are replaced. Read them again after any call
+// When Lua's memory grows, its views, such as `bytes`, are replaced. Read them again after any call
 // into Lua.
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import {
@@ -15,7 +15,7 @@ import {
 import { createImports, POLL_INTERVAL } from "./imports.ts";
 import { LuaError, LuaOutOfMemory } from "./lua-error.ts";
 import { requireStackHeadroom } from "./stack-headroom.ts";
-import { COPY_OVERRUN_BYTES, copyWords } from "./word-copy.ts";
+import { COPY_OVERRUN_BYTES, copyWords, type MemoryViews } from "./word-copy.ts";
 
 /**
  * A JavaScript function that scripts can call. Its arguments are on the stack of `L`, starting at index 1. It
@@ -38,8 +38,6 @@ const SPACE = 32;
 const UTF8 = new TextEncoder();
 
 const SCRATCH_BYTES = 65_536;
-/** A copy in whole words starts up to 3 bytes early. */
-const PADDING_BYTES = 3 + COPY_OVERRUN_BYTES;
 /** Size of the state of assembly/lua/allocator.ts. */
 const ALLOCATOR_BYTES = 140;
 
@@ -64,6 +62,7 @@ export class Lua {
   u32 = new Uint32Array(0);
   /** The interpreter's memory, as doubles: index = address >> 3. */
   f64 = new Float64Array(0);
+  unaligned = new DataView(this.bytes.buffer);
   /** Address of a scratch word for the length output of C functions such as lua_tolstring. */
   readonly lengthAt: Pointer;
   /** The WebAssembly function table. A C function pointer is an index into this table. */
@@ -128,7 +127,7 @@ export class Lua {
     api.stackRestore((api.malloc(C_STACK_BYTES) + C_STACK_BYTES) & ~15);
     this.#refresh();
     this.lengthAt = api.malloc(8);
-    this.#scratch = api.malloc(SCRATCH_BYTES + PADDING_BYTES);
+    this.#scratch = api.malloc(SCRATCH_BYTES + COPY_OVERRUN_BYTES);
     const allocator = api.malloc(ALLOCATOR_BYTES);
     this.bytes.fill(0, allocator, allocator + ALLOCATOR_BYTES);
     this.#callHost = this.#addToTable(api.callHost);
@@ -141,6 +140,7 @@ export class Lua {
     this.bytes = new Uint8Array(this.api.memory.buffer);
     this.u32 = new Uint32Array(this.api.memory.buffer);
     this.f64 = new Float64Array(this.api.memory.buffer);
+    this.unaligned = new DataView(this.api.memory.buffer);
   }
 
   /**
@@ -235,8 +235,8 @@ export class Lua {
   }
 
   /** Pushes `length` bytes of another memory, at the byte offset `from`, as a Lua string. */
-  pushFrom(L: Pointer, words: Uint32Array, from: number, length: number): void {
-    this.api.lua_pushlstring(L, this.#copyIn(L, words, from, length), length);
+  pushFrom(L: Pointer, source: MemoryViews, from: number, length: number): void {
+    this.api.lua_pushlstring(L, this.#copyIn(L, source, from, length), length);
     if (length > SCRATCH_BYTES) this.api.lua_remove(L, -2);
   }
 
@@ -248,19 +248,18 @@ export class Lua {
     L: Pointer,
     table: Pointer,
     index: number,
-    words: Uint32Array,
+    source: MemoryViews,
     from: number,
     length: number,
   ): void {
-    this.api.storeString(L, table, index, this.#copyIn(L, words, from, length), length);
+    this.api.storeString(L, table, index, this.#copyIn(L, source, from, length), length);
     if (length > SCRATCH_BYTES) this.api.lua_settop(L, -2);
   }
 
-  #copyIn(L: Pointer, words: Uint32Array, from: number, length: number): Pointer {
+  #copyIn(L: Pointer, source: MemoryViews, from: number, length: number): Pointer {
     const at = this.#borrow(L, length);
-    const offset = from & 3;
-    copyWords(words, from - offset, this.u32, at, offset + length);
-    return at + offset;
+    copyWords(source, from, this, at, length);
+    return at;
   }
 
   /**
@@ -268,7 +267,7 @@ export class Lua {
    * remove. Lua collects the block even if allocating the string fails.
    */
   #borrow(L: Pointer, length: number): Pointer {
-    return length > SCRATCH_BYTES ? this.api.lua_newuserdata(L, length + PADDING_BYTES) : this.#scratch;
+    return length > SCRATCH_BYTES ? this.api.lua_newuserdata(L, length + COPY_OVERRUN_BYTES) : this.#scratch;
   }
 
   /** Pushes a string that has one character per byte. */

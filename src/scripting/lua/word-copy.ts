@@ -1,28 +1,36 @@
 // Copies strings between the memory of the engine and that of Lua.
+import { copyBytes } from "../../resp/copies.ts";
 
 /** Ranges up to this length are copied in a loop, which is cheaper than a call into the runtime. */
-const SHORT_WORDS = 100;
+const SHORT_BYTES = 128;
 
 /** The most bytes that `copyWords` writes after the end of its range. */
 export const COPY_OVERRUN_BYTES = 15;
 
+export interface MemoryViews {
+  readonly bytes: Uint8Array;
+  readonly unaligned: DataView;
+}
+
 /**
- * Copies `length` bytes, four 32-bit words at a time, so that the loop rarely mispredicts. `from` and `at` are byte
- * offsets and must be multiples of 4.
+ * Copies `length` bytes, four words at a time, so that the loop rarely mispredicts. The words are signed, because a
+ * large unsigned value would deoptimize the code.
  */
 export function copyWords(
-  source: Uint32Array,
+  source: MemoryViews,
   from: number,
-  target: Uint32Array,
+  target: MemoryViews,
   at: number,
   length: number,
 ): void {
-  const end = (from + length + 3) >>> 2;
-  if (length > 4 * SHORT_WORDS) return target.set(source.subarray(from >>> 2, end), at >>> 2);
-  for (let i = from >>> 2, j = at >>> 2; i < end; i += 4, j += 4) {
-    target[j] = source[i]!;
-    target[j + 1] = source[i + 1]!;
-    target[j + 2] = source[i + 2]!;
-    target[j + 3] = source[i + 3]!;
+  if (length > SHORT_BYTES || from + length + COPY_OVERRUN_BYTES > source.bytes.length)
+    return void copyBytes(source.bytes, from, from + length, target.bytes, at);
+  const input = source.unaligned;
+  const output = target.unaligned;
+  for (let i = from, j = at; i < from + length; i += 16, j += 16) {
+    output.setInt32(j, input.getInt32(i, true), true);
+    output.setInt32(j + 4, input.getInt32(i + 4, true), true);
+    output.setInt32(j + 8, input.getInt32(i + 8, true), true);
+    output.setInt32(j + 12, input.getInt32(i + 12, true), true);
   }
 }

@@ -69,7 +69,7 @@ export class CallArguments {
         const text = u32[value >>> 2]!;
         length = u32[(text + TEXT_LENGTH) >>> 2]!;
         if (!this.#reserve(length)) return "memory";
-        copyWords(u32, text + TEXT, memory.u32, this.#at, length);
+        copyWords(lua, text + TEXT, memory, this.#at, length);
       } else if (type === LUA_TNUMBER) {
         if (!this.#reserve(MAX_NUMBER_BYTES)) return "memory";
         length = this.#writeNumber(f64[value >>> 3]!);

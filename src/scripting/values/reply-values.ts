@@ -57,7 +57,7 @@ export class ReplyValues {
         // $
         const length = this.#integer(bytes);
         if (length < 0) return void this.#values.push(L, LUA_TBOOLEAN, 0);
-        lua.pushFrom(L, this.memory.u32, this.#at, length);
+        lua.pushFrom(L, this.memory, this.#at, length);
         this.#at += length + 2;
         return;
       }
@@ -109,7 +109,7 @@ export class ReplyValues {
       if (bytes[this.#at] === 36 && bytes[this.#at + 1] !== MINUS) {
         this.#at++; // $
         const length = this.#integer(bytes);
-        this.lua.storeFrom(L, table, i, this.memory.u32, this.#at, length);
+        this.lua.storeFrom(L, table, i, this.memory, this.#at, length);
         this.#at += length + 2;
         continue;
       }
@@ -141,9 +141,9 @@ export class ReplyValues {
     const length = this.#integer(bytes);
     api.lua_createtable(L, 0, 1);
     api.lua_createtable(L, 0, 2);
-    lua.pushFrom(L, this.memory.u32, this.#at + 4, length - 4);
+    lua.pushFrom(L, this.memory, this.#at + 4, length - 4);
     api.lua_setfield(L, -2, lua.name("string"));
-    lua.pushFrom(L, this.memory.u32, this.#at, 3);
+    lua.pushFrom(L, this.memory, this.#at, 3);
     api.lua_setfield(L, -2, lua.name("format"));
     api.lua_setfield(L, -2, lua.name("verbatim_string"));
     this.#at += length + 2;
@@ -156,7 +156,7 @@ export class ReplyValues {
     while (bytes[end] !== 13) end++;
     lua.api.lua_createtable(L, 0, 1);
     this.#values.push(L, LUA_TSTRING, key);
-    lua.pushFrom(L, this.memory.u32, this.#at, end - this.#at);
+    lua.pushFrom(L, this.memory, this.#at, end - this.#at);
     lua.api.lua_rawset(L, -3);
     this.#at = end + 2;
   }

@@ -77,12 +77,12 @@ export class Results {
     const { lua, reply } = this;
     const values = this.#values;
     const value = values.top(L);
-    const table = values.content(value);
+    const table = values.type(value) === LUA_TTABLE ? values.content(value) : 0;
     const isFlat = values.isFlat(value);
     if (!isFlat && values.onlyString(table, this.#okKey) !== this.#okText) return false;
     lua.enterServer(L);
     if (!isFlat) reply.ok();
-    else if (values.type(value) !== LUA_TTABLE) this.#replyWith(value);
+    else if (table === 0) this.#replyWith(value);
     else {
       const count = this.#arrayLength(table);
       reply.array(count);

@@ -133,7 +133,7 @@ test("strings cross the boundary whole at every alignment, around each buffer si
   const script = "return {redis.call('ECHO', ARGV[2]), ARGV[1]}";
   await seeded((random) => {
     const text = digits(random, 66_000);
-    for (const size of [20, 400, 4090, 65_536])
+    for (const size of [20, 128, 4090, 65_536])
       for (let length = size - 20; length < size + 20; length++)
         for (const padding of ["", "a", "ab", "abc"]) {
           const value = text.slice(0, length);
