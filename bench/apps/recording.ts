@@ -21,6 +21,8 @@ export const TAG = "{app000}";
 const PAGE_VIEWS = 1000;
 const USERS = 300;
 const ITEMS = 600;
+/** Keyv sends absolute times, which must stay in the future during all replays. */
+const CACHE_TTL_MS = 86_400_000;
 
 export interface Recording {
   /** The handshakes, and the first use of each script, which sends its source. */
@@ -89,7 +91,7 @@ async function connectLibraries(scope: Scope, port: number): Promise<Libraries> 
   return {
     sessions: new RedisStore({ client, prefix: `${TAG}:session:`, ttl: 3600 }),
     limiter: new RateLimiterRedis({ storeClient: connection, ...limits }),
-    cache: new Keyv(new KeyvRedis(client), { namespace: `${TAG}:cache`, ttl: 600_000 }),
+    cache: new Keyv(new KeyvRedis(client), { namespace: `${TAG}:cache`, ttl: CACHE_TTL_MS }),
     queue,
     worker,
   };
