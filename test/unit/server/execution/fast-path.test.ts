@@ -220,8 +220,12 @@ test.each<[string, Request]>([
   ["a slow command", ["LRANGE", "list", 0, -1]],
   ["a quick command on a large string", ["EXPIRE", "string", 100]],
   ["a quick command with a large reply", ["HGET", "hash", "field"]],
+  ["a quick handler on a large string", ["MOVE", "string", 1]],
+  ["a message that many patterns must test", ["PUBLISH", "channel", "message"]],
 ])("%s in the middle of a pipeline enters the slow log with its own arguments", (_, request) => {
-  const peer = new Peer(bareNode(scope));
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  new Peer(node).mustChunk(encodeAll(times(100, (i) => ["PSUBSCRIBE", `${i}*`])));
   peer.must("RPUSH", "list", "e");
   peer.must("SETRANGE", "string", 100_000, "x");
   peer.must("HSET", "hash", "field", "v".repeat(300_000));
@@ -254,6 +258,15 @@ test("a request that fails or needs its handler ends the engine call", () => {
 
 test("rewritten requests are logged in order", () => {
   expect(compare(times(32, (i) => ["SET", `k${i % 3}`, i, "EX", 1000]))).toBe(2);
+});
+
+test("a transaction whose only record omits a field is logged without MULTI", () => {
+  const node = bareNode(scope);
+  const peer = new Peer(node);
+  peer.must("HSET", "h", "a", 1);
+  const logged = logOf(node);
+  peer.mustChunk(encodeAll([["MULTI"], ["HEXPIRE", "h", 100, "FIELDS", 2, "a", "missing"], ["EXEC"]]));
+  expect(logged().match(/MULTI|HPEXPIREAT/g)).toEqual(["HPEXPIREAT"]);
 });
 
 test("a request with several records, or beyond the room for records, ends the engine call", () => {
