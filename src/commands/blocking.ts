@@ -166,14 +166,14 @@ export function blockingMultiPopHandler(
  * MAX).
  */
 function findWhereArgument(args: Args, directions: readonly string[]): number {
-  const keyCount = args.integer(2);
-  if (keyCount === undefined || keyCount < 1n) throw NUMKEYS_NOT_POSITIVE;
+  const keyCount = args.number(2) ?? args.integer(2);
+  if (keyCount === undefined || keyCount < 1) throw NUMKEYS_NOT_POSITIVE;
   const at = 3 + Number(keyCount);
   if (at >= args.count || !directions.some((place) => args.is(at, place))) throw SYNTAX;
   if (at + 1 === args.count) return at;
   if (!args.is(at + 1, "COUNT") || at + 2 >= args.count) throw SYNTAX;
-  const count = args.integer(at + 2);
-  if (count === undefined || count < 1n) throw COUNT_NOT_POSITIVE;
+  const count = args.number(at + 2) ?? args.integer(at + 2);
+  if (count === undefined || count < 1) throw COUNT_NOT_POSITIVE;
   if (at + 3 < args.count) throw SYNTAX;
   return at;
 }

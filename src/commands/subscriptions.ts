@@ -1,6 +1,7 @@
 // The Pub/Sub interface that command handlers use. Channel names and patterns are latin1 strings (one
 // character per byte).
 import type { Args } from "../engine/args.ts";
+import { bytesOf } from "../resp/byte-text.ts";
 import type { Client } from "./context.ts";
 
 /**
@@ -12,14 +13,31 @@ export type SubscriptionKind = "channel" | "pattern" | "shard";
 /** The subscriptions of one connection. */
 export type Subscriptions = Readonly<Record<SubscriptionKind, ReadonlySet<string>>>;
 
+/** Returns the number of subscriptions that a confirmation reports. Sharded channels are counted separately. */
+export function subscriptionCount({ subscriptions: all }: Client, kind: SubscriptionKind): number {
+  if (all === undefined) return 0;
+  return kind === "shard" ? all.shard.size : all.channel.size + all.pattern.size;
+}
+
+/** Encodes the confirmation of a subscribe or unsubscribe command, for `PubSub.push`. */
+export function encodeConfirmation(
+  client: Client,
+  kind: SubscriptionKind,
+  verb: string,
+  name: string | undefined,
+): Uint8Array {
+  const [type, none] = client.protocol === 3 ? [">", "_"] : ["*", "$-1"];
+  const channel = name === undefined ? none : `$${name.length}\r\n${name}`;
+  return bytesOf(
+    `${type}3\r\n$${verb.length}\r\n${verb}\r\n${channel}\r\n:${subscriptionCount(client, kind)}\r\n`,
+  );
+}
+
 export interface PubSub {
-  /** Subscribes a client unless it is already subscribed. Returns the confirmation message as RESP. */
-  subscribe(client: Client, kind: SubscriptionKind, name: string): Uint8Array;
-  /**
-   * Removes a subscription if it exists. Returns the confirmation message, whose channel is null if `name` is
-   * undefined.
-   */
-  unsubscribe(client: Client, kind: SubscriptionKind, name: string | undefined): Uint8Array;
+  /** Subscribes a client unless it is already subscribed. */
+  subscribe(client: Client, kind: SubscriptionKind, name: string): void;
+  /** Removes a subscription if it exists. */
+  unsubscribe(client: Client, kind: SubscriptionKind, name: string): void;
   /** Sends a push message to a client, regardless of its CLIENT REPLY mode. */
   push(client: Client, bytes: Uint8Array): void;
   /** Removes all subscriptions of a client without sending confirmations. */

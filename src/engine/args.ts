@@ -3,7 +3,7 @@
 // name. Methods do not copy the argument unless they return a string or are documented to return a copy.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
 import { byteText } from "../resp/byte-text.ts";
-import { copyBytes } from "../resp/copies.ts";
+import { copyBytes, copyOf } from "../resp/copies.ts";
 import type { Slice } from "../resp/reply.ts";
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -85,8 +85,7 @@ export class Args {
 
   /** Returns a copy of an argument. */
   bytes(index: number): Uint8Array {
-    const ptr = this.ptr(index);
-    return this.memory.bytes.slice(ptr, ptr + this.length(index));
+    return copyOf(this.memory.bytes, this.ptr(index), this.length(index));
   }
 
   /** Decodes an argument as UTF-8. Invalid sequences become U+FFFD. */

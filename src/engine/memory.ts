@@ -5,6 +5,7 @@
 // Growing linear memory replaces its buffer, and `refresh` then recreates the typed-array views. Never keep a
 // view across an engine call: read the view from this object again.
 import * as abi from "../../assembly/abi.ts";
+import { copyOf } from "../resp/copies.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { chosenEngine } from "./binary.ts";
@@ -161,7 +162,7 @@ export class Memory {
 
   /** Copies a slice out of linear memory. */
   copy(slice: Slice): Uint8Array {
-    return this.bytes.slice(slice.ptr, slice.ptr + slice.length);
+    return copyOf(this.bytes, slice.ptr, slice.length);
   }
 
   /** Enables or disables the recording of an event class (a CLASS_ constant). */

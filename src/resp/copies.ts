@@ -3,7 +3,6 @@ import { Buffer } from "node:buffer";
 
 /** Ranges up to this length are copied in a loop, which is cheaper than a call into the runtime. */
 const SHORT_BYTES = 32;
-const SHORT_WORDS = 100;
 
 /** Accepts any Uint8Array as `this`. Unlike `set`, it needs no subarray, so Bun allocates nothing. */
 const { copy } = Buffer.prototype as Buffer;
@@ -28,20 +27,12 @@ export function copyBytes(
   return at + to - from;
 }
 
-/**
- * Copies `length` bytes in 32-bit words, so up to three extra bytes may be copied. `from` and `at` are byte
- * offsets and must be multiples of 4.
- */
-export function copyWords(
-  source: Uint32Array,
-  from: number,
-  target: Uint32Array,
-  at: number,
-  length: number,
-): void {
-  const end = (from + length + 3) >>> 2;
-  if (length > 4 * SHORT_WORDS) target.set(source.subarray(from >>> 2, end), at >>> 2);
-  else for (let i = from >>> 2, j = at >>> 2; i < end; i++, j++) target[j] = source[i]!;
+/** Like `source.slice(from, from + length)`, and faster for short ranges. */
+export function copyOf(source: Uint8Array, from: number, length: number): Uint8Array {
+  if (length > SHORT_BYTES) return source.slice(from, from + length);
+  const bytes = new Uint8Array(length);
+  for (let i = 0; i < length; i++) bytes[i] = source[from + i]!;
+  return bytes;
 }
 
 export function joinBytes(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {

@@ -184,15 +184,17 @@ export class Reply {
     const { arena } = this;
     arena.reserve(value.length);
     if (value instanceof Uint8Array) copyBytes(value, 0, value.length, arena.bytes, arena.end);
-    else arena.bytes.copyWithin(arena.end, value.ptr, value.ptr + value.length);
+    else copyBytes(arena.bytes, value.ptr, value.ptr + value.length, arena.bytes, arena.end);
     arena.end += value.length;
   }
 
   #crlf(): void {
     const { arena } = this;
     arena.reserve(2);
-    arena.bytes[arena.end++] = CR;
-    arena.bytes[arena.end++] = LF;
+    const { bytes, end } = arena;
+    bytes[end] = CR;
+    bytes[end + 1] = LF;
+    arena.end = end + 2;
   }
 
   #number(type: number, value: number | bigint): void {

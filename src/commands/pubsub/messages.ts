@@ -3,53 +3,68 @@ import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../../resp/glob.ts";
 import { writeHelp } from "../help.ts";
 import type { Handler } from "../row.ts";
-import type { SubscriptionKind } from "../subscriptions.ts";
+import { encodeConfirmation, subscriptionCount, type SubscriptionKind } from "../subscriptions.ts";
 
 /**
  * Sends a subscribe or unsubscribe confirmation. The confirmation is normally written as the reply, so that
  * it appears in order inside an EXEC reply. CLIENT REPLY OFF and SKIP must not suppress a confirmation, so in
  * those modes it is sent as a push message instead.
  */
-function confirm({ client, server }: Context, reply: Reply, confirmation: Uint8Array): void {
-  if (client.replyMode === "on") reply.raw(confirmation);
-  else server.pubsub.push(client, confirmation);
+function confirm(
+  { client, server }: Context,
+  reply: Reply,
+  kind: SubscriptionKind,
+  verb: string,
+  name: string | undefined,
+): void {
+  if (client.replyMode !== "on")
+    return server.pubsub.push(client, encodeConfirmation(client, kind, verb, name));
+  reply.push(3);
+  reply.bulkLatin1(verb);
+  if (name === undefined) reply.null();
+  else reply.bulkLatin1(name);
+  reply.integer(subscriptionCount(client, kind));
 }
 
 const subscribeTo =
-  (kind: SubscriptionKind): Handler =>
+  (kind: SubscriptionKind, verb: string): Handler =>
   (ctx, args, reply) => {
-    for (let i = 1; i < args.count; i++)
-      confirm(ctx, reply, ctx.server.pubsub.subscribe(ctx.client, kind, args.latin1(i)));
+    for (let i = 1; i < args.count; i++) {
+      const name = args.latin1(i);
+      ctx.server.pubsub.subscribe(ctx.client, kind, name);
+      confirm(ctx, reply, kind, verb, name);
+    }
   };
 
 const unsubscribeFrom =
-  (kind: SubscriptionKind): Handler =>
+  (kind: SubscriptionKind, verb: string): Handler =>
   (ctx, args, reply) => {
-    const { client } = ctx;
-    const { pubsub } = ctx.server;
-    const all = args.count > 1 ? textsFrom(args, 1) : [...(client.subscriptions?.[kind] ?? [])];
-    for (const name of all.length === 0 ? [undefined] : all)
-      confirm(ctx, reply, pubsub.unsubscribe(client, kind, name));
+    const names = args.count > 1 ? [] : [...(ctx.client.subscriptions?.[kind] ?? [])];
+    for (let i = 1; i < args.count; i++) names.push(args.latin1(i));
+    if (names.length === 0) confirm(ctx, reply, kind, verb, undefined);
+    for (const name of names) {
+      ctx.server.pubsub.unsubscribe(ctx.client, kind, name);
+      confirm(ctx, reply, kind, verb, name);
+    }
   };
 
-const subscribeToShards = subscribeTo("shard");
+const subscribeToShards = subscribeTo("shard", "ssubscribe");
 
-export const subscribe = subscribeTo("channel");
-export const psubscribe = subscribeTo("pattern");
+export const subscribe = subscribeTo("channel", "subscribe");
+export const psubscribe = subscribeTo("pattern", "psubscribe");
 
 /** SSUBSCRIBE. Unlike SUBSCRIBE and PSUBSCRIBE, it is not allowed in a transaction. */
 export const ssubscribe: Handler = (ctx, args, reply) => {
   if (ctx.client.cannotBlock) throw SSUBSCRIBE_IN_EXEC;
   subscribeToShards(ctx, args, reply);
 };
-export const unsubscribe = unsubscribeFrom("channel");
-export const punsubscribe = unsubscribeFrom("pattern");
-export const sunsubscribe = unsubscribeFrom("shard");
+export const unsubscribe = unsubscribeFrom("channel", "unsubscribe");
+export const punsubscribe = unsubscribeFrom("pattern", "punsubscribe");
+export const sunsubscribe = unsubscribeFrom("shard", "sunsubscribe");
 
 /**
  * Creates the handler for PUBLISH or SPUBLISH. In cluster mode the message reaches other nodes, including
@@ -77,9 +92,9 @@ const namesOf =
   ({ server: { pubsub } }, args, reply) => {
     if (args.count > 3) throw subcommandSyntaxError("PUBSUB", args.latin1(1));
     const glob = args.count === 3 ? new Glob(args.bytes(2)) : undefined;
-    const names = Array.from(pubsub.names(kind), bytesOf).filter((name) => glob?.matches(name) ?? true);
+    const names = [...pubsub.names(kind)].filter((name) => glob?.matches(bytesOf(name)) ?? true);
     reply.array(names.length);
-    for (const name of names) reply.bulk(name);
+    for (const name of names) reply.bulkLatin1(name);
   };
 
 const subscriberCounts =

@@ -74,8 +74,9 @@ export class Watches implements KeyListener {
     const watch = { client, database, key: bytes, name, existed, hadExpired };
     if (keyWatches === undefined) this.#byKey.add(database, name, [watch]);
     else keyWatches.push(watch);
-    if (client.watchedCount++ === 0) this.#byClient.set(client, [watch]);
-    else this.#byClient.get(client)!.push(watch);
+    let clientWatches = this.#byClient.get(client);
+    if (clientWatches === undefined) this.#byClient.set(client, (clientWatches = []));
+    client.watchedCount = clientWatches.push(watch);
     client.entryNameBytes += bytes.length;
   }
 

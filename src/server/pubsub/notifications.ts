@@ -21,11 +21,14 @@ const LOOKUP_EVENTS: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS
 
 const KEYSPACE = "__keyspace@";
 const KEYEVENT = "__keyevent@";
+const WILDCARDS: ReadonlySet<string | undefined> = new Set("*?[\\");
 
 /** Returns false if a subscription cannot match any channel with this prefix. */
 function mayMatch(kind: SubscriptionKind, name: string, prefix: string): boolean {
-  const specialAt = kind === "pattern" ? name.search(/[*?[\\]/) : -1;
-  return kind !== "shard" && name.startsWith(specialAt < 0 ? prefix : prefix.slice(0, specialAt));
+  if (kind === "shard") return false;
+  for (let i = 0; i < prefix.length; i++)
+    if (name[i] !== prefix[i]) return kind === "pattern" && WILDCARDS.has(name[i]);
+  return true;
 }
 
 /** The constant parts of an event's notifications in one database. */

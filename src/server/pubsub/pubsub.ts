@@ -13,7 +13,7 @@ import {
 } from "../../cluster/bus/interest.ts";
 import type { Client } from "../../commands/context.ts";
 import { Glob } from "../../resp/glob.ts";
-import type { PubSub, SubscriptionKind } from "../../commands/subscriptions.ts";
+import { encodeConfirmation, type PubSub, type SubscriptionKind } from "../../commands/subscriptions.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -29,12 +29,6 @@ import type { StreamPosition } from "../../cluster/state/handovers.ts";
 import type { ClusterState } from "../../cluster/state.ts";
 
 type Subscribers = Set<ClientConnection>;
-
-const VERBS = {
-  channel: ["subscribe", "unsubscribe"],
-  pattern: ["psubscribe", "punsubscribe"],
-  shard: ["ssubscribe", "sunsubscribe"],
-} as const satisfies Record<SubscriptionKind, readonly [string, string]>;
 
 export const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const typeByte = (protocol: 2 | 3): string => (protocol === 3 ? ">" : "*");
@@ -80,7 +74,9 @@ interface PubSubParts {
 }
 
 interface PubSubCluster {
-  readonly state: Readonly<Pick<ClusterState, "lastSubscription" | "knownSubscription" | "handovers">>;
+  readonly state: Readonly<
+    Pick<ClusterState, "lastSubscription" | "knownSubscription" | "handovers" | "links">
+  >;
   ownershipOf(slot: number): SlotOwnership;
   subscribed(key: SubscriptionKey): void;
 }
@@ -108,6 +104,8 @@ export class NodePubSub implements PubSub {
   readonly #channelNames = new ChannelNames();
   /** Cached until the subscriptions change. */
   #interest: Interest | undefined;
+  /** The empty sets of a former subscriber, which the next one reuses. */
+  #spare: ClientConnection["subscriptions"];
   readonly #message: MessageWriter;
   /** Set while a numbered message of another node is delivered. */
   #numbered: StreamPosition | undefined;
@@ -140,22 +138,24 @@ export class NodePubSub implements PubSub {
     return this.subscribersOf(kind, name)?.size ?? 0;
   }
 
-  subscribe(client: Client, kind: SubscriptionKind, name: string): Uint8Array {
+  subscribe(client: Client, kind: SubscriptionKind, name: string): void {
     const connection = connectionOf(client);
-    const all = (connection.subscriptions ??= { channel: new Set(), pattern: new Set(), shard: new Set() });
+    const all = (connection.subscriptions ??= this.#spare ?? {
+      channel: new Set(),
+      pattern: new Set(),
+      shard: new Set(),
+    });
+    this.#spare = undefined;
     if (!all[kind].has(name)) {
       all[kind].add(name);
       connection.entryNameBytes += name.length;
       (this.subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
     }
     this.#bufferUntilConfirmed(connection);
-    return confirmation(connection, kind, VERBS[kind][0], name);
   }
 
-  unsubscribe(client: Client, kind: SubscriptionKind, name: string | undefined): Uint8Array {
-    const connection = connectionOf(client);
-    if (name !== undefined) this.#remove(connection, kind, name);
-    return confirmation(connection, kind, VERBS[kind][1], name);
+  unsubscribe(client: Client, kind: SubscriptionKind, name: string): void {
+    this.#remove(connectionOf(client), kind, name);
   }
 
   push(client: Client, bytes: Uint8Array): void {
@@ -249,8 +249,11 @@ export class NodePubSub implements PubSub {
       const before = channelSlot.ownership;
       channelSlot.ownership = this.#ownershipOf(channelSlot.slot);
       if (!isLost(before, channelSlot.ownership)) continue;
-      for (const client of this.#subscribers.shard.get(name) ?? [])
-        if (client.boundDatabase === 0) this.push(client, this.unsubscribe(client, "shard", name));
+      for (const client of this.#subscribers.shard.get(name) ?? []) {
+        if (client.boundDatabase !== 0) continue;
+        this.#remove(client, "shard", name);
+        this.push(client, encodeConfirmation(client, "shard", "sunsubscribe", name));
+      }
     }
   }
 
@@ -268,7 +271,9 @@ export class NodePubSub implements PubSub {
   #addFirstSubscriber(kind: SubscriptionKind, name: string): Subscribers {
     this.#interest = undefined;
     this.namesChanged.emit(kind, name, 1);
-    this.cluster?.subscribed(subscriptionKey(kind, name));
+    // A later link gets a summary of all subscriptions.
+    if (this.cluster !== undefined && this.cluster.state.links.size > 0)
+      this.cluster.subscribed(subscriptionKey(kind, name));
     const subscribers: Subscribers = new Set();
     if (kind === "pattern") {
       const glob = new Glob(bytesOf(name));
@@ -287,7 +292,10 @@ export class NodePubSub implements PubSub {
     const all = client.subscriptions;
     if (all === undefined || !all[kind].delete(name)) return;
     client.entryNameBytes -= name.length;
-    if (all.channel.size + all.pattern.size + all.shard.size === 0) client.subscriptions = undefined;
+    if (all.channel.size + all.pattern.size + all.shard.size === 0) {
+      client.subscriptions = undefined;
+      this.#spare = all;
+    }
     const subscribers = this.subscribersOf(kind, name);
     if (subscribers?.delete(client) !== true || subscribers.size > 0) return;
     this.#interest = undefined;
@@ -346,16 +354,3 @@ export class NodePubSub implements PubSub {
 
 const subscriptionKey = (kind: SubscriptionKind, name: string): SubscriptionKey =>
   kind === "pattern" ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), kind === "shard");
-
-/** Sharded channels are counted separately. */
-function confirmation(
-  { subscriptions: all, protocol }: ClientConnection,
-  kind: SubscriptionKind,
-  verb: string,
-  name: string | undefined,
-): Uint8Array {
-  const count =
-    kind === "shard" ? (all?.shard.size ?? 0) : (all?.channel.size ?? 0) + (all?.pattern.size ?? 0);
-  const encodedName = name === undefined ? (protocol === 3 ? "_\r\n" : "$-1\r\n") : bulk(name);
-  return bytesOf(`${typeByte(protocol)}3\r\n${bulk(verb)}${encodedName}:${count}\r\n`);
-}

@@ -1,5 +1,5 @@
 // Admits consecutive requests of the lookahead together, and runs them in one engine call (assembly/pipeline). They may
-// be any engine commands with a single key.
+// be any engine commands whose keys have fixed positions.
 //
 // The fast path replaces the request processor only where that would find nothing to do. The engine stops at the first
 // request that fails, raises an event or reaches a limit, and the command runner completes that request as usual.
@@ -51,9 +51,11 @@ export class FastPath {
   /** The most requests to admit. If the engine stops early, as with keyspace events, their admission is wasted. */
   #limit = MAX_LOOKAHEAD;
 
-  /** By command id, the numbers of arguments with which a request runs in the engine and has a single key. */
+  /** By command id, the numbers of arguments with which a request may take the fast path. */
   readonly #minCounts: Uint8Array;
   readonly #maxCounts: Uint8Array;
+  /** By command id, the number of arguments up to which a request has a single key. */
+  readonly #soleKeyCounts: Uint8Array;
 
   constructor(
     private readonly parts: FastPathParts,
@@ -63,9 +65,11 @@ export class FastPath {
     this.#addAndTrimId = table.rows.findIndex(({ command }) => command.preparation === "addAndTrim");
     this.#minCounts = Uint8Array.from(table.arity, Math.abs);
     this.#maxCounts = this.#minCounts.map((count, id) => {
-      if (!runner.isInEngine(id) || table.soleKeyAt(id, count) === 0) return 0;
-      return table.arity[id]! < 0 && table.onlyKey[id] !== 0 ? MAX_LOOKAHEAD_ARGUMENTS : count;
+      const hasKeyRange = table.hasPlainKeys[id] === 1 && table.firstKey[id] === 1 && count > 1;
+      if (!runner.isInEngine(id) || (table.onlyKey[id] === 0 && !hasKeyRange)) return 0;
+      return table.arity[id]! < 0 ? MAX_LOOKAHEAD_ARGUMENTS : count;
     });
+    this.#soleKeyCounts = table.onlyKey.map((at) => (at === 0 ? 2 : MAX_LOOKAHEAD_ARGUMENTS));
     if (chosenEngine() !== "debug") return;
     const lastId = (..._args: unknown[]): number => parts.lookahead.ids[parts.lookahead.next - 1]!;
     this.runAdmitted = withPropagationCheck(parts, this.runAdmitted.bind(this), lastId);
@@ -181,9 +185,27 @@ export class FastPath {
       const key = u32[wordOf(i, AHEAD_KEY)]! >> 2;
       if (user.isRestricted && !acl.permissions.allowsSoleKey(user, id, bytes, u32[key]!, u32[key + 1]!))
         return i;
+      if (argc > this.#soleKeyCounts[id]! && !this.#admitsOtherKeys(client, id, i)) return i;
       runner.stage(client, id, i);
     }
     return end;
+  }
+
+  /** Checks the slots and permissions of the keys after the first one, which is argument 1. */
+  #admitsOtherKeys({ database, isMaster, user }: ClientConnection, id: number, index: number): boolean {
+    const { acl, lookahead, memory, router, table } = this.parts;
+    const needsOneSlot = router.bindsKeys && !isMaster && database === 0;
+    if (!needsOneSlot && !user.isRestricted) return true;
+    const { bytes, u32, wasm } = memory;
+    const argv = u32[wordOf(index, AHEAD_ARGV)]! >> 2;
+    const last = table.lastKey[id]! + (table.lastKey[id]! < 0 ? u32[wordOf(index, AHEAD_ARGC)]! : 0);
+    for (let at = 1 + table.keyStep[id]!; at <= last; at += table.keyStep[id]!) {
+      const ptr = u32[argv + at * 2]!;
+      const length = u32[argv + at * 2 + 1]!;
+      if (needsOneSlot && wasm.slotOf(ptr, length) !== lookahead.slotOf(index)) return false;
+      if (user.isRestricted && !acl.permissions.allowsSoleKey(user, id, bytes, ptr, length)) return false;
+    }
+    return true;
   }
 
   #closedGatesOf(client: ClientConnection): number {

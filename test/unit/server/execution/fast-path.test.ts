@@ -145,6 +145,25 @@ test("a denied key or command is refused between the requests around it", () => 
   compare(requests, restrict("%R~app:1", "%W~app:2", "(~other +get)"));
 });
 
+test("requests with several keys share an engine call if every key is permitted and in one slot", () => {
+  const requests = (other: string): Request[] => [
+    ["MSET", "{a}1", "v", "{a}2", "v", other, "v"],
+    ["MGET", "{a}1", other],
+    ["EXISTS", "{a}1", other, "{a}2"],
+    ["SMOVE", "{a}set", other, "member"],
+    ["DEL", "{a}1", "{a}2", other],
+  ];
+  const restricted = [["ACL", "SETUSER", "default", "resetkeys", "~{a}*"]];
+  const slots = [["CLUSTER", "ADDSLOTSRANGE", 1, 16_383]];
+  const cluster = { "cluster-enabled": "yes", "cluster-require-full-coverage": "no" };
+  expect(compare(requests("b"))).toBeWithin(1, 3);
+  expect(compare(requests("{a}3"), restricted)).toBeGreaterThan(0);
+  expect(compare(requests("{a}3"), slots, cluster)).toBeGreaterThan(0);
+  expect(compare([["BF.DEBUG"]])).toBe(0); // its key is optional
+  expect(compare(requests("b"), restricted)).toBe(0);
+  expect(compare(requests("b"), slots, cluster)).toBe(0);
+});
+
 test("a change of the user's rules or of the login applies to the next request", () => {
   const around = (request: Request): Request[] => [...mixed(["a"]), request, ...mixed(["b"])];
   expect(compare(around(["ACL", "SETUSER", "default", "resetkeys"]))).toBe(1);
