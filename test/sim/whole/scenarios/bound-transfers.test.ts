@@ -264,6 +264,7 @@ for (const [name, transfer] of Object.entries(UNCOVERED))
     const [subscriber, watcher] = [await bindAndRun(bed, "SUBSCRIBE c"), await bindAndRun(bed, "WATCH a")];
     await transfer(bed);
     const ticket = await ticketOf(bed, subscriber);
+    await bed.until(() => bed.ownerOf(SLOT) !== undefined, 5000);
     expect(await (await bind(bed, bed.ownerOf(SLOT)!)).call(...RESUME, ticket)).toMatch(/^-ERR .*no journal/);
     expect(await run(await follow(bed, watcher), TRANSACTION)).toEqual(["OK", "QUEUED", null]);
   });
