@@ -345,6 +345,7 @@ export const databases = family("server", [
   {
     name: "swapdb",
     arity: 3,
+    isQuick: false,
     flags: ["write", "fast"],
     since: "4.0.0",
     complexity: "O(N) if N clients watch or wait for keys in the two databases.",

@@ -260,6 +260,7 @@ export const serverFamily = family("server", [
   {
     name: "lolwut",
     arity: -1,
+    isQuick: false,
     flags: ["readonly", "fast"],
     since: "5.0.0",
     syntax: "[VERSION version:integer]",
