@@ -71,6 +71,8 @@ function sampleRun(index: u32, count: u32): u32 {
 function begin(db: usize): u32 {
   slot = avoidFrozen(db, drawSlot(db));
   const record = Database.slot(db, slot);
+  bucket = 0;
+  if (TableRecord.buckets(record) == 1) return randomBelow(TableRecord.count(record));
   let position: u32 = 0;
   let length: u32 = 0;
   do {

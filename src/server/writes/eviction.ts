@@ -36,6 +36,12 @@ const RULES: Readonly<Record<string, number>> = {
 };
 /** The share of the reserve that data may take while eviction continues in the background. */
 const OVERSHOOT_SHARE = 1 / 8;
+/**
+ * From this `maxmemory` on, a step frees BATCH_BYTES more than it must. The next small writes then need no eviction,
+ * and stay on the fast path.
+ */
+const BATCH_FROM_BYTES = 8 * 2 ** 20;
+const BATCH_BYTES = 4096;
 const MAX_U32 = 2 ** 32 - 1;
 
 interface EvictionParts {
@@ -186,7 +192,8 @@ export class Eviction {
   #evict(bytes: number): boolean {
     const { keys, changes, memory } = this.parts;
     if (this.#deleteUnserved() || this.indexes.reclaim()) return true;
-    const hasMore = keys.reclaim.evict(memory.usedBytes - bytes, KEYS_PER_STEP);
+    const extraBytes = this.#maxMemoryBytes >= BATCH_FROM_BYTES ? BATCH_BYTES : 0;
+    const hasMore = keys.reclaim.evict(memory.usedBytes - bytes - extraBytes, KEYS_PER_STEP);
     changes.handleEvents();
     if (this.indexes.isActive) this.indexes.update(); // an evicted key's entries may be larger than its value
     return hasMore;
