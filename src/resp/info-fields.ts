@@ -43,7 +43,10 @@ export const renderFields = (fields: readonly Field[]): string => fields.map(ren
 export const renderSections = (sections: readonly Section[]): string =>
   sections.map(([name, fields]) => `# ${name}\r\n${renderFields(fields)}`).join("\r\n");
 
-/** Like `renderFields`, for a list that is formatted often. It formats only the fields that differ from the last call. */
+/**
+ * Like `renderFields`, for a list that is formatted often. It formats only the fields that differ from the last call,
+ * so the caller must not modify a list or its attributes afterwards.
+ */
 export class FieldRenderer {
   #fields: readonly Field[] = [];
   readonly #lines: string[] = [];
@@ -57,9 +60,7 @@ export class FieldRenderer {
     for (let i = 0; i < fields.length; i++) {
       const field = fields[i]!;
       const old = previous[i];
-      // An object of attributes may have changed in place.
-      if (old !== undefined && old[0] === field[0] && old[1] === field[1] && typeof old[1] !== "object")
-        continue;
+      if (old !== undefined && old[0] === field[0] && old[1] === field[1]) continue;
       lines[i] = renderField(field);
       hasChanged = true;
     }

@@ -33,50 +33,28 @@ export function describeClient(
 ): string {
   const row = client.lastCommand < 0 ? undefined : table.rows[client.lastCommand];
   const { buffers, traffic } = client;
-  const inRedis8 = (...fields: Field[]): Field[] => (version === "8" ? fields : []);
-  const fields: readonly Field[] = [
-    ["id", client.id],
-    ["addr", fromUnicode(client.address)],
-    ["laddr", fromUnicode(client.localAddress)],
-    ["fd", client.descriptor],
-    ["name", client.name],
-    ["age", Math.floor((nowMs - client.createdAtMs) / 1000)],
-    ["idle", Math.max(0, Math.floor((nowMs - client.lastActiveAtMs) / 1000))],
-    ["flags", flagsOf(client)],
-    ["db", client.database],
-    ["sub", client.subscriptions?.channel.size ?? 0],
-    ["psub", client.subscriptions?.pattern.size ?? 0],
-    ["ssub", client.subscriptions?.shard.size ?? 0],
-    ["multi", client.queuedCount],
-    ...inRedis8(["watch", client.watchedCount]),
-    ["qbuf", buffers.inputBytes],
-    ["qbuf-free", buffers.inputFreeBytes],
-    ["argv-mem", buffers.argumentBytes],
-    ["multi-mem", client.queuedBytes],
-    ["rbs", buffers.replyCapacityBytes],
-    ["rbp", buffers.replyPeakBytes],
-    ["obl", buffers.replyBytes],
-    ["oll", buffers.queuedBlocks],
-    ["omem", buffers.queuedBytes],
-    ...inRedis8(["omem-shared", 0], ["omem-unshared", buffers.queuedBytes]),
-    ["tot-mem", client.memoryBytes],
-    ["events", `${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`],
-    ["cmd", row?.fullName ?? "NULL"],
-    ["user", client.user.name],
-    ["redir", client.tracking?.redirect ?? -1],
-    ["resp", client.protocol],
-    ...libraryFields(client, version),
-    ...inRedis8(
-      ["io-thread", 0],
-      ["tot-net-in", traffic.inputBytes],
-      ["tot-net-out", traffic.outputBytes],
-      ["tot-cmds", traffic.commands],
-      ["read-events", traffic.reads],
-      ["avg-pipeline-len-sum", traffic.requests],
-      ["avg-pipeline-len-cnt", traffic.batches],
-    ),
-  ];
-  return fields.map(([name, value]) => `${name}=${value}`).join(" ");
+  const { subscriptions } = client;
+  const isRedis8 = version === "8";
+  const ageSeconds = Math.floor((nowMs - client.createdAtMs) / 1000);
+  const idleSeconds = Math.max(0, Math.floor((nowMs - client.lastActiveAtMs) / 1000));
+  let line = `id=${client.id} addr=${fromUnicode(client.address)} laddr=${fromUnicode(client.localAddress)}`;
+  line += ` fd=${client.descriptor} name=${client.name} age=${ageSeconds} idle=${idleSeconds}`;
+  line += ` flags=${flagsOf(client)} db=${client.database} sub=${subscriptions?.channel.size ?? 0}`;
+  line += ` psub=${subscriptions?.pattern.size ?? 0} ssub=${subscriptions?.shard.size ?? 0}`;
+  line += ` multi=${client.queuedCount}`;
+  if (isRedis8) line += ` watch=${client.watchedCount}`;
+  line += ` qbuf=${buffers.inputBytes} qbuf-free=${buffers.inputFreeBytes} argv-mem=${buffers.argumentBytes}`;
+  line += ` multi-mem=${client.queuedBytes} rbs=${buffers.replyCapacityBytes} rbp=${buffers.replyPeakBytes}`;
+  line += ` obl=${buffers.replyBytes} oll=${buffers.queuedBlocks} omem=${buffers.queuedBytes}`;
+  if (isRedis8) line += ` omem-shared=0 omem-unshared=${buffers.queuedBytes}`;
+  line += ` tot-mem=${client.memoryBytes} events=${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`;
+  line += ` cmd=${row?.fullName ?? "NULL"} user=${client.user.name}`;
+  line += ` redir=${client.tracking?.redirect ?? -1} resp=${client.protocol}`;
+  for (const [name, value] of libraryFields(client, version)) line += ` ${name}=${value}`;
+  if (!isRedis8) return line;
+  line += ` io-thread=0 tot-net-in=${traffic.inputBytes} tot-net-out=${traffic.outputBytes}`;
+  line += ` tot-cmds=${traffic.commands} read-events=${traffic.reads}`;
+  return `${line} avg-pipeline-len-sum=${traffic.requests} avg-pipeline-len-cnt=${traffic.batches}`;
 }
 
 export function flagsOf(client: Client): string {

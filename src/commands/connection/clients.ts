@@ -1,6 +1,7 @@
 // Handlers for the CLIENT subcommands that inspect and manage connections. Client tracking is in tracking.ts.
+import { Buffer } from "node:buffer";
 import type { Args } from "../../engine/args.ts";
-import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import {
   BAD_CLIENT_NAME,
   INVALID_PAUSE_MODE,
@@ -22,27 +23,27 @@ import { BIND_ATTRIBUTE, RESUME_ATTRIBUTE, TERMS_ATTRIBUTE } from "../../resp/bo
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
  * CLIENT LIST format.
  */
-const isValidListValue = (text: Uint8Array): boolean => text.every((byte) => byte >= 33 && byte <= 126);
+const isValidListValue = (text: string): boolean => !/[^!-~]/.test(text);
 
 /** Validates and sets a client's name. An empty name clears it. */
-export function setClientName(client: { name: string }, name: Uint8Array): void {
+export function setClientName(client: { name: string }, name: string): void {
   client.name = parseClientName(name);
 }
 
-export function parseClientName(name: Uint8Array): string {
+export function parseClientName(name: string): string {
   if (!isValidListValue(name)) throw BAD_CLIENT_NAME;
-  return byteText(name);
+  return name;
 }
 
 /** Validates and stores the attribute of a CLIENT SETINFO request. */
 export function setLibraryInfo(client: WithLibrary, args: Args): void {
   const field = args.is(2, "LIB-NAME") ? "libraryName" : args.is(2, "LIB-VER") ? "libraryVersion" : undefined;
   if (field === undefined) throw new ReplyError(`ERR Unrecognized option '${args.latin1(2)}'`);
-  const value = args.bytes(3);
+  const value = args.latin1(3);
   if (!isValidListValue(value)) {
     throw new ReplyError(`ERR ${args.latin1(2)} cannot contain spaces, newlines or special characters.`);
   }
-  client[field] = byteText(value);
+  client[field] = value;
 }
 
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
@@ -57,7 +58,7 @@ export function setInfo(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function setName(ctx: Context, args: Args, reply: Reply): void {
-  setClientName(ctx.client, args.bytes(2));
+  setClientName(ctx.client, args.latin1(2));
   reply.ok();
 }
 
@@ -71,7 +72,7 @@ export function id(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 export function info(ctx: Context, _args: Args, reply: Reply): void {
-  reply.verbatim("txt", bytesOf(describe(ctx, ctx.client)));
+  reply.verbatim("txt", Buffer.from(describe(ctx, ctx.client), "latin1"));
 }
 
 const describe = (ctx: Context, client: Client): string =>

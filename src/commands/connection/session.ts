@@ -67,7 +67,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
       if (!isAtomic) logIn();
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
-      name = parseClientName(args.bytes(i + 1));
+      name = parseClientName(args.latin1(i + 1));
       if (!isAtomic) client.name = name;
       i += 1;
     } else {

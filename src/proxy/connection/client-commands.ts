@@ -89,7 +89,7 @@ export const CLIENT_SUBCOMMANDS: Readonly<Record<string, Writer>> = {
   id: ({ id }, _args, reply) => reply.integer(id),
   getname: ({ name }, _args, reply) => (name === "" ? reply.null() : reply.bulk(name)),
   setname(client, args, reply) {
-    setClientName(client, args.bytes(2));
+    setClientName(client, args.latin1(2));
     reply.ok();
   },
   setinfo(client, args, reply) {

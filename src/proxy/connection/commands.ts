@@ -46,7 +46,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
       authenticate(client, args.latin1(i + 1), args.view(i + 2));
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
-      setClientName(client, args.bytes(i + 1));
+      setClientName(client, args.latin1(i + 1));
       i += 1;
     } else throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
   }

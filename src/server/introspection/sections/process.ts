@@ -75,7 +75,8 @@ export function processSections(
       ...(remainingMs === undefined ? [] : [["shutdown_in_milliseconds", remainingMs] as const]),
     ];
   };
-  return { Server: serverFields, CPU: cpuFields, Modules: () => moduleFields(BUILT_IN_MODULES) };
+  const modules = moduleFields(BUILT_IN_MODULES);
+  return { Server: serverFields, CPU: cpuFields, Modules: () => modules };
 }
 
 function cpuFields(): readonly Field[] {
