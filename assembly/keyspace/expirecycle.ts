@@ -4,7 +4,14 @@
 // resumes where it stopped. A bucket is a chain of cache lines, each with up to twelve keys
 // (table/bucket.ts). The sweep reads only keys that have an expiry: a flag in the line marks such keys, and
 // counters identify the slots and databases that have no such keys.
-import { DATABASE_COUNT, SLOT_COUNT, STATE_DB, STATE_NOW_MS, STATE_RESULT_NUMBER } from "../abi";
+import {
+  DATABASE_COUNT,
+  SLOT_COUNT,
+  STATE_DB,
+  STATE_NOW_MS,
+  STATE_RESULT_LENGTH,
+  STATE_RESULT_NUMBER,
+} from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell, removedLine } from "../table/chain";
 import { Database, Slot } from "./database";
@@ -29,20 +36,22 @@ let bucket: u32 = 0;
 
 let expired: i32 = 0;
 let examined: f64 = 0;
+let shortestTtlMs: f64 = 0;
 let ttlSum: f64 = 0;
 let ttlCount: f64 = 0;
 
 /**
  * Continues the sweep for about `budget` bucket lines, and for at most about one full cycle. Sets
- * STATE_RESULT_NUMBER to the number of keys examined. The TypeScript host calls this function repeatedly
- * while there is time and many keys are expiring. The host must not call it while expired keys must be kept,
- * as on a replica.
+ * STATE_RESULT_NUMBER to the number of keys examined, and STATE_RESULT_LENGTH to the shortest TTL among them in
+ * milliseconds. The TypeScript host calls this function repeatedly while there is time and many keys are expiring.
+ * The host must not call it while expired keys must be kept, as on a replica.
  * @returns the number of keys deleted
  */
 export function expireCycle(budget: f64): i32 {
   const selected = load<u32>(STATE_DB);
   expired = 0;
   examined = 0;
+  shortestTtlMs = i32.MAX_VALUE;
   let left = budget;
   for (let databasesVisited = 0; left > 0 && databasesVisited <= DATABASE_COUNT;) {
     store<u32>(STATE_DB, database);
@@ -59,6 +68,7 @@ export function expireCycle(budget: f64): i32 {
   }
   store<u32>(STATE_DB, selected);
   store<f64>(STATE_RESULT_NUMBER, examined);
+  store<u32>(STATE_RESULT_LENGTH, <u32>max(shortestTtlMs, 0));
   return expired;
 }
 
@@ -99,6 +109,7 @@ function sweepChain(db: usize, first: usize): f64 {
       examined += 1;
       cost += 0.25;
       const restMs = Entry.expireAt(entry) - nowMs;
+      if (restMs < shortestTtlMs) shortestTtlMs = restMs;
       if (restMs < 0 && !isInTransfer(database, slot, entry)) {
         recordExpired(entry);
         const isLast = Bucket.next(line) == 0;

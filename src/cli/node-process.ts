@@ -24,7 +24,7 @@ import {
   notifySystemd,
   notifyUpstart,
 } from "../io/service-manager.ts";
-import { enablePoller, listenToGroups } from "../io/poller/process-poller.ts";
+import { enablePoller, listenToGroups, poller } from "../io/poller/process-poller.ts";
 import { writeBatch } from "../io/output/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
@@ -52,6 +52,8 @@ const BANNER_DELAY_MS = 5;
 
 /** The cron's default period, so that both share a timer. */
 const GARBAGE_CHECK_MS = 100;
+/** An idle node checks its garbage, and lets Bun's allocator release memory, only once in this many periods. */
+const IDLE_GARBAGE_TICKS = 10;
 
 /** Default name of a daemon's PID file, in the `dir` directory. Used if `pidfile` is not set. */
 const DAEMON_PID_FILE = "slotmesh.pid";
@@ -114,10 +116,15 @@ export async function runNode(
   limitGarbage(node);
 }
 
-function limitGarbage({ memory }: Node): void {
+function limitGarbage({ memory, layers }: Node): void {
   if (bunHeap === undefined) return;
   const limiter = new NodeGarbageLimiter(bunHeap, () => memory.bytes.length);
-  every(GARBAGE_CHECK_MS, () => limiter.check(processMs()));
+  const { cron } = layers.writes;
+  let ticks = 0;
+  every(GARBAGE_CHECK_MS, () => {
+    if (++ticks % IDLE_GARBAGE_TICKS === 0 || !cron.isIdle) limiter.check(processMs());
+    else poller?.waitIdle(GARBAGE_CHECK_MS);
+  });
 }
 
 async function onNetworkFault(node: Node, message: NetworkFaultMessage): Promise<void> {

@@ -26,6 +26,11 @@ export class Expiry {
     return { expired, examined: this.memory.getF64(abi.STATE_RESULT_NUMBER) };
   }
 
+  /** The shortest TTL among the keys that `expireCycle` has just examined; 0 if one had expired. */
+  get shortestExaminedTtlMs(): number {
+    return this.memory.getU32(abi.STATE_RESULT_LENGTH);
+  }
+
   /** Returns the number of hashes in a database that have a field with an expiry. */
   expiringHashes(database: number): number {
     return this.memory.wasm.databaseExpiringHashes(database) >>> 0;

@@ -104,6 +104,23 @@ export class Poller {
     else this.parts.setImmediate(run);
   };
 
+  /**
+   * Waits once, after this iteration, for the next event or timeout. For an idle process: whenever Bun itself waits,
+   * its allocator scans the heap, which costs more than a periodic timer's work. The runtime's internal timers can be
+   * `maxMs` late.
+   */
+  waitIdle(maxMs: number): void {
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    const { elapsedMs, setImmediate, sockets, timeouts } = this.parts;
+    setImmediate(() => {
+      const nowMs = elapsedMs();
+      const leftMs = Math.ceil(timeouts.nextDueAtMs(nowMs + maxMs) - nowMs);
+      if (leftMs > 0 && this.#immediates.length === 0) sockets.wait(leftMs);
+      this.#scheduleSlice();
+    });
+  }
+
   #measureLoad(): void {
     const nowMs = this.parts.elapsedMs();
     const windowMs = nowMs - this.#windowAtMs;

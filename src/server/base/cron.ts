@@ -9,8 +9,11 @@ import { IdleDetector } from "./idle-detector.ts";
 import type { Stats } from "./stats.ts";
 
 interface PeriodicTask {
-  /** Called once per cron run, inside an execution frame. */
-  tick(): void;
+  /**
+   * Called once per cron run, inside an execution frame.
+   * @param hasWorked true if a request arrived or `wake` was called since the last run
+   */
+  tick(hasWorked: boolean): void;
   /** True while the task has work although no requests arrive. The node then does not become idle. */
   readonly needsFullRate?: boolean;
 }
@@ -79,8 +82,9 @@ export class Cron {
     const { frame, memory, stats } = this.parts;
     frame.run(() => {
       stats.observeMemory(memory.usedBytes, memory.nowMs);
-      for (const task of this.#periodic) task.tick();
-      if (this.#needsFullRate) this.#idleDetector.noteWork();
+      const hasWorked = this.#idleDetector.takeHasWorked();
+      for (const task of this.#periodic) task.tick(hasWorked);
+      if (!hasWorked && this.#needsFullRate) this.#idleDetector.stayAwake();
       this.#background.wake();
     });
   }
@@ -91,10 +95,9 @@ export class Cron {
     this.#background.wakeSoon();
   }
 
-  /** These directives set deadlines for writes to reach the disk or the replicas. */
+  /** These directives set deadlines for writes to reach the replicas. */
   get #needsFullRate(): boolean {
     const { config } = this.parts;
-    if (config.flag("appendonly")) return true;
     if (config.number("min-replicas-to-write") > 0 || config.number("cluster-write-acks") > 0) return true;
     return this.#periodic.some((task) => task.needsFullRate === true);
   }

@@ -21,6 +21,7 @@ export class IdleDetector {
   /** Undefined if there was work since the last update. */
   #quietSinceMs: number | undefined;
   #isIdle = false;
+  #hasWorked = true;
 
   constructor(stats: Stats, table: CommandTable) {
     this.#stats = stats;
@@ -37,7 +38,19 @@ export class IdleDetector {
     this.#isIdle = nowMs - this.#quietSinceMs >= QUIET_MS;
   }
 
+  /** Returns true if there was work since the last call. */
+  takeHasWorked(): boolean {
+    const hasWorked = this.#hasWorked;
+    this.#hasWorked = false;
+    return hasWorked;
+  }
+
   noteWork(): void {
+    this.#hasWorked = true;
+    this.stayAwake();
+  }
+
+  stayAwake(): void {
     this.#quietSinceMs = undefined;
     this.#isIdle = false;
   }

@@ -3,7 +3,7 @@
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
-import { monotonicUs } from "../../io/clock.ts";
+import { monotonicUs, nowMs } from "../../io/clock.ts";
 import type { LatencyMonitor } from "../base/latency-monitor.ts";
 import type { Stats } from "../base/stats.ts";
 import type { Changes } from "./changes.ts";
@@ -26,6 +26,8 @@ const MIN_EXPIRED_FRACTION = 0.05;
 /** Change of the two fractions per level of `active-expire-effort`. */
 const TIME_FRACTION_STEP = 0.02;
 const EXPIRED_FRACTION_STEP = 0.005;
+/** An idle node returns to the full cron rate this long before a key expires. Its runs are a second apart. */
+const WAKE_AHEAD_MS = 2000;
 
 interface ActiveExpiryParts {
   readonly config: Config;
@@ -42,16 +44,27 @@ export class ActiveExpiry {
   isEnabled = true;
   /** Remaining time of the current cycle. Not positive once the cycle has finished. */
   #budgetUs = 0;
+  /** The keys that the sweep has examined since the data last changed, and the earliest expiry among them. */
+  #examinedKeys = 0;
+  #earliestAtMs = Infinity;
 
   constructor(private readonly parts: ActiveExpiryParts) {}
 
+  /** False once a whole sweep has found that no key expires soon. */
   get needsFullRate(): boolean {
-    for (let database = 0; database < ALL_DATABASES; database++)
-      if (this.parts.keys.expiry.expiring(database) > 0) return true;
-    return this.parts.keys.expiry.hasExpiringFields;
+    const { expiry } = this.parts.keys;
+    if (expiry.hasExpiringFields || this.#earliestAtMs - nowMs() <= WAKE_AHEAD_MS) return true;
+    let unexamined = -this.#examinedKeys;
+    for (let database = 0; database < ALL_DATABASES && unexamined <= 0; database++)
+      unexamined += expiry.expiring(database);
+    return unexamined > 0;
   }
 
-  tick(): void {
+  tick(hasWorked = true): void {
+    if (hasWorked || this.#earliestAtMs <= nowMs()) {
+      this.#examinedKeys = 0;
+      this.#earliestAtMs = Infinity;
+    }
     const { config, pauses, replicaExpiries, stats } = this.parts;
     if (replicaExpiries.isActive && this.isEnabled && !pauses.areWritesPaused) replicaExpiries.expireCycle();
     if (this.#budgetUs > 0) stats.totals.expireTimeCapCount++;
@@ -67,6 +80,8 @@ export class ActiveExpiry {
     const startUs = monotonicUs();
     const { expiredFields } = keys.expiry;
     const { expired, examined } = keys.expiry.expireCycle(STEP_LINES);
+    this.#examinedKeys += examined;
+    this.#earliestAtMs = Math.min(this.#earliestAtMs, nowMs() + keys.expiry.shortestExaminedTtlMs);
     const hasDueFields = keys.expiry.expireFields(STEP_FIELDS);
     stats.totals.activelyExpiredKeys += expired;
     stats.totals.activelyExpiredFields += keys.expiry.expiredFields - expiredFields;

@@ -254,3 +254,23 @@ test("after the last socket closes, polling needs a high rate again", () => {
   for (let i = 0; i < 64; i++) poller.offer(next, next);
   expect(next.isPaused).toBe(true);
 });
+
+test("an idle wait ends at the next timeout or at an event of the runtime, and then leaves the loop", () => {
+  const { poller, timeouts, scheduled, waits, system, runSlice } = setUp(4000);
+  timeouts.startTimeout(() => {}, 40);
+  waits.push({ [RUNTIME_FD]: "" });
+  for (const endMs of [0.125, 40.125]) {
+    poller.waitIdle(100);
+    runSlice();
+    expect([system.nowMs, scheduled]).toEqual([endMs, []]);
+  }
+});
+
+test("an idle wait does not delay a callback", () => {
+  const { poller, log, system, runSlice } = setUp(4000);
+  poller.waitIdle(100);
+  poller.setImmediate(() => log.push("flush"));
+  runSlice();
+  runSlice();
+  expect([log, system.nowMs]).toEqual([["flush"], 0.125]);
+});

@@ -90,6 +90,13 @@ export class AofWriter {
     return this.#file?.isSyncing === true;
   }
 
+  /** True while `tick` has a write, an fsync or a retry ahead. */
+  get hasPendingWork(): boolean {
+    if (this.stream.length > 0 || this.#previousFiles.size > 0 || this.host.writeError.value !== undefined)
+      return true;
+    return this.syncedTo < (this.#policy === "no" ? this.#requestedTo : this.stream.end);
+  }
+
   get sizeBytes(): number {
     return this.#file?.sizeBytes ?? 0;
   }

@@ -161,6 +161,11 @@ export class NodeAof implements AppendOnly {
     return this.#stream.length;
   }
 
+  get needsFullRate(): boolean {
+    if (this.state !== "on") return this.state !== "off";
+    return this.writer.hasPendingWork || this.rewriter.isScheduled || this.isRewriting;
+  }
+
   get memoryBytes(): number {
     return this.#stream.memoryBytes;
   }

@@ -87,17 +87,19 @@ describe("the cron returns to the full rate", () => {
 
 describe("a node is never idle", () => {
   test.each<Record<string, string>>([
-    { appendonly: "yes" },
     { "min-replicas-to-write": "1" },
     { "cluster-enabled": "yes", "cluster-write-acks": "1" },
   ])("with %j", (directives) => {
     expect(new ClockedNode(directives).rate).toBe(10);
   });
 
-  test("while any database has a key with a TTL", () => {
+  test("while any database has a key that expires soon", () => {
     const clocked = idleNode();
     clocked.peer.must("SELECT", "15");
     clocked.peer.must("SET", "k", "v", "EX", "1000");
+    expect(clocked.rate).toBe(1);
+    clocked.peer.must("PEXPIRE", "k", "1900");
+    clocked.node.layers.writes.expiry.isEnabled = false; // the key must outlive a stall of this process
     expect(clocked.rate).toBe(10);
     clocked.peer.must("PERSIST", "k");
     expect(clocked.rate).toBe(1);
