@@ -15,10 +15,11 @@ import { type PausableSocket, PolledSocket, type SocketReader } from "./polled-s
 import { type GroupListener, SocketGroup } from "./socket-group.ts";
 
 /**
- * Limits a slice and a wait, for the runtime's internal timers. A wait that is shorter than the kernel's tick
- * would reprogram the timer hardware, which is expensive in a virtual machine.
+ * Limits a slice and a wait, for the runtime's internal timers. Each return to the runtime costs about as much as a
+ * request on a quiet node. A wait that is shorter than the kernel's tick would reprogram the timer hardware,
+ * which is expensive in a virtual machine.
  */
-const SLICE_MS = 10;
+const SLICE_MS = 50;
 /** Polling starts after this many reads at a high rate, and stops after this time at a low rate. */
 const START_READS = 64;
 const STOP_MS = 100;

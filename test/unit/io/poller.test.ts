@@ -132,7 +132,7 @@ test("endless callbacks neither wait nor starve the runtime", () => {
   };
   poller.setImmediate(step);
   runSlice();
-  expect([steps, system.nowMs]).toEqual([80, 10]);
+  expect([steps, system.nowMs]).toEqual([400, 50]);
 });
 
 test("EOF returns the socket to the runtime, and pending callbacks still run", () => {
