@@ -33,6 +33,7 @@ const IGNORABLE_RESULTS = new Set([
   // These functions are called for a side effect, such as recording an insertion position or deleting an
   // expired key.
   "find",
+  "lookup",
   "lookupWrite",
   "searchMember",
   "findName",
