@@ -179,6 +179,7 @@ export async function runScenario(
     isSecure: true,
     isReadOnly: true,
     hasProxy: true,
+    warmsUp: hasTimeForFault(), // only a soak can afford it
     users: [
       BACKUP_USER,
       CONTRACTOR,
