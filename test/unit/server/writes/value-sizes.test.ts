@@ -36,7 +36,7 @@ class Cache {
     return Number(this.peer.ask(...args).slice(1));
   }
 
-  /** Returns the sizes at which a value needs a larger block than with one byte less. */
+  /** Returns the sizes at which a value needs a larger block than with one byte less, most wasteful first. */
   worstSizes(options: readonly string[]): number[] {
     const usage = (size: number): number => {
       this.set(0, size, options);
@@ -53,7 +53,8 @@ class Cache {
       }
       sizes.push(high);
     }
-    return sizes;
+    const shares = new Map(sizes.map((size) => [size, size / usage(size)]));
+    return sizes.toSorted((a, b) => shares.get(a)! - shares.get(b)!);
   }
 
   /** Empties the cache, writes `totalBytes` of values, and returns the bytes of those that remain. */
@@ -70,11 +71,13 @@ class Cache {
 }
 
 test.each([[[]], [["EX", "86400"]]])(
-  "values just above each block size fill 85 percent of maxmemory, with options %j",
+  "values of the most wasteful sizes fill 85 percent of maxmemory, with options %j",
   (options) => {
     const cache = new Cache();
     const { memory } = cache.node;
-    for (const size of cache.worstSizes(options)) {
+    // The key's share and the last value's share depend on the magnitude, so each factor of 4 has its own worst size.
+    const byMagnitude = Map.groupBy(cache.worstSizes(options), (size) => Math.floor(Math.log2(size) / 2));
+    for (const size of [36_000, ...Array.from(byMagnitude.values(), ([worst]) => worst!)]) {
       cache.refill(0, () => size);
       const emptyGapBytes = memory.activeBytes - memory.usedBytes;
       const valueBytes = cache.refill(MAX_MEMORY, () => size, options);
