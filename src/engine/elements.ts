@@ -2,8 +2,12 @@
 // its linear memory. The block is freed right after use. Layout of each element:
 //
 //   | length u32 | bytes | up to 3 bytes of padding | ...
+import { Buffer } from "node:buffer";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
+
+/** Beyond a common prefix of this length, a call into the runtime compares faster than a loop. */
+const SHORT_PREFIX_BYTES = 64;
 
 /** Returns the number of bytes that an element occupies in the block. */
 export function elementSize(length: number): number {
@@ -38,10 +42,17 @@ export class Elements {
     const x = this.at(a);
     const y = this.at(b);
     const end = stopsAtZero ? 0 : -1;
-    for (let i = 0; ; i++) {
+    for (let i = 0; i < SHORT_PREFIX_BYTES; i++) {
       const left = i < x.length ? bytes[x.ptr + i]! : end;
       const right = i < y.length ? bytes[y.ptr + i]! : end;
       if (left !== right || left === end) return left - right;
     }
+    return Buffer.compare(this.#view(x, stopsAtZero), this.#view(y, stopsAtZero));
+  }
+
+  #view({ ptr, length }: Slice, stopsAtZero: boolean): Uint8Array {
+    const whole = this.memory.bytes.subarray(ptr, ptr + length);
+    const end = stopsAtZero ? whole.indexOf(0) : -1;
+    return end < 0 ? whole : whole.subarray(0, end);
   }
 }

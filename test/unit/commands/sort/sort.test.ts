@@ -74,6 +74,16 @@ test("SORT sorts a long list, and LIMIT selects the correct range", () => {
   );
 });
 
+test.each([0, 62, 63, 64, 65, 5000])("ALPHA orders elements with a common prefix of %d bytes", (length) => {
+  const space = new InProcess();
+  const prefixed = (...ends: string[]): string[] => ends.map((end) => "x".repeat(length) + end);
+  space.must("RPUSH", "l", ...prefixed("b", "a\0z", "a\0y", ""));
+  // Only a stored sort compares the bytes after a NUL.
+  expect(plain(space.must("SORT", "l", "ALPHA").reply.value)).toEqual(prefixed("", "a\0z", "a\0y", "b"));
+  space.must("SORT", "l", "ALPHA", "STORE", "d");
+  expect(plain(space.must("LRANGE", "d", 0, -1).reply.value)).toEqual(prefixed("", "a\0y", "a\0z", "b"));
+});
+
 test("SORT is propagated only if STORE changes the destination", () => {
   const { space } = withList(10);
   expect(space.run("SORT", "l").records).toEqual([]);
