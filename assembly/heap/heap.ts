@@ -148,13 +148,17 @@ export function failAllocationsAfter(count: i32): void {
 
 /** Allocates at least `size` bytes, and may free lazily deleted values. Returns 0 if out of memory. */
 export function alloc(size: u32): usize {
+  return allocInClass(Class.of(size), size);
+}
+
+/** Like `alloc`, with a given size class or NO_CLASS. */
+export function allocInClass(index: u32, size: u32): usize {
   if (!ASC_NO_ASSERT && allocationsLeft >= 0) {
     if (allocationsLeft == 0) return 0;
     allocationsLeft--;
   }
   allocatedSinceReclaim += size;
   if (allocatedSinceReclaim >= RECLAIM_INTERVAL_BYTES) reclaimForAllocations();
-  const index = Class.of(size);
   if (index == NO_CLASS) return allocRun(size);
   let page = load<u32>(CLASS_SLAB + (index << 2));
   if (page == 0) {

@@ -5,7 +5,7 @@
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
 // host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
 import { CLASS_CAPACITY, CLASS_SIZE, Class, classes } from "./classes";
-import { CLASS_SLAB, NewAddress, USED, alloc, free, freeSlab, sizeOf } from "./heap";
+import { CLASS_SLAB, NewAddress, USED, allocInClass, free, freeSlab, sizeOf } from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 import { CLASS, KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
 
@@ -38,7 +38,8 @@ export function relocate(block: usize): NewAddress {
 export function copyIfQuarantined(block: usize): usize {
   if (!Quarantine.has(block)) return 0;
   const size = sizeOf(block);
-  const fresh = alloc(size);
+  // Owners rely on the block's size, and new blocks may no longer get its class.
+  const fresh = allocInClass(Page.classOf(Page.of(block)), size);
   if (fresh == 0) return 0;
   memory.copy(fresh, block, size);
   DefragBudget.left -= size / BYTES_PER_ELEMENT;

@@ -84,6 +84,22 @@ test("defragmentation frees the pages of sparse slabs", async () => {
   });
 });
 
+test("moved blocks keep their sizes after eviction is turned off", async () => {
+  await seeded((random) => {
+    const data = new Data(random);
+    const { memory } = data.space;
+    data.write(["string", "hash", "list", "stream", "zset"], 100_000);
+    data.deleteShare(0.7);
+    memory.setF64(STATE_EVICTION_BYTES, 0);
+    const { usedBytes } = memory;
+    expect(memory.beginDefrag()).toBe(true);
+    while (memory.defrag(256));
+    memory.wasm.endQuarantine();
+    expect(memory.usedBytes).toBe(usedBytes);
+    data.expectIntact();
+  });
+});
+
 test.each([
   ["slides slabs", ["string", "hash", "list", "stream"], 600_000],
   ["empties the slabs of sorted set members, which cannot slide", ["string", "zset"], 30_000],
