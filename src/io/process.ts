@@ -115,6 +115,15 @@ export function environmentBytes(name: string): string {
 /** Returns true if an environment variable is set, even to an empty string. */
 export const hasEnvironment = (name: string): boolean => process.env[name] !== undefined;
 
+/** Returns true if `ulimit -v` applies to this process. */
+export function hasAddressSpaceLimit(): boolean {
+  try {
+    return /^Max address space\s+\d/m.test(readFileSync("/proc/self/limits", "latin1"));
+  } catch {
+    return false; // a system without /proc
+  }
+}
+
 /** The sources of the memory and CPU figures. The simulator replaces them, so that INFO depends only on its seed. */
 export const usageSources = {
   residentBytes: (): number => process.memoryUsage.rss(),

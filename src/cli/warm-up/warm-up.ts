@@ -2,6 +2,7 @@
 // The work is divided into short steps, and stops while the real node is a busy master.
 import { after, monotonicMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/output/write-batch.ts";
+import { hasAddressSpaceLimit } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { deprioritizeJitThreads } from "../../io/scheduling.ts";
 import type { Node } from "../../server/node.ts";
@@ -34,6 +35,11 @@ export class WarmUp {
 
   /** Call it when the node has loaded its data. A failure only ends the warm-up. */
   start(): void {
+    // Each WebAssembly memory reserves gigabytes of addresses, which the real node's interpreters would then lack.
+    if (hasAddressSpaceLimit()) {
+      this.node.log.write("notice", "Skipping the warm-up, because 'ulimit -v' limits the address space");
+      return this.#endWait();
+    }
     let scratch: ScratchNode;
     try {
       scratch = new ScratchNode(this.node.config);
