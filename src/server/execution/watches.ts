@@ -1,6 +1,6 @@
 // Watched keys. Any change to such a key makes the watching client's EXEC fail. Deleting a key that had
 // already expired before WATCH is not a change.
-import { CLASS_WATCHED } from "../../../assembly/abi.ts";
+import { CLASS_WATCHED, STATE_FOUND_LARGE } from "../../../assembly/abi.ts";
 import { FilteredKeyMap, KeyFilter } from "../../engine/key-filter.ts";
 import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -8,6 +8,9 @@ import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../connections/client.ts";
 import type { KeyListener } from "../writes/key-feed.ts";
+
+/** A command that drops more watches ends its shared time measurement, so that the slow log can name it. */
+const MAX_QUICK_WATCHES = 1000;
 
 interface Watch {
   readonly client: ClientConnection;
@@ -82,6 +85,7 @@ export class Watches implements KeyListener {
 
   drop(client: ClientConnection): void {
     if (client.watchedCount === 0) return;
+    if (client.watchedCount > MAX_QUICK_WATCHES) this.memory.setU32(STATE_FOUND_LARGE, 1);
     const clientWatches = this.#byClient.get(client)!;
     for (; client.watchedCount > 0; client.watchedCount--) {
       const watch = clientWatches.pop()!;

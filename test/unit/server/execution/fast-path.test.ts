@@ -241,6 +241,9 @@ test.each<[string, Request]>([
   ["a quick command with a large reply", ["HGET", "hash", "field"]],
   ["a quick handler on a large string", ["MOVE", "string", 1]],
   ["a message that many patterns must test", ["PUBLISH", "channel", "message"]],
+  ["UNWATCH of many keys", ["UNWATCH"]],
+  ["SWAPDB", ["SWAPDB", 0, 1]],
+  ["LOLWUT", ["LOLWUT"]],
 ])("%s in the middle of a pipeline enters the slow log with its own arguments", (_, request) => {
   const node = bareNode(scope);
   const peer = new Peer(node);
@@ -248,6 +251,7 @@ test.each<[string, Request]>([
   peer.must("RPUSH", "list", "e");
   peer.must("SETRANGE", "string", 100_000, "x");
   peer.must("HSET", "hash", "field", "v".repeat(300_000));
+  peer.must("WATCH", ...times(2000, (i) => [`watched${i}`]).flat());
   let [nowMs, stepMs] = [performance.now(), 0];
   const realTime = replaceTime({ elapsedMs: () => (nowMs += stepMs) });
   const requests = [["GET", "a"], ["INCR", "b"], request, ["GET", "a"], ["INCR", "b"]];
