@@ -110,10 +110,10 @@ export async function runNode(
   notifyReady(node, manager);
   after(BANNER_DELAY_MS, () => {
     logBanner(node);
-    warmUp?.start(); // before the code that builds a node is discarded
     releaseStartupMemory();
   });
   limitGarbage(node);
+  warmUp?.start();
 }
 
 function limitGarbage({ memory, layers }: Node): void {

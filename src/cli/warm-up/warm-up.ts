@@ -11,8 +11,8 @@ import { ScratchNode } from "./scratch-node.ts";
 const ROUNDS = 120;
 const PASSES_PER_ROUND = 3;
 const STEP_MS = 0.5;
-/** Clients that have waited for the start come first. */
-const START_DELAY_MS = 50;
+/** Clients that have waited for the start come first, because creating the scratch node takes tens of milliseconds. */
+const START_DELAY_MS = 300;
 /** The runtimes discard code that has not run for about a minute, such as a replica's code for reads and scripts. */
 const REFRESH_INTERVAL_MS = 20_000;
 
@@ -40,19 +40,23 @@ export class WarmUp {
       this.node.log.write("notice", "Skipping the warm-up, because 'ulimit -v' limits the address space");
       return this.#endWait();
     }
+    this.#favourClients();
+    this.node.domain.within(() => {
+      after(MAX_WAIT_MS, () => this.#endWait());
+      after(START_DELAY_MS, () => this.#whenQuiet(() => this.#createScratchNode()));
+    });
+  }
+
+  #createScratchNode(): void {
     let scratch: ScratchNode;
     try {
       scratch = new ScratchNode(this.node.config);
     } catch (error) {
       return this.#fail(error);
     }
-    this.#favourClients();
     scratch.node.onCrash = (cause) => this.#fail(cause);
     this.node.domain.own(scratch.node.domain);
-    scratch.node.domain.within(() => {
-      after(MAX_WAIT_MS, () => this.#endWait());
-      after(START_DELAY_MS, () => this.#step(scratch, this.#runFirstRounds(scratch)));
-    });
+    scratch.node.domain.within(() => this.#scheduleStep(scratch, this.#runFirstRounds(scratch)));
   }
 
   /** Real traffic differs from the sample, so it starts further compilations, which must not take its CPU time. */
@@ -72,15 +76,20 @@ export class WarmUp {
     this.node.log.write("verbose", `Warmed up ${seconds.toFixed(1)} seconds after the start`);
   }
 
+  #scheduleStep(scratch: ScratchNode, work: Generator<void>): void {
+    afterReplies(() => this.#whenQuiet(() => this.#step(scratch, work)));
+  }
+
   #step(scratch: ScratchNode, work: Generator<void>): void {
-    const next = (): void => this.#step(scratch, work);
-    if (this.#measureLoad() === "busy") {
-      if (++this.#busyWindows === MAX_BUSY_WINDOWS) this.#endWait();
-      return void after(BUSY.windowMs, next);
-    }
     const endAtMs = monotonicMs() + STEP_MS;
-    while (work.next().done !== true) if (monotonicMs() >= endAtMs) return afterReplies(next);
-    after(REFRESH_INTERVAL_MS, () => this.#step(scratch, scratch.runRound(1)));
+    while (work.next().done !== true) if (monotonicMs() >= endAtMs) return this.#scheduleStep(scratch, work);
+    after(REFRESH_INTERVAL_MS, () => this.#scheduleStep(scratch, scratch.runRound(1)));
+  }
+
+  #whenQuiet(run: () => void): void {
+    if (this.#measureLoad() === "quiet") return run();
+    if (++this.#busyWindows === MAX_BUSY_WINDOWS) this.#endWait();
+    after(BUSY.windowMs, () => this.#whenQuiet(run));
   }
 
   /** A replica is never busy, because its master's stream does not warm the code that it needs after a promotion. */
