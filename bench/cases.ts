@@ -155,7 +155,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "Lua scripts and BullMQ jobs",
     needs: ["redis-server", "redis-benchmark"],
   },
-  memory: { run: memory, seconds: 60, topic: "memory per key and of an empty node", needs: [] },
+  memory: { run: memory, seconds: 120, topic: "memory per key and of an empty node", needs: [] },
   pauses: { run: pauses, seconds: 600, topic: "latency with 5 million keys", needs: ["redis-server"] },
   elements: { run: elements, seconds: 600, topic: "memory per collection element", needs: ["redis-server"] },
   start: { run: start, seconds: 100, topic: "startup time", needs: ["redis-cli", "node"] },
@@ -266,7 +266,10 @@ export const CASES: Readonly<Record<string, Case>> = {
 
 /** The benchmarks that `bun bench` runs by default. `failover` takes fewer samples here. */
 export const HEADLINE: Readonly<Record<string, Case>> = {
+  apps: CASES["apps"]!,
   mix: CASES["mix"]!,
+  survey: CASES["survey"]!,
+  scripts: CASES["scripts"]!,
   peers: CASES["peers"]!,
   node: CASES["node"]!,
   memory: CASES["memory"]!,

@@ -4,7 +4,7 @@ import type { Server } from "../test/support/servers.ts";
 import { CACHES, measureCaches } from "./cache-fill.ts";
 import { feed, numbered, type RequestOf } from "./feed.ts";
 import { ceilingTarget, keyOf, steadyBytes, valueOf, withScope } from "./load.ts";
-import { FLOOR, installedProducts, type Product, startProduct } from "./peers/products.ts";
+import { FLOOR, installedProducts, type Product, startProduct, withoutWarmUp } from "./peers/products.ts";
 import { compareWithBest } from "./peers/statistics.ts";
 import { singleNode } from "./peers/topologies.ts";
 import { type Findings, type Options, selectRows, type Table } from "./report.ts";
@@ -137,7 +137,7 @@ const CONCURRENT_KEYS = 6_000_000;
 
 export async function run(options: Options): Promise<Findings> {
   const { keys } = options;
-  const products = installedProducts();
+  const products = installedProducts().map(withoutWarmUp);
   const pending = selectRows(SHAPES, options);
   const rows: Row[] = [];
   while (pending.length > 0) {
@@ -148,7 +148,7 @@ export async function run(options: Options): Promise<Findings> {
     rows.push(...measured.flat());
   }
   if (selectRows([EMPTY_NODE], options).length > 0)
-    rows.push(await withScope((scope) => measureEmpty(scope, products)));
+    rows.push(await withScope((scope) => measureEmpty(scope, installedProducts())));
   const figures: Record<string, number> = {};
   const groups = [...Map.groupBy(rows, ({ title }) => title)];
   const tables = groups.map(([title, group]) => tabulate(title, group, keys, figures));

@@ -63,3 +63,7 @@ export async function untilWarm(server: Server): Promise<void> {
   await eventually(isWarm, 60_000, "the server is warm");
   client.close();
 }
+
+/** For measurements of memory growth, which the release of the warm-up's garbage would understate. */
+export const withoutWarmUp = (product: Product): Product =>
+  product.name === OURS ? { ...product, command: [...product.command, "--warm-up", "no"] } : product;

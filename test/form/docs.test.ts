@@ -118,3 +118,13 @@ test("every docs/ path that the code names exists", () => {
   expect(mentions.length).toBeGreaterThan(20);
   expect(mentions.filter(({ path }) => !existsSync(`${ROOT}${path}`))).toEqual([]);
 });
+
+test("each ratio in docs/benchmarks.md is the quotient of the two figures before it", () => {
+  const figure = String.raw`\| ([\d.]+) ?(?:µs|ms|%|MiB) +`;
+  const rows = [
+    ...read("docs/benchmarks.md").matchAll(new RegExp(String.raw`${figure}${figure}\| (\d+\.\d\d) +\|`, "g")),
+  ];
+  expect(rows.length).toBeGreaterThan(10);
+  const wrong = rows.filter(([, own, peer, ratio]) => (Number(peer) / Number(own)).toFixed(2) !== ratio);
+  expect(wrong.map(([row]) => row)).toEqual([]);
+});

@@ -12,7 +12,19 @@ const BENCH = [process.execPath, `${ROOT}bench/index.ts`];
 const namesOf = (...names: string[]): string[] => selectCases(names).map(([name]) => name);
 
 test("the default is the headline comparison, `all` selects every benchmark, and a name selects that benchmark in full", () => {
-  expect(namesOf()).toEqual(["mix", "peers", "node", "memory", "overhead", "crc16", "start", "failover"]);
+  expect(namesOf()).toEqual([
+    "apps",
+    "mix",
+    "survey",
+    "scripts",
+    "peers",
+    "node",
+    "memory",
+    "overhead",
+    "crc16",
+    "start",
+    "failover",
+  ]);
   expect(namesOf("all")).toEqual(Object.keys(CASES));
   expect(selectCases(["wire"])).toEqual([["wire", CASES["wire"]!]]);
 });
