@@ -36,6 +36,8 @@ const NICE_AT = 16;
 const TIME_SLICE_AT = 24;
 
 let scannedAtMs = -Infinity;
+let lastScan: readonly string[] = [];
+/** Threads that two scans have checked. One is not enough, because a new thread has its parent's name at first. */
 let known: readonly string[] = [];
 
 /**
@@ -53,7 +55,8 @@ export function deprioritizeJitThreads(): void {
   try {
     const threads = readdirSync(THREADS);
     for (const thread of threads) if (!known.includes(thread) && isCompiler(thread)) lowerPriority(thread);
-    known = threads;
+    known = threads.filter((thread) => lastScan.includes(thread));
+    lastScan = threads;
   } catch {} // the thread has just exited, or /proc is unavailable
 }
 

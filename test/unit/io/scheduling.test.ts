@@ -2,13 +2,17 @@
 // Reads the nice values from Linux's /proc.
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readModule } from "../../../src/engine/wasm-files.ts";
 import { deprioritizeJitThreads } from "../../../src/io/scheduling.ts";
 import { eventually } from "../../support/eventually.ts";
 
 const THREADS = "/proc/self/task";
+/** The threads that compile JavaScript and WebAssembly, as Linux abbreviates their names. */
+const COMPILERS = ["JITWorker", "t Helper Thread"];
 
-/** Runs a hot loop, because the JIT threads start only when there is code to compile. */
-function compileSomething(): number {
+/** Compiles a module and runs a hot loop, because the JIT threads start only when there is code to compile. */
+async function compileSomething(): Promise<number> {
+  await WebAssembly.compile(readModule("lua"));
   let sum = 0;
   const add = (i: number): void => void (sum += i % 7);
   for (let i = 0; i < 3e7; i++) add(i);
@@ -26,16 +30,18 @@ function listThreads() {
 
 // The runtime starts and stops its threads at any time, and `deprioritizeJitThreads` is rate-limited.
 test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized", async () => {
-  compileSomething();
+  await compileSomething();
   const before = await eventually(listThreads);
   const after = await eventually(() => {
     deprioritizeJitThreads();
     const threads = listThreads();
-    const compilers = threads.filter(({ name }) => name === "JITWorker");
-    expect(new Set(compilers.map(({ nice }) => nice))).toEqual(new Set([10]));
+    for (const compiler of COMPILERS) {
+      const niceValues = threads.filter(({ name }) => name === compiler).map(({ nice }) => nice);
+      expect(new Set(niceValues), compiler).toEqual(new Set([10]));
+    }
     return threads;
   }, "every compiler thread has the nice value 10");
-  const others = after.filter(({ id, name }) => name !== "JITWorker" && before.some((old) => old.id === id));
+  const others = after.filter(({ id, name }) => !COMPILERS.includes(name) && before.some((old) => old.id === id));
   expect(others.map(({ id }) => id)).toContain(String(process.pid));
   for (const { id, name, nice } of others)
     expect([name, nice]).toEqual([name, before.find((old) => old.id === id)!.nice]);
