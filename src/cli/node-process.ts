@@ -112,11 +112,12 @@ export async function runNode(
     logBanner(node);
     releaseStartupMemory();
   });
-  limitGarbage(node);
+  tuneBunHeap(node);
   warmUp?.start();
 }
 
-function limitGarbage({ memory, layers }: Node): void {
+/** Limits the garbage of a working node, and keeps Bun's allocator from scanning the heap of an idle node. */
+function tuneBunHeap({ memory, layers }: Node): void {
   if (bunHeap === undefined) return;
   const limiter = new NodeGarbageLimiter(bunHeap, () => memory.bytes.length);
   const { cron } = layers.writes;
