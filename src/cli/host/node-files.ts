@@ -6,7 +6,7 @@
 // CONFIG REWRITE copies every setting to the node's file, where it would hide later edits of the operator's file.
 // So a start removes the copies of the settings that have changed in common.conf. The node then decides
 // whether such an edit is newer than the cluster's value (config/shared/edits.ts).
-import { memoryDirectives } from "../../admin/host/sizing.ts";
+import { hasRoomForWarmUp, memoryDirectives } from "../../admin/host/sizing.ts";
 import type { StoppedNode } from "../../admin/host/safe-start.ts";
 import { OperatorError } from "../../client/errors.ts";
 import { makeNodeConfiguration, nodeDirectory } from "../../launch/node-directories.ts";
@@ -79,7 +79,7 @@ function isAofEditReplaced(dir: string): boolean {
   return readSnapshot(config, true)?.included.flag("appendonly") === false;
 }
 
-function defaultsOf({ shareBytes, isInsecure }: HostPlan): Record<string, string> {
+function defaultsOf({ config, shareBytes, isInsecure }: HostPlan): Record<string, string> {
   return {
     appendonly: "yes",
     save: "",
@@ -88,6 +88,8 @@ function defaultsOf({ shareBytes, isInsecure }: HostPlan): Record<string, string
     "cluster-solo": "no",
     "cluster-allow-replica-migration": "no",
     ...memoryDirectives(shareBytes),
+    // A node sees only the memory limit of the whole host.
+    ...(!hasRoomForWarmUp(shareBytes, config.number("maxmemory") || undefined) && { "warm-up": "no" }),
   };
 }
 

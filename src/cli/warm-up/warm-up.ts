@@ -1,9 +1,11 @@
 // Runs sample requests on a scratch node, so that the runtime compiles the request path before clients need it.
 // The work is divided into short steps, and stops while the real node is a busy master.
+import { hasRoomForWarmUp, WARM_RUNTIME_BYTES } from "../../admin/host/sizing.ts";
 import { after, monotonicMs } from "../../io/clock.ts";
 import { afterReplies } from "../../io/output/write-batch.ts";
 import { hasAddressSpaceLimit } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
+import { usableResources } from "../../io/resources.ts";
 import { deprioritizeJitThreads } from "../../io/scheduling.ts";
 import type { Node } from "../../server/node.ts";
 import { ScratchNode } from "./scratch-node.ts";
@@ -29,17 +31,17 @@ export class WarmUp {
   #busyWindows = 0;
 
   /** From now on, the node reports that it is warming up. */
-  constructor(private readonly node: Node) {
+  constructor(
+    private readonly node: Node,
+    private readonly readResources = usableResources,
+  ) {
     node.layers.base.status.isWarmingUp = true;
   }
 
   /** Call it when the node has loaded its data. A failure only ends the warm-up. */
   start(): void {
     // Each WebAssembly memory reserves gigabytes of addresses, which the real node's interpreters would then lack.
-    if (hasAddressSpaceLimit()) {
-      this.node.log.write("notice", "Skipping the warm-up, because 'ulimit -v' limits the address space");
-      return this.#endWait();
-    }
+    if (hasAddressSpaceLimit()) return this.#skip("'ulimit -v' limits the address space");
     this.#favourClients();
     this.node.domain.within(() => {
       after(MAX_WAIT_MS, () => this.#endWait());
@@ -48,9 +50,13 @@ export class WarmUp {
   }
 
   #createScratchNode(): void {
+    const { config, memory } = this.node;
+    const keysBytes = Math.max(config.number("maxmemory"), memory.usedBytes);
+    if (!hasRoomForWarmUp(this.readResources().memoryBytes, keysBytes))
+      return this.#skip(`the memory limit leaves less than ${WARM_RUNTIME_BYTES >> 20} MiB beside the data`);
     let scratch: ScratchNode;
     try {
-      scratch = new ScratchNode(this.node.config);
+      scratch = new ScratchNode(config);
     } catch (error) {
       return this.#fail(error);
     }
@@ -106,6 +112,11 @@ export class WarmUp {
 
   #endWait(): void {
     this.node.layers.base.status.isWarmingUp = false;
+  }
+
+  #skip(reason: string): void {
+    this.#endWait();
+    this.node.log.write("notice", `Skipping the warm-up, because ${reason}`);
   }
 
   #fail(cause: unknown): void {

@@ -1,9 +1,10 @@
 // The command line of `slotmesh host`, and how it divides a machine among nodes.
 import { expect, spyOn, test } from "bun:test";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { memoryDirectives } from "../../../src/admin/host/sizing.ts";
 import { planHost } from "../../../src/cli/host/host-plan.ts";
+import { writeNodeFiles } from "../../../src/cli/host/node-files.ts";
 import { findOwnAddress } from "../../../src/cli/host/own-address.ts";
 import { cgroupLimits } from "../../../src/io/resources.ts";
 import { builtin } from "../../../src/io/runtime.ts";
@@ -176,4 +177,16 @@ test("a host binds to any name, and announces only a valid hostname", async () =
   await expect(find("--bind redis_node_0 --cluster-preferred-endpoint-type hostname")).rejects.toThrow(
     "clients cannot be redirected to redis_node_0",
   );
+});
+
+test.each([
+  ["--memory 1gb", true],
+  ["--memory 512mb", false],
+  ["--memory 1gb --maxmemory 300mb", false],
+  ["--memory 512mb --warm-up yes", true],
+])("with %s, the two nodes of a host warm up: %p", (args, warmsUp) => {
+  const own = tempDir(scope);
+  writeNodeFiles({ ...plan(`--nodes 2 ${args}`), dir: own });
+  const lines = readFileSync(join(own, "common.conf"), "utf8").match(/^warm-up .*/gm);
+  expect(lines?.at(-1) !== "warm-up no").toBe(warmsUp);
 });

@@ -41,7 +41,9 @@ test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized",
     }
     return threads;
   }, "every compiler thread has the nice value 10");
-  const others = after.filter(({ id, name }) => !COMPILERS.includes(name) && before.some((old) => old.id === id));
+  const others = after.filter(
+    ({ id, name }) => !COMPILERS.includes(name) && before.some((old) => old.id === id),
+  );
   expect(others.map(({ id }) => id)).toContain(String(process.pid));
   for (const { id, name, nice } of others)
     expect([name, nice]).toEqual([name, before.find((old) => old.id === id)!.nice]);

@@ -39,6 +39,21 @@ scenario("a warm-up changes no key, script, user, log or statistic", async (sim)
   expect(await master.must("GET", "text")).toBe("mine");
 });
 
+scenario("a node skips its warm-up if that could exceed the memory limit", async (sim) => {
+  const { master, rounds } = await startShard(sim);
+  rounds.mockImplementation(function* () {});
+  const warmsUp = async (limitMib: number, maxmemory: string): Promise<boolean> => {
+    await master.must("CONFIG", "SET", "maxmemory", maxmemory);
+    const resources = { cores: 1, memoryBytes: limitMib * 2 ** 20 };
+    master.process!.within(() => new WarmUp(master.node!, () => resources).start());
+    await untilWarm(sim, master);
+    return rounds.mock.calls.length > 0;
+  };
+  expect(await warmsUp(160, "0")).toBe(false);
+  expect(await warmsUp(512, "353mb")).toBe(false);
+  expect(await warmsUp(512, "352mb")).toBe(true);
+});
+
 scenario("a busy master postpones its warm-up, and its replica does not", async (sim) => {
   const { master, replica, rounds } = await startShard(sim);
   const writeFor = async (ms: number): Promise<void> => {
