@@ -3,7 +3,7 @@
 //
 // A request's changes are collected and sent when its reply is complete. The caller's own invalidations
 // follow the reply. Invalidations that are redirected to the caller usually precede it.
-import { CLASS_TRACKED } from "../../../assembly/abi.ts";
+import { CLASS_TRACKED, MAX_KEY_PREFIXES } from "../../../assembly/abi.ts";
 import type { Client } from "../../commands/context.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
@@ -108,8 +108,9 @@ export class KeyTracking implements Tracking, KeyListener {
     return this.#broadcasts.prefixCount;
   }
 
+  /** The feed reads this whenever a client starts or stops, so it omits a list that the engine would ignore. */
   get prefixes(): readonly string[] {
-    return this.#broadcasts.prefixes;
+    return this.prefixCount > MAX_KEY_PREFIXES ? [] : this.#broadcasts.prefixes;
   }
 
   get isFiltered(): boolean {

@@ -1,6 +1,7 @@
 // Tests that one client's tracking, WATCH, blocking or subscription leaves the requests of other clients on the fast
 // path, and that the client still learns of every change that concerns it.
 import { expect, spyOn, test } from "bun:test";
+import { MAX_KEY_PREFIXES } from "../../../../assembly/abi.ts";
 import { FastPath } from "../../../../src/server/execution/pipeline/fast-path.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
@@ -56,6 +57,20 @@ test.each([0, 1, 255, 256, 257, 70_000])(
     expect(watcher.chunk(encodeAll("MULTI; EXEC"))).toBe("+OK\r\n*-1\r\n");
   },
 );
+
+test("clients with many prefixes start in bounded time each, and receive their invalidations", () => {
+  const { node, observer, writer } = start(`${TRACK} BCAST PREFIX first:`);
+  using filter = spyOn(node.memory, "filterModifiedKeys");
+  for (let i = 0; i < 3 * MAX_KEY_PREFIXES; i++) {
+    const last = new Peer(node);
+    last.mustChunk(encodeAll(`${TRACK} BCAST PREFIX ${i}:`));
+    writer.must("MSET", "first:key", "v", `${i}:key`, "v");
+    node.layers.pubsub.tracking.flush();
+    expect(observer.takeOutput()).toContain("first:key");
+    expect(last.takeOutput()).toContain(`${i}:key`);
+  }
+  expect(Math.max(...filter.mock.calls.map(([prefixes]) => prefixes.length))).toBe(MAX_KEY_PREFIXES);
+});
 
 test("keys that share a bit of the filter are all invalidated", () => {
   const { observer, writer } = start(TRACK);
