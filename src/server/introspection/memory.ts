@@ -25,7 +25,7 @@ interface MemoryParts extends Parts<
 }
 
 /** The operating system's figures come from files in /proc. Redis samples them at the same interval. */
-const SAMPLE_MS = 100;
+export const SAMPLE_MS = 100;
 
 class ProcessSample {
   readonly takenAtMs = monotonicMs();

@@ -30,7 +30,7 @@ test("servers keep their password, their AOF and their keys when the original fi
   const dirs = ports.map(() => tempDir(scope));
   const deploy = (extra: string): void => {
     for (const [i, dir] of dirs.entries())
-      writeFileSync(`${dir}/redis.conf`, `port ${ports[i]}\ndir ${dir}\nsave ""\n${extra}`);
+      writeFileSync(`${dir}/redis.conf`, `port ${ports[i]}\ndir ${dir}\nsave ""\nwarm-up no\n${extra}`);
   };
   let children: Child[] = [];
   const restart = async (): Promise<void> => {

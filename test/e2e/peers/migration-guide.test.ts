@@ -28,7 +28,9 @@ async function openTerminal(scope: Scope, peer: PeerName): Promise<Terminal> {
     "redis-server",
     `'${peerProgram(peer, "server")}' "$@" --set-proc-title no --cluster-ping-interval ${FLAGS["cluster-ping-interval"]}`,
   );
-  script("slotmesh", `'${slotmesh(TESTED_RUNTIME).join("' '")}' "$@"`);
+  // The guide's six machines share this one's cores, so simultaneous warm-ups could time out a failover.
+  const serverFlags = '$([ "$1" = server ] && echo --warm-up no)';
+  script("slotmesh", `'${slotmesh(TESTED_RUNTIME).join("' '")}' "$@" ${serverFlags}`);
   const terminal = await Terminal.open(scope, [
     [7001, 6],
     [8001, 6],

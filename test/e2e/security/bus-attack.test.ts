@@ -4,6 +4,7 @@ import { connect, type Socket } from "node:net";
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
+import { SAMPLE_MS } from "../../../src/server/introspection/memory.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -49,6 +50,7 @@ function open(server: Server): Promise<Socket> {
 }
 
 async function residentBytes(client: Client): Promise<number> {
+  await Bun.sleep(SAMPLE_MS + 1); // INFO would repeat a younger sample
   return Number(parseInfo(await client.text("INFO", "memory")).get("used_memory_rss"));
 }
 

@@ -2,6 +2,7 @@
 // Reads the nice values from Linux's /proc.
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { runInThisContext } from "node:vm";
 import { readModule } from "../../../src/engine/wasm-files.ts";
 import { deprioritizeJitThreads } from "../../../src/io/scheduling.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -10,13 +11,10 @@ const THREADS = "/proc/self/task";
 /** The threads that compile JavaScript and WebAssembly, as Linux abbreviates their names. */
 const COMPILERS = ["JITWorker", "t Helper Thread"];
 
-/** Compiles a module and runs a hot loop, because the JIT threads start only when there is code to compile. */
-async function compileSomething(): Promise<number> {
+/** Compiles a module and runs a new hot loop, because the JIT threads exist only while there is code to compile. */
+async function compileSomething(): Promise<void> {
   await WebAssembly.compile(readModule("lua"));
-  let sum = 0;
-  const add = (i: number): void => void (sum += i % 7);
-  for (let i = 0; i < 3e7; i++) add(i);
-  return sum;
+  runInThisContext(`for (let i = 0, sum = ${Math.random()}; i < 3e6; i++) sum += i % 7`);
 }
 
 /** Lists this process's threads. Throws if a thread exits meanwhile. */
@@ -30,9 +28,9 @@ function listThreads() {
 
 // The runtime starts and stops its threads at any time, and `deprioritizeJitThreads` is rate-limited.
 test.skipIf(!existsSync(THREADS))("only JIT compiler threads are deprioritized", async () => {
-  await compileSomething();
   const before = await eventually(listThreads);
-  const after = await eventually(() => {
+  const after = await eventually(async () => {
+    await compileSomething();
     deprioritizeJitThreads();
     const threads = listThreads();
     for (const compiler of COMPILERS) {

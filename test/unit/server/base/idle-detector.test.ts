@@ -1,11 +1,12 @@
 // Tests idle detection: an idle node runs its cron once per second instead of `hz` times, and activity
 // restores the full rate.
-import { describe, expect, spyOn, test } from "bun:test";
+import { afterEach, describe, expect, setSystemTime, spyOn, test } from "bun:test";
 import type { Node } from "../../../../src/server/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 
 const scope = fileScope();
+afterEach(() => void setSystemTime());
 
 /** A node and a client, with the node's cron driven by a virtual clock. */
 class ClockedNode {
@@ -94,12 +95,12 @@ describe("a node is never idle", () => {
   });
 
   test("while any database has a key that expires soon", () => {
+    setSystemTime(Date.now()); // the key must outlive a stall of this process
     const clocked = idleNode();
     clocked.peer.must("SELECT", "15");
     clocked.peer.must("SET", "k", "v", "EX", "1000");
     expect(clocked.rate).toBe(1);
     clocked.peer.must("PEXPIRE", "k", "1900");
-    clocked.node.layers.writes.expiry.isEnabled = false; // the key must outlive a stall of this process
     expect(clocked.rate).toBe(10);
     clocked.peer.must("PERSIST", "k");
     expect(clocked.rate).toBe(1);
