@@ -67,10 +67,8 @@ export class WarmUp {
 
   /** Real traffic differs from the sample, so it starts further compilations, which must not take its CPU time. */
   #favourClients(): void {
-    const { base, execution, writes } = this.node.layers;
+    const { base, writes } = this.node.layers;
     const tick = (): void => {
-      // The main thread waits for the compiler threads while it compiles the Lua interpreter.
-      if (!execution.scripting.isLuaCompiled) return;
       if (base.status.isWarmingUp || !writes.cron.isIdle) deprioritizeJitThreads();
     };
     writes.cron.addPeriodic({ tick });

@@ -115,10 +115,6 @@ export class NodeScripting implements Scripting, ScriptHost {
     config.watch("lua-write-limit", () => (this.#writeLimitBytes = config.number("lua-write-limit")));
   }
 
-  get isLuaCompiled(): boolean {
-    return lua !== undefined;
-  }
-
   get facts(): ScriptStats {
     const { memoryBytes, scripts } = this.#engine;
     return { count: scripts.count, codeBytes: scripts.codeBytes, memoryBytes };
