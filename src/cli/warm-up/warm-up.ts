@@ -52,10 +52,12 @@ export class WarmUp {
   #createScratchNode(): void {
     const { config, memory } = this.node;
     const keysBytes = Math.max(config.number("maxmemory"), memory.usedBytes);
-    if (!hasRoomForWarmUp(this.readResources().memoryBytes, keysBytes))
-      return this.#skip(`the memory limit leaves less than ${WARM_RUNTIME_BYTES >> 20} MiB beside the data`);
     let scratch: ScratchNode;
     try {
+      if (!hasRoomForWarmUp(this.readResources().memoryBytes, keysBytes))
+        return this.#skip(
+          `the memory limit leaves less than ${WARM_RUNTIME_BYTES >> 20} MiB beside the data`,
+        );
       scratch = new ScratchNode(config);
     } catch (error) {
       return this.#fail(error);
