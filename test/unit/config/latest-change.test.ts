@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { HostPlan } from "../../../src/cli/host/host-plan.ts";
 import { writeNodeFiles } from "../../../src/cli/host/node-files.ts";
 import { fileLines } from "../../../src/config/file-text.ts";
+import { configure } from "../../../src/config/start.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -79,7 +80,8 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   const start = (): ConfiguredNode => {
     if (layout === "included by a flag") return new ConfiguredNode(main, "--include", own);
     if (layout !== "host") return new ConfiguredNode(layout === "included" ? main : own);
-    const plan: Partial<HostPlan> = { dir, nodeArgs: [own], ports: [7000], shareBytes: 2 ** 30 };
+    const config = configure([own]);
+    const plan: Partial<HostPlan> = { config, dir, nodeArgs: [own], ports: [7000], shareBytes: 2 ** 30 };
     return new ConfiguredNode(writeNodeFiles(plan as HostPlan)[0]!);
   };
   deployAll();
