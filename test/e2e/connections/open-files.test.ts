@@ -219,6 +219,7 @@ describe.if(isLinux)("open files", () => {
     const client = await server.connect();
     const allow = (count: number): Promise<unknown> =>
       run(["prlimit", "--pid", String(server.child.pid), `--nofile=${count}:1000`]);
+    expect(await client.text("PING")).toBe("PONG"); // accepting the connection needs a descriptor too
     await allow(8);
     expect(await client.ask("SET", "{a}k", "v")).toBe("OK");
     expect(await client.ask("SAVE")).toBe("-ERR");
