@@ -1,6 +1,6 @@
 // Loads the RDB file. Corrupt or unsupported data stops the startup, because continuing would lose data.
 import type { Rdb } from "../../engine/rdb.ts";
-import { steadyMs } from "../../io/clock.ts";
+import { nowMs, steadyMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
 import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-formats.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
@@ -49,6 +49,7 @@ export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
 class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   readonly mayParkKeys = true;
   readonly #startedAtMs = steadyMs();
+  readonly #liveFromMs = nowMs();
   readonly #auxFields = new Map<string, string>();
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;
@@ -103,7 +104,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   /** A replica keeps expired keys. */
   get keepsFromMs(): number | undefined {
     if (this.options.keeps !== undefined) return undefined;
-    return this.options.isMaster ? this.#startedAtMs : 0;
+    return this.options.isMaster ? this.#liveFromMs : 0;
   }
 
   aux(name: string, value: string): void {
@@ -125,7 +126,7 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   shouldKeep(entry: RdbKey): boolean {
     const { expireAtMs, database, key } = entry;
     if (this.options.keeps?.(entry) === false) return false;
-    if (!this.options.isMaster || expireAtMs === undefined || expireAtMs >= this.#startedAtMs) return true;
+    if (!this.options.isMaster || expireAtMs === undefined || expireAtMs >= this.#liveFromMs) return true;
     this.#expired++;
     this.options.expired(database, key);
     return false;

@@ -51,6 +51,15 @@ test("a server returns to real time, and stays there after a restart", async () 
   expect(-Date.now() + clock.now()).toBeGreaterThan(990);
 });
 
+test("a restart after a reset keeps the keys that have not expired", async () => {
+  await using server = await startServer();
+  ensureAhead(YEAR_MS);
+  await clock.reset();
+  await server.command("SET", "key", 1, "EX", 3600);
+  await server.restart({ keepData: true });
+  expect(await server.command("GET", "key")).toBe("1");
+});
+
 test("idle times, pauses and deadlines continue across a reset", async () => {
   await using server = await startServer();
   const { command } = server;
