@@ -49,6 +49,8 @@ export abstract class Request {
   static to: u32 = 0;
   /** The new expiry time, NEVER or KEEP_TIME. */
   static atMs: u64 = 0;
+  /** The time as requested, if `hasTime`. Unlike `atMs` it can be 0, and so can a test's clock. */
+  static requestedMs: u64 = 0;
   static conditions: u32 = 0;
 
   /** Returns true if the request has any of the conditions. */
@@ -60,7 +62,7 @@ export abstract class Request {
   }
   /** Returns true if the new time deletes the fields at once. */
   static isPast(): bool {
-    return Request.hasTime() && Request.atMs <= currentMs() && !isReplayed();
+    return Request.hasTime() && Request.requestedMs <= currentMs() && !isReplayed();
   }
 }
 
@@ -165,7 +167,8 @@ function takeTime(unitMs: u64, baseMs: u64): i32 {
   if (parsed < 0) return REFUSED_FIELD_TIME_NEGATIVE;
   const limitMs = isReplayed() ? <u64>i64.MAX_VALUE : REDIS_MAX_TIME;
   if (baseMs > limitMs || <u64>parsed > (limitMs - baseMs) / unitMs) return REFUSED_FIELD_TIME_RANGE;
-  Request.atMs = max<u64>(1, baseMs + <u64>parsed * unitMs);
+  Request.requestedMs = baseMs + <u64>parsed * unitMs;
+  Request.atMs = max<u64>(1, Request.requestedMs);
   return 0;
 }
 
