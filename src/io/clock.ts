@@ -19,7 +19,7 @@ let wallAheadMs = 0;
 /** Milliseconds that `restoreWallClock` has taken from the wall clock, but not from `steadyMs`. */
 let setBackMs = 0;
 
-/** Returns the wall-clock time in Unix milliseconds. It can step, so use it only for expiry and timestamps. */
+/** Returns the wall-clock time in Unix milliseconds. It can step, so use it only for timestamps. */
 export function nowMs(): number {
   return wallMs() + wallAheadMs;
 }
@@ -43,6 +43,23 @@ export function nowUs(): number {
   // Only the monotonic clock has microseconds, but it misses a step of the system's clock.
   const [preciseMs, systemMs] = [originMs + elapsedMs(), wallMs()];
   return ((Math.abs(preciseMs - systemMs) < MAX_DRIFT_MS ? preciseMs : systemMs) + wallAheadMs) * 1000;
+}
+
+/** The source of key time while a test controls it, and the milliseconds that `advance` has added since. */
+let fake: { readonly readMs: () => number; aheadMs: number } | undefined;
+
+/** Returns key time, in Unix milliseconds: the time for expiry, streams and TIME. Default: the wall clock. */
+export function keyTimeMs(): number {
+  return fake === undefined ? nowMs() : Math.floor(fake.readMs() + fake.aheadMs);
+}
+
+export const keyTimeUs = (): number => (fake === undefined ? nowUs() : keyTimeMs() * 1000);
+
+export const isKeyTimeFake = (): boolean => fake !== undefined;
+
+/** Replaces the source of key time until `restoreWallClock`. `readMs` must not throw. */
+export function fakeKeyTime(readMs: () => number): void {
+  fake = { readMs, aheadMs: 0 };
 }
 
 /** Returns monotonic time in microseconds. Only differences are meaningful. */
@@ -213,15 +230,17 @@ export async function advance(ms: number): Promise<void> {
 function skip(ms: number): void {
   aheadMs += ms;
   wallAheadMs += ms;
+  if (fake !== undefined) fake.aheadMs += ms;
 }
 
 /**
  * Undoes `advance` for the wall clock, and returns the milliseconds by which that clock was ahead. The monotonic
- * clock and `steadyMs` stay ahead, because pending timers and timeouts depend on them.
+ * clock and `steadyMs` stay ahead, because pending timers and timeouts depend on them. Also undoes `fakeKeyTime`.
  */
 export function restoreWallClock(): number {
   const ms = wallAheadMs;
   wallAheadMs = 0;
+  fake = undefined;
   setBackMs += ms;
   return ms;
 }

@@ -7,6 +7,7 @@ import type { Memory } from "../engine/memory.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import type { Log } from "../io/serving/log.ts";
 import type { Backlog } from "../replication/backlog.ts";
+import { keyTimeMs } from "../io/clock.ts";
 import type { Clients } from "./connections/clients.ts";
 import type { NodeAof } from "./persistence/aof/aof.ts";
 import type { NodePersistence } from "./persistence/persistence.ts";
@@ -97,7 +98,7 @@ export class Node {
 
   /** Adjusts the stored wall-clock times after `restoreWallClock`. */
   onClockSetBack(ms: number): void {
-    this.memory.nowMs -= ms;
+    this.memory.nowMs = keyTimeMs();
     this.persistence.savedAtMs -= ms;
     this.layers.search.maintenance.onClockSetBack();
   }

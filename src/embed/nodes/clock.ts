@@ -1,24 +1,68 @@
-// The clock that all embedded nodes of a process share. Tests can advance it, and return it to real time.
-import { advance, ensureAhead, nowMs, restoreSteadyClock, restoreWallClock } from "../../io/clock.ts";
+// The clock that all embedded nodes of a process share. Tests can advance, freeze or replace it, and return it to real time.
+import {
+  advance,
+  ensureAhead,
+  fakeKeyTime,
+  keyTimeMs,
+  restoreSteadyClock,
+  restoreWallClock,
+} from "../../io/clock.ts";
 import { exists, listDirectory, problemOf, realPath } from "../../io/disk.ts";
 import { replaceTime } from "../../io/time/real-time.ts";
 import type { Node } from "../../server/node.ts";
 import type { EmbeddedClock } from "../api.ts";
-import { readAmount } from "../validation/arguments.ts";
+import { invalid, readAmount } from "../validation/arguments.ts";
 import { createRealClocks } from "./real-clocks.ts";
 
-/** The calls of `advance` and of `reset` that are in progress. A call waits for earlier calls of the other kind. */
+/** The latest expiry time of a hash field, in the year 4199. */
+const MAX_FOLLOWED_MS = 2 ** 46 - 1;
+
+/** The calls in progress of `advance`, and of the methods that switch the clock's source. Only advances overlap. */
 const advances = new Set<Promise<void>>();
-const resets = new Set<Promise<void>>();
+const switches = new Set<Promise<void>>();
 
 export const clock: EmbeddedClock = {
-  now: () => Math.floor(nowMs()),
+  now: () => Math.floor(keyTimeMs()),
   async advance(ms) {
     const amountMs = readAmount("ms", ms);
-    await runAfter(resets, advances, () => advance(amountMs));
+    await runAfter(switches, advances, () => advance(amountMs));
   },
-  reset: () => runAfter(advances, resets, resetClock),
+  freeze: () =>
+    switchSource(() => {
+      const frozenMs = clock.now();
+      fakeKeyTime(() => frozenMs);
+    }),
+  async follow(now = () => Date.now()) {
+    if (typeof now !== "function") throw invalid("now", "a function", now);
+    await switchSource(() => fakeKeyTime(keepLastValid(now)));
+  },
+  reset: () => switchSource(resetClock),
 };
+
+/** Runs `change` after the calls in progress, or synchronously if there are none. */
+async function switchSource(change: () => void): Promise<void> {
+  const earlier = new Set([...advances, ...switches]);
+  if (earlier.size === 0) change();
+  else await runAfter(earlier, switches, async () => change());
+}
+
+/** Wraps a test's time source. While the source fails, the wrapper returns the last valid time. */
+function keepLastValid(now: () => unknown): () => number {
+  let lastMs = clock.now();
+  let isReading = false;
+  return () => {
+    if (isReading) return lastMs; // `now` has called `clock.now`
+    isReading = true;
+    try {
+      const ms = now();
+      if (typeof ms === "number" && ms >= 0 && ms <= MAX_FOLLOWED_MS) lastMs = ms;
+    } catch {
+      // The error would crash the node that reads the time.
+    }
+    isReading = false;
+    return lastMs;
+  };
+}
 
 /** Runs `work` once the `earlier` calls have ended, or at once if there are none. Lists it in `own` meanwhile. */
 function runAfter(
@@ -33,7 +77,7 @@ function runAfter(
   return done;
 }
 
-async function resetClock(): Promise<void> {
+function resetClock(): void {
   const aheadMs = restoreWallClock();
   for (const node of started) node.deref()?.onClockSetBack(aheadMs);
   for (const path of aheadMsByDirectory.keys()) aheadMsByDirectory.set(path, 0);

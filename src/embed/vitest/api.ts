@@ -16,8 +16,8 @@ export interface ClusterFixture extends EmbeddedCluster {}
  * After each test, the fixture is reset and the clock returns to real time. A test may stop the fixture: the next
  * test gets a running one.
  *
- * Tests that run concurrently get separate servers and clusters. These share one clock, so `clock.advance` rejects
- * with an Error in a concurrent test, and while any other test has a fixture.
+ * Tests that run concurrently get separate servers and clusters. These share one clock, so `clock.advance`,
+ * `freeze` and `follow` reject with an Error in a concurrent test, and while any other test has a fixture.
  */
 export interface Fixtures {
   /** A single server. */

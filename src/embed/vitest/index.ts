@@ -63,7 +63,7 @@ async function borrow<Fixture extends Handle>(
   pool: Pool<Fixture>,
   { task, signal, onTestFinished }: Pick<TestContext, "task" | "signal" | "onTestFinished">,
 ): Promise<Fixture> {
-  const lease: Lease = { task, fixture: undefined, hasAdvanced: false };
+  const lease: Lease = { task, fixture: undefined, hasChangedClock: false };
   const acquiring = startLease(lease).then(() => pool.acquire());
   const wasAborted = signal.aborted; // true in a retry after a timeout
   let isFinished = false;

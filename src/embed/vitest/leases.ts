@@ -1,4 +1,4 @@
-// Records which tests have a fixture. All fixtures share one clock, so a test may advance it only while no other test has one.
+// Records which tests have a fixture. All fixtures share one clock, so a test may change it only while no other test has one.
 import type { TestContext } from "vitest";
 import { extend } from "./fixtures.ts";
 import type { Handle } from "./pool.ts";
@@ -8,7 +8,7 @@ export interface Lease {
   readonly task: TestContext["task"];
   /** Undefined while the fixture is starting. */
   fixture: Handle | undefined;
-  hasAdvanced: boolean;
+  hasChangedClock: boolean;
 }
 
 const leases = new Set<Lease>();
@@ -22,31 +22,37 @@ export async function startLease(lease: Lease): Promise<void> {
 
 export const endLease = (lease: Lease): void => void leases.delete(lease);
 
-/** True if a test that has advanced the clock is still running. */
-export const isClockInUse = (): boolean => [...leases].some(({ hasAdvanced }) => hasAdvanced);
+/** True if a test that has changed the clock is still running. */
+export const isClockInUse = (): boolean => [...leases].some(({ hasChangedClock }) => hasChangedClock);
 
 export function withGuardedClock<Fixture extends Handle>(handle: Fixture): Fixture {
-  const advance = async (ms: number): Promise<void> => {
+  const guard = async (verb: string, change: () => Promise<void>): Promise<void> => {
     const lease = [...leases].find((each) => each.fixture === fixture); // undefined in `seed`
     if (lease !== undefined) {
-      requireAlone(lease);
-      lease.hasAdvanced = true;
+      requireAlone(lease, verb);
+      lease.hasChangedClock = true;
     }
-    const done = handle.clock.advance(ms);
+    const done = change();
     advancing = Promise.allSettled([advancing, done]).then(() => {});
     await done;
   };
-  const fixture: Fixture = extend(handle, { clock: { ...handle.clock, advance } });
+  const clock: Handle["clock"] = {
+    ...handle.clock,
+    advance: (ms) => guard("advance", () => handle.clock.advance(ms)),
+    freeze: () => guard("freeze", () => handle.clock.freeze()),
+    follow: (now) => guard("replace", () => handle.clock.follow(now)),
+  };
+  const fixture: Fixture = extend(handle, { clock });
   return fixture;
 }
 
 /** A test that is not concurrent itself can still overlap the tests of another concurrent suite. */
-function requireAlone({ task }: Lease): void {
+function requireAlone({ task }: Lease, verb: string): void {
   const other = [...leases].find((each) => each.task !== task)?.task;
   if (other === undefined && !task.concurrent) return;
   const cause = other === undefined ? "this test is concurrent" : `the test "${other.name}" has a fixture`;
   throw new Error(
-    `cannot advance the clock while ${cause}, because the keys of other tests would expire: make this test sequential, ` +
+    `cannot ${verb} the clock while ${cause}, because the keys of other tests would expire at the wrong time: make this test sequential, ` +
       "and move it out of all concurrent suites. With sequence.concurrent, give it the option " +
       "{ concurrent: false }, or { concurrent: false, sequential: true } in Vitest 3",
   );

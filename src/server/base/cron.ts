@@ -3,7 +3,7 @@
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { every, steadyMs, type Timer } from "../../io/clock.ts";
+import { every, isKeyTimeFake, steadyMs, type Timer } from "../../io/clock.ts";
 import { type BackgroundTask, BackgroundTasks, type Frame } from "./background-tasks.ts";
 import { IdleDetector } from "./idle-detector.ts";
 import type { Stats } from "./stats.ts";
@@ -73,7 +73,8 @@ export class Cron {
     this.parts.stats.sample(atMs);
     this.#idleDetector.update(atMs);
     const second = Math.floor(atMs / 1000);
-    if (second !== this.#second || !this.isIdle) this.run();
+    // Fake time can jump past an expiry or a timeout at any moment.
+    if (second !== this.#second || !this.isIdle || isKeyTimeFake()) this.run();
     this.#second = second;
   }
 

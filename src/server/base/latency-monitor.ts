@@ -1,7 +1,7 @@
 // The events of the LATENCY command: delays of at least `latency-monitor-threshold`. Each kind of event keeps
 // the longest delay per second, for the last MAX_SAMPLES seconds that had one.
 import type { LatencyEvent, LatencyEvents, LatencySeries } from "../../commands/administration.ts";
-import { nowMs } from "../../io/clock.ts";
+import { keyTimeMs } from "../../io/clock.ts";
 
 const MAX_SAMPLES = 160;
 
@@ -18,7 +18,7 @@ export class LatencyMonitor implements LatencyEvents {
   record(event: LatencyEvent, durationMs: number): void {
     const ms = Math.floor(durationMs);
     if (this.thresholdMs === 0 || ms < this.thresholdMs) return;
-    const atSeconds = Math.floor(nowMs() / 1000);
+    const atSeconds = Math.floor(keyTimeMs() / 1000);
     const series = this.#series.get(event) ?? { event, samples: [], worstMs: 0 };
     this.#series.set(event, series);
     series.worstMs = Math.max(series.worstMs, ms);

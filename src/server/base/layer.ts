@@ -9,7 +9,7 @@ import { Keys } from "../../engine/keys.ts";
 import { Memory } from "../../engine/memory.ts";
 import { Rdb } from "../../engine/rdb.ts";
 import { RequestArena } from "../../engine/request-memory.ts";
-import { nowMs, steadyMs } from "../../io/clock.ts";
+import { keyTimeMs, steadyMs } from "../../io/clock.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { randomFraction, randomWords } from "../../io/random.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -73,7 +73,7 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
   const table = renameCommands(commands, config.renames);
   const directory = openDirectory(config);
   const log = openLog(config, directory);
-  memory.nowMs = nowMs();
+  memory.nowMs = keyTimeMs();
   memory.steadyMs = steadyMs();
 
   const mutations = new MutationLog();

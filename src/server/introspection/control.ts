@@ -1,7 +1,7 @@
 // Administration of clients and of the process: CLIENT PAUSE, CLIENT UNBLOCK, SHUTDOWN and DNS lookups.
 import type { Administration, ShutdownRequest } from "../../commands/administration.ts";
 import { VERSION } from "../../config/version.ts";
-import { nowUs } from "../../io/clock.ts";
+import { keyTimeUs } from "../../io/clock.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -28,7 +28,7 @@ export function controlAdmin(parts: ControlParts): Pick<Administration, ClientCo
   return {
     clients,
     version: VERSION,
-    microseconds: nowUs,
+    microseconds: keyTimeUs,
     warn: (text) => log.warn(text),
     pauseClients: (what, untilMs) => pauses.begin("operator", what, untilMs),
     resumeClients: () => pauses.end("operator"),

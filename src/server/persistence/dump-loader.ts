@@ -1,6 +1,6 @@
 // Loads the RDB file. Corrupt or unsupported data stops the startup, because continuing would lose data.
 import type { Rdb } from "../../engine/rdb.ts";
-import { nowMs, steadyMs } from "../../io/clock.ts";
+import { keyTimeMs, steadyMs } from "../../io/clock.ts";
 import { DiskError, exists, InputFile } from "../../io/disk.ts";
 import { KEYDB_EXPIRIES_LOST, KEYDB_EXPIRY_FIELD } from "../../rdb/foreign-formats.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
@@ -49,7 +49,7 @@ export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
 class DumpLoad implements DataLoad, KeyspaceSinkOptions {
   readonly mayParkKeys = true;
   readonly #startedAtMs = steadyMs();
-  readonly #liveFromMs = nowMs();
+  readonly #liveFromMs = keyTimeMs();
   readonly #auxFields = new Map<string, string>();
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;

@@ -1,7 +1,7 @@
 // Clients that are blocked on keys, replicas or a shutdown. A client gets its reply when the event occurs, on
 // timeout, or from CLIENT UNBLOCK. Its later requests wait until then.
 import type { ReplyArena } from "../../engine/arena.ts";
-import { after, soon, type Timer } from "../../io/clock.ts";
+import { after, isKeyTimeFake, keyTimeMs, soon, type Timer } from "../../io/clock.ts";
 import { ReplyError, ROLE_CHANGED, UNBLOCKED } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { BlockedOn } from "../connections/client-state.ts";
@@ -12,6 +12,8 @@ import type { Stats } from "../base/stats.ts";
 
 interface BlockHandlers {
   readonly on?: BlockedOn;
+  /** The key time at which the timeout ends, even if less real time has passed. */
+  readonly timeoutAtMs?: number;
   /** Writes the timeout reply. Without it, neither a timeout nor CLIENT UNBLOCK ends the wait. */
   readonly timedOut?: (reply: Reply) => void;
   /** Called when the client is unblocked or closed. */
@@ -59,6 +61,14 @@ export class BlockedClients {
         : undefined;
     this.#entries.set(client, { handlers, isReplySuppressed: client.replyMode !== "on", timer });
     client.block(handlers.on);
+  }
+
+  /** Ends the timeouts that a test's fake time has reached. */
+  tick(): void {
+    if (!isKeyTimeFake()) return;
+    const nowMs = keyTimeMs();
+    for (const [client, { handlers }] of this.#entries)
+      if (nowMs >= (handlers.timeoutAtMs ?? Infinity)) this.unblock(client, "timeout");
   }
 
   /**

@@ -155,6 +155,7 @@ export class BlockedKeys implements Blocking {
     }
     this.parts.blockedClients.block(connection, timeoutMs, {
       on: "keys",
+      timeoutAtMs: timeoutMs > 0 ? this.parts.memory.nowMs + timeoutMs : Infinity,
       timedOut: (reply) => reply.nullArray(),
       ended: () => this.#remove(blocked),
     });

@@ -3,7 +3,7 @@
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import type { Config } from "../../config/config.ts";
 import type { Keys } from "../../engine/keys.ts";
-import { monotonicUs, nowMs } from "../../io/clock.ts";
+import { keyTimeMs, monotonicUs } from "../../io/clock.ts";
 import type { LatencyMonitor } from "../base/latency-monitor.ts";
 import type { Stats } from "../base/stats.ts";
 import type { Changes } from "./changes.ts";
@@ -53,7 +53,7 @@ export class ActiveExpiry {
   /** False once a whole sweep has found that no key expires soon. */
   get needsFullRate(): boolean {
     const { expiry } = this.parts.keys;
-    if (expiry.hasExpiringFields || this.#earliestAtMs - nowMs() <= WAKE_AHEAD_MS) return true;
+    if (expiry.hasExpiringFields || this.#earliestAtMs - keyTimeMs() <= WAKE_AHEAD_MS) return true;
     let unexamined = -this.#examinedKeys;
     for (let database = 0; database < ALL_DATABASES && unexamined <= 0; database++)
       unexamined += expiry.expiring(database);
@@ -61,7 +61,7 @@ export class ActiveExpiry {
   }
 
   tick(hasWorked = true): void {
-    if (hasWorked || this.#earliestAtMs <= nowMs()) {
+    if (hasWorked || this.#earliestAtMs <= keyTimeMs()) {
       this.#examinedKeys = 0;
       this.#earliestAtMs = Infinity;
     }
@@ -81,7 +81,7 @@ export class ActiveExpiry {
     const { expiredFields } = keys.expiry;
     const { expired, examined } = keys.expiry.expireCycle(STEP_LINES);
     this.#examinedKeys += examined;
-    this.#earliestAtMs = Math.min(this.#earliestAtMs, nowMs() + keys.expiry.shortestExaminedTtlMs);
+    this.#earliestAtMs = Math.min(this.#earliestAtMs, keyTimeMs() + keys.expiry.shortestExaminedTtlMs);
     const hasDueFields = keys.expiry.expireFields(STEP_FIELDS);
     stats.totals.activelyExpiredKeys += expired;
     stats.totals.activelyExpiredFields += keys.expiry.expiredFields - expiredFields;

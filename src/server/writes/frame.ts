@@ -6,7 +6,7 @@
 //
 // A nested frame is part of the outermost frame.
 import type { Memory } from "../../engine/memory.ts";
-import { nowMs, steadyMs } from "../../io/clock.ts";
+import { keyTimeMs, steadyMs } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { Emitter } from "../base/emitter.ts";
@@ -71,7 +71,7 @@ export class ExecutionFrame {
     const { memory } = this;
     const lastMs = memory.nowMs;
     const lastSteadyMs = memory.steadyMs;
-    memory.nowMs = nowMs();
+    memory.nowMs = keyTimeMs();
     memory.steadyMs = steadyMs();
     // Only the wall clock counts the time during which the machine was suspended.
     if (memory.steadyMs - lastSteadyMs > STALL_MS || memory.nowMs - lastMs > STALL_MS) this.stalled.emit();

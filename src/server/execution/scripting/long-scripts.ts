@@ -8,7 +8,7 @@
 // A script that cannot be suspended (inside EXEC, for example) fails after twice the threshold instead,
 // unless it has written.
 import type { RunningFunction } from "../../../commands/scripts.ts";
-import { nowMs, soon, steadyMs } from "../../../io/clock.ts";
+import { keyTimeMs, soon, steadyMs } from "../../../io/clock.ts";
 import {
   busyWith,
   NOT_BUSY,
@@ -89,7 +89,7 @@ export class LongScripts {
   #advanceClocks(now: number): void {
     const { config, memory } = this.parts;
     if (this.#client === undefined) return;
-    if (config.compatVersion === "7.0") memory.commandMs = nowMs();
+    if (config.compatVersion === "7.0") memory.commandMs = keyTimeMs();
     else if (now - this.#startMs >= Math.min(this.#thresholdMs, MAX_CONSTANT_TIME_MS))
       this.#client.scriptTimeUs = undefined;
   }

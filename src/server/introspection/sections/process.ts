@@ -3,7 +3,7 @@ import { BUILT_IN_MODULES, moduleFields } from "../../../commands/server/built-i
 import { poller } from "../../../io/poller/process-poller.ts";
 import type { Config } from "../../../config/config.ts";
 import { VERSION } from "../../../config/version.ts";
-import { nowUs, steadyMs } from "../../../io/clock.ts";
+import { keyTimeUs, steadyMs } from "../../../io/clock.ts";
 import {
   cpuSeconds,
   executable,
@@ -36,7 +36,7 @@ export function processSections(
   const executablePath = fromUnicode(executable);
   const supervisor = serviceManager(config.value("supervised")) ?? "no";
   const serverFields = (): readonly Field[] => {
-    const us = nowUs();
+    const us = keyTimeUs();
     const uptime = Math.floor((steadyMs() - startedAtMs) / 1000);
     const { remainingMs } = shutdown;
     const zone = config.text("availability-zone");

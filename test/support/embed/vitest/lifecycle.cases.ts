@@ -78,6 +78,12 @@ describe("the clock", () => {
     expect(await server.command("GET", "key")).toBe(null);
   });
 
+  test("follows another time", async ({ server }) => {
+    await server.command("SET", "key", "value", "PX", HOUR_MS);
+    await server.clock.follow(() => Date.now() + 2 * HOUR_MS);
+    expect(await server.command("GET", "key")).toBe(null);
+  });
+
   test("is back at real time in the next test", async ({ server }) => {
     await server.command("SET", "key", "value", "PXAT", Date.now() + HOUR_MS / 2);
     expect(await server.command("GET", "key")).toBe("value");
@@ -110,6 +116,8 @@ describe.concurrent("concurrent tests", () => {
     await server.command("SET", "owner", "second");
     second.open();
     await expect(server.clock.advance(1)).rejects.toThrow("{ concurrent: false }");
+    await expect(server.clock.freeze()).rejects.toThrow("cannot freeze the clock");
+    await expect(server.clock.follow()).rejects.toThrow("cannot replace the clock");
   });
 
   test("can opt out to advance it", { concurrent: false }, ({ server }) => server.clock.advance(1));
