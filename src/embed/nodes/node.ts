@@ -1,6 +1,6 @@
 // Manages the lifecycle of one embedded node (a node that runs in the caller's process): start, stop,
 // restart, kill and pause.
-import { Sequence } from "../../io/clock.ts";
+import { Sequence, untilSoon } from "../../io/clock.ts";
 import { exists, makeDirectory, removeDirectory } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
 import { printError } from "../../io/process.ts";
@@ -328,10 +328,18 @@ export class EmbeddedNode {
         problem = this.#saveFailureMessage;
         if (!mustSave) node.stop();
       });
-    this.resume();
+    await this.#finishRequests();
     if (this.isRunning) node.domain.run(ask, undefined, undefined);
     await pollUntil(() => !this.isRunning || problem !== undefined, { intervalMs: POLL_INTERVAL_MS });
     return problem;
+  }
+
+  /** Lets the node read what the caller's clients have just sent, as a server in another process would. */
+  async #finishRequests(): Promise<void> {
+    this.resume();
+    await untilSoon();
+    await untilSoon(); // the event loop polls the sockets between two immediates
+    this.resume();
   }
 
   /** Flushes pending replies, then pauses the node. Throws an Error if the node is not running. */
@@ -354,7 +362,7 @@ export class EmbeddedNode {
     this.#isClosed = true;
     return this.#change(async () => {
       const { node } = this;
-      this.resume();
+      await this.#finishRequests();
       let isSaved = !this.isRunning; // never save the state of a crashed node
       const end = (): void => {
         isSaved = node.shutdown.prepare({ save: undefined, now: true, force: false }) === undefined;
