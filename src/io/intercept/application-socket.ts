@@ -1,11 +1,13 @@
 // Connects an application's `net.Socket` or `tls.TLSSocket` in memory. The object keeps its class, its stream
 // buffers and its timeout. Only the members that would use a system socket are overridden, and nothing is encrypted.
 // oxlint-disable no-underscore-dangle
+import { AsyncResource } from "node:async_hooks";
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { keepAliveWhile, stopKeepingAlive } from "../time/keep-alive.ts";
 import { scheduleTask } from "../time/tasks.ts";
+import type { Dialer } from "../transport/memory-host.ts";
 import type { MemorySocket } from "../transport/memory-socket.ts";
 import type { Route } from "./routes.ts";
 
@@ -29,13 +31,22 @@ const bytesOf = ({ chunk, encoding }: Chunk): Uint8Array =>
 
 export function connectInMemory(socket: Socket, route: Route, host: string, port: number): void {
   const adapter = new SocketAdapter(socket as RuntimeSocket);
+  // As over TCP, the application's listeners run in the async context of `connect`, whichever client caused the event.
+  const context = new AsyncResource("SlotmeshSocket");
+  const events: Dialer<undefined>["events"] = {
+    data: (memory, bytes) => context.runInAsyncScope(adapter.data, adapter, memory, bytes),
+    drain: () => context.runInAsyncScope(adapter.drain, adapter),
+    end: () => context.runInAsyncScope(adapter.end, adapter),
+    error: (_, cause) => context.runInAsyncScope(adapter.error, adapter, cause),
+    close: () => {}, // the in-memory end closes only after `error` or `destroy`
+  };
   // The application's listeners run in a task of their own, outside this promise chain.
-  route.dial(host, port, { data: undefined, events: adapter, isApplication: true }).then(
+  route.dial(host, port, { data: undefined, events, isApplication: true }).then(
     (memory) => {
       memory.pause();
-      scheduleTask(() => adapter.open(memory));
+      scheduleTask(() => context.runInAsyncScope(adapter.open, adapter, memory));
     },
-    (error: unknown) => adapter.error(undefined, error),
+    (error: unknown) => adapter.error(error),
   );
 }
 
@@ -95,9 +106,12 @@ class SocketAdapter {
         this.#destroy(error);
         destroy.call(socket, error, done);
       },
-      // A socket without a system handle would omit the argument of "close".
-      emit: (...event: [string, ...unknown[]]) =>
-        Reflect.apply(emit, socket, event[0] === "close" ? ["close", hadError] : event) as boolean,
+      emit: (...event: [string, ...unknown[]]) => {
+        // The server's start must not count against a client's connect timeout. `open` restarts the timer.
+        if (event[0] === "timeout" && this.#memory === undefined) return false;
+        // A socket without a system handle would omit the argument of "close".
+        return Reflect.apply(emit, socket, event[0] === "close" ? ["close", hadError] : event) as boolean;
+      },
       resetAndDestroy: () => socket.destroy(),
       ref: () => this.#setReferenced(true),
       unref: () => this.#setReferenced(false),
@@ -170,6 +184,7 @@ class SocketAdapter {
     socket.connecting = false;
     socket._unrefTimer();
     if (socket.encrypted) skipHandshake(socket);
+    if (this.#isWaiting()) keepAliveWhile(this.#isWaiting);
     this.#continueOutput();
     socket.emit("connect");
     socket.emit("ready");
@@ -191,12 +206,9 @@ class SocketAdapter {
     this.socket.read(0); // emits "end" even if the application does not read
   }
 
-  error(_memory: unknown, cause: unknown): void {
+  error(cause: unknown): void {
     if (!this.#isDestroyed) this.socket.destroy(cause as Error);
   }
-
-  /** The in-memory end closes only after `error` or `destroy`. */
-  close(): void {}
 }
 
 /** `_hadError` keeps node:tls from reporting a later EOF as an interrupted handshake. */

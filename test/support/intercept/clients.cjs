@@ -12,8 +12,8 @@ module.exports = ({ test, afterEach }, { server }, { startCluster }) => {
   afterEach(server.reset);
 
   test("ioredis, iovalkey and node-redis share one server", async () => {
-    // The first connection starts the server, which can outlast a client's default timeout on a busy machine.
-    const clients = [await createClient({ socket: { connectTimeout: 0 } }).connect()];
+    // The first connection starts the server, which must not count against the timeout.
+    const clients = [await createClient({ socket: { connectTimeout: 1 } }).connect()];
     clients.push(await createClient({ url }).connect());
     clients.push(new Redis(), new Redis(url), new Valkey({ host: "::1" }), new Valkey(url));
     for (const [i, client] of clients.entries()) assert.equal(await client.incr("visits"), i + 1);
