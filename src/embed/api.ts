@@ -98,11 +98,26 @@ export interface NodeRedisConnection extends ClientLogin {
   readonly socket?: { readonly tls: true } & TlsCredentials;
 }
 
-/** The option for nodes without sockets. */
-export interface InterceptOptions {
+/** The choices that the `intercept` option shares with `slotmesh/intercept`. They apply while addresses are intercepted. */
+export interface InterceptChoices {
+  /**
+   * What happens to a Redis request for an address that is neither intercepted nor an embedded server of this thread.
+   * `"warn"` prints one warning for each address, `"error"` also fails the request before it is sent, and `"bypass"`
+   * does nothing. Default: `"warn"`.
+   */
+  readonly onUnhandledRequest?: "warn" | "error" | "bypass" | undefined;
+  /**
+   * `"bypass"` lets `Bun.redis`, `Bun.RedisClient`, `Bun.connect`, `Deno.connect` and `Deno.connectTls` reach the real
+   * server at an intercepted address. Default: `"intercept"`.
+   */
+  readonly nativeClients?: "intercept" | "bypass" | undefined;
+}
+
+/** The options for nodes without sockets. */
+export interface InterceptOptions extends InterceptChoices {
   /**
    * One or more URLs, such as `redis://cache.internal:6379`. The nodes then open no socket, and this thread's
-   * `node:net` and `node:tls` connections to these addresses reach them in memory, until `stop`. A `rediss://` address
+   * connections to these addresses reach them in memory, until `stop`. A `rediss://` address
    * needs no certificate, and a URL's credentials are accepted. The nodes of a cluster, or the sentinels, use the
    * first URL's host and consecutive ports; the second URL is an address of the second node, and so on. Idle nodes do not keep
    * the process alive. After a failed start, the addresses refuse connections. Cannot be combined with `port` or `tls`.

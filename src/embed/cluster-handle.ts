@@ -4,17 +4,13 @@ import { PINNED_SLOTS, pinnedSlotOf } from "../engine/pinned-slots.ts";
 import type { ClusterCondition, ClusterPredicate, EmbeddedCluster, SlotRange, TlsAccess } from "./api.ts";
 import { findMember } from "./member.ts";
 import {
-  ArgumentError,
-  invalid,
-  isObject,
   readInteger,
   readNumber,
-  readObject,
   readOptionalOptions,
   readOptions,
   readTimeout,
-  typeOf,
 } from "./validation/arguments.ts";
+import { ArgumentError, invalid, isObject, readObject, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, clusterClientOptions } from "./client-options.ts";
 import type { Cluster } from "./cluster.ts";
 import { createRootHandle, rethrowWithPath } from "./handle.ts";

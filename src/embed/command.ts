@@ -7,7 +7,8 @@ import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { type Call, trackCall, untilCallsRun } from "./requests/calls.ts";
 import type * as Routing from "./requests/routing.ts";
-import { invalid, readString, typeOf } from "./validation/arguments.ts";
+import { readString } from "./validation/arguments.ts";
+import { invalid, typeOf } from "./validation/values.ts";
 
 /** Requests need no I/O, so a long series of them would starve the event loop. It yields after this time. */
 const TIME_SLICE_MS = 2;

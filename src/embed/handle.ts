@@ -7,16 +7,8 @@ import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault, RequestFaults } from "../server/execution/faults.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type { BreakableNode, EmbeddedServer } from "./api.ts";
-import {
-  invalid,
-  type Options,
-  readAmount,
-  readHookFlag,
-  readNumber,
-  readOptions,
-  readString,
-  typeOf,
-} from "./validation/arguments.ts";
+import { readAmount, readHookFlag, readNumber, readOptions, readString } from "./validation/arguments.ts";
+import { invalid, type Options, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, nodeClientOptions } from "./client-options.ts";
 import { runCommandOn } from "./command.ts";
 import { asHook } from "./hook.ts";

@@ -8,6 +8,8 @@
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../client/command-link.ts";
 import { causeOf } from "../client/errors.ts";
+import { recordBunClients } from "../io/intercept/native/bun-redis.ts";
+import { runtimeName } from "../io/runtime.ts";
 import { checkTricksSetting } from "../io/runtime-tricks.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type {
@@ -15,6 +17,7 @@ import type {
   EmbeddedCluster,
   EmbeddedSentinels,
   EmbeddedServer,
+  InterceptOptions,
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
@@ -32,10 +35,13 @@ import {
   readSentinelsOptions,
   readServerOptions,
 } from "./start-options.ts";
-import { ArgumentError } from "./validation/arguments.ts";
+import { ArgumentError } from "./validation/values.ts";
 
 export { StartError } from "../io/serving/start-error.ts";
 export type * from "./api.ts";
+
+// A program may create a client now, and intercept its address later.
+if (runtimeName === "Bun") recordBunClients();
 
 export function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {
   return start(options, (interception) => launchServer(readServerOptions(options), interception));
@@ -66,12 +72,12 @@ export function startSentinels(options: SentinelsOptions = {}): Promise<Embedded
  * the first `await`, because the caller may connect without waiting for the start.
  */
 async function start<Handle extends { stop(): Promise<void> }>(
-  options: unknown,
+  options: InterceptOptions,
   launch: (interception: Interception | undefined) => Promise<Handle>,
 ): Promise<Handle> {
   try {
     const urls = readInterceptedUrls(options);
-    const interception = urls && new Interception(urls);
+    const interception = urls && new Interception(urls, options);
     const run = async (): Promise<Handle> => {
       checkTricksSetting();
       return await withClock(() => launch(interception));

@@ -2,7 +2,7 @@
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
 import type { ClusterMember } from "./api.ts";
-import { ArgumentError, invalid } from "./validation/arguments.ts";
+import { ArgumentError, invalid } from "./validation/values.ts";
 import { addressOf, createNodeHandle } from "./handle.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 

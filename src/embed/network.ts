@@ -2,7 +2,8 @@
 // `drop`, and converts the node handles of the public API to internal nodes.
 import { Network, type NetworkNode, type PartitionMember } from "../io/network.ts";
 import { findMember, type Member } from "./member.ts";
-import { invalid, readAmount, readNumber } from "./validation/arguments.ts";
+import { readAmount, readNumber } from "./validation/arguments.ts";
+import { invalid } from "./validation/values.ts";
 
 export class ClusterNetwork {
   readonly #network: Network;

@@ -9,7 +9,8 @@ import type { RestEndpoint } from "./api.ts";
 import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import type { Services } from "./services.ts";
-import { ArgumentError, invalid, readOptions, readString } from "./validation/arguments.ts";
+import { readOptions, readString } from "./validation/arguments.ts";
+import { ArgumentError, invalid } from "./validation/values.ts";
 
 export async function openRest(
   deployment: HandleNodes,

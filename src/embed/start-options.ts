@@ -2,24 +2,20 @@
 // ArgumentError, or a warning if it can be ignored.
 import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
 import {
-  ArgumentError,
-  describe,
   ignoreInvalid,
-  invalid,
-  isObject,
-  type Options,
   readInteger,
-  readObject,
   readOptionalOptions,
   readString,
   readTimeout,
 } from "./validation/arguments.ts";
+import { ArgumentError, describe, invalid, isObject, type Options, readObject } from "./validation/values.ts";
 import {
   explainUnknown,
   START_OPTIONS,
   type StartFunction,
   warnOfOverrides,
 } from "./validation/start-warnings.ts";
+import { CHOICE_READERS } from "./validation/choices.ts";
 import { parseRedisUrl, type RedisUrl, URL_FORM } from "./validation/redis-url.ts";
 import { MANAGED_DIRECTIVES } from "./nodes/tls.ts";
 import { readUsers } from "./nodes/users.ts";
@@ -41,6 +37,7 @@ const READERS = {
     return value;
   },
   intercept: (value: unknown) => value as ServerOptions["intercept"], // see `readInterceptedUrls`
+  ...CHOICE_READERS,
   downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
   timeoutMs: readTimeout,
   onCrash: (value: unknown) =>

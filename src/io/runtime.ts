@@ -32,9 +32,12 @@ interface Modules {
   "node:dns/promises": typeof import("node:dns/promises");
   "node:http": typeof import("node:http");
   "node:net": typeof import("node:net");
+  "node:querystring": typeof import("node:querystring");
   "node:stream": typeof import("node:stream");
   "node:tls": typeof import("node:tls");
+  "node:util": typeof import("node:util");
   "node:vm": typeof import("node:vm");
+  "node:worker_threads": typeof import("node:worker_threads");
   "node:zlib": typeof import("node:zlib");
 }
 

@@ -11,7 +11,7 @@ import {
   openSockets,
 } from "./transport/connection.ts";
 import { FaultDomain } from "./fault-domain.ts";
-import { canonicalHost, findMemoryHost, findRoute } from "./intercept/routes.ts";
+import { canonicalHost, findMemoryHost, findRoute, ownListeners } from "./intercept/routes.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 import { TlsAcceptor, type TlsListenOptions } from "./tls/acceptor.ts";
@@ -54,8 +54,8 @@ export interface TcpListenOptions extends ListenOptions {
 /** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
 export function listen(host: string, port: number, options?: TcpListenOptions): Promise<Listener> {
   const memory = findMemoryHost(host);
-  if (memory !== undefined) return listenBy((own) => memory.listen(port, undefined, own));
-  return listenBy((own) => transport.listen(host, port, undefined, own, options), undefined, options?.tls);
+  if (memory !== undefined) return listenBy((own) => memory.listen(port, undefined, own), { host });
+  return listenBy((own) => transport.listen(host, port, undefined, own, options), { host }, options?.tls);
 }
 
 /**
@@ -63,7 +63,7 @@ export function listen(host: string, port: number, options?: TcpListenOptions): 
  * @param displayPath the path that connections report
  */
 export function listenAt(path: string, displayPath: string, options?: ListenOptions): Promise<Listener> {
-  return listenBy((own) => transport.listenAt(path, undefined, own, options), displayPath);
+  return listenBy((own) => transport.listenAt(path, undefined, own, options), { path: displayPath });
 }
 
 /** Resolves to true if a server accepts connections on the Unix socket. */
@@ -77,10 +77,10 @@ export function isServed(path: string): Promise<boolean> {
   });
 }
 
-/** @param path path of a Unix socket; undefined for TCP */
+/** A Unix socket has a `path`, and a TCP socket has a `host`. */
 async function listenBy(
   open: (own: Events) => Promise<RawListener>,
-  path?: string,
+  { host = "", path }: { readonly host?: string; readonly path?: string },
   tls?: TlsListenOptions,
 ): Promise<Listener> {
   const domain = FaultDomain.current;
@@ -101,11 +101,14 @@ async function listenBy(
   };
   const server = await open(own);
   openSockets.count++;
+  const address = path ?? `${canonicalHost(host)} ${server.port}`;
+  ownListeners.add(address);
   let isListening = true;
   const abort = (): void => {
     if (!isListening) return;
     isListening = false;
     openSockets.count--;
+    ownListeners.delete(address);
     server.stop();
     acceptor?.stop();
     for (const connection of waiting.splice(0)) connection.close();

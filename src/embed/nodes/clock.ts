@@ -11,7 +11,8 @@ import { exists, listDirectory, problemOf, realPath } from "../../io/disk.ts";
 import { replaceTime } from "../../io/time/real-time.ts";
 import type { Node } from "../../server/node.ts";
 import type { EmbeddedClock } from "../api.ts";
-import { invalid, readAmount } from "../validation/arguments.ts";
+import { readAmount } from "../validation/arguments.ts";
+import { invalid } from "../validation/values.ts";
 import { createRealClocks } from "./real-clocks.ts";
 
 /** The latest expiry time of a hash field, in the year 4199. */

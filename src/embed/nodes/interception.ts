@@ -4,7 +4,7 @@ import { devNull } from "node:os";
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { connectInMemory } from "../../io/intercept/application-socket.ts";
 import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
-import { privateIpFor, refusal, type Route, table } from "../../io/intercept/routes.ts";
+import { type Choices, privateIpFor, refusal, type Route, table } from "../../io/intercept/routes.ts";
 import { formatAddress } from "../../io/serving/addresses.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
@@ -41,7 +41,10 @@ export class Interception implements Route {
   #wantedCount = 1;
   #started: Promise<Stoppable> | undefined;
 
-  constructor(private readonly urls: readonly RedisUrl[]) {
+  constructor(
+    private readonly urls: readonly RedisUrl[],
+    readonly choices: Choices,
+  ) {
     this.first = urls[0]!;
     this.memory = new MemoryHost(privateIpFor(`${this.first.host}:${this.first.port}`));
   }
@@ -61,7 +64,7 @@ export class Interception implements Route {
     } catch (error) {
       const free = this.urls.filter((url) => !isInUse(this.#findOwner(url)));
       if (free.length === 0 || free.length === this.urls.length) throw error;
-      return new Interception(free).start(() => Promise.reject(error));
+      return new Interception(free, this.choices).start(() => Promise.reject(error));
     }
     const started = keepAliveUntil(launch());
     started.catch(() => this.#refuseAddresses());

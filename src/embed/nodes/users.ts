@@ -9,7 +9,7 @@ import type { Line } from "../../config/lines.ts";
 import { randomHex } from "../../io/random.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { AclUsers, Directives } from "../api.ts";
-import { ArgumentError, typeOf } from "../validation/arguments.ts";
+import { ArgumentError, typeOf } from "../validation/values.ts";
 
 export const INTERNAL_USER = "slotmesh-internal";
 const PASSWORD_BYTES = 32;

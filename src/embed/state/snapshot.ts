@@ -2,7 +2,7 @@
 // change, and the passwords among them are never printed.
 import type { Snapshot } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
-import { invalid } from "../validation/arguments.ts";
+import { invalid } from "../validation/values.ts";
 import { Dataset } from "./dataset.ts";
 import { type Setup, setupOf } from "./setup.ts";
 import type { EmbeddedShard, Topology } from "./topology.ts";

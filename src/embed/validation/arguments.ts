@@ -1,44 +1,13 @@
 // Validates the arguments that callers pass to the library. JavaScript callers have no type checker, so each
 // error names the argument and the value.
 import { nearest } from "../../config/nearest.ts";
+import { invalid, isObject, readObject } from "./values.ts";
 import { warn } from "./warnings.ts";
-
-/** An invalid option or argument. */
-export class ArgumentError extends Error {}
-
-export type Options = Readonly<Record<string, unknown>>;
-
-/**
- * Returns a value's built-in type tag, such as "RegExp". Unlike `instanceof`, this also works for values of
- * another realm, as under Jest.
- */
-export const typeOf = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
-
-/** Returns a short description of a value, for an error message. */
-export function describe(value: unknown): string {
-  if (typeof value === "string") return JSON.stringify(value);
-  if (typeof value === "function") return "a function";
-  if (typeof value !== "object" || value === null) return String(value);
-  if (Array.isArray(value)) return "an array";
-  if ("port" in value && "kill" in value) return `the node on port ${String(value.port)}`;
-  return typeOf(value) === "Object" ? "an object" : `a ${typeOf(value)}`;
-}
-
-export const invalid = (name: string, expected: string, value: unknown): ArgumentError =>
-  new ArgumentError(`${name} must be ${expected}, not ${describe(value)}`);
 
 /** Warns about an invalid optional argument. The result stands for an argument that is not set. */
 export function ignoreInvalid(name: string, expected: string, value: unknown): undefined {
   warn(`${invalid(name, expected, value).message} (ignored)`);
   return undefined;
-}
-
-export const isObject = (value: unknown): value is Options =>
-  typeof value === "object" && value !== null && !(Symbol.iterator in value) && typeOf(value) !== "Promise";
-
-export function readObject(name: string, value: unknown): Options {
-  if (!isObject(value)) throw invalid(name, "an object", value);
-  return value;
 }
 
 type KnownOptions<Name extends string> = Partial<Record<Name, unknown>>;

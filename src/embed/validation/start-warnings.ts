@@ -3,8 +3,10 @@ import { findDirective } from "../../config/directives.ts";
 import type { Directives } from "../api.ts";
 import { warn } from "./warnings.ts";
 
+const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "nativeClients"] as const;
+
 export const START_OPTIONS = {
-  startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash", "intercept"],
+  startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash", ...INTERCEPT_OPTIONS],
   startCluster: [
     "masters",
     "replicas",
@@ -15,7 +17,7 @@ export const START_OPTIONS = {
     "tls",
     "timeoutMs",
     "onCrash",
-    "intercept",
+    ...INTERCEPT_OPTIONS,
   ],
   startSentinels: [
     "sentinels",
@@ -28,7 +30,7 @@ export const START_OPTIONS = {
     "downAfterMs",
     "timeoutMs",
     "onCrash",
-    "intercept",
+    ...INTERCEPT_OPTIONS,
   ],
 } as const;
 

@@ -1,12 +1,6 @@
 // Validates the options of `createTest`. `startServer` and `startCluster` validate the start options.
-import {
-  ArgumentError,
-  invalid,
-  isObject,
-  type Options,
-  readObject,
-  readOptions,
-} from "../validation/arguments.ts";
+import { readOptions } from "../validation/arguments.ts";
+import { ArgumentError, invalid, isObject, type Options, readObject } from "../validation/values.ts";
 import type { ClientLogin } from "./api.ts";
 
 export interface FixtureSettings {

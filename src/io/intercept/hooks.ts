@@ -1,10 +1,15 @@
 // Diverts the connections of node:net and node:tls while the table has a route. Every way to open a connection ends
-// in `Socket.prototype.connect`, so the hook also covers a client that was loaded earlier.
+// in `Socket.prototype.connect`, so the hook also covers a client that was loaded earlier. native/ has the hooks for
+// the clients of Bun and Deno.
 import type { Socket } from "node:net";
-import { builtin } from "../runtime.ts";
+import { builtin, runtimeName } from "../runtime.ts";
 import { hookLookups, withRealLookup } from "./lookup.ts";
+import { hookBunConnect } from "./native/bun-connect.ts";
+import { hookBunRedis } from "./native/bun-redis.ts";
+import { hookDeno } from "./native/deno.ts";
 import { defineValue, type Method, patch } from "./patch.ts";
-import { canonicalHost, findRoute, type Route, table } from "./routes.ts";
+import { canonicalHost, findRoute, originalHost, type Route, table } from "./routes.ts";
+import { watchSocket } from "./unhandled.ts";
 
 type Connect = (this: Socket, ...args: unknown[]) => Socket;
 
@@ -43,8 +48,15 @@ function installHooks(): () => void {
         },
     ),
     ...hookLookups(),
+    ...hookNativeClients(),
   ];
   return () => undos.forEach((undo) => undo());
+}
+
+function hookNativeClients(): (() => void)[] {
+  if (runtimeName !== "Bun") return runtimeName === "Deno" ? hookDeno() : [];
+  hookBunRedis();
+  return [hookBunConnect()];
 }
 
 /**
@@ -66,21 +78,27 @@ function hookNewSockets(prototype: Socket): () => void {
   return () => void Reflect.deleteProperty(prototype, "connecting");
 }
 
+function optionsOf([first, second]: unknown[]): ConnectOptions {
+  if (typeof first === "object") return first ?? {};
+  return Number.isNaN(Number(first)) ? { path: first } : { port: first, host: second };
+}
+
 function withRoutes(next: Connect): Connect {
   return function connect(...args) {
     // `net.connect` passes its parsed arguments as one array.
     const given: unknown[] = Array.isArray(args[0]) ? args[0] : args;
-    const [first, second] = given;
-    const options: ConnectOptions = typeof first === "object" ? (first ?? {}) : { port: first, host: second };
+    const options = optionsOf(given);
     const listeners = given.filter((each) => typeof each === "function") as (() => void)[];
     const named = canonicalHost(typeof options.host === "string" ? options.host : "");
-    const host = table.names.get(named) ?? named;
+    const host = originalHost(named);
     const port = Number(options.port);
     const route = options.path ? undefined : findRoute(host, port);
-    if (route === undefined)
+    if (route === undefined) {
+      watchSocket(this, options.path ? { path: String(options.path) } : { host, port });
       return withRealLookup(() =>
         next.apply(this, host === named ? args : [{ ...options, host }, ...listeners]),
       );
+    }
     if (options.onread) throw new Error(`slotmesh intercepts ${host}:${port}, and does not support 'onread'`);
     // Under Node, `tls.connect` passes the method that starts the handshake.
     for (const listener of listeners)

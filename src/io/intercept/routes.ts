@@ -4,6 +4,14 @@ import { threadState } from "../thread-state.ts";
 import type { Dialer, MemoryHost } from "../transport/memory-host.ts";
 import type { MemorySocket } from "../transport/memory-socket.ts";
 
+export type UnhandledAction = "warn" | "error" | "bypass";
+
+/** `InterceptChoices` of the public API documents these options. */
+export interface Choices {
+  readonly onUnhandledRequest?: UnhandledAction | undefined;
+  readonly nativeClients?: "intercept" | "bypass" | undefined;
+}
+
 /** Leads the connections for some addresses to in-memory nodes. Every `host` is a result of `canonicalHost`. */
 export interface Route {
   /** The global object of the code that added the route. Each Jest test file has its own. */
@@ -12,6 +20,7 @@ export interface Route {
   readonly memory?: MemoryHost;
   /** Defined after a failed start: each `host port` that no later start has intercepted. */
   readonly refused?: Set<string> | undefined;
+  readonly choices?: Choices;
   has(host: string, port: number): boolean;
   hasHost(host: string): boolean;
   /** Settles in a later task. Rejects with ECONNREFUSED if no node listens. */
@@ -28,14 +37,17 @@ export const table = threadState("routes", () => ({
   /** The host names that lookup.ts has answered for, by the IP address of the answer. */
   names: new Map<string, string>(),
   /**
-   * Each `host` and `host port` that `REDIS_URL` has named. A client keeps its address after the variable has
-   * changed, and may reconnect after its test file has finished. Objects would keep that file in memory.
+   * Each `host` and `host port` that has been added to the set-up line.
+   * A client may reconnect after its test file has finished. Objects would keep that file in memory.
    */
   urlAddresses: new Set<string>(),
   /** The `host port` of each embedded node that uses TCP, until its `stop`, with the realm that started it. */
   embeddedAddresses: new Map<string, object>(),
   removeHooks: undefined as (() => void) | undefined,
 }));
+
+/** The `host port` or the path of each real socket on which this thread's slotmesh listens. */
+export const ownListeners = threadState("listeners", () => new Set<string>());
 
 export const LOOPBACK = "127.0.0.1";
 /** Other spellings with which a client reaches a server on the loopback interface. */
@@ -48,6 +60,14 @@ export function canonicalHost(host: string): string {
     .replace(/^::ffff:(?=.*\.)/, "");
   return LOOPBACK_ALIAS.test(plain) ? LOOPBACK : plain;
 }
+
+/** Like `canonicalHost`, but turns an answer of lookup.ts into the host name again. */
+export function originalHost(host: string): string {
+  const canonical = canonicalHost(host);
+  return table.names.get(canonical) ?? canonical;
+}
+
+export const interceptsNativeClients = ({ choices }: Route): boolean => choices?.nativeClients !== "bypass";
 
 export const findRoute = (host: string, port: number): Route | undefined =>
   table.routes.find((route) => route.has(host, port));

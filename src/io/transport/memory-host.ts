@@ -10,7 +10,7 @@ const EPHEMERAL_PORT_COUNT = 32_768;
 export interface Dialer<T> extends Pick<SocketEnd<T>, "data" | "events"> {
   /** False for a connection of a node or of the library. */
   readonly isApplication: boolean;
-  readonly urlLogins?: readonly UrlLogin[];
+  readonly urlLogins?: readonly UrlLogin[] | undefined;
 }
 
 export class MemoryHost {
