@@ -29,12 +29,23 @@ const LIBRARY_LOADERS = {
   : require("node:module")._load(__dirname + "/index.cjs");`,
 } as const;
 
+/** The code that replaces src/embed/intercept/entry-path.ts. Every runtime can preload the CommonJS file. */
+const ENTRY_PATHS = {
+  esm: `import { fileURLToPath as path$of } from "node:url";
+const entry$path = () => path$of(import.meta.url).replace(/js$/, "cjs");`,
+  cjs: `const entry$path = () => __filename;`,
+} as const;
+
 const withLibraryLoader: Bun.BunPlugin = {
   name: "library-loader",
   setup(build) {
     build.onLoad({ filter: /[\\/]intercept[\\/]library\.ts$/ }, () => ({
       loader: "js",
       contents: "export const loadLibrary = load$library;",
+    }));
+    build.onLoad({ filter: /[\\/]intercept[\\/]entry-path\.ts$/ }, () => ({
+      loader: "js",
+      contents: "export const entryPath = entry$path;",
     }));
   },
 };
@@ -56,7 +67,7 @@ export async function buildEntries(outdir: string): Promise<void> {
     await build("intercept", {
       format,
       naming,
-      banner: LIBRARY_LOADERS[format],
+      banner: `${ENTRY_PATHS[format]}\n${LIBRARY_LOADERS[format]}`,
       plugins: [withLibraryLoader],
     });
   writeDeclarations(outdir);

@@ -2,83 +2,147 @@
 // its addresses ever reaches the network.
 import { connectInMemory } from "../../io/intercept/application-socket.ts";
 import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
-import { findRoute, refusal, type Route, table } from "../../io/intercept/routes.ts";
+import {
+  type Choices,
+  findRoute,
+  LOOPBACK,
+  ownListeners,
+  refusal,
+  type Route,
+  table,
+} from "../../io/intercept/routes.ts";
+import { warnOnce } from "../../io/intercept/unhandled.ts";
+import { builtin } from "../../io/runtime.ts";
 import { untilNextTask } from "../../io/time/tasks.ts";
 import type { Dialer } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
 import type { EmbeddedServer } from "../api.ts";
-import {
-  DEFAULT_PORT,
-  IMPLICIT_HOST,
-  parseRedisUrl,
-  type RedisUrl,
-  URL_FORM,
-} from "../validation/redis-url.ts";
+import { DEFAULT_PORT, IMPLICIT_HOST } from "../validation/redis-url.ts";
+import { Addresses } from "./addresses.ts";
 import { loadLibrary } from "./library.ts";
+import { withLoginHint } from "./login-hint.ts";
+import { dialParent, type Parent, PARENT_VARIABLE } from "./parent.ts";
+import { readVariable, type Settings } from "./settings.ts";
+import { removeSharingVariables, Sharing } from "./sharing.ts";
+
+const START_SETTINGS = ["config", "users", "clock"] as const;
 
 /** The server has no log file, so the message has the stack trace. */
 const printCrash = (error: Error): void =>
   void process.stderr.write(`slotmesh has crashed: ${error.stack}\n`);
 
+/**
+ * Under Jest, the library runs outside the test's realm, and cannot see its fake `Date`. After a test file, Jest
+ * replaces `now` with a getter that prints a warning. NaN makes the clock keep its last time.
+ */
+export const readDate = (): number => (Object.getOwnPropertyDescriptor(Date, "now")?.get ? NaN : Date.now());
+
 export class ImplicitRoute implements Route {
   readonly realm = globalThis;
   readonly attach = connectInMemory;
   /** Undefined until the first use. */
-  starting: Promise<EmbeddedServer> | undefined;
+  #starting: Promise<EmbeddedServer> | undefined;
   /** Undefined until the server has started. */
   server: EmbeddedServer | undefined;
-  /** The credentials of each value that `REDIS_URL` has had. */
-  readonly #logins = new Map<string, RedisUrl["logins"]>();
+  settings: Settings;
+  readonly #addresses = new Addresses();
+  /** Defined if this process or thread uses its parent's server. */
+  readonly #parent = findParent();
+  #sharing: Sharing | undefined;
   /** Resolves when the servers of the worker's previous test file have stopped. */
   #previousStop: Promise<void> | undefined;
 
-  /** Throws an Error if `REDIS_URL` is invalid. */
+  /** Throws an Error if `REDIS_URL` or `SLOTMESH_INTERCEPT` is invalid. */
   constructor() {
     const previous = table.routes.find(({ memory }) => memory === undefined);
     addRoute(this);
     this.#previousStop = previous?.retire();
-    this.#readUrl((message) => {
-      throw new Error(message);
-    });
+    this.settings = this.#parent?.choices ?? {};
+    for (const address of this.#parent?.addresses ?? []) table.urlAddresses.add(address);
+    for (const address of this.#parent?.listeners ?? []) table.embeddedAddresses.set(address, this.realm);
+    const [error] = this.#addresses.readEnvironment();
+    if (error !== undefined) throw new Error(error);
   }
 
-  /** Called for each connection, because an application may load its .env file late. */
-  #readUrl(onInvalid: (message: string) => void = process.emitWarning): void {
-    const text = process.env["REDIS_URL"];
-    if (!text || this.#logins.has(text)) return;
-    const url = parseRedisUrl(text);
-    this.#logins.set(text, url?.logins ?? []);
-    if (url === undefined) onInvalid(`slotmesh/intercept cannot intercept REDIS_URL: it must be ${URL_FORM}`);
-    else table.urlAddresses.add(url.host).add(`${url.host} ${url.port}`);
+  get choices(): Choices {
+    const { onUnhandledRequest, nativeClients } = this.settings;
+    return { onUnhandledRequest, nativeClients };
+  }
+
+  /** Accepts unchanged settings after the start, because a runner may repeat a set-up file for each test file. */
+  configure(changes: Settings): void {
+    const settings = { ...this.settings, ...changes };
+    for (const name of this.#starting === undefined ? [] : START_SETTINGS)
+      if (!builtin("node:util").isDeepStrictEqual(settings[name], this.settings[name]))
+        throw new Error(`cannot change ${name}: call server.configure before the first connection`);
+    for (const url of changes.addresses ?? []) this.#addresses.add(url);
+    this.settings = settings;
+    if (settings.share) (this.#sharing ??= new Sharing(this)).publish();
+    else this.#stopSharing();
+  }
+
+  #stopSharing(): void {
+    this.#sharing?.stop();
+    this.#sharing = undefined;
+  }
+
+  #readEnvironment(): void {
+    for (const error of this.#addresses.readEnvironment()) process.emitWarning(error);
   }
 
   has(host: string, port: number): boolean {
-    this.#readUrl();
+    this.#readEnvironment();
     if (table.embeddedAddresses.get(`${host} ${port}`) === this.realm) return false;
     if (port === DEFAULT_PORT && (host === IMPLICIT_HOST || /^127\.[\d.]+$/.test(host))) return true;
     return table.urlAddresses.has(`${host} ${port}`);
   }
 
   hasHost(host: string): boolean {
-    this.#readUrl();
+    this.#readEnvironment();
     return table.urlAddresses.has(host);
   }
 
   start(): Promise<EmbeddedServer> {
-    return (this.starting ??= this.#launch());
+    return (this.#starting ??= this.#launch());
   }
 
   async #launch(): Promise<EmbeddedServer> {
+    if (this.#parent !== undefined)
+      throw new Error("only the parent that shares this server can control it: use a Redis client here");
     const { startServer } = await loadLibrary();
     await this.#previousStop;
-    return (this.server = await startServer({ intercept: `redis://${IMPLICIT_HOST}`, onCrash: printCrash }));
+    const { config, users } = this.settings;
+    this.server = await startServer({
+      intercept: `redis://${IMPLICIT_HOST}`,
+      config,
+      users,
+      onCrash: printCrash,
+    });
+    await this.applyClockSetting();
+    return this.server;
+  }
+
+  async applyClockSetting(): Promise<void> {
+    if (this.settings.clock === "frozen") await this.server?.clock.freeze();
+    if (this.settings.clock === "Date") await this.server?.clock.follow(readDate);
+  }
+
+  /** Resolves when a start in progress has finished. In a child, rejects like `start`. */
+  async ifStarted(): Promise<EmbeddedServer | undefined> {
+    return await (this.#parent === undefined ? this.#starting : this.start());
   }
 
   async dial<T>(host: string, port: number, dialer: Dialer<T>): Promise<MemorySocket<T>> {
-    const urlLogins = [...this.#logins.values()].flat();
-    let failure: unknown;
-    await this.start().catch((error: unknown) => (failure = error));
-    const dialing = findServerRoute()?.dial(IMPLICIT_HOST, DEFAULT_PORT, { ...dialer, urlLogins });
+    const urlLogins = [...this.#addresses.logins, ...(dialer.urlLogins ?? [])];
+    if (this.#parent !== undefined)
+      return await dialParent(this.#parent, host, port, { ...dialer, urlLogins });
+    let failure: Error | undefined;
+    await this.start().catch((error: Error) => (failure = error));
+    // A client may retry without reporting the cause.
+    if (failure !== undefined) warnOnce(`the set-up line's server could not start: ${failure.message}`);
+    const { config, users } = this.settings;
+    const events = users || config?.["requirepass"] ? dialer.events : withLoginHint(dialer.events);
+    const dialing = findServerRoute()?.dial(IMPLICIT_HOST, DEFAULT_PORT, { ...dialer, events, urlLogins });
     const socket = await dialing?.catch(() => undefined);
     if (socket === undefined) await untilNextTask();
     if (!table.routes.includes(this)) {
@@ -90,12 +154,13 @@ export class ImplicitRoute implements Route {
   }
 
   async retire(): Promise<void> {
-    this.#readUrl(() => {});
+    this.#addresses.readEnvironment();
+    this.#stopSharing();
     removeRoute(this);
     const unstopped = table.routes.filter(({ realm }) => realm === this.realm);
     await Promise.allSettled([
       this.#previousStop,
-      this.starting,
+      this.#starting,
       ...unstopped.map((route) => route.retire()),
     ]);
     this.#previousStop = undefined; // the chain of promises would keep every test file in memory
@@ -107,4 +172,13 @@ export class ImplicitRoute implements Route {
 function findServerRoute(): Route | undefined {
   const route = findRoute(IMPLICIT_HOST, DEFAULT_PORT);
   return route?.memory && route;
+}
+
+function findParent(): Parent | undefined {
+  const text = readVariable(PARENT_VARIABLE);
+  if (text === "") return undefined;
+  const parent = JSON.parse(text) as Parent;
+  if (!ownListeners.has(`${LOOPBACK} ${parent.port}`)) return parent;
+  removeSharingVariables(process.env); // they are from the previous test file of this worker
+  return undefined;
 }

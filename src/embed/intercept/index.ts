@@ -6,7 +6,8 @@ import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { asHook } from "../hook.ts";
 import { DEFAULT_PORT } from "../validation/redis-url.ts";
 import type { InterceptingServer } from "./api.ts";
-import { ImplicitRoute } from "./implicit-route.ts";
+import { ImplicitRoute, readDate } from "./implicit-route.ts";
+import { readSettings } from "./settings.ts";
 
 /** Under Jest, the server runs outside the test's realm, and `toStrictEqual` would reject its arrays. */
 const withOwnArrays = (reply: CommandReply): CommandReply =>
@@ -15,19 +16,28 @@ const withOwnArrays = (reply: CommandReply): CommandReply =>
 function createServer(): InterceptingServer {
   const route = new ImplicitRoute();
   const methods: Omit<InterceptingServer, "ioredisOptions" | "nodeRedisOptions"> = {
+    configure: (settings) => route.configure(readSettings(settings)),
     start: () => route.start(),
     command: async (...request) => withOwnArrays(await (await route.start()).command(...request)),
-    reset: asHook(async (options) => (await route.starting)?.reset(options as ResetOptions)),
+    reset: asHook(async (options) => (await route.ifStarted())?.reset(options as ResetOptions)),
     snapshot: async () => (await route.start()).snapshot(),
     restore: async (snapshot) => (await route.start()).restore(snapshot),
     clock: {
       advance: async (ms) => (await route.start()).clock.advance(ms),
-      reset: async () => (await route.starting)?.clock.reset(),
-      now: () => route.server?.clock.now() ?? wallMs(),
+      freeze: async () => (route.server ?? (await route.start())).clock.freeze(),
+      follow: async (now = readDate) => (route.server ?? (await route.start())).clock.follow(now),
+      reset: async () => {
+        await (await route.ifStarted())?.clock.reset();
+        await route.applyClockSetting();
+      },
+      now: () => route.server?.clock.now() ?? (route.settings.clock === "Date" ? readDate() : wallMs()),
     },
   };
   const address = { host: LOOPBACK, port: DEFAULT_PORT, url: `redis://${LOOPBACK}:${DEFAULT_PORT}` };
-  return addClientOptions(methods, () => nodeClientOptions(address, { login: {} }));
+  return addClientOptions(methods, () => {
+    const password = String(route.settings.config?.["requirepass"] ?? "");
+    return nodeClientOptions(address, { login: password === "" ? {} : { password } });
+  });
 }
 
 /** A runner may load this module several times in one realm, and in both module formats. */
