@@ -1,10 +1,13 @@
-// Runs unchanged clients under each test runner, with only the set-up line, in processes that may use no socket.
-import { beforeAll, expect, test } from "bun:test";
+// Runs unchanged clients under each test runner, first with only the set-up line, in processes that may use no
+// socket, and then with a set-up file, beside a real redis-server.
+import { beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, readdirSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, succeeds } from "../../support/install/installs.ts";
 import { copyPackage, VITEST, writeFiles } from "../../support/install/linked-project.ts";
 import { dependenciesOf } from "../../support/install/projects.ts";
+import { provideDeno, provideNewestNode } from "../../support/install/runtimes.ts";
+import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -23,7 +26,7 @@ const clientTests = (runner: string) => `
 const fakeTimersTest = (install: string, uninstall: string) => `
   test("the server starts empty under fake timers", async () => {
     ${install};
-    const redis = new (require("ioredis"))(process.env.REDIS_URL, { connectTimeout: 0 });
+    const redis = new (require("ioredis"))(process.env.REDIS_URL);
     require("node:assert").equal(await redis.eval("return redis.call('INCR', 'files')", 0), 1);
     require("node:assert").equal(await redis.blpop("jobs", 0.01), null);
     ${uninstall};
@@ -66,8 +69,7 @@ const HTTP_MOCKS = `
     return result;
   };
   async function check(body) {
-    const options = { connectTimeout: 0 }; // the first connections wait for the server's start
-    for (const redis of [new Redis(options), new Redis(process.env.REDIS_URL, options)])
+    for (const redis of [new Redis(), new Redis(process.env.REDIS_URL)])
       assert.equal(await redis.ping(), "PONG");
     if (body) assert.equal(await (await fetch("http://localhost/")).text(), body);
   }
@@ -86,7 +88,35 @@ const HTTP_MOCKS = `
   await check();
   console.log("done");`;
 
+const CONFIGURE = `require("slotmesh/intercept").server.configure({
+  addresses: [process.env.CACHE_URL], onUnhandledRequest: "error", clock: "Date", share: true });`;
+/** A set-up file that uses Redis before any test file is loaded. */
+const FLUSH = `module.exports = async () => {
+  const redis = new (require("ioredis"))(process.env.CACHE_URL);
+  await redis.flushall();
+  redis.disconnect();
+};`;
+const configuredTests = (imports: string, test: string, setDate: string, restoreDate: string) =>
+  `${imports}; declareTests(${test}, (now) => ${setDate}, () => ${restoreDate});`;
+const IMPORT_CONFIGURED = `import declareTests from "./configured.cjs"`;
+const withStubbedDate = (test: string) =>
+  configuredTests(
+    `${IMPORT_CONFIGURED}; const real = Date.now`,
+    test,
+    "(Date.now = () => now)",
+    "(Date.now = real)",
+  );
+const JEST_CONFIGURED = configuredTests(
+  `const declareTests = require("./configured.cjs")`,
+  "test",
+  "jest.useFakeTimers({ now, doNotFake: ['nextTick'] })",
+  "jest.useRealTimers()",
+);
+
+let witness: Awaited<ReturnType<typeof startWitness>>;
+
 beforeAll(async () => {
+  witness = await startWitness(scope);
   const dependencies = dependenciesOf([
     "bullmq",
     "ioredis",
@@ -96,11 +126,12 @@ beforeAll(async () => {
     "jest-environment-jsdom",
     "jsdom",
     "vitest",
+    "mocha",
     "msw",
     "nock",
   ]);
   writeFiles(cwd, {
-    "package.json": JSON.stringify({ dependencies, jest: { setupFilesAfterEnv: ["slotmesh/intercept"] } }),
+    "package.json": JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } }),
     "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
     "bunfig.toml": `test.preload = ["./no-sockets.cjs", "slotmesh/intercept"]`,
     "jest-clients.test.js": `require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
@@ -117,46 +148,104 @@ beforeAll(async () => {
     "bun-timers.test.js": JEST_TIMERS,
     ...Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`worker-${i}.test.js`, WORKER_TEST])),
     "http-mocks.mjs": HTTP_MOCKS,
+    "mocha-clients.cjs": `require("./clients.cjs")({ test: it, afterEach }, require("slotmesh/intercept"), require("slotmesh"));`,
+    "configure.cjs": CONFIGURE,
+    "configure.mjs": CONFIGURE.replace(/require\((.*?)\)\./, "import { server } from $1;"),
+    "flush.cjs": FLUSH,
+    "flush.mjs": `import flush from "./flush.cjs"; await flush();`,
+    "configured.config.mjs": `export default { test: { setupFiles: ["./configure.mjs", "./flush.mjs"] } };`,
+    "configured.toml": `test.preload = ["./configure.mjs", "./flush.mjs"]`,
+    "configured-jest.test.js": JEST_CONFIGURED,
+    "configured-jest2.test.js": JEST_CONFIGURED,
+    "configured-vitest.test.mjs": configuredTests(
+      `${IMPORT_CONFIGURED}; import { test, vi } from "vitest"`,
+      "test",
+      "vi.setSystemTime(now)",
+      "vi.useRealTimers()",
+    ),
+    "configured-node.mjs": configuredTests(
+      `${IMPORT_CONFIGURED}; import { mock, test } from "node:test"`,
+      "test",
+      "(mock.timers.reset(), mock.timers.enable({ apis: ['Date'], now }))",
+      "mock.timers.reset()",
+    ),
+    "configured-mocha.mjs": withStubbedDate("it"),
+    "configured-deno.mjs": withStubbedDate("Deno.test"),
   });
-  for (const name of ["clients.cjs", "no-sockets.cjs"])
+  for (const name of ["clients.cjs", "configured.cjs", "no-sockets.cjs", "processor.cjs"])
     cpSync(`${ROOT}test/support/intercept/${name}`, `${cwd}/${name}`);
   cpSync(`${ROOT}bun.lock`, `${cwd}/bun.lock`);
   await succeeds([process.execPath, "install", "--no-save"], cwd);
   copyPackage(cwd);
 }, INSTALL_MS);
 
-const JEST = ["node", "--expose-gc", "node_modules/jest/bin/jest.js", "--testTimeout=120000", "--runInBand"];
-const NODE = ["node", "--import=slotmesh/intercept", "--test", "--test-reporter=tap"];
+const JEST = ["node_modules/jest/bin/jest.js", "--testTimeout=120000", "--runInBand"];
+const NODE = ["--test", "--test-reporter=tap"];
+const MOCHA = ["node_modules/mocha/bin/mocha.js", "--timeout=120000"];
+const VITEST_RUN = VITEST.slice(1);
 const BUN = [process.execPath, "test", "--timeout=120000"];
 
-async function expectToPrint(command: readonly string[], summary: string, NODE_OPTIONS: string) {
+async function expectToPrint(command: readonly string[], summary: string, NODE_OPTIONS = "") {
   const env = {
     NODE_OPTIONS,
     NO_COLOR: "1",
     REDIS_URL: "rediss://app:secret@cache.invalid:6380",
+    CACHE_URL: witness.url,
     TMPDIR: tempDir(scope),
   };
   const { code, output } = await run(command, { cwd, env }, INSTALL_MS);
+  expect(witness.takeInputBytes(), output).toBe(0);
   expect(code, output).toBe(0);
   expect(output).toContain(summary);
-  expect(output).not.toMatch(/torn down|open handle|Unhandled/);
+  expect(output).not.toMatch(/torn down|open handle|soft deleted|Unhandled|slotmesh: warning/);
   expect(readdirSync(env.TMPDIR).filter((name) => name.startsWith("slotmesh-"))).toEqual([]);
 }
 
+const NO_SOCKETS = `--require=${cwd}/no-sockets.cjs`;
+const setUpFiles = (flag: string, extension = "mjs") =>
+  ["configure", "flush"].map((name) => `${flag}=./${name}.${extension}`);
+
+describe.each([
+  ["the installed Node", () => "node"],
+  ["the newest Node", provideNewestNode],
+])("under %s", (_name, node) => {
+  test.each([
+    ["Jest", [...JEST, "/jest-"], "7 passed"],
+    [
+      "Jest with many files in a worker",
+      ["--expose-gc", ...JEST, "/worker-", "--setupFilesAfterEnv=slotmesh/intercept", "--config={}"],
+      "12 passed",
+    ],
+    ["Vitest", [...VITEST_RUN, "vitest-", "--pool=forks"], "7 passed"],
+    ["Vitest with threads", [...VITEST_RUN, "vitest-", "--pool=threads"], "7 passed"],
+    [
+      "node:test",
+      ["--import=slotmesh/intercept", ...NODE, "node-clients.test.mjs", "node-timers.test.js"],
+      "# pass 5",
+    ],
+    ["Mocha", [...MOCHA, "--require=slotmesh/intercept", "mocha-clients.cjs"], "4 passing"],
+  ])("%s", (_, args, summary) => expectToPrint([node(), ...args], summary, NO_SOCKETS), INSTALL_MS);
+
+  test.each([
+    ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
+    ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "2 passed"],
+    ["node:test", ["--import=./configure.mjs", ...NODE, "configured-node.mjs"], "# pass 2"],
+    ["Mocha", [...MOCHA, ...setUpFiles("--require"), "configured-mocha.mjs"], "2 passing"],
+  ])("%s with a set-up file", (_, args, summary) => expectToPrint([node(), ...args], summary), INSTALL_MS);
+
+  // nock needs the real `connect` for its own sockets.
+  test("nock and MSW can start and stop in any order", () =>
+    expectToPrint([node(), "http-mocks.mjs"], "done"));
+});
+
 test.each([
-  ["Jest", [...JEST, "/jest-"], "7 passed"],
-  ["Jest with many files in a worker", [...JEST, "/worker-"], "12 passed"],
-  ["Vitest", [...VITEST, "vitest-", "--pool=forks"], "7 passed"],
-  ["Vitest with threads", [...VITEST, "vitest-", "--pool=threads"], "7 passed"],
-  ["node:test", [...NODE, "node-clients.test.mjs", "node-timers.test.js"], "# pass 5"],
   ["bun test", [...BUN, "bun-clients"], " 4 pass"],
   ["bun test with fake timers", [...BUN, "bun-timers"], " 1 pass"],
-])(
-  "%s",
-  (_, command, summary) => expectToPrint(command, summary, `--require=${cwd}/no-sockets.cjs`),
-  INSTALL_MS,
-);
+  ["bun test with a set-up file", [...BUN, "--config=configured.toml", "configured-jest"], " 4 pass"],
+])("%s", (_, command, summary) => expectToPrint(command, summary), INSTALL_MS);
 
-// nock needs the real `connect` for its own sockets.
-test("nock and MSW can start and stop in any order", () =>
-  expectToPrint(["node", "http-mocks.mjs"], "done", ""));
+test("deno test with a set-up file", () =>
+  expectToPrint(
+    [provideDeno(), "test", "-A", ...setUpFiles("--preload"), "configured-deno.mjs"],
+    "2 passed",
+  ));

@@ -43,9 +43,16 @@ describe("the set-up line", () => {
   });
 
   test("refuses connections, with the cause, if the server cannot start", async () => {
-    const program = `net.connect(6379).on("error", (error) => console.log(error.code, error.message))`;
-    const { output } = await evaluate(program, { TMPDIR: `${tempDir(scope)}/missing` });
-    expect(output).toMatch(/^ECONNREFUSED .*cannot create a temporary directory/);
+    const program = `
+      require("slotmesh/intercept").server.configure({ config: { maxmemory: "plenty" } });
+      net.connect(6379).on("error", (error) => console.log(error.code, JSON.stringify(error.message)))`;
+    expect((await evaluate(program)).output).toMatch(/^ECONNREFUSED .*maxmemory plenty/m);
+  });
+
+  test("names an invalid entry of SLOTMESH_INTERCEPT", async () => {
+    const { code, output } = await evaluate("0", { SLOTMESH_INTERCEPT: "6380,cache.invalid:port" });
+    expect(code).toBe(1);
+    expect(output).toMatch(/entry 2 of SLOTMESH_INTERCEPT .*"cache.invalid:port"/);
   });
 
   test("rejects a REDIS_URL that it cannot intercept, without printing it", async () => {

@@ -18,6 +18,7 @@ const VERSIONS = {
   jest: "30.5.2",
   "jest-environment-jsdom": "30.5.2",
   jsdom: "26.1.0",
+  mocha: "12.0.3",
   msw: "2.15.0",
   nock: "15.0.2",
   redis: "6.3.1",

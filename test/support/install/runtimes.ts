@@ -38,9 +38,19 @@ export function provideDeno(): string {
   return deno;
 }
 
-export function downloadDeno(version: string): string {
-  const name = `deno@${version}`;
-  const { status, stdout, stderr } = spawnSync("npx", ["-y", name, "eval", "console.log(Deno.execPath())"], {
+export const downloadDeno = (version: string): string =>
+  download(`deno@${version}`, "eval", "console.log(Deno.execPath())");
+
+const NEWEST_NODE = "26.15.1";
+let newestNode: string | undefined;
+
+/** Returns the path of the newest Node's executable, which it downloads from npm. */
+export const provideNewestNode = (): string =>
+  (newestNode ??= download(`node@${NEWEST_NODE}`, "-p", "process.execPath"));
+
+/** @param args make the package's program print its path */
+function download(name: string, ...args: string[]): string {
+  const { status, stdout, stderr } = spawnSync("npx", ["-y", name, ...args], {
     encoding: "utf8",
   });
   if (status !== 0) throw new Error(`'npx ${name}' failed:\n${stderr}`);

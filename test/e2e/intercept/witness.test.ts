@@ -1,0 +1,131 @@
+// Runs programs beside a real redis-server, which must receive only what a setting lets through.
+import { beforeAll, describe, expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
+import { INSTALL_MS } from "../../support/install/installs.ts";
+import { commandOf, provideNewestNode, RUNTIMES } from "../../support/install/runtimes.ts";
+import { startWitness } from "../../support/intercept/witness.ts";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+
+const scope = fileScope();
+let witness: Awaited<ReturnType<typeof startWitness>>;
+beforeAll(async () => {
+  witness = await startWitness(scope);
+  provideNewestNode();
+}, INSTALL_MS);
+
+const ALL_RUNTIMES = [...RUNTIMES, "the newest node"] as const;
+const launcherOf = (runtime: (typeof ALL_RUNTIMES)[number]) =>
+  runtime === "the newest node" ? [provideNewestNode()] : commandOf(runtime, "").slice(0, -1);
+
+async function runProgram(command: readonly string[], variables = {}) {
+  const env = { REDIS_URL: "", WITNESS_PORT: String(witness.port), NO_COLOR: "1", ...variables };
+  const { code, output } = await run(command, { cwd: `${ROOT}test/support/intercept`, env }, 120_000);
+  const reachedRedis = witness.takeInputBytes() > 0;
+  expect(code, output).toBe(0);
+  return { reachedRedis, output };
+}
+
+const SILENT = { reachedRedis: false, output: "done\n" };
+const evaluate = (runtime: "bun" | "deno" | "node", program: string, variables = {}) => {
+  const flags = { bun: ["-e"], deno: ["eval"], node: ["--input-type=module", "-e"] }[runtime];
+  return runProgram([launcherOf(runtime)[0]!, ...flags, program], variables);
+};
+
+describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
+  const start = (...args: string[]) => runProgram([...launcherOf(runtime), ...args]);
+
+  test("the settings apply", async () => expect(await start("settings.mjs")).toEqual(SILENT));
+
+  test("a request to another address causes one warning", async () => {
+    const { output, reachedRedis } = await start("unhandled.mjs");
+    expect(output).toMatch(
+      new RegExp(`^slotmesh: warning: .*:${witness.port} .*SLOTMESH_INTERCEPT.*\ndone\n$`),
+    );
+    expect(reachedRedis).toBe(true);
+  });
+
+  test("a setting refuses that request, or removes the warning", async () => {
+    const output = expect.stringMatching(/^.*was refused.*\ndone\n$/);
+    expect(await start("unhandled.mjs", "error")).toEqual({ reachedRedis: false, output });
+    expect(await start("unhandled.mjs", "bypass")).toEqual({ ...SILENT, reachedRedis: true });
+  });
+
+  test("children and workers share the server", async () => {
+    const output = runtime === "deno" ? expect.stringMatching(/cannot preload.*\ndone\n$/) : "done\n";
+    expect(await start("sharing.mjs", ...launcherOf(runtime))).toEqual({ reachedRedis: false, output });
+  });
+});
+
+describe.each([
+  ["bun", "bun-clients.mjs"],
+  ["deno", "deno-connections.mjs"],
+] as const)("the native clients of %s", (runtime, program) => {
+  test.each(["line", "option"])("are intercepted by the %s", async (mode) => {
+    const result = await runProgram([...launcherOf(runtime), program, mode], { REDIS_URL: witness.url });
+    expect(result).toEqual({ reachedRedis: false, output: expect.stringMatching(/^(.*login.*\n)?done\n$/) });
+  });
+
+  test.each([
+    `(await import("slotmesh/intercept")).server.configure({ addresses: url, nativeClients: "bypass" })`,
+    `await (await import("slotmesh")).startServer({ intercept: url, nativeClients: "bypass" })`,
+  ])("reach the real server after %s", async (setUp) => {
+    const script = `
+      import { CLIENTS, overNet } from "./raw-clients.mjs";
+      const url = "${witness.url}";
+      ${setUp};
+      await overNet(${witness.port}, "SET", "inMemory", "yes");
+      for (const send of CLIENTS) console.log(await send(${witness.port}, "EXISTS", "inMemory"));`;
+    expect(await evaluate(runtime, script)).toEqual({ reachedRedis: true, output: "1\n0\n0\n" });
+  });
+});
+
+test("the checks of Deno's connections pass over TCP", async () => {
+  const command = [...launcherOf("deno"), "deno-connections.mjs", "tcp"];
+  expect(await runProgram(command, { REDIS_URL: witness.url })).toEqual({ ...SILENT, reachedRedis: true });
+});
+
+test("Bun's client fails if the process may not listen", async () => {
+  const program = `
+    import "slotmesh/intercept";
+    require("node:net").Server.prototype.listen = () => { throw new Error("forbidden"); };
+    await Bun.redis.send("FLUSHALL", []).catch(({ message }) => console.log(message));`;
+  const output = "slotmesh cannot open a private port on 127.0.0.1: forbidden\n";
+  expect(await evaluate("bun", program, { REDIS_URL: witness.url })).toEqual({ reachedRedis: false, output });
+});
+
+test("a Bun client with an unknown address is reported", async () => {
+  const program = `
+    const client = new Bun.RedisClient("${witness.url}");
+    await (await import("slotmesh")).startServer({ intercept: "${witness.url}", onUnhandledRequest: "error" });
+    await client.send("FLUSHALL", []).catch(() => {});`;
+  const output = expect.stringContaining("preload slotmesh first");
+  expect(await evaluate("bun", program)).toEqual({ reachedRedis: false, output });
+});
+
+test("a refused login names the setting that accepts it", async () => {
+  const program = `
+    import { server } from "slotmesh/intercept";
+    import { createClient } from "redis";
+    const options = { url: "${witness.url}", username: "app", password: "pw", socket: { reconnectStrategy: false } };
+    const connect = () => createClient(options).on("error", () => {}).connect();
+    await connect().catch(({ message }) => console.log(message));
+    server.configure({ addresses: "redis://app:pw@localhost" });
+    console.log(await (await connect()).ping());`;
+  const { output, reachedRedis } = await evaluate("node", program, { REDIS_URL: witness.url });
+  for (const part of ["redis://USER:PASSWORD@localhost", "WRONGPASS", "PONG"]) expect(output).toContain(part);
+  expect(reachedRedis).toBe(false);
+});
+
+test("a synchronous child is refused with the reason", async () => {
+  const program = `
+    import { execFileSync } from "node:child_process";
+    import { server } from "slotmesh/intercept";
+    server.configure({ share: true });
+    execFileSync("node", ["-e", "net.connect(${witness.port}).on('error', () => {}).write('FLUSHALL')"]);`;
+  const output = expect.stringContaining("start this process asynchronously");
+  expect(await evaluate("node", program, { REDIS_URL: witness.url })).toEqual({
+    reachedRedis: false,
+    output,
+  });
+});

@@ -1,0 +1,46 @@
+// Starts children that do not import slotmesh. WITNESS_PORT is a real server, and the arguments start this runtime.
+import assert from "node:assert/strict";
+import { execFile, fork } from "node:child_process";
+import { once } from "node:events";
+import { connect } from "node:net";
+import process from "node:process";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { server } from "slotmesh/intercept";
+import { CLIENTS, encode } from "./raw-clients.mjs";
+
+const { PATH, HOME, WITNESS_PORT } = process.env;
+const child = fileURLToPath(new URL("sharing-child.mjs", import.meta.url));
+const [runtime, ...flags] = process.argv.slice(2);
+const expectVisits = async (count = CLIENTS.length) =>
+  assert.equal(await server.command("GETDEL", "visits"), String(count));
+
+server.configure({ share: true, addresses: WITNESS_PORT, onUnhandledRequest: "error" });
+assert.deepEqual(await once(fork(child), "exit"), [0, null]);
+await expectVisits();
+await promisify(execFile)(runtime, [...flags, child], { env: { PATH, HOME, WITNESS_PORT } });
+await expectVisits();
+await promisify(execFile)("sh", ["-c", 'node "$0"', child]);
+await expectVisits(1);
+if (globalThis.Bun) await Bun.spawn([runtime, child]).exited;
+if (globalThis.Deno) await new Deno.Command(runtime, { args: [...flags, child] }).output();
+if (CLIENTS.length > 1) await expectVisits();
+
+const { Worker, SHARE_ENV } = await import("node:worker_threads");
+for (const options of [{}, { env: SHARE_ENV }]) {
+  const worker = new Worker(child, options);
+  await once(worker, "message");
+  await worker.terminate();
+  await expectVisits();
+}
+
+// The port serves no client that lacks the secret.
+const { port } = JSON.parse(process.env.SLOTMESH_INTERCEPT_PARENT);
+const request = btoa(JSON.stringify({ host: "127.0.0.1", port: 6379 })).replaceAll("=", "");
+for (const greeting of ["", encode("HELLO", "3", "AUTH", request, "wrong")]) {
+  const socket = connect(port, "127.0.0.1").on("data", assert.fail);
+  socket.write(`${greeting}INCR visits\r\n`);
+  await once(socket, "close");
+}
+assert.equal(await server.command("GET", "visits"), null);
+console.log("done");
