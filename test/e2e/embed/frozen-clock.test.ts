@@ -36,8 +36,8 @@ test("calls take effect in order, and a reset or a first start returns to real t
   await Promise.all([clock.advance(300), clock.reset(), clock.follow(() => 7), clock.advance(200)]);
   expect(clock.now()).toBe(207);
   const beforeMs = Date.now();
-  await using _server = await startServer();
-  expect(clock.now()).toBeGreaterThanOrEqual(beforeMs);
+  await using server = await startServer();
+  expect(server.clock.now()).toBeGreaterThanOrEqual(beforeMs);
   await Promise.all([clock.advance(200), clock.follow(() => 7), clock.reset()]);
   expect(clock.now()).toBeGreaterThanOrEqual(beforeMs);
 });

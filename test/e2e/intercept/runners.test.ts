@@ -96,13 +96,13 @@ const FLUSH = `module.exports = async () => {
   await redis.flushall();
   redis.disconnect();
 };`;
-const configuredTests = (imports: string, test: string, setDate: string, restoreDate: string) =>
-  `${imports}; declareTests(${test}, (now) => ${setDate}, () => ${restoreDate});`;
+const configuredTests = (imports: string, declare: string, setDate: string, restoreDate: string) =>
+  `${imports}; declareTests(${declare}, (now) => ${setDate}, () => ${restoreDate});`;
 const IMPORT_CONFIGURED = `import declareTests from "./configured.cjs"`;
-const withStubbedDate = (test: string) =>
+const withStubbedDate = (declare: string) =>
   configuredTests(
     `${IMPORT_CONFIGURED}; const real = Date.now`,
-    test,
+    declare,
     "(Date.now = () => now)",
     "(Date.now = real)",
   );
