@@ -124,25 +124,16 @@ const portsOf = ({ port }: PortClaim): readonly number[] => [port, port + BUS_OF
 
 /** Claims a client port that is currently free and whose cluster bus port is free too. */
 async function claimFreePort(bind: readonly string[]): Promise<PortClaim> {
-  for (;;) {
+  for (let attempt = 1; ; attempt++) {
     const claim = await claimPort();
-    let areFree = false;
     try {
-      areFree = (await Promise.all(portsOf(claim).map((port) => isFree(bind, port)))).every(Boolean);
-      if (areFree) return claim;
-    } finally {
-      if (!areFree) claim.release();
+      for (const port of portsOf(claim))
+        for (const listener of await listenOnAll(bind, port)) listener.stop();
+      return claim;
+    } catch (error) {
+      claim.release();
+      if (!(error instanceof PortInUseError) || attempt === MAX_PORT_ATTEMPTS) throw error;
     }
-  }
-}
-
-async function isFree(bind: readonly string[], port: number): Promise<boolean> {
-  try {
-    for (const listener of await listenOnAll(bind, port)) listener.stop();
-    return true;
-  } catch (error) {
-    if (error instanceof PortInUseError) return false;
-    throw error;
   }
 }
 

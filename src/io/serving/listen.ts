@@ -106,7 +106,10 @@ async function listenOn(
 
 export function listenError(error: unknown, host: string, port: number): StartError {
   const text = `Failed listening on port ${port} (${host}): ${reasonOf(error)}`;
-  return codeOf(error) === "EADDRINUSE" ? new PortInUseError(text, port) : new StartError(text);
+  // Windows reports EACCES for the ranges that Hyper-V reserves, and for a port that is in exclusive use.
+  return ["EADDRINUSE", "EACCES"].includes(codeOf(error))
+    ? new PortInUseError(text, port)
+    : new StartError(text);
 }
 
 /** Returns the address for one value of `bind`. */

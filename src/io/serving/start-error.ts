@@ -3,7 +3,7 @@ export class StartError extends Error {
   override readonly name = "StartError";
 }
 
-/** The port is in use. The caller may retry with another port. */
+/** The port is in use or reserved. The caller may retry with another port. */
 export class PortInUseError extends StartError {
   constructor(
     message: string,
