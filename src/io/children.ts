@@ -49,9 +49,10 @@ export function trySpawn(
   program: string,
   args: readonly string[],
   options: SpawnOptions,
+  spawn = builtin("node:child_process").spawn,
 ): ChildProcess | Error {
   try {
-    return builtin("node:child_process").spawn(program, args, options);
+    return spawn(program, args, options);
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }

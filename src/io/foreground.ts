@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { type ExitStatus, exitStatusOf, sendSignal, trySpawn } from "./children.ts";
 import { monotonicMs, pause } from "./clock.ts";
+import { createSpawner } from "./command-spawner.ts";
 import { isIgnored, printWarning, SAME_SIGNAL_MS } from "./process.ts";
 import { randomFraction } from "./random.ts";
 import { pollUntil } from "./time/polling.ts";
@@ -41,12 +42,13 @@ export class ForegroundCommand {
     [program = "", ...args]: readonly string[],
     variables: Readonly<Record<string, string>>,
   ): Promise<ExitStatus> {
+    const spawn = await createSpawner();
     if (this.#lastSignal !== undefined) return { signal: this.#lastSignal.name };
     this.#endProbe = startSignalProbe();
     const env = { ...process.env, ...variables, [MARKER]: this.#id };
-    const child = trySpawn(program, args, { stdio: "inherit", env });
-    this.#pid = child instanceof Error ? undefined : child.pid;
-    const status = await exitStatusOf(child);
+    const { pid, exited } = spawn(program, args, env);
+    this.#pid = pid;
+    const status = await exited;
     this.#pid = undefined; // the PID may be reused soon
     await pause(DELIVERY_MS); // the runtime may report the command's exit before the signal that caused it
     if (this.#lastSignal !== undefined) await this.#untilDescendantsExit();
