@@ -10,6 +10,7 @@ import { CommandLink } from "../client/command-link.ts";
 import { causeOf } from "../client/errors.ts";
 import { recordBunClients } from "../io/intercept/native/bun-redis.ts";
 import { runtimeName } from "../io/runtime.ts";
+import { reserveTemporaryDirectory } from "../io/files/on-demand-directory.ts";
 import { checkTricksSetting } from "../io/runtime-tricks.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import type {
@@ -94,7 +95,8 @@ async function launchServer(
   interception: Interception | undefined,
 ): Promise<EmbeddedServer> {
   const isTemporary = options.dir === undefined;
-  const dir = isTemporary ? makeWorkDirectory() : absolute(options.dir);
+  const makeTemporary = interception?.isImplicit ? reserveTemporaryDirectory : makeWorkDirectory;
+  const dir = isTemporary ? makeTemporary() : absolute(options.dir);
   let node: EmbeddedNode | undefined;
   try {
     makeDirectory(dir);

@@ -204,11 +204,15 @@ export const makeDirectory = (path: string): void => {
 const temporaryDirectories = new Set<string>();
 let exitHook: unknown;
 
+export function removeAtExit(directory: string): void {
+  exitHook ??= process.once("exit", () => temporaryDirectories.forEach((path) => removeDirectory(path)));
+  temporaryDirectories.add(directory);
+}
+
 /** Creates a temporary directory, which is removed at process exit at the latest. Throws DiskError. */
 export function makeTemporaryDirectory(prefix: string): string {
-  exitHook ??= process.once("exit", () => temporaryDirectories.forEach((path) => removeDirectory(path)));
   const path = attempt(tmpdir(), () => mkdtempSync(join(tmpdir(), prefix)));
-  temporaryDirectories.add(path);
+  removeAtExit(path);
   return path;
 }
 

@@ -30,6 +30,7 @@ interface Modules {
   "node:dgram": typeof import("node:dgram");
   "node:dns": typeof import("node:dns");
   "node:dns/promises": typeof import("node:dns/promises");
+  "node:fs": typeof import("node:fs");
   "node:http": typeof import("node:http");
   "node:net": typeof import("node:net");
   "node:querystring": typeof import("node:querystring");
@@ -57,6 +58,7 @@ type Permission =
   | { readonly name: "env"; readonly variable: string }
   | { readonly name: "ffi" }
   | { readonly name: "net"; readonly host: string }
+  | { readonly name: "read"; readonly path: string }
   | { readonly name: "run"; readonly command: string };
 
 /** The part of Deno's API that is used here. */

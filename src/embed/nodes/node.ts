@@ -93,7 +93,8 @@ export class EmbeddedNode {
     if (interception !== undefined) node.layers.access.acl.users.deletedNames = this.#deletedUsers;
     this.#releaseClaimUnderDeno();
     this.#files = new DataFiles(node); // must follow `start`, which may choose other file names if several nodes share a directory
-    if (interception?.isImplicit && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
+    const needsFiles = this.#files.hasPersistence || node.config.loaded.has("cluster-enabled");
+    if (interception?.isImplicit && !needsFiles && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       queueMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
@@ -126,7 +127,8 @@ export class EmbeddedNode {
   /** The underlying node. Throws an Error if it is not running. */
   get running(): Node {
     if (this.isRunning) return this.node;
-    throw new Error(`the node on port ${this.port} is not running${exists(this.dir) ? ": see its log" : ""}`);
+    const hasLog = !this.options.interception?.isImplicit && exists(this.dir);
+    throw new Error(`the node on port ${this.port} is not running${hasLog ? ": see its log" : ""}`);
   }
 
   /** Like `running`, but also throws an Error if the node is paused and would not reply. */
@@ -381,7 +383,8 @@ export class EmbeddedNode {
   }
 
   #removeDir(): void {
-    if (this.options.ownsDir) removeDirectory(this.dir);
+    if (this.options.interception?.isImplicit) removeUntilUsed(this.dir);
+    else if (this.options.ownsDir) removeDirectory(this.dir);
   }
 }
 

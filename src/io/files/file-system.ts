@@ -33,7 +33,7 @@ export interface FileSystem {
   appendFileSync(path: string, data: string | Uint8Array): void;
   renameSync(from: string, to: string): void;
   rmSync(path: string, options?: nodeFs.RmOptions): void;
-  mkdirSync(path: string, options: { recursive: true; mode?: number }): unknown;
+  mkdirSync(path: string, options: { recursive?: true; mode?: number }): unknown;
   readdirSync(path: string): string[];
   realpathSync(path: string): string;
   /** Replacements for the libc calls in lock.ts and limited-sync.ts. Undefined on the real file system. */

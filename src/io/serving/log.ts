@@ -1,4 +1,5 @@
 // A node's log, in Redis's format, logfmt or JSON. Lines go to standard output or are appended to `logfile`.
+import { devNull } from "node:os";
 import type { LogLevel } from "../../cluster/events.ts";
 import { append } from "../disk.ts";
 import { print, processId } from "../process.ts";
@@ -28,7 +29,7 @@ export class Log {
   /** Returns the reason why the file is not writable, or undefined if it is. */
   checkWritable(): string | undefined {
     try {
-      if (this.file !== undefined) append(this.file, "");
+      if (this.file !== undefined && this.file !== devNull) append(this.file, "");
       return undefined;
     } catch (error) {
       return reasonOf(error);
@@ -46,6 +47,7 @@ export class Log {
   /** @param text Unicode text: pass bytes from a client or a peer through `toUnicode` first */
   write(level: LogLevel, text: string): void {
     if (LEVELS.indexOf(level) < LEVELS.indexOf(this.level)) return;
+    if (this.file === devNull) return; // a sandbox may forbid even this file
     const line = this.formatLine(level, text);
     if (this.file === undefined) return print(line);
     try {

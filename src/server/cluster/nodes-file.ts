@@ -2,7 +2,8 @@
 // sent. Per-slot changes by operators, which come by the thousand, go to the journal before the reply and to
 // the file soon after. They survive a process crash immediately, and a power failure within a second.
 import { monotonicMs } from "../../io/clock.ts";
-import { DiskError, exists, readText, refuseSpecialFile, replaceFile } from "../../io/disk.ts";
+import { directoryOf, DiskError, exists, readText, refuseSpecialFile, replaceFile } from "../../io/disk.ts";
+import { findOnDemandDirectory } from "../../io/files/on-demand-directory.ts";
 import { Journal, readJournal } from "../../io/journal.ts";
 
 /**
@@ -13,6 +14,8 @@ const REPLACE_INTERVAL_MS = 1000;
 
 export class NodesFile {
   readonly #journal: Journal;
+  /** Replaces the file and the journal in an on-demand directory. */
+  readonly #memory: { nodesConf?: string } | undefined;
   /**
    * The file's content. Undefined if it must be read again: a failed replacement may or may not have
    * happened.
@@ -36,6 +39,7 @@ export class NodesFile {
     private readonly clock = monotonicMs,
   ) {
     this.#journal = new Journal(path);
+    this.#memory = findOnDemandDirectory(directoryOf(path));
   }
 
   /** True if the journal is newer than the file. */
@@ -50,6 +54,7 @@ export class NodesFile {
 
   /** Returns the newest saved text, or "" if there is none. Throws DiskError. */
   read(): string {
+    if (this.#memory) return this.#memory.nodesConf ?? "";
     refuseSpecialFile(this.path); // reading a FIFO would block
     this.#text = undefined;
     const text = this.#fileText();
@@ -61,7 +66,8 @@ export class NodesFile {
   /** Throws DiskError, and the previously saved text then remains valid. */
   replace(text: string): void {
     this.#newest = this.#text = undefined;
-    replaceFile(this.path, text, this.isDurable);
+    if (this.#memory) this.#memory.nodesConf = text;
+    else replaceFile(this.path, text, this.isDurable);
     this.#newest = this.#text = text;
     this.#isBehind = false;
     this.#changedAtMs = this.clock();
@@ -76,6 +82,7 @@ export class NodesFile {
    */
   writeJournal(text: string): void {
     if (text === this.#newest) return;
+    if (this.#memory) return this.replace(text);
     this.#newest = undefined;
     try {
       this.#journal.write(text, this.#fileText());
