@@ -34,8 +34,9 @@ export type Bound<S extends Signatures> = { readonly [Name in keyof S]: Function
 interface DenoNative {
   dlopen(
     library: string,
-    functions: Readonly<Record<string, { parameters: readonly Parameter[]; result: "i32" | "pointer" }>>,
-  ): { readonly symbols: Functions };
+    symbols: Readonly<Record<string, { type: "pointer" }>>,
+  ): { readonly symbols: Readonly<Record<string, object>>; close(): void };
+  readonly UnsafeFnPointer: new (address: object, signature: object) => { call: Functions[string] };
   readonly UnsafePointer: { of(bytes: Uint8Array): object; value(pointer: object): bigint | number };
   readonly UnsafePointerView: { getArrayBuffer(pointer: unknown, length: number): ArrayBuffer };
 }
@@ -61,10 +62,7 @@ interface Library<S extends Signatures> {
 
 let loaded = areTricksEnabled ? load() : undefined;
 
-/**
- * The libc functions, or undefined if FFI is unavailable or switched off. The library is loaded at import time,
- * because a test runner's leak detection would report a library that is opened during a test.
- */
+/** The libc functions, or undefined if FFI is unavailable or switched off. */
 export const libc = loaded?.functions;
 
 /** Like `libc`, even if runtime tricks are off. Only for a call that protects data and has no alternative. */
@@ -109,10 +107,14 @@ function open<S extends Signatures>(library: string, signatures: S): Library<S> 
     return { functions: symbols as Bound<S>, errno: new Int32Array(errno) };
   }
   if (deno === undefined || !isPermitted({ name: "ffi" })) return undefined;
-  const functions = all.map(([name, parameters]) => [name, { parameters, result: "i32" }]);
-  functions.push([ERRNO_FUNCTION, { parameters: [], result: "pointer" }]);
-  const { symbols } = deno.dlopen(library, Object.fromEntries(functions));
-  const errno = deno.UnsafePointerView.getArrayBuffer(symbols[ERRNO_FUNCTION]!(), 4);
+  const bind = (name: string, parameters: readonly Parameter[], result: string): Functions[string] => {
+    const opened = deno.dlopen(library, { [name]: { type: "pointer" } });
+    const pointer = new deno.UnsafeFnPointer(opened.symbols[name]!, { parameters, result });
+    opened.close(); // `deno test` reports an open library as a leak. Deno links libc, so the address stays valid.
+    return pointer.call.bind(pointer);
+  };
+  const symbols = Object.fromEntries(all.map(([name, parameters]) => [name, bind(name, parameters, "i32")]));
+  const errno = deno.UnsafePointerView.getArrayBuffer(bind(ERRNO_FUNCTION, [], "pointer")(), 4);
   return { functions: symbols as Bound<S>, errno: new Int32Array(errno) };
 }
 

@@ -16,6 +16,7 @@ const RUNTIMES_OF = {
   asyncFdatasync: ["Bun"], // append-file/limited-sync.ts
   sharedReadBuffer: ["Node"], // transport/node-input.ts
   socketDescriptor: ["Node", "Deno"], // transport/node.ts, transport/node-output.ts
+  systemTimers: ["Deno"], // time/deno-timers.ts
 } satisfies Record<string, RuntimeName[]>;
 
 const VARIABLE = "SLOTMESH_RUNTIME_TRICKS";

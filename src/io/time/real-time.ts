@@ -8,6 +8,7 @@
 import timers from "node:timers";
 import { runtimeName } from "../runtime.ts";
 import { threadState } from "../thread-state.ts";
+import { startSystemTimeout } from "./deno-timers.ts";
 
 // `slotmesh/intercept` loads the library at the first connection, when a test may have installed fake timers.
 const realTimers = threadState("timers", () => {
@@ -75,6 +76,8 @@ export interface RealTimeout {
 function startRealTimeout(run: () => void, delayMs: number): RealTimeout {
   if (areBunTimersFake()) return startAtomicsTimeout(run, delayMs);
   // The runtimes round a fractional delay down, which would end a blocking command early.
+  const systemTimeout = startSystemTimeout(run, Math.max(1, Math.ceil(delayMs)));
+  if (systemTimeout !== undefined) return systemTimeout;
   const timeout = setTimeout(run, Math.ceil(delayMs));
   return { cancel: () => clearTimeout(timeout), unref: () => void timeout.unref() };
 }

@@ -1,0 +1,22 @@
+// The leak check of `deno test` reports every timer that outlives a test, even an unreferenced one. The server of
+// `slotmesh/intercept` outlives the test that starts it, so it uses Deno's system timers, which the check ignores.
+import { canUseTrick } from "../runtime-tricks.ts";
+
+interface Core extends Record<"cancelTimer" | "refTimer" | "unrefTimer", (timer: unknown) => void> {
+  createSystemTimer?(run: () => void, delayMs: number): unknown;
+  /** Replaced by `createSystemTimer` in Deno 2.7. */
+  queueSystemTimer?(operation: undefined, repeats: false, delayMs: number, run: () => void): unknown;
+}
+
+const { Deno } = globalThis as { Deno?: { internal: symbol; [key: symbol]: { core?: Core } } };
+const core = canUseTrick("systemTimers") ? Deno?.[Deno.internal]?.core : undefined;
+
+/** Returns undefined unless this is Deno, and `slotmesh/intercept` is loaded. */
+export function startSystemTimeout(run: () => void, delayMs: number) {
+  if (core === undefined || !(Symbol.for("slotmesh.intercept") in globalThis)) return undefined;
+  const timer =
+    core.createSystemTimer?.(run, delayMs) ?? core.queueSystemTimer?.(undefined, false, delayMs, run);
+  if (timer === undefined) return undefined;
+  core.refTimer(timer);
+  return { cancel: () => core.cancelTimer(timer), unref: () => core.unrefTimer(timer) };
+}
