@@ -3,6 +3,7 @@
 import { constants } from "node:os";
 import { areTricksEnabled } from "./runtime-tricks.ts";
 import { builtin, isPermitted, runtimeName } from "./runtime.ts";
+import { hasSetUpLine } from "./thread-state.ts";
 
 /** Parameter types of each function. A `buffer` is passed by address. Every function returns an int. */
 const PARAMETERS = {
@@ -34,7 +35,7 @@ export type Bound<S extends Signatures> = { readonly [Name in keyof S]: Function
 interface DenoNative {
   dlopen(
     library: string,
-    symbols: Readonly<Record<string, { type: "pointer" }>>,
+    symbols: Readonly<Record<string, object>>,
   ): { readonly symbols: Readonly<Record<string, object>>; close(): void };
   readonly UnsafeFnPointer: new (address: object, signature: object) => { call: Functions[string] };
   readonly UnsafePointer: { of(bytes: Uint8Array): object; value(pointer: object): bigint | number };
@@ -62,7 +63,10 @@ interface Library<S extends Signatures> {
 
 let loaded = areTricksEnabled ? load() : undefined;
 
-/** The libc functions, or undefined if FFI is unavailable or switched off. */
+/**
+ * The libc functions, or undefined if FFI is unavailable or switched off. The library is loaded at import time,
+ * because a test runner's leak detection would report a library that is opened during a test.
+ */
 export const libc = loaded?.functions;
 
 /** Like `libc`, even if runtime tricks are off. Only for a call that protects data and has no alternative. */
@@ -108,6 +112,9 @@ function open<S extends Signatures>(library: string, signatures: S): Library<S> 
   }
   if (deno === undefined || !isPermitted({ name: "ffi" })) return undefined;
   const bind = (name: string, parameters: readonly Parameter[], result: string): Functions[string] => {
+    if (!hasSetUpLine())
+      return deno.dlopen(library, { [name]: { parameters, result } }).symbols[name] as Functions[string];
+    // The set-up line loads this module during a test. A pointer needs no open library, but a call takes 5 µs.
     const opened = deno.dlopen(library, { [name]: { type: "pointer" } });
     const pointer = new deno.UnsafeFnPointer(opened.symbols[name]!, { parameters, result });
     opened.close(); // `deno test` reports an open library as a leak. Deno links libc, so the address stays valid.

@@ -11,3 +11,8 @@ export function threadState<T>(name: string, create: () => T): T {
   if (!(key in timers)) Object.defineProperty(timers, key, { value: create() });
   return Reflect.get(timers, key) as T;
 }
+
+/** The key of the global object at which `slotmesh/intercept` keeps its `server`. */
+export const SET_UP_LINE = Symbol.for("slotmesh.intercept");
+
+export const hasSetUpLine = (): boolean => SET_UP_LINE in globalThis;

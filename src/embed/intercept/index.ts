@@ -1,5 +1,6 @@
 // The entry point of `slotmesh/intercept`. api.ts documents it. Every test file pays for what this module imports.
 import { LOOPBACK } from "../../io/intercept/routes.ts";
+import { SET_UP_LINE } from "../../io/thread-state.ts";
 import { wallMs } from "../../io/time/real-time.ts";
 import type { CommandReply, ResetOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
@@ -43,4 +44,4 @@ function createServer(): InterceptingServer {
 /** A runner may load this module several times in one realm, and in both module formats. */
 const realm = globalThis as unknown as Record<symbol, InterceptingServer | undefined>;
 
-export const server: InterceptingServer = (realm[Symbol.for("slotmesh.intercept")] ??= createServer());
+export const server: InterceptingServer = (realm[SET_UP_LINE] ??= createServer());

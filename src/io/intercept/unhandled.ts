@@ -47,8 +47,8 @@ export function reportRequest(to: Destination): Error | undefined {
   if ("path" in to)
     return reportUnhandled(`a Redis request to ${JSON.stringify(to.path)}`, "Give the client a TCP address");
   const address = to.host.includes(":") ? `[${to.host}]:${to.port}` : `${to.host}:${to.port}`;
-  const hasSetUpLine = table.routes.some(({ memory }) => memory === undefined);
-  const setting = hasSetUpLine
+  const hasLineRoute = table.routes.some(({ memory }) => memory === undefined);
+  const setting = hasLineRoute
     ? "SLOTMESH_INTERCEPT or server.configure({ addresses })"
     : "the intercept option";
   return reportUnhandled(`a Redis request to ${address}`, `Add the address to ${setting}`);

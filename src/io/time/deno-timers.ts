@@ -1,6 +1,7 @@
 // The leak check of `deno test` reports every timer that outlives a test, even an unreferenced one. The server of
 // `slotmesh/intercept` outlives the test that starts it, so it uses Deno's system timers, which the check ignores.
 import { canUseTrick } from "../runtime-tricks.ts";
+import { hasSetUpLine } from "../thread-state.ts";
 
 interface Core extends Record<"cancelTimer" | "refTimer" | "unrefTimer", (timer: unknown) => void> {
   createSystemTimer?(run: () => void, delayMs: number): unknown;
@@ -12,8 +13,11 @@ const { Deno } = globalThis as { Deno?: { internal: symbol; [key: symbol]: { cor
 const core = canUseTrick("systemTimers") ? Deno?.[Deno.internal]?.core : undefined;
 
 /** Returns undefined unless this is Deno, and `slotmesh/intercept` is loaded. */
-export function startSystemTimeout(run: () => void, delayMs: number) {
-  if (core === undefined || !(Symbol.for("slotmesh.intercept") in globalThis)) return undefined;
+export function startSystemTimeout(
+  run: () => void,
+  delayMs: number,
+): Record<"cancel" | "unref", () => void> | undefined {
+  if (core === undefined || !hasSetUpLine()) return undefined;
   const timer =
     core.createSystemTimer?.(run, delayMs) ?? core.queueSystemTimer?.(undefined, false, delayMs, run);
   if (timer === undefined) return undefined;
