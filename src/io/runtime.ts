@@ -25,6 +25,7 @@ interface Modules {
   "bun:ffi": typeof import("bun:ffi");
   /** Bun only. */
   "bun:jsc": typeof import("bun:jsc");
+  "node:async_hooks": typeof import("node:async_hooks");
   "node:child_process": typeof import("node:child_process");
   "node:crypto": typeof import("node:crypto");
   "node:dgram": typeof import("node:dgram");
@@ -53,6 +54,10 @@ const load = Module.createRequire(process.execPath);
 export function builtin<Name extends keyof Modules>(name: Name): Modules[Name] {
   return load(name) as Modules[Name];
 }
+
+/** Like `builtin`, but ignores `jest.mock` where the runtime allows that. */
+export const unmockedBuiltin = <Name extends keyof Modules>(name: Name): Modules[Name] =>
+  (process.getBuiltinModule?.(name) as Modules[Name] | undefined) ?? builtin(name);
 
 type Permission =
   | { readonly name: "env"; readonly variable: string }

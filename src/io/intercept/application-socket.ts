@@ -1,10 +1,10 @@
 // Connects an application's `net.Socket` or `tls.TLSSocket` in memory. The object keeps its class, its stream
 // buffers and its timeout. Only the members that would use a system socket are overridden, and nothing is encrypted.
 // oxlint-disable no-underscore-dangle
-import { AsyncResource } from "node:async_hooks";
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import { unmockedBuiltin } from "../runtime.ts";
 import { keepAliveWhile, stopKeepingAlive } from "../time/keep-alive.ts";
 import { scheduleTask } from "../time/tasks.ts";
 import type { Dialer } from "../transport/memory-host.ts";
@@ -25,6 +25,8 @@ interface RuntimeSocket extends Socket {
   _unrefTimer(): void;
   _undestroy(): void;
 }
+
+const { AsyncResource } = unmockedBuiltin("node:async_hooks");
 
 const bytesOf = ({ chunk, encoding }: Chunk): Uint8Array =>
   typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;

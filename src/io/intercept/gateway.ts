@@ -6,7 +6,7 @@
 // oxlint-disable no-underscore-dangle
 import { Buffer } from "node:buffer";
 import type { AddressInfo, Server, Socket } from "node:net";
-import { builtin, runtimeName } from "../runtime.ts";
+import { builtin, runtimeName, unmockedBuiltin } from "../runtime.ts";
 import type { Dialer } from "../transport/memory-host.ts";
 import type { UrlLogin } from "../transport/transport.ts";
 import { Relay } from "./relay.ts";
@@ -46,7 +46,8 @@ export const gatewayUrlFor = ({ port, secret }: GatewayAccess, request: GatewayR
 
 /** Neither the port nor its connections keep the process alive. */
 export class Gateway implements GatewayAccess {
-  readonly secret = builtin("node:crypto").randomUUID();
+  /** Tests often replace `randomUUID` and `randomBytes`. */
+  readonly secret = unmockedBuiltin("node:crypto").randomFillSync(Buffer.alloc(16)).toString("hex");
   readonly port: number;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -75,9 +76,9 @@ export class Gateway implements GatewayAccess {
       const [greeting, request = "", secret] = GREETING.exec(input) ?? [];
       const canContinue = input.length < MAX_GREETING_BYTES && "*5".startsWith(input.slice(0, 2));
       if (greeting === undefined && canContinue) return;
-      if (secret !== this.secret) return refuse();
+      if (greeting === undefined || secret !== this.secret) return refuse();
       socket.pause().off("data", onData).off("end", refuse);
-      this.#connect(socket, request, Buffer.from(input.slice(greeting!.length), "latin1")).catch(refuse);
+      this.#connect(socket, request, Buffer.from(input.slice(greeting.length), "latin1")).catch(refuse);
     };
     socket.on("data", onData).on("end", refuse);
   }
