@@ -8,8 +8,7 @@
 import { absolute, makeDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../client/command-link.ts";
 import { causeOf } from "../client/errors.ts";
-import { recordBunClients } from "../io/intercept/native/bun-redis.ts";
-import { runtimeName } from "../io/runtime.ts";
+import { prepareBunImports } from "../io/intercept/hooks.ts";
 import { reserveTemporaryDirectory } from "../io/files/on-demand-directory.ts";
 import { checkTricksSetting } from "../io/runtime-tricks.ts";
 import { StartError } from "../io/serving/start-error.ts";
@@ -41,8 +40,7 @@ import { ArgumentError } from "./validation/values.ts";
 export { StartError } from "../io/serving/start-error.ts";
 export type * from "./api.ts";
 
-// A program may create a client now, and intercept its address later.
-if (runtimeName === "Bun") recordBunClients();
+prepareBunImports();
 
 export function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {
   return start(options, (interception) => launchServer(readServerOptions(options), interception));

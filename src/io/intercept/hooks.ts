@@ -3,9 +3,10 @@
 // the clients of Bun and Deno.
 import type { Socket } from "node:net";
 import { builtin, runtimeName } from "../runtime.ts";
+import { threadState } from "../thread-state.ts";
 import { hookLookups, withRealLookup } from "./lookup.ts";
 import { hookBunConnect } from "./native/bun-connect.ts";
-import { hookBunRedis } from "./native/bun-redis.ts";
+import { hookBunRedis, recordBunClients } from "./native/bun-redis.ts";
 import { hookDeno } from "./native/deno.ts";
 import { defineValue, type Method, patch } from "./patch.ts";
 import { canonicalHost, findRoute, originalHost, type Route, table } from "./routes.ts";
@@ -54,9 +55,19 @@ function installHooks(): () => void {
 }
 
 function hookNativeClients(): (() => void)[] {
-  if (runtimeName !== "Bun") return runtimeName === "Deno" ? hookDeno() : [];
-  hookBunRedis();
-  return [hookBunConnect()];
+  prepareBunImports();
+  if (runtimeName === "Bun") hookBunRedis();
+  return runtimeName === "Deno" ? hookDeno() : [];
+}
+
+/**
+ * `import { connect, RedisClient } from "bun"` copies both values, usually before an address is intercepted. So their
+ * hooks are installed when slotmesh loads. They stay, and divert nothing while the table has no route.
+ */
+export function prepareBunImports(): void {
+  if (runtimeName !== "Bun") return;
+  recordBunClients();
+  threadState("bun-connect", hookBunConnect);
 }
 
 /**
@@ -94,7 +105,8 @@ function withRoutes(next: Connect): Connect {
     const port = Number(options.port);
     const route = options.path ? undefined : findRoute(host, port);
     if (route === undefined) {
-      watchSocket(this, options.path ? { path: String(options.path) } : { host, port });
+      if (options.path || port)
+        watchSocket(this, options.path ? { path: String(options.path) } : { host, port });
       return withRealLookup(() =>
         next.apply(this, host === named ? args : [{ ...options, host }, ...listeners]),
       );

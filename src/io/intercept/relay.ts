@@ -52,7 +52,7 @@ export class Relay {
     if (!this.socket.destroyed) this.socket.destroySoon();
   }
 
-  /** The relay cannot know, so the connection keeps the process alive, like a real one. */
+  /** The relay cannot know whether a reply is due, so the connection always keeps the process alive, like a real one. */
   owesReply(): boolean {
     return true;
   }

@@ -46,7 +46,7 @@ export const table = threadState("routes", () => ({
   removeHooks: undefined as (() => void) | undefined,
 }));
 
-/** The `host port` or the path of each real socket on which this thread's slotmesh listens. */
+/** The `host port` or the path of each socket on which this thread's slotmesh listens. */
 export const ownListeners = threadState("listeners", () => new Set<string>());
 
 export const LOOPBACK = "127.0.0.1";

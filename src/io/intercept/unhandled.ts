@@ -10,9 +10,9 @@ import { ownListeners, table, type UnhandledAction } from "./routes.ts";
 /** The `host` is a result of `canonicalHost`. */
 export type Destination = { readonly host: string; readonly port: number } | { readonly path: string };
 
-/** An array of bulk strings. Other inline commands look like the requests of HTTP or Memcached. */
-const REQUEST = /^(\*\d+\r\n\$|(PING|FLUSH(ALL|DB)( A?SYNC)?)\r?\n)/;
-const INCOMPLETE_REQUEST = /^(\*\d{0,10}\r?\n?)?$/;
+/** A RESP array, or an inline FLUSHALL or FLUSHDB. Inline commands such as GET and PING exist in other protocols too. */
+const REQUEST = /^(\*\d+\r\n|FLUSH(ALL|DB)\s)/i;
+const INCOMPLETE_REQUEST = /^(\*\d{0,10}\r?)?$/;
 const EXAMINED_BYTES = 16;
 
 const printed = threadState("interception-warnings", () => new Set<string>());

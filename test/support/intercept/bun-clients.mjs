@@ -1,5 +1,5 @@
 // Checks Bun's own clients. REDIS_URL names a real server. The argument selects the set-up line or the option.
-import { redis, RedisClient } from "bun";
+import { connect, redis, RedisClient } from "bun";
 import assert from "node:assert/strict";
 import { startServer } from "slotmesh";
 
@@ -20,6 +20,13 @@ for (const [i, client] of clients.entries()) {
 assert.equal(await server.command("GET", "visits"), "6");
 assert.equal(await new RedisClient(`${url}/3`).get("visits"), null);
 await assert.rejects(new RedisClient(tlsUrl.replace("p%40ss", "wrong")).ping());
+
+await new Promise((data) => {
+  const socket = { open: (own) => own.write("INCR visits\r\nQUIT\r\n"), data };
+  connect({ hostname: "localhost", port: Number(new URL(url).port), socket });
+});
+assert.equal(await redis.get("visits"), "7");
+assert.equal(redis.constructor, RedisClient);
 
 const large = "x".repeat(5_000_000);
 assert.ok((await Promise.all([redis.set("large", large), redis.get("large")]))[1] === large);

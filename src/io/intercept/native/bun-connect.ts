@@ -2,7 +2,7 @@
 import { threadState } from "../../thread-state.ts";
 import { Gateway, type GatewayAccess, greetingFor } from "../gateway.ts";
 import { defineValue, patch } from "../patch.ts";
-import { findRoute, interceptsNativeClients, LOOPBACK, originalHost } from "../routes.ts";
+import { findRoute, interceptsNativeClients, LOOPBACK, originalHost, table } from "../routes.ts";
 import { type Destination, OutputWatch } from "../unhandled.ts";
 
 type Options = Bun.TCPSocketConnectOptions & { readonly unix?: string; readonly host?: string };
@@ -13,7 +13,8 @@ export const bunGateway = (): GatewayAccess => threadState("bun-gateway", () => 
 
 export const hookBunConnect = (): (() => void) =>
   patch<Connect>(Bun, "connect", (connect) => (options) => {
-    if (!options?.socket || !(options.unix || options.port)) return connect(options);
+    if (table.routes.length === 0 || !options?.socket || !(options.unix || options.port))
+      return connect(options);
     const watching = (to: Destination): Options => withOpen(options, (socket) => watch(socket, to));
     if (options.unix) return connect(watching({ path: options.unix }));
     const [host, port] = [originalHost(options.hostname ?? options.host ?? ""), Number(options.port)];
@@ -24,8 +25,8 @@ export const hookBunConnect = (): (() => void) =>
 
 async function divert(connect: Connect, options: Options, host: string, port: number): Promise<Bun.Socket> {
   const gateway = bunGateway();
-  const greeting = withOpen(options, (socket) => socket.write(greetingFor(gateway, { host, port })));
-  const socket = await connect({ ...greeting, hostname: LOOPBACK, port: gateway.port, tls: false });
+  const withGreeting = withOpen(options, (socket) => socket.write(greetingFor(gateway, { host, port })));
+  const socket = await connect({ ...withGreeting, hostname: LOOPBACK, port: gateway.port, tls: false });
   if (options.tls) options.socket.handshake?.(socket, true, null);
   return socket;
 }

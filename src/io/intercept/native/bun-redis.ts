@@ -2,13 +2,20 @@
 //
 // `import { redis } from "bun"` usually runs before an address is intercepted, and a client's URL cannot change. So
 // the hooks are on the prototype: each call goes to a delegate, which is a second native client with the gateway's
-// URL. The application's own client connects only at its first call, and therefore never does.
+// URL. A native client connects at its first call, so the application's own client stays unconnected.
 import type { RedisClient, RedisOptions } from "bun";
 import { builtin } from "../../runtime.ts";
 import { threadState } from "../../thread-state.ts";
 import { gatewayUrlFor } from "../gateway.ts";
 import { patch } from "../patch.ts";
-import { findRoute, interceptsNativeClients, originalHost, type Route, table } from "../routes.ts";
+import {
+  findRoute,
+  interceptsNativeClients,
+  originalHost,
+  ownListeners,
+  type Route,
+  table,
+} from "../routes.ts";
 import { reportRequest, reportUnhandled } from "../unhandled.ts";
 import { bunGateway } from "./bun-connect.ts";
 
@@ -18,14 +25,15 @@ interface ClientRecord {
   /** Undefined if the URL cannot be parsed. */
   readonly url: URL | undefined;
   readonly options?: RedisOptions | undefined;
-  delegate?: { readonly client: RedisClient; readonly route: Route } | undefined;
+  delegate?: { readonly client: RedisClient; readonly route: Route | "embedded" } | undefined;
   /** A closed client keeps its delegate, so that a late command fails and does not reach the real address. */
   isClosed?: boolean;
 }
 
 interface Clients {
   readonly records: WeakMap<RedisClient, ClientRecord>;
-  readonly defaultUrl: string;
+  /** Wrong if the program has changed the variables before it loaded slotmesh. */
+  readonly defaultUrl: URL | undefined;
 }
 
 const STATUS_PROPERTIES = ["connected", "bufferedAmount"] as const;
@@ -37,16 +45,17 @@ const parseUrl = (text: string): URL | undefined =>
 export const recordBunClients = (): Clients =>
   threadState("bun-clients", () => {
     // Bun reads the variables once, when the process starts.
-    const defaultUrl = process.env["REDIS_URL"] || process.env["VALKEY_URL"] || "localhost";
+    const defaultUrl = parseUrl(process.env["REDIS_URL"] || process.env["VALKEY_URL"] || "localhost");
     const records: Clients["records"] = new WeakMap();
     const recording = new Proxy(Bun.RedisClient, {
       construct(Native, [url, options]: ConstructorParameters<typeof RedisClient>, subclass) {
         const client = Reflect.construct(Native, [url, options], subclass) as RedisClient;
-        records.set(client, { url: parseUrl(String(url ?? defaultUrl)), options: { ...options } });
+        records.set(client, { url: url ? parseUrl(String(url)) : defaultUrl, options: { ...options } });
         return client;
       },
     });
     Reflect.set(Bun, "RedisClient", recording);
+    Reflect.set(recording.prototype, "constructor", recording);
     return { records, defaultUrl };
   });
 
@@ -78,6 +87,9 @@ class RedisHooks {
     if (name === "connect") record.isClosed = false;
     if (name === "close") {
       record.isClosed = true;
+      // The client may have connected before the interception.
+      if (record.delegate && Reflect.get(Bun.RedisClient.prototype, "connected", client))
+        command.call(client);
       return command.call(record.delegate?.client ?? client);
     }
     try {
@@ -91,8 +103,7 @@ class RedisHooks {
 
   #recordOf(client: RedisClient): ClientRecord {
     const { records, defaultUrl } = this.clients;
-    if (!records.has(client))
-      records.set(client, { url: isDefault(client) ? parseUrl(defaultUrl) : undefined });
+    if (!records.has(client)) records.set(client, { url: isDefault(client) ? defaultUrl : undefined });
     return records.get(client)!;
   }
 
@@ -103,10 +114,16 @@ class RedisHooks {
     if (url.protocol.includes("unix")) return throwIfDefined(reportRequest({ path: url.pathname }));
     const [host, port] = [originalHost(url.hostname), Number(url.port || 6379)];
     const found = findRoute(host, port);
-    const route = found && interceptsNativeClients(found) ? found : undefined;
+    // A request to an embedded node is never reported, so a wrong `defaultUrl` must not leave Bun to choose the address.
+    const isEmbedded = url === this.clients.defaultUrl && ownListeners.has(`${host} ${port}`);
+    const route = found && interceptsNativeClients(found) ? found : isEmbedded ? "embedded" : undefined;
     if (route !== record.delegate?.route) {
-      const delegate = route && { route, client: createDelegate(url, host, port, record.options) };
-      this.#setDelegate(client, record, delegate);
+      const { options } = record;
+      const create = (): RedisClient =>
+        route === "embedded"
+          ? new Bun.RedisClient(url.href, options)
+          : createDelegate(url, host, port, options);
+      this.#setDelegate(client, record, route && { route, client: create() });
     }
     if (found === undefined) throwIfDefined(reportRequest({ host, port }));
   }
