@@ -18,7 +18,7 @@ export class Addresses {
   /** Called for each connection, because an application may load its .env file late. Returns the new errors. */
   readEnvironment(): string[] {
     const errors: string[] = [];
-    const [text = "", list] = [process.env["REDIS_URL"], readVariable("SLOTMESH_INTERCEPT")];
+    const [text, list] = [readVariable("REDIS_URL"), readVariable("SLOTMESH_INTERCEPT")];
     if (this.#remember("REDIS_URL", text)) {
       const url = parseRedisUrl(text);
       if (url === undefined)

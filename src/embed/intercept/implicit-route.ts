@@ -2,17 +2,10 @@
 // its addresses ever reaches the network.
 import { connectInMemory } from "../../io/intercept/application-socket.ts";
 import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
-import {
-  type Choices,
-  findRoute,
-  LOOPBACK,
-  ownListeners,
-  refusal,
-  type Route,
-  table,
-} from "../../io/intercept/routes.ts";
+import { type Choices, findRoute, refusal, type Route, table } from "../../io/intercept/routes.ts";
 import { warnOnce } from "../../io/intercept/unhandled.ts";
 import { builtin } from "../../io/runtime.ts";
+import { wallMs } from "../../io/time/real-time.ts";
 import { untilNextTask } from "../../io/time/tasks.ts";
 import type { Dialer } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
@@ -21,9 +14,9 @@ import { DEFAULT_PORT, IMPLICIT_HOST } from "../validation/redis-url.ts";
 import { Addresses } from "./addresses.ts";
 import { loadLibrary } from "./library.ts";
 import { withLoginHint } from "./login-hint.ts";
-import { dialParent, type Parent, PARENT_VARIABLE } from "./parent.ts";
-import { readVariable, type Settings } from "./settings.ts";
-import { removeSharingVariables, Sharing } from "./sharing.ts";
+import { dialParent } from "./parent.ts";
+import type { Settings } from "./settings.ts";
+import { findParent, Sharing } from "./sharing.ts";
 
 const START_SETTINGS = ["config", "users", "clock"] as const;
 
@@ -48,6 +41,8 @@ export class ImplicitRoute implements Route {
   readonly #addresses = new Addresses();
   /** Defined if this process or thread uses its parent's server. */
   readonly #parent = findParent();
+  /** The frozen time that `nowMs` has returned before the start. */
+  #frozenAtMs: number | undefined;
   #sharing: Sharing | undefined;
   /** Resolves when the servers of the worker's previous test file have stopped. */
   #previousStop: Promise<void> | undefined;
@@ -61,7 +56,9 @@ export class ImplicitRoute implements Route {
     for (const address of this.#parent?.addresses ?? []) table.urlAddresses.add(address);
     for (const address of this.#parent?.listeners ?? []) table.embeddedAddresses.set(address, this.realm);
     const [error] = this.#addresses.readEnvironment();
-    if (error !== undefined) throw new Error(error);
+    if (error === undefined) return;
+    if (this.#parent === undefined) throw new Error(error);
+    warnOnce(error); // a child has not asked for the line, and may never use Redis
   }
 
   get choices(): Choices {
@@ -74,7 +71,7 @@ export class ImplicitRoute implements Route {
     const settings = { ...this.settings, ...changes };
     for (const name of this.#starting === undefined ? [] : START_SETTINGS)
       if (!builtin("node:util").isDeepStrictEqual(settings[name], this.settings[name]))
-        throw new Error(`cannot change ${name}: call server.configure before the first connection`);
+        throw new Error(`cannot change ${name}: call server.configure before the first use of the server`);
     for (const url of changes.addresses ?? []) this.#addresses.add(url);
     this.settings = settings;
     if (settings.share) (this.#sharing ??= new Sharing(this)).publish();
@@ -122,8 +119,19 @@ export class ImplicitRoute implements Route {
     return this.server;
   }
 
+  nowMs(): number {
+    if (this.server !== undefined) return this.server.clock.now();
+    if (this.settings.clock === "frozen") return (this.#frozenAtMs ??= wallMs());
+    return this.settings.clock === "Date" ? readDate() : wallMs();
+  }
+
   async applyClockSetting(): Promise<void> {
-    if (this.settings.clock === "frozen") await this.server?.clock.freeze();
+    const frozenAtMs = this.#frozenAtMs;
+    this.#frozenAtMs = undefined;
+    if (this.settings.clock === "frozen")
+      await (frozenAtMs === undefined
+        ? this.server?.clock.freeze()
+        : this.server?.clock.follow(() => frozenAtMs));
     if (this.settings.clock === "Date") await this.server?.clock.follow(readDate);
   }
 
@@ -139,7 +147,8 @@ export class ImplicitRoute implements Route {
     let failure: Error | undefined;
     await this.start().catch((error: Error) => (failure = error));
     // A client may retry without reporting the cause.
-    if (failure !== undefined) warnOnce(`the set-up line's server could not start: ${failure.message}`);
+    if (failure !== undefined)
+      warnOnce(`the server of slotmesh/intercept could not start: ${failure.message}`);
     const { config, users } = this.settings;
     const events = users || config?.["requirepass"] ? dialer.events : withLoginHint(dialer.events);
     const dialing = findServerRoute()?.dial(IMPLICIT_HOST, DEFAULT_PORT, { ...dialer, events, urlLogins });
@@ -172,13 +181,4 @@ export class ImplicitRoute implements Route {
 function findServerRoute(): Route | undefined {
   const route = findRoute(IMPLICIT_HOST, DEFAULT_PORT);
   return route?.memory && route;
-}
-
-function findParent(): Parent | undefined {
-  const text = readVariable(PARENT_VARIABLE);
-  if (text === "") return undefined;
-  const parent = JSON.parse(text) as Parent;
-  if (!ownListeners.has(`${LOOPBACK} ${parent.port}`)) return parent;
-  removeSharingVariables(process.env); // they are from the previous test file of this worker
-  return undefined;
 }

@@ -1,12 +1,13 @@
 // The entry point of `slotmesh/intercept`. api.ts documents it. Every test file pays for what this module imports.
 import { LOOPBACK } from "../../io/intercept/routes.ts";
+import { runtimeName } from "../../io/runtime.ts";
 import { SET_UP_LINE } from "../../io/thread-state.ts";
-import { wallMs } from "../../io/time/real-time.ts";
 import type { CommandReply, ResetOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { asHook } from "../hook.ts";
 import { DEFAULT_PORT } from "../validation/redis-url.ts";
 import type { InterceptingServer } from "./api.ts";
+import { installBunSpawnHooks } from "./child-hooks.ts";
 import { ImplicitRoute, readDate } from "./implicit-route.ts";
 import { readSettings } from "./settings.ts";
 
@@ -16,6 +17,7 @@ const withOwnArrays = (reply: CommandReply): CommandReply =>
 
 function createServer(): InterceptingServer {
   const route = new ImplicitRoute();
+  if (runtimeName === "Bun") installBunSpawnHooks();
   const methods: Omit<InterceptingServer, "ioredisOptions" | "nodeRedisOptions"> = {
     configure: (settings) => route.configure(readSettings(settings)),
     start: () => route.start(),
@@ -31,7 +33,7 @@ function createServer(): InterceptingServer {
         await (await route.ifStarted())?.clock.reset();
         await route.applyClockSetting();
       },
-      now: () => route.server?.clock.now() ?? (route.settings.clock === "Date" ? readDate() : wallMs()),
+      now: () => route.nowMs(),
     },
   };
   const address = { host: LOOPBACK, port: DEFAULT_PORT, url: `redis://${LOOPBACK}:${DEFAULT_PORT}` };

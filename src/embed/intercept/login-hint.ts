@@ -5,7 +5,7 @@ import type { Dialer } from "../../io/transport/memory-host.ts";
 const REFUSED_LOGIN = /^-(WRONGPASS|ERR AUTH <password>)/;
 const EXAMINED_BYTES = 20;
 const HINT =
-  "the set-up line's server refused a client's login. To accept the credentials, add redis://USER:PASSWORD@localhost " +
+  "slotmesh/intercept refused a client's login. To accept the credentials, add redis://USER:PASSWORD@localhost " +
   "to SLOTMESH_INTERCEPT or server.configure({ addresses }), or define the user with server.configure({ users }).";
 
 /** Examines only a connection's first reply, because a client logs in first. */

@@ -13,6 +13,8 @@ import { MemorySocket } from "../../io/transport/memory-socket.ts";
 export const PARENT_VARIABLE = "SLOTMESH_INTERCEPT_PARENT";
 
 export interface Parent extends GatewayAccess {
+  readonly pid: number;
+  readonly isInRunnerWorker: boolean;
   readonly choices: Choices;
   /** The entries of the parent's `table.urlAddresses`. */
   readonly addresses: readonly string[];
@@ -52,8 +54,15 @@ export function dialParent<T>(
       const relay = new Relay(socket.pause().off("end", refuse).unref());
       const [own, relayed] = MemorySocket.pair(
         { address: LOOPBACK, port: socket.localPort!, data: dialer.data, events: dialer.events },
-        { address: LOOPBACK, port, data: undefined, events: relay, isEager: true },
+        { address: LOOPBACK, port, data: undefined, events: relay },
       );
+      // As with a real socket, a request must reach the system before the caller can call `process.exit`.
+      const write = own.write.bind(own);
+      own.write = (...args) => {
+        const count = write(...args);
+        relayed.emitEventsNow();
+        return count;
+      };
       relay.open(relayed, bytes.subarray(ACK.length));
       resolve(own);
     });

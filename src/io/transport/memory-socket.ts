@@ -120,6 +120,11 @@ export class MemorySocket<T = unknown> implements RawSocket<T> {
     this.#close("abandoned");
   }
 
+  /** Calls this end's event handlers at once. Only for handlers that never call the other end's owner. */
+  emitEventsNow(): void {
+    this.#emitEvents();
+  }
+
   setKeepAlive(): void {}
 
   #close(state: "closed" | "abandoned"): void {

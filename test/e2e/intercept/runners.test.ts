@@ -134,7 +134,7 @@ beforeAll(async () => {
     "package.json": JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } }),
     "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
     "bunfig.toml": `test.preload = ["./no-sockets.cjs", "slotmesh/intercept"]`,
-    "jest-clients.test.js": `require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
+    "jest-clients.test.js": `jest.mock("node:async_hooks"); require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
     "jest-timers.test.js": JEST_TIMERS,
     "jest-dom.test.js": `/** @jest-environment jsdom */ jest.mock("node:fs"); ${JEST_TIMERS}`,
     "jest-early.test.js": EARLY_END,
@@ -149,6 +149,11 @@ beforeAll(async () => {
     ...Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`worker-${i}.test.js`, WORKER_TEST])),
     "http-mocks.mjs": HTTP_MOCKS,
     "mocha-clients.cjs": `require("./clients.cjs")({ test: it, afterEach }, require("slotmesh/intercept"), require("slotmesh"));`,
+    "deno-connect.mjs": `Deno.test("connects without leaks", { sanitizeOps: true, sanitizeResources: true }, async () => {
+      const conn = await Deno.connect({ port: 6379 });
+      await conn.write(new TextEncoder().encode("QUIT\\r\\n"));
+      if ((await new Response(conn.readable).text()) !== "+OK\\r\\n") throw new Error("wrong reply");
+    });`,
     "configure.cjs": CONFIGURE,
     "configure.mjs": CONFIGURE.replace(/require\((.*?)\)\./, "import { server } from $1;"),
     "flush.cjs": FLUSH,
@@ -170,6 +175,7 @@ beforeAll(async () => {
       "mock.timers.reset()",
     ),
     "configured-mocha.mjs": withStubbedDate("it"),
+    "configured-deno2.mjs": `import "./configured-deno.mjs";`,
     "configured-deno.mjs": withStubbedDate("Deno.test"),
   });
   for (const name of ["clients.cjs", "configured.cjs", "no-sockets.cjs", "processor.cjs"])
@@ -229,7 +235,7 @@ describe.each([
   test.each([
     ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
     ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "2 passed"],
-    ["node:test", ["--import=./configure.mjs", ...NODE, "configured-node.mjs"], "# pass 2"],
+    ["node:test", ["--require=./configure.cjs", ...NODE, "configured-node.mjs"], "# pass 2"],
     ["Mocha", [...MOCHA, ...setUpFiles("--require"), "configured-mocha.mjs"], "2 passing"],
   ])("%s with a set-up file", (_, args, summary) => expectToPrint([node(), ...args], summary), INSTALL_MS);
 
@@ -246,6 +252,11 @@ test.each([
 
 test("deno test with a set-up file", () =>
   expectToPrint(
-    [provideDeno(), "test", "-A", ...setUpFiles("--preload"), "configured-deno.mjs"],
-    "2 passed",
+    [provideDeno(), "test", "-A", ...setUpFiles("--preload"), "configured-deno.mjs", "configured-deno2.mjs"],
+    "4 passed",
   ));
+
+test("deno test with the documented line", () => {
+  const line = ["--allow-env", "--allow-sys", "--preload", "npm:slotmesh/intercept"];
+  return expectToPrint([provideDeno(), "test", ...line, "deno-connect.mjs"], "1 passed");
+});

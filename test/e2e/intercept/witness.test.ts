@@ -80,7 +80,7 @@ describe.each([
   });
 });
 
-test("the checks of Deno's connections pass over TCP", async () => {
+test("the checks of Deno's connections hold for a real server", async () => {
   const command = [...launcherOf("deno"), "deno-connections.mjs", "tcp"];
   expect(await runProgram(command, { REDIS_URL: witness.url })).toEqual({ ...SILENT, reachedRedis: true });
 });
@@ -122,7 +122,8 @@ test("a synchronous child is refused with the reason", async () => {
     import { execFileSync } from "node:child_process";
     import { server } from "slotmesh/intercept";
     server.configure({ share: true });
-    execFileSync("node", ["-e", "net.connect(${witness.port}).on('error', () => {}).write('FLUSHALL')"]);`;
+    execFileSync("node", ["-e", "net.connect(${witness.port}).on('error', () => {}).write('FLUSHALL')"],
+      { env: { PATH: process.env.PATH } });`;
   const output = expect.stringContaining("start this process asynchronously");
   expect(await evaluate("node", program, { REDIS_URL: witness.url })).toEqual({
     reachedRedis: false,

@@ -24,6 +24,7 @@ const settings = () => ({
   clock: "frozen",
 });
 server.configure(settings());
+const startedAtMs = server.clock.now();
 process.env.SLOTMESH_INTERCEPT = `other.invalid, localhost:${process.env.WITNESS_PORT}`;
 const app = new Redis({ port: process.env.WITNESS_PORT, username: "app", password: "secret" });
 assert.equal(await app.set("app:key", "value", "PX", 5), "OK");
@@ -33,6 +34,7 @@ server.configure(settings());
 assert.throws(() => server.configure({ config: {} }), /cannot change config/);
 
 assert.equal(await app.pttl("app:key"), 5);
+assert.equal(await app.pexpiretime("app:key"), startedAtMs + 5);
 await server.clock.reset();
 const frozenAt = await app.time();
 await app.blpop("app:nothing", 0.01);

@@ -16,6 +16,7 @@ const expectVisits = async (count = CLIENTS.length) =>
   assert.equal(await server.command("GETDEL", "visits"), String(count));
 
 server.configure({ share: true, addresses: WITNESS_PORT, onUnhandledRequest: "error" });
+await server.start();
 assert.deepEqual(await once(fork(child), "exit"), [0, null]);
 await expectVisits();
 await promisify(execFile)(runtime, [...flags, child], { env: { PATH, HOME, WITNESS_PORT } });
@@ -23,8 +24,18 @@ await expectVisits();
 await promisify(execFile)("sh", ["-c", 'node "$0"', child]);
 await expectVisits(1);
 if (globalThis.Bun) await Bun.spawn([runtime, child]).exited;
-if (globalThis.Deno) await new Deno.Command(runtime, { args: [...flags, child] }).output();
+if (globalThis.Deno)
+  await new Deno.Command(runtime, {
+    args: [...flags, child],
+    clearEnv: true,
+    env: { PATH, HOME, WITNESS_PORT },
+  }).output();
 if (CLIENTS.length > 1) await expectVisits();
+
+// A child's last write arrives, and a REDIS_URL that cannot be intercepted does not stop the child.
+const lastWrite = `const socket = net.connect(${WITNESS_PORT}, () => process.exit(void socket.write("RPUSH last 1\\r\\n")))`;
+await promisify(execFile)("node", ["-e", lastWrite], { env: { PATH, REDIS_URL: "unix:///redis.sock" } });
+assert.deepEqual(await server.command("BLPOP", "last", 60), ["last", "1"]);
 
 const { Worker, SHARE_ENV } = await import("node:worker_threads");
 for (const options of [{}, { env: SHARE_ENV }]) {
@@ -40,7 +51,7 @@ const request = btoa(JSON.stringify({ host: "127.0.0.1", port: 6379 })).replaceA
 for (const greeting of ["", encode("HELLO", "3", "AUTH", request, "wrong")]) {
   const socket = connect(port, "127.0.0.1").on("data", assert.fail);
   socket.write(`${greeting}INCR visits\r\n`);
-  await once(socket, "close");
+  await new Promise((resolve) => socket.on("error", () => {}).on("close", resolve));
 }
 assert.equal(await server.command("GET", "visits"), null);
 console.log("done");
