@@ -3,12 +3,13 @@ import {
   advance,
   ensureAhead,
   fakeKeyTime,
+  isKeyTimeFake,
   keyTimeMs,
   restoreSteadyClock,
   restoreWallClock,
 } from "../../io/clock.ts";
 import { exists, listDirectory, problemOf, realPath } from "../../io/disk.ts";
-import { replaceTime } from "../../io/time/real-time.ts";
+import { replaceTime, wallMs } from "../../io/time/real-time.ts";
 import type { Node } from "../../server/node.ts";
 import type { EmbeddedClock } from "../api.ts";
 import { readAmount } from "../validation/arguments.ts";
@@ -88,12 +89,19 @@ function resetClock(): void {
 const started = new Set<WeakRef<Node>>();
 /** For the real path of each node directory, the furthest that the clock was ahead before it was set back. */
 const aheadMsByDirectory = new Map<string, number>();
+const stops = new Set<Promise<unknown>>();
 let pendingStarts = 0;
 let hasRealClocks = false;
 
 /** Registers a node that has started. The clock is not set back to real time while a registered node runs. */
 export function trackNode(node: Node): void {
   started.add(new WeakRef(node));
+}
+
+/** Makes new starts wait for a node's stop. Returns a promise that settles like `stopping`. */
+export function trackStop<T>(stopping: Promise<T>): Promise<T> {
+  stops.add(stopping);
+  return stopping.finally(() => stops.delete(stopping));
 }
 
 /**
@@ -108,10 +116,11 @@ export function resumeClock(dir: string): void {
 }
 
 /**
- * Runs `startServer`, `startCluster` or `startSentinels`. If no node is running or starting, sets the clock back
- * to real time first.
+ * Runs `startServer`, `startCluster` or `startSentinels` after the stops in progress. If no node is running or
+ * starting, sets the clock back to real time first.
  */
 export async function withClock<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
+  if (stops.size > 0) await Promise.allSettled(stops);
   if (!hasRealClocks) replaceTime(createRealClocks());
   hasRealClocks = true;
   for (const reference of started) {
@@ -128,7 +137,8 @@ export async function withClock<Handle>(launch: () => Promise<Handle>): Promise<
 }
 
 function setClockBack(): void {
-  const aheadMs = restoreWallClock();
+  const followedAheadMs = isKeyTimeFake() ? keyTimeMs() - wallMs() : 0;
+  const aheadMs = Math.max(followedAheadMs, restoreWallClock());
   restoreSteadyClock();
   for (const [path, earlierMs] of aheadMsByDirectory) {
     aheadMsByDirectory.set(path, Math.max(earlierMs, aheadMs));

@@ -24,7 +24,7 @@ import type { OnCrash } from "../api.ts";
 import type { ClientAccess } from "../client-options.ts";
 import type { Interception } from "./interception.ts";
 import type { EmbeddedTls } from "./tls.ts";
-import { resumeClock, trackNode } from "./clock.ts";
+import { resumeClock, trackNode, trackStop } from "./clock.ts";
 import { saveAtExit } from "./exit-save.ts";
 import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
@@ -104,15 +104,18 @@ export class EmbeddedNode {
   /** Exempts a TCP address from `slotmesh/intercept`, and saves the data of a permanent directory at exit. */
   #register(): void {
     this.#unregister?.();
-    const usesTcp = this.options.interception === undefined;
     const address = `${canonicalHost(this.host)} ${this.port}`;
-    if (usesTcp) table.embeddedAddresses.set(address, globalThis);
+    if (this.#usesTcp) table.embeddedAddresses.set(address, globalThis);
     const cancelSave = this.node.isDurable ? saveAtExit(this.node) : undefined;
     this.#unregister = () => {
-      if (usesTcp) table.embeddedAddresses.delete(address);
+      if (this.#usesTcp) table.embeddedAddresses.delete(address);
       cancelSave?.();
       this.#unregister = undefined;
     };
+  }
+
+  get #usesTcp(): boolean {
+    return this.options.interception === undefined;
   }
 
   /** The node's data files, as of the last successful start. */
@@ -201,7 +204,7 @@ export class EmbeddedNode {
 
   /** Keeps the process alive until `work` settles. An intercepted node does not do that by itself. */
   waitFor<T>(work: Promise<T>): Promise<T> {
-    return this.options.interception === undefined ? work : keepAliveUntil(work);
+    return this.#usesTcp ? work : keepAliveUntil(work);
   }
 
   get login(): Login {
@@ -228,7 +231,7 @@ export class EmbeddedNode {
 
   /** Stops the node like SHUTDOWN. If the data cannot be saved, still stops the node and then rejects. */
   stop(): Promise<void> {
-    return this.#change(async () => {
+    const stopping = this.#change(async () => {
       const problem = await this.#shutDown();
       if (this.options.isSingle) {
         this.options.claim.releaseLater(); // this is usually the server's last call
@@ -239,6 +242,7 @@ export class EmbeddedNode {
       this.#removeDir();
       await untilStopped([problem]);
     });
+    return this.options.isSingle ? this.#delayStartsUntil(stopping) : stopping;
   }
 
   /** True while a stop or a restart is in progress. */
@@ -330,18 +334,23 @@ export class EmbeddedNode {
         problem = this.#saveFailureMessage;
         if (!mustSave) node.stop();
       });
-    await this.#finishRequests();
+    this.resume();
+    if (this.#usesTcp) await this.#readPendingInput();
     if (this.isRunning) node.domain.run(ask, undefined, undefined);
     await pollUntil(() => !this.isRunning || problem !== undefined, { intervalMs: POLL_INTERVAL_MS });
     return problem;
   }
 
   /** Lets the node read what the caller's clients have just sent, as a server in another process would. */
-  async #finishRequests(): Promise<void> {
-    this.resume();
+  async #readPendingInput(): Promise<void> {
     await untilSoon();
     await untilSoon(); // the event loop polls the sockets between two immediates
     this.resume();
+  }
+
+  /** A caller may start the next node on the same port or directory without awaiting this node's stop. */
+  #delayStartsUntil<T>(stopping: Promise<T>): Promise<T> {
+    return this.#usesTcp ? trackStop(stopping) : stopping;
   }
 
   /** Flushes pending replies, then pauses the node. Throws an Error if the node is not running. */
@@ -362,9 +371,10 @@ export class EmbeddedNode {
    */
   close(): Promise<string | undefined> {
     this.#isClosed = true;
-    return this.#change(async () => {
+    const closing = this.#change(async () => {
       const { node } = this;
-      await this.#finishRequests();
+      this.resume();
+      if (this.#usesTcp) await this.#readPendingInput();
       let isSaved = !this.isRunning; // never save the state of a crashed node
       const end = (): void => {
         isSaved = node.shutdown.prepare({ save: undefined, now: true, force: false }) === undefined;
@@ -376,10 +386,12 @@ export class EmbeddedNode {
       this.#removeDir();
       return isSaved ? undefined : this.#saveFailureMessage;
     });
+    return this.#delayStartsUntil(closing);
   }
 
   get #saveFailureMessage(): string {
-    return `the data in ${this.dir} could not be saved: see the node's log`;
+    const hint = this.options.interception?.isImplicit ? "" : ": see the node's log";
+    return `the data in ${this.dir} could not be saved${hint}`;
   }
 
   #removeDir(): void {
