@@ -42,7 +42,12 @@ const WORKER = `Promise.all(["worker_threads", "child_process", "fs"].map((name)
       const signal = waitForSignal(pid[0], parent);
       if (signal) post({ code: 128 + signal });
     });
-    globalThis.addEventListener?.("unhandledrejection", (event) => event.preventDefault()); // Deno's exception
+    // Deno throws "Invalid signal: 35" in place of the exit event. Without all permissions, it cannot read /proc either.
+    globalThis.addEventListener?.("unhandledrejection", (event) => {
+      event.preventDefault();
+      const signal = Number(String(event.reason).split("Invalid signal: ")[1]);
+      post(signal ? { code: 128 + signal } : { reason: String(event.reason) });
+    });
     post("ready");
   })`;
 

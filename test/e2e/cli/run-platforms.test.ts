@@ -17,6 +17,16 @@ test.skipIf(process.platform !== "linux").each([...RUNTIMES])(
   },
 );
 
+test.skipIf(process.platform !== "linux")(
+  "under Deno, that signal is reported without access to /proc",
+  async () => {
+    const permissions = ["read", "write", "env", "net", "sys", "run", "ffi"].map((name) => `--allow-${name}`);
+    const command = slotmesh("deno").flatMap((word) => (word === "-A" ? permissions : word));
+    const result = await run([...command, "run", "--quiet", "--", "sh", "-c", "kill -35 $$"]);
+    expect(result).toMatchObject({ code: 163, output: "" });
+  },
+);
+
 test("on Windows, cmd.exe gets a batch file with quoted arguments", async () => {
   const dir = tempDir(scope);
   writeFileSync(`${dir}/tool.cmd`, "");
