@@ -119,14 +119,14 @@ function scheduleTasks(lower: LowerLayers): void {
   const { config, keys, memory } = lower.base;
   const { clients, tls } = lower.connections;
   const { cron, defrag, eviction, expiry, idleMemory } = lower.writes;
-  const { blockedClients, tracking } = lower.pubsub;
+  const { blocking, tracking } = lower.pubsub;
   const { aof, persistence } = lower.persistence;
   const { importInvalidations, importStaging, slotDeletions } = lower.migration;
   const { disownedKeys, slotStats } = lower.cluster;
   const { clusterSearch, deletions, indexes, search } = lower.search;
 
   cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.steadyMs) }, tracking);
-  cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search, blockedClients);
+  cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search, blocking);
   if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
   if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);

@@ -1,7 +1,7 @@
 // Clients that are blocked on keys, replicas or a shutdown. A client gets its reply when the event occurs, on
 // timeout, or from CLIENT UNBLOCK. Its later requests wait until then.
 import type { ReplyArena } from "../../engine/arena.ts";
-import { after, isKeyTimeFake, keyTimeMs, soon, type Timer } from "../../io/clock.ts";
+import { after, soon, type Timer } from "../../io/clock.ts";
 import { ReplyError, ROLE_CHANGED, UNBLOCKED } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { BlockedOn } from "../connections/client-state.ts";
@@ -63,10 +63,8 @@ export class BlockedClients {
     client.block(handlers.on);
   }
 
-  /** Ends the timeouts that a test's fake time has reached. */
-  tick(): void {
-    if (!isKeyTimeFake()) return;
-    const nowMs = keyTimeMs();
+  /** Ends the timeouts that this key time has reached. */
+  timeOutAt(nowMs: number): void {
     for (const [client, { handlers }] of this.#entries)
       if (nowMs >= (handlers.timeoutAtMs ?? Infinity)) this.unblock(client, "timeout");
   }

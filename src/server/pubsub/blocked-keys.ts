@@ -24,7 +24,7 @@ import type { Args } from "../../engine/args.ts";
 import { FilteredKeyMap, KeyFilter } from "../../engine/key-filter.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
-import { every, monotonicUs, type Timer } from "../../io/clock.ts";
+import { every, isKeyTimeFake, monotonicUs, type Timer } from "../../io/clock.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { NodeAccessControl } from "../access/access-control.ts";
@@ -231,6 +231,15 @@ export class BlockedKeys implements Blocking {
         if (error !== undefined) blockedClients.unblockWithError(client, error);
       }
     }
+  }
+
+  /** Follows a test's fake time. If it has jumped past both a client's condition and its timeout, the client is served. */
+  tick(): void {
+    if (!isKeyTimeFake()) return;
+    const { blockedClients, frame, memory } = this.parts;
+    this.#poll();
+    frame.serveBlocked();
+    blockedClients.timeOutAt(memory.nowMs);
   }
 
   #poll(): void {

@@ -2,9 +2,12 @@
 import { afterAll, afterEach, describe, expect, jest, test } from "bun:test";
 import { type BreakableNode, startCluster, startServer } from "../../../src/embed/index.ts";
 import { clock } from "../../../src/embed/nodes/clock.ts";
+import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
+import { tempDir } from "../../support/temp.ts";
 
 const HOUR_MS = 3_600_000;
+const scope = fileScope();
 
 afterEach(async () => {
   jest.useRealTimers();
@@ -61,6 +64,35 @@ test("an invalid time leaves the last valid time in place", async () => {
   for (read of [read, ...invalid, () => JSON.parse("{"), clock.now])
     expect(await server.command("TIME")).toEqual(["1", "500000"]);
   await expect(clock.follow(5 as never)).rejects.toThrow("a function");
+});
+
+test("a jump past a claim and its timeout serves the blocked client", async () => {
+  await using server = await startServer();
+  const readGroup = (...options: (string | number)[]) =>
+    server.command("XREADGROUP", "GROUP", "group", "ada", ...options, "STREAMS", "stream", ">");
+  let ms = HOUR_MS;
+  await clock.follow(() => ms);
+  await server.command("XADD", "stream", "*", "a", 1);
+  await server.command("XGROUP", "CREATE", "stream", "group", 0);
+  await readGroup();
+  for (let i = 0; i < 5; i++) {
+    const claimed = readGroup("BLOCK", HOUR_MS, "CLAIM", HOUR_MS / 2);
+    await untilInfo(server, "blocked_clients:1");
+    ms += 2 * HOUR_MS;
+    expect(await claimed).not.toBeNull();
+  }
+});
+
+test("a key that has expired in followed time does not return at the next start", async () => {
+  const dir = tempDir(scope);
+  const first = await startServer({ dir });
+  await first.command("SET", "key", 1, "PX", HOUR_MS);
+  await first.command("SAVE");
+  await clock.follow(() => Date.now() + 2 * HOUR_MS);
+  await first.kill();
+  await first.stop();
+  await using second = await startServer({ dir });
+  expect(await second.command("GET", "key")).toBeNull();
 });
 
 describe.each([0, Date.UTC(2300, 0)])("from the time %d", (startMs) => {
