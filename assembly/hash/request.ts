@@ -49,7 +49,7 @@ export abstract class Request {
   static to: u32 = 0;
   /** The new expiry time, NEVER or KEEP_TIME. */
   static atMs: u64 = 0;
-  /** The time as requested, if `hasTime`. Unlike `atMs` it can be 0, and so can a test's clock. */
+  /** The time as requested, if `hasTime`. `atMs` is at least 1, which is in the future if a test's clock is at 0. */
   static requestedMs: u64 = 0;
   static conditions: u32 = 0;
 

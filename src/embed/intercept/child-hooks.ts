@@ -10,7 +10,8 @@ export type Environment = Record<string, string | undefined>;
 /** Returns a copy of the environment, with the variables. */
 type Extend = (env: Environment) => Environment;
 type Undo = () => void;
-type Spawn = (...args: ({ readonly env?: Environment } | undefined)[]) => unknown;
+type SpawnArgument = { readonly env?: Environment } | undefined;
+type Spawn = (...args: SpawnArgument[]) => unknown;
 type NodeSpawn = (this: unknown, options: { readonly envPairs?: readonly string[] }) => unknown;
 
 interface WorkerOptions {
@@ -53,10 +54,12 @@ function hookNodeSpawn(extend: Extend): Undo[] {
       const envPairs = Object.entries(extend(given)).map((entry) => entry.join("="));
       return spawn.call(this, Object.assign(options, { envPairs }));
     };
+  const extendOptions = (each: SpawnArgument): SpawnArgument =>
+    each?.env ? { ...each, env: extend(each.env) } : each;
   const withEnv =
     (spawn: Spawn): Spawn =>
     (...args) =>
-      spawn(...args.map((each) => (each?.env ? { ...each, env: extend(each.env) } : each)));
+      spawn(...args.map(extendOptions));
   return [
     patch(children.ChildProcess.prototype, "spawn", withPairs),
     ...["spawnSync", "execSync", "execFileSync"].map((name) => patch(children, name, withEnv)),

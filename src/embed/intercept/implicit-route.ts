@@ -5,7 +5,6 @@ import { addRoute, removeRoute } from "../../io/intercept/hooks.ts";
 import { type Choices, findRoute, refusal, type Route, table } from "../../io/intercept/routes.ts";
 import { warnOnce } from "../../io/intercept/unhandled.ts";
 import { builtin } from "../../io/runtime.ts";
-import { wallMs } from "../../io/time/real-time.ts";
 import { untilNextTask } from "../../io/time/tasks.ts";
 import type { Dialer } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
@@ -13,6 +12,7 @@ import type { EmbeddedServer } from "../api.ts";
 import { DEFAULT_PORT, IMPLICIT_HOST } from "../validation/redis-url.ts";
 import { Addresses } from "./addresses.ts";
 import { loadLibrary } from "./library.ts";
+import { LineClock } from "./line-clock.ts";
 import { withLoginHint } from "./login-hint.ts";
 import { dialParent } from "./parent.ts";
 import type { Settings } from "./settings.ts";
@@ -24,25 +24,16 @@ const START_SETTINGS = ["config", "users", "clock"] as const;
 const printCrash = (error: Error): void =>
   void process.stderr.write(`slotmesh has crashed: ${error.stack}\n`);
 
-/**
- * Under Jest, the library runs outside the test's realm, and cannot see its fake `Date`. After a test file, Jest
- * replaces `now` with a getter that prints a warning. NaN makes the clock keep its last time.
- */
-export const readDate = (): number => (Object.getOwnPropertyDescriptor(Date, "now")?.get ? NaN : Date.now());
-
 export class ImplicitRoute implements Route {
   readonly realm = globalThis;
   readonly attach = connectInMemory;
   /** Undefined until the first use. */
   #starting: Promise<EmbeddedServer> | undefined;
-  /** Undefined until the server has started. */
-  server: EmbeddedServer | undefined;
+  readonly clock: LineClock = new LineClock(this);
   settings: Settings;
   readonly #addresses = new Addresses();
   /** Defined if this process or thread uses its parent's server. */
   readonly #parent = findParent();
-  /** The frozen time that `nowMs` has returned before the start. */
-  #frozenAtMs: number | undefined;
   #sharing: Sharing | undefined;
   /** Resolves when the servers of the worker's previous test file have stopped. */
   #previousStop: Promise<void> | undefined;
@@ -109,30 +100,14 @@ export class ImplicitRoute implements Route {
     const { startServer } = await loadLibrary();
     await this.#previousStop;
     const { config, users } = this.settings;
-    this.server = await startServer({
+    const server = await startServer({
       intercept: `redis://${IMPLICIT_HOST}`,
       config,
       users,
       onCrash: printCrash,
     });
-    await this.applyClockSetting();
-    return this.server;
-  }
-
-  nowMs(): number {
-    if (this.server !== undefined) return this.server.clock.now();
-    if (this.settings.clock === "frozen") return (this.#frozenAtMs ??= wallMs());
-    return this.settings.clock === "Date" ? readDate() : wallMs();
-  }
-
-  async applyClockSetting(): Promise<void> {
-    const frozenAtMs = this.#frozenAtMs;
-    this.#frozenAtMs = undefined;
-    if (this.settings.clock === "frozen")
-      await (frozenAtMs === undefined
-        ? this.server?.clock.freeze()
-        : this.server?.clock.follow(() => frozenAtMs));
-    if (this.settings.clock === "Date") await this.server?.clock.follow(readDate);
+    await this.clock.onServerStarted(server.clock);
+    return Object.assign(server, { clock: this.clock.methods });
   }
 
   /** Resolves when a start in progress has finished. In a child, rejects like `start`. */

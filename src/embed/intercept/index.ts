@@ -8,7 +8,7 @@ import { asHook } from "../hook.ts";
 import { DEFAULT_PORT } from "../validation/redis-url.ts";
 import type { InterceptingServer } from "./api.ts";
 import { installBunSpawnHooks } from "./child-hooks.ts";
-import { ImplicitRoute, readDate } from "./implicit-route.ts";
+import { ImplicitRoute } from "./implicit-route.ts";
 import { readSettings } from "./settings.ts";
 
 /** Under Jest, the server runs outside the test's realm, and `toStrictEqual` would reject its arrays. */
@@ -25,16 +25,7 @@ function createServer(): InterceptingServer {
     reset: asHook(async (options) => (await route.ifStarted())?.reset(options as ResetOptions)),
     snapshot: async () => (await route.start()).snapshot(),
     restore: async (snapshot) => (await route.start()).restore(snapshot),
-    clock: {
-      advance: async (ms) => (await route.start()).clock.advance(ms),
-      freeze: async () => (route.server ?? (await route.start())).clock.freeze(),
-      follow: async (now = readDate) => (route.server ?? (await route.start())).clock.follow(now),
-      reset: async () => {
-        await (await route.ifStarted())?.clock.reset();
-        await route.applyClockSetting();
-      },
-      now: () => route.nowMs(),
-    },
+    clock: route.clock.methods,
   };
   const address = { host: LOOPBACK, port: DEFAULT_PORT, url: `redis://${LOOPBACK}:${DEFAULT_PORT}` };
   return addClientOptions(methods, () => {

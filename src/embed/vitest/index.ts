@@ -4,6 +4,7 @@
 //     expect(await server.command("INCR", "visits")).toBe(1);
 //   });
 import { test as base, type TestAPI, type TestContext, vi } from "vitest";
+import { SET_UP_LINE } from "../../io/thread-state.ts";
 import { startCluster, startServer } from "../index.ts";
 import type { Fixtures, TestOptions } from "./api.ts";
 import { clusterFixture, serverFixture } from "./fixtures.ts";
@@ -54,6 +55,13 @@ export function createTest(options: TestOptions = {}): TestAPI<Fixtures> {
 
 export const test: TestAPI<Fixtures> = createTest();
 
+/** The set-up line's server shares the clock, and its own `reset` applies its `clock` setting again. */
+async function resetClock(fixture: Handle): Promise<void> {
+  await fixture.clock.reset();
+  const line = Reflect.get(globalThis, SET_UP_LINE) as Pick<Handle, "clock"> | undefined;
+  await line?.clock.reset().catch(() => {}); // the line's server may have failed to start, or belong to a parent
+}
+
 /**
  * Takes an instance from the pool until the test has finished. The release is an `onTestFinished` hook, not the
  * fixture's teardown: Vitest skips a teardown if an earlier one throws, and runs it before the test's own
@@ -72,7 +80,7 @@ async function borrow<Fixture extends Handle>(
     endLease(lease);
     const instance = await acquiring.catch(() => undefined); // the error has already failed the test
     if (instance === undefined) return;
-    if (!isClockInUse()) await instance.fixture.clock.reset();
+    if (!isClockInUse()) await resetClock(instance.fixture);
     await pool.release(instance);
   }, RELEASE_TIMEOUT_MS);
   const { fixture } = await acquiring;

@@ -12,7 +12,7 @@ import { type FileSystem, fs, replaceFileSystem } from "./file-system.ts";
 interface Directory {
   /** The user ID that the directory got when it was created. Some file systems report a fixed owner. */
   owner?: number;
-  /** Every start writes nodes.conf, so that file stays in memory. */
+  /** The text of nodes.conf. Every start writes that file, but must not create the directory. */
   nodesConf?: string;
 }
 

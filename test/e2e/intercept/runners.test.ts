@@ -35,6 +35,12 @@ const fakeTimersTest = (install: string, uninstall: string) => `
 /** ioredis itself waits for `process.nextTick`, which only Jest fakes. */
 const JEST_TIMERS = fakeTimersTest("jest.useFakeTimers({ doNotFake: ['nextTick'] })", "jest.useRealTimers()");
 const VITEST_TIMERS = `import { test, vi } from "vitest"; ${fakeTimersTest("vi.useFakeTimers()", "vi.useRealTimers()")}`;
+const JEST_FOLLOW = `test("the whole handle follows the file's Date", async () => {
+  const { clock } = await require("slotmesh/intercept").server.start();
+  jest.useFakeTimers({ now: 5000 });
+  await clock.follow();
+  expect(clock.now()).toBe(5000);
+});`;
 /** The file ends while its server is starting. */
 const EARLY_END = `test("ends at once", () => void require("node:net").connect(6379).write('EVAL "return 1" 0\\r\\n'));`;
 
@@ -106,12 +112,17 @@ const withStubbedDate = (declare: string) =>
     "(Date.now = () => now)",
     "(Date.now = real)",
   );
+/** A fixture resets the shared clock after its test. */
+const FIXTURE_TEST = `import * as fixtures from "slotmesh/vitest"; fixtures.test("a fixture", ({ server }) => {})`;
 const JEST_CONFIGURED = configuredTests(
   `const declareTests = require("./configured.cjs")`,
   "test",
   "jest.useFakeTimers({ now, doNotFake: ['nextTick'] })",
   "jest.useRealTimers()",
 );
+
+const manifest = (dependencies: object) =>
+  JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } });
 
 let witness: Awaited<ReturnType<typeof startWitness>>;
 
@@ -131,12 +142,13 @@ beforeAll(async () => {
     "nock",
   ]);
   writeFiles(cwd, {
-    "package.json": JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } }),
+    "package.json": manifest(dependencies),
     "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
     "bunfig.toml": `test.preload = ["./no-sockets.cjs", "slotmesh/intercept"]`,
     "jest-clients.test.js": `jest.mock("node:async_hooks"); require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
     "jest-timers.test.js": JEST_TIMERS,
     "jest-dom.test.js": `/** @jest-environment jsdom */ jest.mock("node:fs"); ${JEST_TIMERS}`,
+    "jest-follow.test.js": JEST_FOLLOW,
     "jest-early.test.js": EARLY_END,
     "vitest-clients.test.mjs": clientTests("vitest"),
     "vitest-timers.test.mjs": VITEST_TIMERS,
@@ -163,7 +175,7 @@ beforeAll(async () => {
     "configured-jest.test.js": JEST_CONFIGURED,
     "configured-jest2.test.js": JEST_CONFIGURED,
     "configured-vitest.test.mjs": configuredTests(
-      `${IMPORT_CONFIGURED}; import { test, vi } from "vitest"`,
+      `${IMPORT_CONFIGURED}; import { test, vi } from "vitest"; ${FIXTURE_TEST}`,
       "test",
       "vi.setSystemTime(now)",
       "vi.useRealTimers()",
@@ -183,6 +195,8 @@ beforeAll(async () => {
   cpSync(`${ROOT}bun.lock`, `${cwd}/bun.lock`);
   await succeeds([process.execPath, "install", "--no-save"], cwd);
   copyPackage(cwd);
+  // Deno resolves `npm:slotmesh` only if package.json lists it.
+  writeFiles(cwd, { "package.json": manifest({ ...dependencies, slotmesh: "*" }) });
 }, INSTALL_MS);
 
 const JEST = ["node_modules/jest/bin/jest.js", "--testTimeout=120000", "--runInBand"];
@@ -216,7 +230,7 @@ describe.each([
   ["the newest Node", provideNewestNode],
 ])("under %s", (_name, node) => {
   test.each([
-    ["Jest", [...JEST, "/jest-"], "7 passed"],
+    ["Jest", [...JEST, "/jest-"], "8 passed"],
     [
       "Jest with many files in a worker",
       ["--expose-gc", ...JEST, "/worker-", "--setupFilesAfterEnv=slotmesh/intercept", "--config={}"],
@@ -234,7 +248,7 @@ describe.each([
 
   test.each([
     ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
-    ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "2 passed"],
+    ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "3 passed"],
     ["node:test", ["--require=./configure.cjs", ...NODE, "configured-node.mjs"], "# pass 2"],
     ["Mocha", [...MOCHA, ...setUpFiles("--require"), "configured-mocha.mjs"], "2 passing"],
   ])("%s with a set-up file", (_, args, summary) => expectToPrint([node(), ...args], summary), INSTALL_MS);

@@ -116,8 +116,8 @@ describe.concurrent("concurrent tests", () => {
     await server.command("SET", "owner", "second");
     second.open();
     await expect(server.clock.advance(1)).rejects.toThrow("{ concurrent: false }");
-    await expect(server.clock.freeze()).rejects.toThrow("cannot freeze the clock");
-    await expect(server.clock.follow()).rejects.toThrow("cannot replace the clock");
+    await expect(server.clock.freeze()).rejects.toThrow("cannot call clock.freeze");
+    await expect(server.clock.follow()).rejects.toThrow("cannot call clock.follow");
   });
 
   test("can opt out to advance it", { concurrent: false }, ({ server }) => server.clock.advance(1));
@@ -201,6 +201,11 @@ describe("seed", () => {
     expect(await server.command("INCR", "visits")).toBe(11);
   });
 });
+
+const frozenBySeed = createTest({
+  server: { seed: (server) => expect(server.clock.freeze()).rejects.toThrow("in a test or in beforeEach") },
+});
+frozenBySeed("a seed cannot freeze the clock", ({ server }) => expect(server.port).toBeGreaterThan(0));
 
 const timedOut = gate();
 const slow = createTest({ server: { seed: () => timedOut.opened } });
