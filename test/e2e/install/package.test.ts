@@ -145,6 +145,7 @@ test("all public declarations are documented", async () => {
 describe("a fresh project installs the package and passes its tests", () => {
   const representatives = new Set([
     "jest with jsdom",
+    "jest 26",
     "bundled by esbuild as cjs",
     "bundled by vite as esm",
     "bundled by webpack@5.98 as cjs",
