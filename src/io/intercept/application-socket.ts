@@ -26,7 +26,12 @@ interface RuntimeSocket extends Socket {
   _undestroy(): void;
 }
 
-const { AsyncResource } = unmockedBuiltin("node:async_hooks");
+class SocketContext extends unmockedBuiltin("node:async_hooks").AsyncResource {
+  /** Without this method, `jest --detectOpenHandles` reports the context as a leak. */
+  hasRef(): boolean {
+    return false;
+  }
+}
 
 const bytesOf = ({ chunk, encoding }: Chunk): Uint8Array =>
   typeof chunk === "string" ? Buffer.from(chunk, encoding) : chunk;
@@ -34,7 +39,7 @@ const bytesOf = ({ chunk, encoding }: Chunk): Uint8Array =>
 export function connectInMemory(socket: Socket, route: Route, host: string, port: number): void {
   const adapter = new SocketAdapter(socket as RuntimeSocket);
   // As over TCP, the application's listeners run in the async context of `connect`, whichever client caused the event.
-  const context = new AsyncResource("SlotmeshSocket");
+  const context = new SocketContext("SlotmeshSocket");
   const events: Dialer<undefined>["events"] = {
     data: (memory, bytes) => context.runInAsyncScope(adapter.data, adapter, memory, bytes),
     drain: () => context.runInAsyncScope(adapter.drain, adapter),

@@ -149,6 +149,7 @@ beforeAll(async () => {
     "jest-timers.test.js": JEST_TIMERS,
     "jest-dom.test.js": `/** @jest-environment jsdom */ jest.mock("node:fs"); ${JEST_TIMERS}`,
     "jest-follow.test.js": JEST_FOLLOW,
+    "handles-jest.test.js": `const redis = new (require("ioredis"))(); test("pings", () => redis.ping()); afterAll(() => redis.quit());`,
     "jest-early.test.js": EARLY_END,
     "vitest-clients.test.mjs": clientTests("vitest"),
     "vitest-timers.test.mjs": VITEST_TIMERS,
@@ -231,6 +232,7 @@ describe.each([
 ])("under %s", (_name, node) => {
   test.each([
     ["Jest", [...JEST, "/jest-"], "8 passed"],
+    ["Jest with --detectOpenHandles", [...JEST, "/handles-", "--detectOpenHandles"], "1 passed"],
     [
       "Jest with many files in a worker",
       ["--expose-gc", ...JEST, "/worker-", "--setupFilesAfterEnv=slotmesh/intercept", "--config={}"],
