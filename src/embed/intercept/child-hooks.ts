@@ -12,6 +12,7 @@ type Extend = (env: Environment) => Environment;
 type Undo = () => void;
 type SpawnArgument = { readonly env?: Environment } | undefined;
 type Spawn = (...args: SpawnArgument[]) => unknown;
+type SetEnv = (this: unknown, env: Environment | undefined) => unknown;
 type NodeSpawn = (this: unknown, options: { readonly envPairs?: readonly string[] }) => unknown;
 
 interface WorkerOptions {
@@ -43,7 +44,14 @@ export function installBunSpawnHooks(): void {
 
 function enableBunSpawnHooks(extend: Extend): Undo[] {
   extendForBun = extend;
-  return [() => void (extendForBun = undefined)];
+  const withEnv = (setEnv: SetEnv): SetEnv =>
+    function (env) {
+      return setEnv.call(this, env && extend(env));
+    };
+  const shells = [Object.getPrototypeOf(Bun.$) as object, Bun.$.ShellPromise.prototype].map((owner) =>
+    patch(owner, "env", withEnv),
+  );
+  return [...shells, () => void (extendForBun = undefined)];
 }
 
 function hookNodeSpawn(extend: Extend): Undo[] {
@@ -58,8 +66,10 @@ function hookNodeSpawn(extend: Extend): Undo[] {
     each?.env ? { ...each, env: extend(each.env) } : each;
   const withEnv =
     (spawn: Spawn): Spawn =>
-    (...args) =>
-      spawn(...args.map(extendOptions));
+    (...args) => {
+      Object.assign(process.env, extend(process.env)); // a test may have replaced `NODE_OPTIONS`
+      return spawn(...args.map(extendOptions));
+    };
   return [
     patch(children.ChildProcess.prototype, "spawn", withPairs),
     ...["spawnSync", "execSync", "execFileSync"].map((name) => patch(children, name, withEnv)),
@@ -74,25 +84,23 @@ const hookDenoCommand = (extend: Extend): Undo =>
       create({ ...options, env: extend({ ...(!options.clearEnv && process.env), ...options.env }) }),
   );
 
-/** Deno cannot preload a module in a worker. Under Bun, an earlier import of `Worker` keeps the original class. */
+/** Deno cannot preload a module in a worker. A module that has read `Worker` earlier may keep the original class. */
 function hookWorkers(extend: Extend): Undo[] {
   const hookedIds = new Set<unknown>();
   const hook = (owner: object): Undo =>
     patchConstructor<WorkerOptions>(owner, "Worker", (create, options) => {
       if (runtimeName === "Deno") warnOfWorker();
       // Node applies `NODE_OPTIONS` to a worker only if the options have `env` or `execArgv`.
-      const { env = process.env, execArgv = moduleFlags(), preload = [] } = options;
+      const { env = process.env, execArgv = workerFlags(), preload = [] } = options;
       const inherited = typeof env === "symbol" ? { execArgv } : { env: extend(env) };
       const worker = create({ ...options, ...inherited, preload: [entryPath(), preload].flat() });
       hookedIds.add(Reflect.get(worker, "threadId"));
       return worker;
     });
-  const undo = hook(builtin("node:worker_threads"));
-  if (runtimeName === "Node") return [undo];
   const onWorker = ({ threadId }: { threadId: number }): unknown =>
     hookedIds.delete(threadId) || warnOfWorker();
   process.on("worker", onWorker);
-  return [undo, hook(globalThis), () => void process.off("worker", onWorker)];
+  return [hook(builtin("node:worker_threads")), hook(globalThis), () => void process.off("worker", onWorker)];
 }
 
 /** Lets `construct` replace the options of a class whose constructor takes a file and options. */
@@ -108,10 +116,10 @@ function patchConstructor<Options>(
   return patch<() => object>(owner, name, (Native) => new Proxy(Native, handler));
 }
 
-/** Returns this process's flags for loading modules, with their values. A worker rejects many other flags. */
-const moduleFlags = (): string[] =>
+/** Returns this process's flags for modules, features and warnings, with their values. A worker rejects many other flags. */
+const workerFlags = (): string[] =>
   process.execArgv.filter((word, i, words) =>
-    /^(-[rC]|--(require|import|loader|conditions|experimental-))/.test(
+    /^(-[rC]|--(require|import|loader|conditions|experimental-|enable-source-maps|no-deprecation|no-warnings))/.test(
       word.startsWith("-") ? word : words[i - 1]!,
     ),
   );
@@ -119,6 +127,6 @@ const moduleFlags = (): string[] =>
 function warnOfWorker(): void {
   if (unhandledAction() !== "bypass")
     warnOnce(
-      `${runtimeName} cannot preload this worker. Unless the worker imports slotmesh/intercept, it reaches the real Redis.`,
+      "share cannot preload this worker. Unless the worker imports slotmesh/intercept, it reaches the real Redis.",
     );
 }

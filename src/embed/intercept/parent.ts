@@ -16,7 +16,7 @@ export interface Parent extends GatewayAccess {
   readonly pid: number;
   readonly isInRunnerWorker: boolean;
   readonly choices: Choices;
-  /** The entries of the parent's `table.urlAddresses`. */
+  /** The entries of the parent's `table.urlAddresses`, and the addresses of its in-memory nodes. */
   readonly addresses: readonly string[];
   /** The real addresses of the gateway and of the parent's embedded nodes, as in `ownListeners`. */
   readonly listeners: readonly string[];

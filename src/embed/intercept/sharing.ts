@@ -1,17 +1,24 @@
 // Implements the `share` setting. Child processes and worker threads preload the set-up line, and find the gateway
 // to this thread's server in their environment.
 import { Gateway } from "../../io/intercept/gateway.ts";
-import { findRoute, LOOPBACK, ownListeners, type Route, table } from "../../io/intercept/routes.ts";
+import {
+  findMemoryHost,
+  findRoute,
+  LOOPBACK,
+  ownListeners,
+  type Route,
+  table,
+} from "../../io/intercept/routes.ts";
 import { builtin, isDenoBefore, runtimeName } from "../../io/runtime.ts";
 import { type Environment, hookChildren } from "./child-hooks.ts";
 import { entryPath } from "./entry-path.ts";
 import { type Parent, PARENT_VARIABLE } from "./parent.ts";
 import { readVariable } from "./settings.ts";
 
-/** Deno reads `NODE_OPTIONS` too. Bun accepts quotes only around a whole argument. */
+/** Returns each variable with the flag that preloads the line. Deno reads `NODE_OPTIONS` too. */
 const preloadFlags = (): [string, string][] => [
   ["NODE_OPTIONS", `--require ${JSON.stringify(entryPath())}`],
-  ["BUN_OPTIONS", JSON.stringify(`--preload=${entryPath()}`)],
+  ["BUN_OPTIONS", JSON.stringify(`--preload=${entryPath()}`)], // Bun accepts quotes only around a whole argument
 ];
 
 /** Jest gives each test file a copy of `process`, but node:child_process reads the original. */
@@ -28,6 +35,8 @@ function removeSharingVariables(env: Environment): void {
     else delete env[name];
   }
 }
+
+const isInMemory = (listener: string): boolean => findMemoryHost(listener.split(" ")[0]!) !== undefined;
 
 export class Sharing {
   readonly #gateway: Gateway;
@@ -55,7 +64,8 @@ export class Sharing {
 
   #variablesFor(env: Environment): Environment {
     const { port, secret } = this.#gateway;
-    const [addresses, listeners] = [[...table.urlAddresses], [...ownListeners]];
+    const addresses = [...table.urlAddresses, ...[...ownListeners].filter(isInMemory)];
+    const listeners = [...ownListeners].filter((each) => !isInMemory(each));
     const parent: Parent = {
       port,
       secret,
@@ -83,11 +93,14 @@ export function findParent(): Parent | undefined {
   // Deno's test files share one environment, and another file may still need the variables.
   if (runtimeName === "Deno" && parent.pid === process.pid && !isDenoWorker()) return undefined;
   const isPreviousFile = ownListeners.has(`${LOOPBACK} ${parent.port}`);
-  const isRunner = isInRunnerWorker() && !parent.isInRunnerWorker;
-  if (!isPreviousFile && !isRunner) return parent;
+  const isParentRunner = isInRunnerWorker() && !parent.isInRunnerWorker;
+  if (!isPreviousFile && !isParentRunner && !isInSandbox()) return parent;
   removeSharingVariables(process.env);
   return undefined;
 }
+
+/** True in a Jest test file. A child's preload always runs in the main realm. */
+const isInSandbox = (): boolean => builtin("node:vm").runInThisContext("Object") !== Object;
 
 const isDenoWorker = (): boolean =>
   "WorkerGlobalScope" in globalThis || !builtin("node:worker_threads").isMainThread;

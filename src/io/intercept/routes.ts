@@ -38,7 +38,7 @@ export const table = threadState("routes", () => ({
   names: new Map<string, string>(),
   /**
    * Each `host` and `host port` that has been added to the set-up line.
-   * A client may reconnect after its test file has finished. Objects would keep that file in memory.
+   * A client may reconnect after its test file has finished. The entries are strings, so they keep no file in memory.
    */
   urlAddresses: new Set<string>(),
   /** The `host port` of each embedded node that uses TCP, until its `stop`, with the realm that started it. */
@@ -66,6 +66,10 @@ export function originalHost(host: string): string {
   const canonical = canonicalHost(host);
   return table.names.get(canonical) ?? canonical;
 }
+
+/** Returns the option that replaces an answer of lookup.ts for a real connection, such as one to another port of that host. */
+export const originalHostOption = (host = ""): { hostname?: string } =>
+  table.names.has(host) ? { hostname: originalHost(host) } : {};
 
 export const interceptsNativeClients = ({ choices }: Route): boolean => choices?.nativeClients !== "bypass";
 

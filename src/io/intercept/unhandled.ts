@@ -63,20 +63,24 @@ export class OutputWatch {
   constructor(private readonly to: Destination) {}
 
   /** Must be called before each write. Returns the error with which the write must fail, if any. */
-  check(chunk: unknown): Error | undefined {
+  check(chunk: unknown, offset = 0): Error | undefined {
     if (this.#start === undefined) return this.#refusal;
-    const start = this.#start + startOf(chunk);
+    const start = this.#start + startOf(chunk, offset);
     this.#start = INCOMPLETE_REQUEST.test(start) ? start : undefined;
     if (REQUEST.test(start)) this.#refusal = reportRequest(this.to);
     return this.#refusal;
   }
 }
 
-function startOf(chunk: unknown): string {
-  if (typeof chunk === "string") return chunk.slice(0, EXAMINED_BYTES);
+function startOf(chunk: unknown, offset: number): string {
+  if (typeof chunk === "string") return chunk.slice(offset, offset + EXAMINED_BYTES);
   const view = chunk instanceof ArrayBuffer ? new Uint8Array(chunk) : chunk;
   if (!ArrayBuffer.isView(view)) return "";
-  return Buffer.from(view.buffer, view.byteOffset, view.byteLength).toString("latin1", 0, EXAMINED_BYTES);
+  return Buffer.from(view.buffer, view.byteOffset, view.byteLength).toString(
+    "latin1",
+    offset,
+    offset + EXAMINED_BYTES,
+  );
 }
 
 const watches = new WeakMap<Socket, OutputWatch>();

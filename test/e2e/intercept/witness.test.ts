@@ -117,16 +117,28 @@ test("a refused login names the setting that accepts it", async () => {
   expect(reachedRedis).toBe(false);
 });
 
-test("a synchronous child is refused with the reason", async () => {
+test("a worker that cannot be preloaded is reported", async () => {
   const program = `
+    import { server } from "slotmesh/intercept";
+    const { Worker } = await import("node:worker_threads");
+    server.configure({ share: true });
+    new Worker("", { eval: true });`;
+  expect((await evaluate("node", program)).output).toContain("cannot preload this worker");
+});
+
+test.each(["{}", "{ env: { PATH: process.env.PATH } }"])(
+  "a synchronous child with the options %s is refused with the reason",
+  async (options) => {
+    const program = `
     import { execFileSync } from "node:child_process";
     import { server } from "slotmesh/intercept";
     server.configure({ share: true });
-    execFileSync("node", ["-e", "net.connect(${witness.port}).on('error', () => {}).write('FLUSHALL')"],
-      { env: { PATH: process.env.PATH } });`;
-  const output = expect.stringContaining("start this process asynchronously");
-  expect(await evaluate("node", program, { REDIS_URL: witness.url })).toEqual({
-    reachedRedis: false,
-    output,
-  });
-});
+    process.env.NODE_OPTIONS = "--no-deprecation";
+    execFileSync("node", ["-e", "net.connect(${witness.port}).on('error', () => {}).write('FLUSHALL')"], ${options});`;
+    const output = expect.stringContaining("start this process asynchronously");
+    expect(await evaluate("node", program, { REDIS_URL: witness.url })).toEqual({
+      reachedRedis: false,
+      output,
+    });
+  },
+);

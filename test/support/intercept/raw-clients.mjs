@@ -27,7 +27,8 @@ async function overBunSocket(port, ...words) {
     socket: { data: (_, bytes) => resolve(decode(bytes)) },
   });
   try {
-    socket.write(encode(...words));
+    const request = encode(...words);
+    socket.write(Buffer.concat([Buffer.from("skipped"), request]), "skipped".length, request.length);
     return await promise;
   } finally {
     socket.end();

@@ -6,6 +6,7 @@ import { connect } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { startCluster } from "slotmesh";
 import { server } from "slotmesh/intercept";
 import { CLIENTS, encode } from "./raw-clients.mjs";
 
@@ -31,6 +32,20 @@ if (globalThis.Deno)
     env: { PATH, HOME, WITNESS_PORT },
   }).output();
 if (CLIENTS.length > 1) await expectVisits();
+
+if (globalThis.Bun) {
+  await Bun.$`node ${child}`.env({ PATH, WITNESS_PORT });
+  await expectVisits(1);
+}
+
+// A child follows the redirects of a cluster in memory.
+const cluster = await startCluster({ intercept: "cluster.invalid:7000", replicas: 0 });
+server.configure({ addresses: "cluster.invalid:7000" });
+const clusterWrite = `const redis = new (require("ioredis").Cluster)(["cluster.invalid:7000"], { clusterRetryStrategy: null });
+  redis.set("key", "child").then(() => process.exit())`;
+await promisify(execFile)("node", ["-e", clusterWrite]);
+assert.equal(await cluster.command("GET", "key"), "child");
+await cluster.stop();
 
 // A child's last write arrives, and a REDIS_URL that cannot be intercepted does not stop the child.
 const lastWrite = `const socket = net.connect(${WITNESS_PORT}, () => process.exit(void socket.write("RPUSH last 1\\r\\n")))`;

@@ -2,7 +2,14 @@
 import { threadState } from "../../thread-state.ts";
 import { Gateway, type GatewayAccess, greetingFor } from "../gateway.ts";
 import { defineValue, patch } from "../patch.ts";
-import { findRoute, interceptsNativeClients, LOOPBACK, originalHost, table } from "../routes.ts";
+import {
+  findRoute,
+  interceptsNativeClients,
+  LOOPBACK,
+  originalHost,
+  table,
+  originalHostOption,
+} from "../routes.ts";
 import { type Destination, OutputWatch } from "../unhandled.ts";
 
 type Options = Bun.TCPSocketConnectOptions & { readonly unix?: string; readonly host?: string };
@@ -19,7 +26,8 @@ export const hookBunConnect = (): (() => void) =>
     if (options.unix) return connect(watching({ path: options.unix }));
     const [host, port] = [originalHost(options.hostname ?? options.host ?? ""), Number(options.port)];
     const route = findRoute(host, port);
-    if (route === undefined) return connect(watching({ host, port }));
+    if (route === undefined)
+      return connect({ ...watching({ host, port }), ...originalHostOption(options.hostname) });
     return interceptsNativeClients(route) ? divert(connect, options, host, port) : connect(options);
   });
 
@@ -48,7 +56,7 @@ function watch(socket: Bun.Socket, to: Destination): void {
   for (const name of ["write", "end"] as const) {
     const send = socket[name];
     const checked = (...args: unknown[]): unknown => {
-      const refusal = output.check(args[0]);
+      const refusal = output.check(args[0], typeof args[1] === "number" ? args[1] : 0);
       if (refusal !== undefined && args.length > 0) throw refusal;
       return Reflect.apply(send, socket, args);
     };

@@ -32,7 +32,7 @@ interface ClientRecord {
 
 interface Clients {
   readonly records: WeakMap<RedisClient, ClientRecord>;
-  /** Wrong if the program has changed the variables before it loaded slotmesh. */
+  /** The URL of a client that is given none. Bun has another URL if the program changed `REDIS_URL` before it loaded slotmesh. */
   readonly defaultUrl: URL | undefined;
 }
 
@@ -114,7 +114,8 @@ class RedisHooks {
     if (url.protocol.includes("unix")) return throwIfDefined(reportRequest({ path: url.pathname }));
     const [host, port] = [originalHost(url.hostname), Number(url.port || 6379)];
     const found = findRoute(host, port);
-    // A request to an embedded node is never reported, so a wrong `defaultUrl` must not leave Bun to choose the address.
+    // A request to an embedded node is never reported. Bun's default URL may differ from `defaultUrl`, so a delegate with
+    // the explicit URL ensures that the request really goes to that node.
     const isEmbedded = url === this.clients.defaultUrl && ownListeners.has(`${host} ${port}`);
     const route = found && interceptsNativeClients(found) ? found : isEmbedded ? "embedded" : undefined;
     if (route !== record.delegate?.route) {

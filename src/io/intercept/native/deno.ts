@@ -1,7 +1,13 @@
 // Diverts `Deno.connect` and `Deno.connectTls`.
 import { builtin } from "../../runtime.ts";
 import { defineValue, patch } from "../patch.ts";
-import { findRoute, interceptsNativeClients, originalHost, type Route } from "../routes.ts";
+import {
+  findRoute,
+  interceptsNativeClients,
+  originalHost,
+  type Route,
+  originalHostOption,
+} from "../routes.ts";
 import { type Destination, OutputWatch } from "../unhandled.ts";
 import { DenoConnection, denoError } from "./deno-connection.ts";
 
@@ -36,7 +42,8 @@ function withRoutes(connect: Connect): Connect {
     if (options.path !== undefined) return watch(await connect(options), { path: options.path });
     const [host, port] = [originalHost(options.hostname ?? ""), Number(options.port)];
     const route = findRoute(host, port);
-    if (route === undefined) return watch(await connect(options), { host, port });
+    if (route === undefined)
+      return watch(await connect({ ...options, ...originalHostOption(options.hostname) }), { host, port });
     if (!interceptsNativeClients(route)) return await connect(options);
     options.signal?.throwIfAborted();
     return await open(route, host, port);
