@@ -60,7 +60,8 @@ const checks = {
     if (form !== "import") return;
     const { startServer } = await import("../../../dist/index.js");
     const other = await startServer({ intercept: "cache.invalid" });
-    assert.equal(other.clock, (await server.start()).clock);
+    await other.clock.follow(() => 5);
+    assert.equal(server.clock.now(), 5); // both use one instance of the library
   },
 };
 
