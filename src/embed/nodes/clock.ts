@@ -7,6 +7,7 @@ import {
   keyTimeMs,
   restoreSteadyClock,
   restoreWallClock,
+  untilSoon,
 } from "../../io/clock.ts";
 import { exists, listDirectory, problemOf, realPath } from "../../io/disk.ts";
 import { replaceTime, wallMs } from "../../io/time/real-time.ts";
@@ -89,7 +90,7 @@ function resetClock(): void {
 const started = new Set<WeakRef<Node>>();
 /** For the real path of each node directory, the furthest that the clock was ahead before it was set back. */
 const aheadMsByDirectory = new Map<string, number>();
-const stops = new Set<Promise<unknown>>();
+let pendingStops = 0;
 let pendingStarts = 0;
 let hasRealClocks = false;
 
@@ -98,10 +99,13 @@ export function trackNode(node: Node): void {
   started.add(new WeakRef(node));
 }
 
-/** Makes new starts wait for a node's stop. Returns a promise that settles like `stopping`. */
+/** A stop reads the node's input for two event-loop iterations, and closes the node's ports and files in the third. */
+const STOP_ITERATIONS = 3;
+
+/** Lets a node's stop get ahead of new starts. Returns a promise that settles like `stopping`. */
 export function trackStop<T>(stopping: Promise<T>): Promise<T> {
-  stops.add(stopping);
-  return stopping.finally(() => stops.delete(stopping));
+  pendingStops++;
+  return stopping.finally(() => pendingStops--);
 }
 
 /**
@@ -116,11 +120,11 @@ export function resumeClock(dir: string): void {
 }
 
 /**
- * Runs `startServer`, `startCluster` or `startSentinels` after the stops in progress. If no node is running or
- * starting, sets the clock back to real time first.
+ * Runs `startServer`, `startCluster` or `startSentinels`. If no node is running or starting, sets the clock back
+ * to real time first.
  */
 export async function withClock<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
-  if (stops.size > 0) await Promise.allSettled(stops);
+  if (pendingStops > 0) for (let i = 0; i < STOP_ITERATIONS; i++) await untilSoon();
   if (!hasRealClocks) replaceTime(createRealClocks());
   hasRealClocks = true;
   for (const reference of started) {

@@ -242,7 +242,7 @@ export class EmbeddedNode {
       this.#removeDir();
       await untilStopped([problem]);
     });
-    return this.options.isSingle ? this.#delayStartsUntil(stopping) : stopping;
+    return this.#trackStop(stopping);
   }
 
   /** True while a stop or a restart is in progress. */
@@ -349,7 +349,7 @@ export class EmbeddedNode {
   }
 
   /** A caller may start the next node on the same port or directory without awaiting this node's stop. */
-  #delayStartsUntil<T>(stopping: Promise<T>): Promise<T> {
+  #trackStop<T>(stopping: Promise<T>): Promise<T> {
     return this.#usesTcp ? trackStop(stopping) : stopping;
   }
 
@@ -386,7 +386,7 @@ export class EmbeddedNode {
       this.#removeDir();
       return isSaved ? undefined : this.#saveFailureMessage;
     });
-    return this.#delayStartsUntil(closing);
+    return this.#trackStop(closing);
   }
 
   get #saveFailureMessage(): string {
