@@ -17,7 +17,7 @@ type NodeSpawn = (this: unknown, options: { readonly envPairs?: readonly string[
 
 interface WorkerOptions {
   /** The symbol is `SHARE_ENV`. */
-  readonly env?: Environment | symbol;
+  readonly env?: Environment | symbol | null;
   readonly execArgv?: readonly string[];
   readonly preload?: string | readonly string[];
 }
@@ -91,16 +91,21 @@ function hookWorkers(extend: Extend): Undo[] {
     patchConstructor<WorkerOptions>(owner, "Worker", (create, options) => {
       if (runtimeName === "Deno") warnOfWorker();
       // Node applies `NODE_OPTIONS` to a worker only if the options have `env` or `execArgv`.
-      const { env = process.env, execArgv = workerFlags(), preload = [] } = options;
-      const inherited = typeof env === "symbol" ? { execArgv } : { env: extend(env) };
+      const { env, execArgv = workerFlags(), preload = [] } = options;
+      const inherited = typeof env === "symbol" ? { execArgv } : { env: extend(env ?? process.env) };
       const worker = create({ ...options, ...inherited, preload: [entryPath(), preload].flat() });
       hookedIds.add(Reflect.get(worker, "threadId"));
       return worker;
     });
   const onWorker = ({ threadId }: { threadId: number }): unknown =>
     hookedIds.delete(threadId) || warnOfWorker();
-  process.on("worker", onWorker);
-  return [hook(builtin("node:worker_threads")), hook(globalThis), () => void process.off("worker", onWorker)];
+  const realProcess = builtin("node:vm").runInThisContext("process") as NodeJS.Process; // Jest has a copy
+  realProcess.on("worker", onWorker);
+  return [
+    hook(builtin("node:worker_threads")),
+    hook(globalThis),
+    () => void realProcess.off("worker", onWorker),
+  ];
 }
 
 /** Lets `construct` replace the options of a class whose constructor takes a file and options. */

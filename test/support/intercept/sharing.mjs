@@ -53,7 +53,7 @@ await promisify(execFile)("node", ["-e", lastWrite], { env: { PATH, REDIS_URL: "
 assert.deepEqual(await server.command("BLPOP", "last", 60), ["last", "1"]);
 
 const { Worker, SHARE_ENV } = await import("node:worker_threads");
-for (const options of [{}, { env: SHARE_ENV }]) {
+for (const options of [{}, { env: SHARE_ENV }, ...(globalThis.Deno ? [] : [{ env: null }])]) {
   const worker = new Worker(child, options);
   await once(worker, "message");
   await worker.terminate();
