@@ -62,6 +62,12 @@ const WORKER_TEST = `
     expect(files.filter((file) => file.deref()).length).toBeLessThan(8);
   });`;
 
+const UNSHARED_WORKER = `test("starts a worker", async () => {
+  const { Worker } = require("node:worker_threads");
+  require("slotmesh/intercept").server.configure({ share: true });
+  await require("node:events").once(new Worker("", { eval: true }), "exit");
+});`;
+
 const HTTP_MOCKS = `
   import assert from "node:assert/strict";
   import { http, HttpResponse } from "msw";
@@ -121,9 +127,6 @@ const JEST_CONFIGURED = configuredTests(
   "jest.useRealTimers()",
 );
 
-const manifest = (dependencies: object) =>
-  JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } });
-
 let witness: Awaited<ReturnType<typeof startWitness>>;
 
 beforeAll(async () => {
@@ -142,7 +145,7 @@ beforeAll(async () => {
     "nock",
   ]);
   writeFiles(cwd, {
-    "package.json": manifest(dependencies),
+    "package.json": JSON.stringify({ dependencies, jest: { setupFiles: ["slotmesh/intercept"] } }),
     "vitest.config.mjs": `export default { test: { setupFiles: ["slotmesh/intercept"] } };`,
     "bunfig.toml": `test.preload = ["./no-sockets.cjs", "slotmesh/intercept"]`,
     "jest-clients.test.js": `jest.mock("node:async_hooks"); require("./clients.cjs")(globalThis, require("slotmesh/intercept"), require("slotmesh"));`,
@@ -150,6 +153,7 @@ beforeAll(async () => {
     "jest-dom.test.js": `/** @jest-environment jsdom */ jest.mock("node:fs"); ${JEST_TIMERS}`,
     "jest-follow.test.js": JEST_FOLLOW,
     "handles-jest.test.js": `const redis = new (require("ioredis"))(); test("pings", () => redis.ping()); afterAll(() => redis.quit());`,
+    "unshared-jest.test.js": UNSHARED_WORKER,
     "jest-early.test.js": EARLY_END,
     "vitest-clients.test.mjs": clientTests("vitest"),
     "vitest-timers.test.mjs": VITEST_TIMERS,
@@ -196,8 +200,6 @@ beforeAll(async () => {
   cpSync(`${ROOT}bun.lock`, `${cwd}/bun.lock`);
   await succeeds([process.execPath, "install", "--no-save"], cwd);
   copyPackage(cwd);
-  // Deno resolves `npm:slotmesh` only if package.json lists it.
-  writeFiles(cwd, { "package.json": manifest({ ...dependencies, slotmesh: "*" }) });
 }, INSTALL_MS);
 
 const JEST = ["node_modules/jest/bin/jest.js", "--testTimeout=120000", "--runInBand"];
@@ -266,6 +268,9 @@ test.each([
   ["bun test with a set-up file", [...BUN, "--config=configured.toml", "configured-jest"], " 4 pass"],
 ])("%s", (_, command, summary) => expectToPrint(command, summary), INSTALL_MS);
 
+test("under Jest, a worker that cannot be preloaded is reported", async () =>
+  expect(await succeeds(["node", ...JEST, "/unshared-"], cwd)).toContain("cannot preload this worker"));
+
 test("deno test with a set-up file", () =>
   expectToPrint(
     [provideDeno(), "test", "-A", ...setUpFiles("--preload"), "configured-deno.mjs", "configured-deno2.mjs"],
@@ -273,6 +278,6 @@ test("deno test with a set-up file", () =>
   ));
 
 test("deno test with the documented line", () => {
-  const line = ["--allow-env", "--allow-sys", "--preload", "npm:slotmesh/intercept"];
+  const line = ["--allow-env", "--allow-sys", "--preload", "./node_modules/slotmesh/dist/intercept.js"];
   return expectToPrint([provideDeno(), "test", ...line, "deno-connect.mjs"], "1 passed");
 });
