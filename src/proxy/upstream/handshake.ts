@@ -12,9 +12,10 @@ import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { NOT_A_MEMBER } from "./cluster-identity.ts";
 import { type Destination, shardError, UnreachableError } from "./destination.ts";
 import type { ConnectionProfile } from "./profile.ts";
-import { errorText, isError, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
+import { errorText, ignoreReply, isError, ReplyCollector, type ReplyReceiver } from "./reply-collector.ts";
 
 const RETRY_MS = 100;
+const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
 
 interface Step {
@@ -75,8 +76,11 @@ export class Handshake {
     if (steps.length === 0) return next();
     this.#round = steps;
     const isActive = (): boolean => this.#round === steps && this.link.isCurrent();
+    let isAnswered = false;
+    this.#probeWhile(() => isActive() && !isAnswered);
     for (const step of steps) {
       const receiver = new ReplyCollector((reply) => {
+        isAnswered = step === steps.at(-1);
         if (!isActive()) return;
         const error = isError(reply) ? withoutArguments(errorText(reply)) : "";
         if (step.onReply === undefined || isConnectionRefusal(error)) this.#failOn(error);
@@ -85,6 +89,16 @@ export class Handshake {
       });
       if (isActive()) this.link.send(receiver, encodeRequest(step.request));
     }
+  }
+
+  /** A machine that has rebooted with an unanswered request resets the connection only when more data arrives. */
+  #probeWhile(isWaiting: () => boolean): void {
+    const probe = (): void => {
+      if (!isWaiting()) return;
+      this.link.send(ignoreReply, encodeRequest(["PING"]));
+      this.#probeWhile(isWaiting);
+    };
+    after(PROBE_INTERVAL_MS, probe, false);
   }
 
   #failOn(error: string, tolerated?: RegExp): void {

@@ -302,6 +302,24 @@ scenario("a subscriber is closed soon if the owner's machine reboots with its re
   expect(subscriber.isClosed).toBe(true);
 });
 
+scenario(
+  "a subscriber is closed soon if the new owner's machine reboots during the handshake",
+  async (sim) => {
+    const { proxy, owner, other } = await startBoth(sim);
+    const subscriber = await proxy.connect(2);
+    await subscriber.must("SUBSCRIBE", "c");
+    proxy.process.isPaused = true;
+    await migrateSlot(sim, owner, other, SLOT);
+    other.process!.isPaused = true;
+    proxy.process.isPaused = false;
+    await sim.sleep(100);
+    other.losePower();
+    other.start();
+    await sim.sleep(3000);
+    expect(subscriber.isClosed).toBe(true);
+  },
+);
+
 scenario("a subscriber of database 0 is closed if its nodes keep failing", async (sim) => {
   const { cluster, proxy } = await startBoth(sim);
   const subscriber = await proxy.connect();
