@@ -67,8 +67,11 @@ test("the package is no larger than the documented size", () => {
   expect(Bun.gunzipSync(archive).length).toBeLessThan(Number(unpacked) * 1e6);
 });
 
+/** cross-spawn and its dependencies. The bundler drops them from an executable for another system. */
+const WINDOWS_ONLY = /\/(cross-spawn|isexe|path-key|shebang-command|shebang-regex|which)$/;
+
 /** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
-function expectNotices(folder: string): string {
+function expectNotices(folder: string, absent?: RegExp): string {
   const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
   const sources = [hashedFile("core"), hashedFile("on-demand"), `${ROOT}dist/main.js`].flatMap(
     (name) => (JSON.parse(readFileSync(`${name}.map`, "utf8")) as { sources: string[] }).sources,
@@ -76,6 +79,7 @@ function expectNotices(folder: string): string {
   const bundled = sources.flatMap((file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
   expect(bundled).toContain("../node_modules/msgpackr");
   for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"]) {
+    if (absent?.test(each) === true) continue;
     const [licence] = new Bun.Glob("{LICENSE,license}*").scanSync({
       cwd: `${ROOT}dist/${each}`,
       absolute: true,
@@ -185,7 +189,8 @@ test(
   async () => {
     const executable = `${dir}/slotmesh`;
     await succeeds([process.execPath, "run", "build:exe", executable], ROOT);
-    expect(expectNotices(dir)).toContain("JavaScriptCore");
+    expect(expectNotices(dir, WINDOWS_ONLY)).toContain("JavaScriptCore");
+    expect(readFileSync(executable).includes("isexe")).toBe(false);
     const port = await freePort();
     const server = spawn(scope, ["env", "-i", executable, "server", "--port", String(port)], { cwd: dir });
     await server.waitForOutput("Ready to accept connections");
