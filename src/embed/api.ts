@@ -272,6 +272,12 @@ export interface BreakableNode {
 }
 
 /**
+ * A method that slotmesh's own objects always have. It is optional, so that your own implementation of the interface
+ * still compiles, and it is `any`, so that you can call it without a check.
+ */
+export type AddedMethod<Signature> = Signature & any;
+
+/**
  * The clock that all embedded nodes in this process share, whichever function started them. It does not
  * affect the process's own `Date` and timers, and a test runner's fake timers affect it only after `follow`.
  */
@@ -292,7 +298,7 @@ export interface EmbeddedClock {
    * Stops the time that keys, streams and `TIME` see, so that TTLs are exact. `advance` still moves that time.
    * Heartbeats and timeouts keep running. Takes effect at once, or after any `advance` in progress.
    */
-  freeze(): Promise<void>;
+  freeze?: AddedMethod<() => Promise<void>>;
   /**
    * Like `freeze`, but reads the time from `now` and adds later advances, so that fake timers expire keys. A command
    * that is blocked on keys also times out when that time reaches its timeout. Rejects unless `now` is a function.
@@ -300,7 +306,7 @@ export interface EmbeddedClock {
    * `now` returns Unix milliseconds. Default: the global `Date.now()`, looked up at each call. While `now` throws or
    * returns no time between the years 1970 and 4199, the last valid time applies.
    */
-  follow(now?: () => number): Promise<void>;
+  follow?: AddedMethod<(now?: () => number) => Promise<void>>;
   /**
    * Returns the clock to real time, after any `advance` in progress, and ends `freeze` and `follow`. The nodes keep
    * running, and their timeouts are not affected. Stored expiry times and stream IDs do not change, so a key that

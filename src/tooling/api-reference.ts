@@ -39,7 +39,7 @@ const PROPERTY = /^(?:override )?readonly (\w+\??)(?::| =) (.*?)(?: \| undefined
 
 /** Returns the name of a property, or the name of a method followed by `()`. */
 const nameOf = (code: string): string =>
-  /^(?:override )?readonly (\w+\??)/.exec(code)?.[1] ?? `${code.split(/[(<]/)[0]}()`;
+  /^(?:override )?readonly (\w+\??)/.exec(code)?.[1] ?? `${code.split(/[(<?]/)[0]}()`;
 
 function renderMembers(owner: string, members: readonly Declaration[]): string[] {
   const rows = members.flatMap(({ doc, code }) => {

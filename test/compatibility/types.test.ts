@@ -62,6 +62,20 @@ test("a program of d4308903 reads the slots of a migration as ranges", async () 
   });
 });
 
+test("a program calls the added methods without a check", async () => {
+  await expectCompiles({
+    "program.mts": `
+      import type { EmbeddedServer } from "slotmesh";
+      import { server } from "slotmesh/intercept";
+      declare const handle: EmbeddedServer;
+      await handle.clock.freeze();
+      await server.clock.follow(() => 5);
+      server.configure({ clock: "frozen" });
+      // @ts-expect-error
+      server.configure({ clock: "stopped" });`,
+  });
+});
+
 test("a program of c039e5f9 migrates ranges and databases, and nothing else", async () => {
   await expectCompiles({
     "program.mts": `

@@ -28,16 +28,20 @@ export interface InterceptingServer extends Pick<
   "command" | "reset" | "snapshot" | "restore" | "clock" | "ioredisOptions" | "nodeRedisOptions"
 > {
   /**
-   * Adds the given addresses, and replaces each other given setting. Throws an Error if a setting is invalid, or if
-   * `config`, `users` or `clock` changes after the server has started. The start reports an invalid directive or rule.
-   */
-  configure(settings: InterceptSettings): void;
-  /**
    * Starts the server if necessary, and resolves with its whole handle, which can inject faults. After that handle's
    * `stop`, connections are refused. Rejects with a StartError if the server cannot start.
    */
   start(): Promise<EmbeddedServer>;
 }
 
+/** The type of `server`. */
+export interface ConfigurableServer extends InterceptingServer {
+  /**
+   * Adds the given addresses, and replaces each other given setting. Throws an Error if a setting is invalid, or if
+   * `config`, `users` or `clock` changes after the server has started. The start reports an invalid directive or rule.
+   */
+  configure(settings: InterceptSettings): void;
+}
+
 /** The server of this process or worker thread. Under Jest, each test file has its own. */
-export declare const server: InterceptingServer;
+export declare const server: ConfigurableServer;

@@ -6,7 +6,7 @@ import type { CommandReply, ResetOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { asHook } from "../hook.ts";
 import { DEFAULT_PORT } from "../validation/redis-url.ts";
-import type { InterceptingServer } from "./api.ts";
+import type { ConfigurableServer } from "./api.ts";
 import { installBunSpawnHooks } from "./child-hooks.ts";
 import { ImplicitRoute } from "./implicit-route.ts";
 import { readSettings } from "./settings.ts";
@@ -15,10 +15,10 @@ import { readSettings } from "./settings.ts";
 const withOwnArrays = (reply: CommandReply): CommandReply =>
   Array.isArray(reply) ? Array.from(reply, withOwnArrays) : reply;
 
-function createServer(): InterceptingServer {
+function createServer(): ConfigurableServer {
   const route = new ImplicitRoute();
   if (runtimeName === "Bun") installBunSpawnHooks();
-  const methods: Omit<InterceptingServer, "ioredisOptions" | "nodeRedisOptions"> = {
+  const methods: Omit<ConfigurableServer, "ioredisOptions" | "nodeRedisOptions"> = {
     configure: (settings) => route.configure(readSettings(settings)),
     start: () => route.start(),
     command: async (...request) => withOwnArrays(await (await route.start()).command(...request)),
@@ -35,6 +35,6 @@ function createServer(): InterceptingServer {
 }
 
 /** A runner may load this module several times in one realm, and in both module formats. */
-const realm = globalThis as unknown as Record<symbol, InterceptingServer | undefined>;
+const realm = globalThis as unknown as Record<symbol, ConfigurableServer | undefined>;
 
-export const server: InterceptingServer = (realm[SET_UP_LINE] ??= createServer());
+export const server: ConfigurableServer = (realm[SET_UP_LINE] ??= createServer());

@@ -24,7 +24,13 @@ const MAX_FOLLOWED_MS = 2 ** 46 - 1;
 const advances = new Set<Promise<void>>();
 const switches = new Set<Promise<void>>();
 
-export const clock: EmbeddedClock = {
+/** `EmbeddedClock`, with the exact types of its added methods. */
+export interface Clock extends EmbeddedClock {
+  freeze(): Promise<void>;
+  follow(now?: () => number): Promise<void>;
+}
+
+export const clock: Clock = {
   now: () => Math.floor(keyTimeMs()),
   async advance(ms) {
     const amountMs = readAmount("ms", ms);
