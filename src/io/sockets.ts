@@ -11,7 +11,7 @@ import {
   openSockets,
 } from "./transport/connection.ts";
 import { FaultDomain } from "./fault-domain.ts";
-import { canonicalHost, findMemoryHost, findRoute, ownListeners } from "./intercept/routes.ts";
+import { canonicalHost, findMemoryHost, findRoute, ownListeners, table } from "./intercept/routes.ts";
 import { codeOf } from "./reason.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 import { TlsAcceptor, type TlsListenOptions } from "./tls/acceptor.ts";
@@ -103,6 +103,7 @@ async function listenBy(
   openSockets.count++;
   const address = path ?? `${canonicalHost(host)} ${server.port}`;
   ownListeners.add(address);
+  table.onListen?.();
   let isListening = true;
   const abort = (): void => {
     if (!isListening) return;

@@ -49,6 +49,7 @@ export class Sharing {
     // A child may intercept further addresses, such as that of its own REDIS_URL.
     this.#gateway = new Gateway((host, port) => findRoute(host, port) ?? route);
     this.#undos = hookChildren((env) => ({ ...env, ...this.#variablesFor(env) }));
+    table.onListen = () => this.publish();
   }
 
   /** Updates the environment for the children that inherit it without a hook, such as those of `Bun.$`. */
@@ -57,6 +58,7 @@ export class Sharing {
   }
 
   stop(): void {
+    table.onListen = undefined;
     for (const undo of this.#undos) undo();
     this.#environments.forEach(removeSharingVariables);
     this.#gateway.close();

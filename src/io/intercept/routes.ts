@@ -43,6 +43,8 @@ export const table = threadState("routes", () => ({
   urlAddresses: new Set<string>(),
   /** The `host port` of each embedded node that uses TCP, until its `stop`, with the realm that started it. */
   embeddedAddresses: new Map<string, object>(),
+  /** Called when a node has added an entry to `ownListeners`. */
+  onListen: undefined as (() => void) | undefined,
   removeHooks: undefined as (() => void) | undefined,
 }));
 

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { startCluster } from "slotmesh";
+import { startCluster, startServer } from "slotmesh";
 import { server } from "slotmesh/intercept";
 import { CLIENTS, encode } from "./raw-clients.mjs";
 
@@ -36,6 +36,12 @@ if (CLIENTS.length > 1) await expectVisits();
 if (globalThis.Bun) {
   await Bun.$`node ${child}`.env({ PATH, WITNESS_PORT });
   await expectVisits(1);
+
+  // The shell's child may use a server that has started after `configure`.
+  const own = await startServer();
+  const ping = `new (require("ioredis"))(${own.port}, { retryStrategy: null }).ping().then(() => process.exit())`;
+  await Bun.$`node -e ${ping}`;
+  await own.stop();
 }
 
 // A child follows the redirects of a cluster in memory.
