@@ -124,6 +124,11 @@ export class CommandLink {
     return (await this.pipeline([request]))[0] ?? null;
   }
 
+  /** Sends one encoded request, and returns its reply undecoded. */
+  askEncoded(request: Uint8Array): Promise<Uint8Array> {
+    return this.#send(request, (reader) => reader.nextEncoded());
+  }
+
   /** Throws a NodeReplyError if a reply of a pipeline is an error. */
   checked<T extends RawReply>(request: string, reply: T | undefined): T | null {
     if (reply instanceof ReplyError) throw this.#replyError(request, reply.message);
@@ -132,6 +137,11 @@ export class CommandLink {
 
   get isClosed(): boolean {
     return this.client.isClosed;
+  }
+
+  /** Lets the process exit while the opened link is in use. */
+  unref(): void {
+    this.client.unref();
   }
 
   close(): void {

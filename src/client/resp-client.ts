@@ -2,6 +2,7 @@
 // synchronously from socket events, in the fault domain that created the client. To reconnect, create a new
 // client. See command-link.ts for a promise interface.
 import { connectTo, type Endpoint } from "./address.ts";
+import { Fifo } from "./fifo.ts";
 import { after, type Timer } from "../io/clock.ts";
 import { contained } from "../io/fault-domain.ts";
 import { reasonOf } from "../io/reason.ts";
@@ -90,7 +91,7 @@ export class RespClient<Reply> {
   readonly #reader = new ReplyReader();
   /** Requests that wait for the connection to become ready. */
   readonly #unsent: Uint8Array[] = [];
-  readonly #pending: Pending<unknown>[] = [];
+  readonly #pending = new Fifo<Pending<unknown>>();
 
   /** Starts connecting. No callback runs before the constructor returns. */
   constructor(
@@ -159,8 +160,14 @@ export class RespClient<Reply> {
     onFailure?: (failure: Failure) => void,
   ): void {
     if (this.#state === "closed") return onFailure?.(CLOSED);
-    if (this.#pending.push({ read, onReply, onFailure }) === 1) this.#restartReplyTimer();
+    this.#pending.push({ read, onReply, onFailure });
+    if (this.#pending.count === 1) this.#restartReplyTimer();
     this.send(parts instanceof Uint8Array ? parts : encodeRequest(parts));
+  }
+
+  /** Lets the process exit while the established connection is open. */
+  unref(): void {
+    this.#connection?.unref();
   }
 
   /** Closes the connection or abandons the attempt. Pending `ask` calls receive `failure`. */
@@ -169,7 +176,7 @@ export class RespClient<Reply> {
     this.#authTimer?.stop();
     this.#replyTimer?.stop();
     this.#connection?.close();
-    for (const { onFailure } of this.#pending.splice(0)) onFailure?.(failure);
+    for (const { onFailure } of this.#pending.takeAll()) onFailure?.(failure);
   }
 
   #opened(connection: Connection): void {
@@ -208,8 +215,10 @@ export class RespClient<Reply> {
       if (reply instanceof ReplyError && isConnectionRefusal(reply.message))
         this.#reader.feed(bytesOf(`-${reply.message}\r\n`));
     };
-    this.#pending.unshift({ read: (reader) => reader.next(), onReply, onFailure: undefined });
-    if (this.#pending.length === 1) this.#restartReplyTimer();
+    const queued = this.#pending.takeAll();
+    this.#pending.push({ read: (reader) => reader.next(), onReply, onFailure: undefined });
+    for (const pending of queued) this.#pending.push(pending);
+    if (this.#pending.count === 1) this.#restartReplyTimer();
     connection.send(encodeRequest(toolNameRequest(connection)));
   }
 
@@ -223,7 +232,7 @@ export class RespClient<Reply> {
       this.#becomeReady(connection);
     }
     while (this.#state === "ready") {
-      const reply = this.#parse<unknown>((this.#pending[0] ?? this.options).read);
+      const reply = this.#parse<unknown>((this.#pending.first ?? this.options).read);
       if (reply === undefined) return;
       const pending = this.#pending.shift();
       this.#restartReplyTimer();
@@ -244,7 +253,7 @@ export class RespClient<Reply> {
   /** Only the oldest request is timed, so a queue of large replies on a slow network does not time out. */
   #restartReplyTimer(): void {
     this.#replyTimer?.stop();
-    this.#replyTimer = this.#pending.length > 0 ? this.#failAfter(this.options.replyTimeoutMs) : undefined;
+    this.#replyTimer = this.#pending.count > 0 ? this.#failAfter(this.options.replyTimeoutMs) : undefined;
   }
 
   #failAfter(timeoutMs: number | undefined): Timer | undefined {

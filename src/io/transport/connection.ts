@@ -363,6 +363,11 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     this.socket.setKeepAlive(seconds > 0, seconds * 1000);
   }
 
+  /** Lets the process exit while the connection is open. */
+  unref(): void {
+    this.socket.unref?.();
+  }
+
   onData(chunk: Uint8Array): void {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);

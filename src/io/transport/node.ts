@@ -155,6 +155,10 @@ export class NodeSocket<T> implements RawSocket<T> {
   setKeepAlive(isOn: boolean, delayMs: number): void {
     this.tcp.setKeepAlive(isOn, delayMs);
   }
+
+  unref(): void {
+    this.tcp.unref();
+  }
 }
 
 function accepted<T>(socket: Socket, data: T, events: SocketEvents<T>): void {

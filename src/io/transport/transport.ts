@@ -38,6 +38,8 @@ export interface RawSocket<T> {
   /** Closes both directions immediately. */
   terminate(): void;
   setKeepAlive(isOn: boolean, delayMs: number): void;
+  /** Lets the process exit while the socket is open. */
+  unref?(): void;
 }
 
 /** Reads the socket that is ready. After an error, the runtime reports the event later. */

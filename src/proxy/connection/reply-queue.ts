@@ -1,7 +1,7 @@
 // A client's replies and pushes. Replies go out in request order, whichever shard replies first: the oldest pending
 // reply is streamed to the client, and later replies are buffered. A push goes between two replies.
 import type { ReplyError } from "../../resp/errors.ts";
-import { Fifo } from "../upstream/fifo.ts";
+import { Fifo } from "../../client/fifo.ts";
 import { deliverReply, errorBytes, type ReplyReceiver } from "../upstream/reply-collector.ts";
 
 /** The default of redis-server's hard `client-output-buffer-limit` for subscribers. */

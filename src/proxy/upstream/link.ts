@@ -10,7 +10,7 @@ import { fromUnicode } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import { ReplyScanner } from "../../resp/reply-scanner.ts";
 import { type Counts, type Destination, shardError, UnreachableError } from "./destination.ts";
-import { Fifo } from "./fifo.ts";
+import { Fifo } from "../../client/fifo.ts";
 import { Handshake } from "./handshake.ts";
 import type { Outbox } from "./outbox.ts";
 import type { ConnectionProfile } from "./profile.ts";

@@ -1,6 +1,6 @@
 // Sends a request that is never in memory as a whole. Its chunks are encoded as fast as the socket accepts them.
 import type { Connection } from "../../io/sockets.ts";
-import { Fifo } from "./fifo.ts";
+import { Fifo } from "../../client/fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
 
 /** Its own bytes are a shortened request, which serves for routing. A link sends the chunks in their place. */

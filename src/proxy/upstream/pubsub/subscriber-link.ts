@@ -6,7 +6,7 @@ import { TlsError } from "../../../io/tls/errors.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
 import { withoutArguments } from "../../../resp/errors.ts";
 import { NOT_A_MEMBER } from "../cluster-identity.ts";
-import { Fifo } from "../fifo.ts";
+import { Fifo } from "../../../client/fifo.ts";
 import type { ShardLogin } from "../profile.ts";
 import { bulksOf, errorText, isError } from "../reply-collector.ts";
 import type { ProxyShard } from "../shard.ts";

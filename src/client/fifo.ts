@@ -23,6 +23,11 @@ export class Fifo<T extends object> {
     this.#sizes[at] = size;
   }
 
+  /** Removes and returns all items. */
+  takeAll(): T[] {
+    return Array.from({ length: this.count }, () => this.shift()!);
+  }
+
   #grow(): void {
     const first = this.#first;
     this.#items = [...this.#items.slice(first), ...this.#items.slice(0, first)];
