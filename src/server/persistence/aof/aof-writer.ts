@@ -5,9 +5,13 @@
 //   everysec  Writes before replies are sent, and syncs in the background. A write during an fsync would
 //             block the event loop, so it is delayed for up to two seconds.
 //   no        Writes, and leaves syncing to the operating system.
+//
+// As in Redis, the last two policies reply to a command whose write is delayed or has failed, unless
+// `requireWriteBeforeReply` was called.
 import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
+import type { Outlet } from "../../../io/output/gathered-output.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
 import type { ReplyBarrier, ReplyQueue } from "../../connections/reply-barrier.ts";
@@ -48,6 +52,7 @@ export interface AofWriterHost {
   /** Why the disk rejects writes; undefined while it accepts them. The writer assigns it. */
   readonly writeError: { value: string | undefined };
   exitOnDiskError(reason: string): void;
+  closeClients(connections: ReadonlySet<Outlet>, reason: string): void;
   notice(text: string): void;
   warn(text: string): void;
 }
@@ -75,6 +80,9 @@ export class AofWriter {
   #errorLoggedAtMs = -Infinity;
   /** The last error came from an fsync, so it lasts until everything written is durable. */
   #isSyncError = false;
+  #isWriteRequired = false;
+  /** The end of the log when replies were last discarded. No client waits for a write before this offset. */
+  #discardedTo = 0;
   readonly #replies: ReplyQueue;
 
   constructor(
@@ -113,6 +121,15 @@ export class AofWriter {
     // Buffered replies still need their fsync, and a commit under `always` syncs only the current file.
     if (this.#policy === "always" || (policy === "always" && this.#isPreviousSyncing)) this.finish();
     this.#policy = policy;
+    this.#registerCondition();
+  }
+
+  /**
+   * Makes every acknowledged write survive a crash of the process, under any policy. A write is then never delayed,
+   * and a failed write disconnects the clients that wait for a reply.
+   */
+  requireWriteBeforeReply(): void {
+    this.#isWriteRequired = true;
     this.#registerCondition();
   }
 
@@ -201,14 +218,23 @@ export class AofWriter {
     } catch (error) {
       this.#onError(error);
     }
-    this.#replies.releaseAll();
+    this.#releaseWritten();
+  }
+
+  /** Call after an attempt to write. After a failure, the node refuses writes, so later replies are safe again. */
+  #releaseWritten(): void {
+    const { host, stream } = this;
+    if (!this.#isWriteRequired || stream.length === 0 || stream.end === this.#discardedTo)
+      return this.#replies.releaseAll();
+    this.#discardedTo = stream.end;
+    host.closeClients(this.#replies.abandon(), `the AOF could not be written: ${host.writeError.value}`);
   }
 
   /** Writes the pending records, unless the write must be delayed. */
   write(): void {
     const file = this.#file;
     if (file === undefined || this.stream.length === 0 || this.host.writeError.value !== undefined) return;
-    if (!this.#shouldPostponeWrite(file)) this.#tryToWrite(file);
+    if (this.#isWriteRequired || !this.#shouldPostponeWrite(file)) this.#tryToWrite(file);
   }
 
   /**
@@ -320,8 +346,9 @@ export class AofWriter {
     this.#isScheduled = true;
     soon(() => {
       this.#isScheduled = false;
-      if (this.#policy === "always") this.#commit();
-      else this.write();
+      if (this.#policy === "always") return this.#commit();
+      this.write();
+      if (this.#isWriteRequired) this.#releaseWritten();
     });
   }
 
@@ -386,9 +413,9 @@ export class AofWriter {
 
   #registerCondition(): void {
     const isOn = this.#file !== undefined;
-    const waitsForSync = isOn && this.#policy === "always";
-    this.#replies.register(waitsForSync ? { onQueued: () => this.#scheduleFlush() } : undefined);
-    this.host.replyBarrier.requireWrite(isOn && !waitsForSync ? () => this.write() : undefined);
+    const isQueued = isOn && (this.#policy === "always" || this.#isWriteRequired);
+    this.#replies.register(isQueued ? { onQueued: () => this.#scheduleFlush() } : undefined);
+    this.host.replyBarrier.requireWrite(isOn && !isQueued ? () => this.write() : undefined);
   }
 
   #onError(error: unknown, isSyncError = false): void {

@@ -98,6 +98,10 @@ export class NodeAof implements AppendOnly {
       requestRewrite: () => (this.rewriter.isScheduled = true),
       writeError: conditions.aofWriteError,
       exitOnDiskError: (reason) => status.exitOnDiskError(reason),
+      closeClients: (connections, reason) => {
+        for (const client of parts.replay.clients.all())
+          if (connections.has(client.connection)) client.close(reason);
+      },
       notice: (text) => log.notice(text),
       warn: (text) => log.warn(text),
     });

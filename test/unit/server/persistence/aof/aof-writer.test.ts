@@ -108,6 +108,7 @@ class FakeHost implements AofWriterHost {
   syncsBegun = 0;
   rewriteRequests = 0;
   readonly log: string[] = [];
+  readonly closedClients: Outlet[] = [];
   exitReason: string | undefined;
   readonly stream = new AofStream(() => this.ms);
   readonly writer = new AofWriter(this.stream, this);
@@ -134,6 +135,9 @@ class FakeHost implements AofWriterHost {
   }
   exitOnDiskError(reason: string): void {
     this.exitReason ??= reason;
+  }
+  closeClients(connections: ReadonlySet<Outlet>): void {
+    this.closedClients.push(...connections);
   }
   notice(text: string): void {
     this.log.push(text);
@@ -616,3 +620,36 @@ test("switching to always syncs the previous incremental file first, so that ack
   host.writer.policy = "always";
   expect(host.file.syncedBytes).toBe(host.file.sizeBytes);
 });
+
+test("requireWriteBeforeReply: a running fsync does not delay the write", async () => {
+  const [host, client] = [new FakeHost("everysec"), new Client()];
+  host.writer.requireWriteBeforeReply();
+  host.set("1");
+  host.ms += 1000;
+  host.writer.tick();
+  expect([host.file.appends, host.file.isSyncing]).toEqual([1, true]);
+  host.set("2");
+  host.answer(client, "OK");
+  expect(client.seen).toBe("");
+  await nextIteration();
+  expect([host.file.appends, client.seen]).toEqual([2, "OK"]);
+});
+
+test.each(["everysec", "no"] as const)(
+  "requireWriteBeforeReply with %s: a failed write is not acknowledged, and reads continue",
+  async (policy) => {
+    const [host, writer, reader] = [new FakeHost(policy), new Client(), new Client()];
+    host.writer.requireWriteBeforeReply();
+    host.file.isFull = true;
+    host.set("1");
+    host.answer(writer, "OK");
+    await nextIteration();
+    host.answer(reader, "read");
+    await nextIteration();
+    host.set("by a script that was already running");
+    host.answer(writer, "OK");
+    host.writer.finish();
+    expect([writer.seen, reader.seen, host.writeError.value]).toEqual(["", "read", FULL]);
+    expect(host.closedClients).toEqual([writer, writer]);
+  },
+);
