@@ -110,6 +110,8 @@ export class Config implements Configuration {
   readonly loaded = new Set<Name>();
   /** Directives set by the command line. */
   readonly flagged = new Set<Name>();
+  /** Directives that CONFIG SET must not change on this node. */
+  readonly fixed = new Set<Name>();
   shared: SharedOverlay | undefined;
   readonly #watchers = new Map<Name, Watcher<never>[]>();
   readonly #modeDefaults = new Map<Name, string>();
@@ -468,7 +470,8 @@ export class Config implements Configuration {
       const name = findDirective(spelling);
       if (name === undefined) throw new SetError(spelling, undefined);
       const { change } = directiveOf(name);
-      if (change === "start") throw new SetError(spelling, "can't set immutable config");
+      if (change === "start" || this.fixed.has(name))
+        throw new SetError(spelling, "can't set immutable config");
       if (change === "protected" && protectedAccess !== "yes" && !(isLocal && protectedAccess === "local")) {
         throw new SetError(spelling, "can't set protected config");
       }

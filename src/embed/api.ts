@@ -467,6 +467,77 @@ export interface EmbeddedServer extends BreakableNode, EmbeddedDeployment {
  */
 export declare function startServer(options?: ServerOptions): Promise<EmbeddedServer>;
 
+/** Options for `openServer`. All calls that have a directory open at the same time must agree on `port` and `config`. */
+export interface OpenOptions {
+  /** Directory for the data, on a local disk. It is created if necessary. */
+  readonly dir: string;
+  /** TCP port on 127.0.0.1. Default: the port that the directory used last, or a free port for a new directory. */
+  readonly port?: number | undefined;
+  /**
+   * Configuration directives, such as `{ appendfsync: "always" }`. Those that would change the address, the password,
+   * the role or the data files are refused. Snapshots are off unless `save` is set, and the log is `node.log` in `dir`
+   * unless `logfile` is set. Default: none.
+   */
+  readonly config?: Directives | AllDirectives | undefined;
+  /**
+   * Milliseconds that `openServer` waits for another process's server, and that `command` waits for a connection.
+   * `Infinity` disables the timeout. Default: 30 000.
+   */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * Called in the serving process if the node crashes or a client sends `SHUTDOWN`. The server then restarts from its
+   * files. Default: print a message to standard error.
+   */
+  readonly onCrash?: OnCrash | undefined;
+  /**
+   * Called if this process cannot restart or take over the server, or if its node cannot write the AOF. The attempts
+   * continue. Default: print a message to standard error.
+   */
+  readonly onError?: ((error: Error) => void) | undefined;
+}
+
+/** A handle of the server of a directory, which runs in this process or in another. Returned by `openServer`. */
+export interface OpenedServer {
+  /** `redis://default:password@127.0.0.1:port`. It is the same in all processes, and after a restart. */
+  readonly url: string;
+  /** Always `127.0.0.1`. */
+  readonly host: string;
+  /** TCP port for clients. */
+  readonly port: number;
+  /** Absolute path of the directory, without symbolic links. */
+  readonly dir: string;
+  /** For ioredis: `new Redis(server.ioredisOptions)`. Also serves as the `connection` of BullMQ. */
+  readonly ioredisOptions: IoredisConnection & { readonly host: string; readonly port: number };
+  /** For node-redis: `createClient(server.nodeRedisOptions)`. */
+  readonly nodeRedisOptions: NodeRedisConnection & { readonly url: string };
+  /**
+   * Runs one request on database 0, and resolves with its reply. Calls run in order, except that later calls do not wait
+   * for a command that can block, such as `BLPOP` or `XREAD`. During a takeover, a call waits for the next server.
+   *
+   * Rejects with an Error that has the text of an error reply. Also rejects for a command that changes the state of a
+   * connection, such as `SELECT`, and if the server stops before it replies. The command may have run in that case.
+   */
+  command<T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<ReplyAs<T>>;
+  /**
+   * Waits for earlier calls of `command`, rejects the blocked ones, and releases this handle. After the last handle of
+   * the serving process, the node syncs its files and stops, and another process takes over. Rejects with an Error if
+   * that sync fails. The handle is released in that case too.
+   */
+  close(): Promise<void>;
+  /** Calls `close`. Supports `await using server = await openServer({ dir })`. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/**
+ * Opens a durable server for an application. Any number of processes on a machine may open one directory. One of them
+ * runs the server in a worker thread, and another takes over when it exits. An acknowledged write survives any end of
+ * the process. The server does not keep the process alive.
+ *
+ * Resolves when the data is loaded. Rejects with a StartError if an option is invalid or differs from that of the
+ * running server, if the port is in use, or if the directory is unusable, damaged or in use by another kind of server.
+ */
+export declare function openServer(options: OpenOptions): Promise<OpenedServer>;
+
 /** Options for `startCluster`. */
 export interface ClusterOptions extends SecurityOptions, InterceptOptions {
   /** Number of masters, from 1 to 1000. Default: 3. */

@@ -26,9 +26,9 @@ export const runCommandOn = (node: EmbeddedNode, request: readonly unknown[]): P
 async function enqueue(
   target: HandleNodes | EmbeddedNode,
   node: EmbeddedNode,
-  [name, ...args]: readonly unknown[],
+  words: readonly unknown[],
 ): Promise<CommandReply> {
-  const request = encodeRequest([readString("the command name", name), ...args.map(readArgument)]);
+  const request = encodeCall(words);
   const queue = queues.get(target) ?? new Sequence();
   queues.set(target, queue);
   const loaded = (routing ??= import("./requests/routing.ts"));
@@ -63,6 +63,10 @@ export async function untilCommandsRun(calls: readonly Call[], isPatient: boolea
   if (calls.length > 0) await routing;
   await untilCallsRun(calls, isPatient);
 }
+
+/** Encodes the arguments of `command()` as a request. Throws an ArgumentError. */
+export const encodeCall = ([name, ...args]: readonly unknown[]): Uint8Array =>
+  encodeRequest([readString("the command name", name), ...args.map(readArgument)]);
 
 function readArgument(value: unknown, index: number): Part {
   if (typeof value === "string" || typeOf(value) === "Uint8Array") return value as Part;

@@ -18,6 +18,8 @@ import type {
   EmbeddedSentinels,
   EmbeddedServer,
   InterceptOptions,
+  OpenedServer,
+  OpenOptions,
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
@@ -66,9 +68,21 @@ export function startSentinels(options: SentinelsOptions = {}): Promise<Embedded
   });
 }
 
+export async function openServer(options: OpenOptions): Promise<OpenedServer> {
+  checkTricksSetting();
+  const { open } = await import("./open/open-server.ts");
+  return await open(options).catch(rethrowAsStartError);
+}
+
+/** Reports an invalid option or an unusable path as a StartError. */
+function rethrowAsStartError(error: unknown): never {
+  if (error instanceof ArgumentError) throw new StartError(error.message);
+  return rethrowWithPath(causeOf(error));
+}
+
 /**
- * Runs `launch`, and reports an invalid option or an unusable path as a StartError. Addresses are intercepted before
- * the first `await`, because the caller may connect without waiting for the start.
+ * Runs `launch`. Addresses are intercepted before the first `await`, because the caller may connect without waiting
+ * for the start.
  */
 async function start<Handle extends { stop(): Promise<void> }>(
   options: InterceptOptions,
@@ -83,8 +97,7 @@ async function start<Handle extends { stop(): Promise<void> }>(
     };
     return await (interception?.start(run) ?? run());
   } catch (error) {
-    if (error instanceof ArgumentError) throw new StartError(error.message);
-    return rethrowWithPath(causeOf(error));
+    return rethrowAsStartError(error);
   }
 }
 

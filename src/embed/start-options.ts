@@ -1,6 +1,13 @@
-// Validates the options of `startServer`, `startCluster` and `startSentinels`. An invalid option causes an
-// ArgumentError, or a warning if it can be ignored.
-import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
+// Validates the options of `startServer`, `startCluster`, `startSentinels` and `openServer`. An invalid option causes
+// an ArgumentError, or a warning if it can be ignored.
+import type {
+  ClusterOptions,
+  Directives,
+  OnCrash,
+  OpenOptions,
+  SentinelsOptions,
+  ServerOptions,
+} from "./api.ts";
 import {
   ignoreInvalid,
   readInteger,
@@ -40,8 +47,8 @@ const READERS = {
   ...CHOICE_READERS,
   downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
   timeoutMs: readTimeout,
-  onCrash: (value: unknown) =>
-    typeof value === "function" ? (value as OnCrash) : ignoreInvalid("onCrash", "a function", value),
+  onCrash: (value: unknown) => readCallback("onCrash", value) as OnCrash | undefined,
+  onError: (value: unknown) => readCallback("onError", value) as OpenOptions["onError"],
 };
 
 type Values = { readonly [Name in keyof typeof READERS]?: ReturnType<(typeof READERS)[Name]> };
@@ -52,7 +59,7 @@ function read(method: StartFunction, value: unknown): Values {
   const given = names.filter((name) => options[name] !== undefined);
   const values = Object.fromEntries(given.map((name) => [name, READERS[name](options[name])]));
   refuseConflicts(values);
-  warnOfOverrides(method, values);
+  if (method !== "openServer") warnOfOverrides(method, values);
   return values;
 }
 
@@ -86,6 +93,10 @@ export function readInterceptedUrls(options: unknown): readonly RedisUrl[] | und
 export const readServerOptions = (value: unknown): ServerOptions => read("startServer", value);
 export const readClusterOptions = (value: unknown): ClusterOptions => read("startCluster", value);
 export const readSentinelsOptions = (value: unknown): SentinelsOptions => read("startSentinels", value);
+export const readOpenOptions = (value: unknown): Partial<OpenOptions> => read("openServer", value);
+
+const readCallback = (name: string, value: unknown): unknown =>
+  typeof value === "function" ? value : ignoreInvalid(name, "a function", value);
 
 function readCount(name: string, value: unknown, min: number): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= MAX_COUNT)

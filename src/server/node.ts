@@ -91,6 +91,14 @@ export class Node {
     return this.layers.lifecycle.start(onServing);
   }
 
+  /**
+   * Like `start`, for `openServer`, which already owns the directory's lock. Clients wait until all data is loaded,
+   * so that none gets -LOADING after a takeover.
+   */
+  startOpened(lockName: string): Promise<void> {
+    return this.layers.lifecycle.startOpened(lockName);
+  }
+
   /** Closes everything immediately, without saving. For an orderly shutdown, see `shutdown`. */
   stop(): void {
     this.layers.lifecycle.stop();

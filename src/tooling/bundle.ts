@@ -13,7 +13,7 @@ import { readPageFiles } from "../http/page-files.ts";
 import { STEMMER_MODULES } from "../search/analysis/languages.ts";
 import { withDeferredModules } from "./deferred-modules.ts";
 import { writeLibraryFiles } from "./library-files.ts";
-import { tuneForV8, withUsedMetricTypes } from "./load-time.ts";
+import { escapeToAscii, tuneForV8, withUsedMetricTypes } from "./load-time.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
 import { buildEntries } from "./entries.ts";
@@ -22,11 +22,13 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/tooling/library.ts`;
 const MAIN = `${ROOT}src/main.ts`;
+const WORKER = `${ROOT}src/embed/open/worker.ts`;
 const isExecutable = process.argv[2] === "--executable";
 const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
 const STEMMER_LIBRARY = /[\\/]search[\\/]analysis[\\/]stemmer-library\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
+const CREATE_WORKER = /[\\/]open[\\/]create-worker\.ts$/;
 const IMPORTS = `
   import { Buffer } from "node:buffer";
   import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
@@ -219,6 +221,34 @@ const PLUGINS = [
  */
 const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as const;
 
+/**
+ * Returns a bundler plugin that replaces src/embed/open/create-worker.ts. The replacement embeds the worker's program
+ * as data, because an application's bundle has no file from which a worker could start.
+ */
+async function withWorker(): Promise<Bun.BunPlugin> {
+  const { outputs } = await Bun.build({
+    entrypoints: [WORKER],
+    target: "node",
+    format: "cjs",
+    minify: { syntax: true, whitespace: true },
+    plugins: PLUGINS,
+  });
+  const program = Buffer.from(`"use strict";${escapeToAscii(await outputs[0]!.text(), WORKER)}`);
+  const bootstrap = `
+    const assets = require("node:worker_threads").workerData, builtin = require;
+    const $loader = { asset: (start, end) => assets.slice(start, end) }, { Buffer } = require("node:buffer");
+    const program = ${compressed(program)}.toString();
+    const options = { filename: "slotmesh-worker.js" };
+    require("node:vm").compileFunction(program, ["require", "$loader", "Buffer"], options)(require, $loader, Buffer);`;
+  const contents = `${IMPORTS}
+    export const createWorker = (options) => new (builtin("node:worker_threads").Worker)(
+      ${JSON.stringify(bootstrap)}, { ...options, eval: true, workerData: $loader.asset(0, ${assets.length}) });`;
+  return {
+    name: "worker",
+    setup: (build) => replaceModule(build, CREATE_WORKER, () => ({ loader: "js", contents })),
+  };
+}
+
 /** Writes main.js. It loads no file on demand, so a running node is not affected by an upgrade on disk. */
 async function buildCommandLine(folder: string, assetsImport: string): Promise<Bun.BuildOutput> {
   const build = await Bun.build({
@@ -244,7 +274,7 @@ async function buildCode(folder: string): Promise<Bun.BuildOutput[]> {
       outdir,
       splitting: true,
       sourcemap: "external",
-      plugins: [...PLUGINS, withDeferredModules],
+      plugins: [...PLUGINS, await withWorker(), withDeferredModules],
     });
     const written = assets;
     const commandLine = await buildCommandLine(folder, await writeLibraryFiles(folder, build, written));

@@ -12,7 +12,8 @@ import type { Config } from "../../config/config.ts";
 import { PortInUseError } from "../../io/serving/start-error.ts";
 import type { Node } from "../../server/node.ts";
 import type { ClusterOptions, Directives } from "../api.ts";
-import { configOf, makeNode, nodeConfig, type SharedOptions, startNode } from "./node-start.ts";
+import { configOf } from "./node-config.ts";
+import { makeNode, nodeConfig, type SharedOptions, startNode } from "./node-start.ts";
 import { EmbeddedNode } from "./node.ts";
 import { claimPort, LOWEST_PORT, MAX_PORT_ATTEMPTS, type PortClaim } from "./ports.ts";
 

@@ -1,29 +1,20 @@
 // Configures and starts one embedded node (a node that runs in the caller's process). By default, the node
 // listens on a free port.
-import {
-  absolute,
-  makeDirectory,
-  makeTemporaryDirectory,
-  pathAndReasonOf,
-  readByteText,
-} from "../../io/disk.ts";
-import { expand } from "../../io/glob.ts";
+import { absolute, makeDirectory, makeTemporaryDirectory, pathAndReasonOf } from "../../io/disk.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { impliedSourceAddress, reachableHost } from "../../launch/node-address.ts";
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
-import { Config } from "../../config/config.ts";
-import { type Line, throwConfigError } from "../../config/lines.ts";
-import { applyLines, type LineListener } from "../../config/parse.ts";
-import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
+import type { Config } from "../../config/config.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import { configure, withStartError } from "../../config/start.ts";
 import { Node } from "../../server/node.ts";
-import type { AclUsers, Directives, DirectiveValue, ServerOptions } from "../api.ts";
+import type { ServerOptions } from "../api.ts";
 import { resumeClock } from "./clock.ts";
 import type { Interception } from "./interception.ts";
+import { configOf } from "./node-config.ts";
 import { EmbeddedNode } from "./node.ts";
-import { claimPort, LOWEST_PORT, MAX_PORT_ATTEMPTS, type PortClaim } from "./ports.ts";
+import { LOWEST_PORT, type PortClaim, withFreePort } from "./ports.ts";
 import { EmbeddedTls } from "./tls.ts";
-import { userLines } from "./users.ts";
 import { warn } from "../validation/warnings.ts";
 
 /** The options that all nodes of a handle share. */
@@ -96,20 +87,11 @@ async function startOnFreePort(
   { port, interception }: Pick<NodeOptions, "port" | "interception">,
   make: (claim: PortClaim) => EmbeddedNode,
 ): Promise<EmbeddedNode> {
-  for (let attempt = 1; ; attempt++) {
-    const claim = await claimPort(port, interception !== undefined);
-    try {
-      const node = make(claim);
-      await node.start();
-      return node;
-    } catch (error) {
-      claim.release();
-      // If the port or its bus port is in use, retry with another random port, unless the caller chose the
-      // port.
-      if (!(error instanceof PortInUseError) || port !== undefined || attempt === MAX_PORT_ATTEMPTS)
-        throw error;
-    }
-  }
+  return await withFreePort(port, interception !== undefined, async (claim) => {
+    const node = make(claim);
+    await node.start();
+    return node;
+  });
 }
 
 /** Constructs a node without starting it. Throws a StartError if the configuration is invalid. */
@@ -133,54 +115,6 @@ export function nodeConfig(
   const source = isSingle || interception !== undefined ? undefined : impliedSourceAddress(result);
   if (source !== undefined) result.set([["bind-source-addr", source]]);
   return result;
-}
-
-/** Directives that apply to a whole process. An embedded node ignores them. */
-const PROCESS_DIRECTIVES = [
-  "daemonize",
-  "pidfile",
-  "supervised",
-  "set-proc-title",
-  "proc-title-template",
-] as const;
-
-const LISTENER: LineListener = {
-  refuse: throwConfigError,
-  onIgnored: ({ words }, why) => warn(`the directive '${words[0]}' is ignored: ${why}`),
-};
-
-/**
- * Builds a node's configuration from directives. Throws a StartError if they are invalid.
- * @param isDurable false for a temporary directory, where snapshots are disabled by default
- */
-export function configOf(directives: Directives, isDurable: boolean, users: AclUsers = {}): Config {
-  const config = new Config();
-  const merged = { logfile: "node.log", ...(isDurable ? {} : { save: "" }), ...directives };
-  const lines = Object.entries<DirectiveValue>(merged).map(([name, value]): Line => {
-    const words = [name, ...wordsOf(value)].map(fromUnicode);
-    return { text: words.join(" "), words, where: "the options" };
-  });
-  withStartError(() =>
-    applyLines(config, [...lines, ...userLines(users)], { read: readByteText, expand }, LISTENER),
-  );
-  const conflict = config.conflict();
-  if (conflict !== undefined) throw new StartError(conflict);
-  // The node logs these too, but by default to a file that `stop` removes.
-  const ignored = config
-    .ignoredDirectives()
-    .filter((name) => !PROCESS_DIRECTIVES.some((each) => each === name));
-  for (const warning of [...config.lineWarnings, ...config.ignoredDirectiveWarnings(ignored)]) warn(warning);
-  for (const name of PROCESS_DIRECTIVES)
-    if (!config.isDefault(name)) warn(`the directive '${name}' has no effect on an embedded node`);
-  for (const name of ["port", "dir"] as const)
-    if (config.included.has(name))
-      warn(`the directive '${name}' of an included file is ignored: use the option '${name}'`);
-  return config;
-}
-
-function wordsOf(value: DirectiveValue): readonly string[] {
-  if (typeof value === "boolean") return [value ? "yes" : "no"];
-  return typeof value === "object" ? value.map(String) : [String(value)];
 }
 
 /** Creates a temporary directory and returns its absolute path. Throws a StartError on failure. */

@@ -3,6 +3,7 @@
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { randomFraction } from "../../io/random.ts";
 import { markPort } from "../../io/serving/port-marker.ts";
+import { PortInUseError } from "../../io/serving/start-error.ts";
 import { type RealTimeout, startTimeout } from "../../io/time/real-time.ts";
 
 /** Random ports and their bus ports are chosen below the operating system's ephemeral port range. */
@@ -88,5 +89,28 @@ export async function claimPort(port?: number, isInMemory = false): Promise<Port
     const claim = new PortClaim(port ?? randomPort(), isInMemory);
     if ((await claim.acquire()) || port !== undefined || attempt === MAX_PORT_ATTEMPTS) return claim;
     claim.release();
+  }
+}
+
+/**
+ * Claims a port and calls `start`. Releases the claim if `start` rejects.
+ * @param port default: a free port
+ */
+export async function withFreePort<T>(
+  port: number | undefined,
+  isInMemory: boolean,
+  start: (claim: PortClaim) => Promise<T>,
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const claim = await claimPort(port, isInMemory);
+    try {
+      return await start(claim);
+    } catch (error) {
+      claim.release();
+      // If the port or its bus port is in use, retry with another random port, unless the caller chose the
+      // port.
+      if (!(error instanceof PortInUseError) || port !== undefined || attempt === MAX_PORT_ATTEMPTS)
+        throw error;
+    }
   }
 }

@@ -15,6 +15,15 @@ export interface RequestListener {
   onRetry(): void;
 }
 
+/** Throws an Error if the command concerns the state of a connection. */
+export function refuseConnectionState(row: Row | undefined): void {
+  if (row !== undefined && usesConnectionState(row))
+    throw new Error(
+      `command() does not support ${displayNameOf(row)}, because it keeps no ` +
+        "connection state between calls: use a client library",
+    );
+}
+
 export class Request {
   readonly args: Args;
   readonly table: CommandTable;
@@ -35,11 +44,7 @@ export class Request {
     const table = (this.table = node.running.layers.base.table);
     const row = table.rows[table.resolveArgs(args)];
     this.row = row !== undefined && table.acceptsCount(row.id, args.count) ? row : undefined;
-    if (row !== undefined && usesConnectionState(row))
-      throw new Error(
-        `command() does not support ${displayNameOf(row)}, because it keeps no ` +
-          "connection state between calls: use a client library",
-      );
+    refuseConnectionState(row);
   }
 
   /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */

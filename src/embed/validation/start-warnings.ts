@@ -7,6 +7,7 @@ const INTERCEPT_OPTIONS = ["intercept", "onUnhandledRequest", "nativeClients"] a
 
 export const START_OPTIONS = {
   startServer: ["port", "dir", "config", "users", "tls", "timeoutMs", "onCrash", ...INTERCEPT_OPTIONS],
+  openServer: ["dir", "port", "config", "timeoutMs", "onCrash", "onError"],
   startCluster: [
     "masters",
     "replicas",
@@ -60,11 +61,11 @@ export function explainUnknown(method: StartFunction, name: string): string | un
   const optionOf = (each: StartFunction): string | undefined =>
     START_OPTIONS[each].find((option) => option.toLowerCase() === plain);
   if (optionOf(method) !== undefined) return `did you mean '${optionOf(method)}'?`;
-  const owners = (Object.keys(START_OPTIONS) as StartFunction[]).filter(optionOf);
+  const owners = (["startServer", "startCluster", "startSentinels"] as const).filter(optionOf);
   if (owners.length > 0)
     return `it belongs to ${owners.join(" and ")}; its options are ${START_OPTIONS[method].join(", ")}`;
   const synonym = SYNONYMS.find(([pattern]) => pattern.test(plain));
-  if (synonym !== undefined) return synonym[1];
+  if (synonym !== undefined && method !== "openServer") return synonym[1];
   const dashed = name.replaceAll(/(?<=[a-z])(?=[A-Z])|_/g, "-");
   const directive = findDirective(name) ?? findDirective(dashed) ?? findDirective(`cluster-${dashed}`);
   return directive && `'${directive}' is a directive and belongs in config`;

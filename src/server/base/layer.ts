@@ -20,6 +20,7 @@ import { Catalog } from "../../search/catalog.ts";
 import { Conditions } from "./conditions.ts";
 import { Gates } from "./gates.ts";
 import { LatencyMonitor } from "./latency-monitor.ts";
+import { adoptOpenedDirectory } from "./opened-directory.ts";
 import { NodeRole } from "./role.ts";
 import { openDirectory, openLog } from "./setup.ts";
 import { Stats } from "./stats.ts";
@@ -32,6 +33,8 @@ export interface BaseLayer {
   readonly isDurable: boolean;
   /** The absolute `dir`, against which relative paths are resolved. */
   readonly directory: string;
+  /** True if `openServer` has used the directory. */
+  readonly isOpenedDirectory: boolean;
   readonly log: Log;
   /** The commands under their original names, which ACL rules use. */
   readonly commands: CommandTable;
@@ -72,6 +75,7 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
 
   const table = renameCommands(commands, config.renames);
   const directory = openDirectory(config);
+  const isOpenedDirectory = isDurable && adoptOpenedDirectory(config, directory);
   const log = openLog(config, directory);
   memory.nowMs = keyTimeMs();
   memory.steadyMs = steadyMs();
@@ -93,6 +97,7 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
     config,
     isDurable,
     directory,
+    isOpenedDirectory,
     log,
     commands,
     table,

@@ -20,6 +20,8 @@ export class NodeStatus {
   isStopped = false;
   /** True while readiness and planned failovers should wait for the process's warm-up. */
   isWarmingUp = false;
+  /** The name of the lock under which `openServer` runs this node. Other processes identify the node by it. */
+  directoryLock: string | undefined;
 
   constructor(private readonly log: Log) {}
 

@@ -1,5 +1,6 @@
 // Builds the lifecycle layer: starting and stopping the node, and all work whose order spans several layers.
 import type { BaseLayer } from "../base/layer.ts";
+import { lockOpenedDirectory } from "../base/opened-directory.ts";
 import { checkClients } from "../connections/client-checks.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import { lazyFree } from "../writes/idle-memory.ts";
@@ -39,6 +40,8 @@ export interface LifecycleLayer {
   readonly shutdown: Shutdown;
   /** See `Node.start`. */
   start(onServing: () => void): Promise<void>;
+  /** See `Node.startOpened`. */
+  startOpened(lockName: string): Promise<void>;
   /** Closes everything immediately, without saving. */
   stop(): void;
 }
@@ -110,8 +113,30 @@ export function createLifecycle(
     status,
     tlsPorts,
   };
-  const stop = (): void => stopAll(lower, metrics, shutdown);
-  return { shutdown, start: (onServing) => startUp(startup, onServing, stop), stop };
+  let releaseDirectory: (() => void) | undefined;
+  const lockDirectory = async (): Promise<void> => {
+    const { release } = await lockOpenedDirectory(lower.base.directory);
+    releaseDirectory = release;
+    status.domain.own({ abort: release });
+  };
+  const stop = (): void => {
+    stopAll(lower, metrics, shutdown);
+    releaseDirectory?.();
+  };
+  return {
+    shutdown,
+    start: (onServing) =>
+      startUp(lower.base.isOpenedDirectory ? { ...startup, lockDirectory } : startup, onServing, stop),
+    startOpened(lockName) {
+      status.directoryLock = lockName;
+      const loadAll = (): boolean => {
+        while (!loadStep());
+        return true;
+      };
+      return startUp({ ...startup, loadStep: loadAll }, () => {}, stop);
+    },
+    stop,
+  };
 }
 
 /** Tasks run in the order of registration. */

@@ -30,6 +30,8 @@ export interface StartupParts {
   readonly replication: NodeReplication;
   readonly cluster: Cluster | undefined;
   readonly sentinel: { start(): void } | undefined;
+  /** Rejects with a StartError if another process uses the directory. */
+  readonly lockDirectory?: () => Promise<void>;
   /** Loads a part of the data. Returns true once all data is in memory. */
   readonly loadStep: (budgetUs?: number) => boolean;
 }
@@ -49,6 +51,7 @@ async function run(parts: StartupParts, onServing: () => void): Promise<void> {
   const { cluster, conditions, replication, status } = parts;
   const { domain } = status;
   conditions.isStarting.value = true;
+  if (parts.lockDirectory !== undefined) await parts.lockDirectory();
   await domain.within(() => listen(parts));
   if (domain.hasEnded) throw new Error("the node stopped during startup");
   const isLoaded = domain.within(() => serve(parts));

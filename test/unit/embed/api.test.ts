@@ -10,6 +10,7 @@ type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 
 
 test("the library's exports match its declarations", () => {
   const isSame: Same<typeof library.startServer, typeof api.startServer> &
+    Same<typeof library.openServer, typeof api.openServer> &
     Same<typeof library.startCluster, typeof api.startCluster> &
     Same<typeof library.startSentinels, typeof api.startSentinels> = true;
   const error: api.StartError = new library.StartError("why");

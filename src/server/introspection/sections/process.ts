@@ -27,7 +27,7 @@ import type { Sections } from "../info.ts";
 export function processSections(
   config: Config,
   tls: NodeTls,
-  status: { readonly isWarmingUp: boolean },
+  status: { readonly isWarmingUp: boolean; readonly directoryLock: string | undefined },
   shutdown: { readonly remainingMs: number | undefined },
 ): Sections<"Server" | "CPU" | "Modules"> {
   const startedAtMs = steadyMs();
@@ -58,6 +58,7 @@ export function processSections(
       ["process_id", processId],
       ["process_supervised", supervisor],
       ["run_id", runId],
+      ...(status.directoryLock === undefined ? [] : [["directory_lock", status.directoryLock] as const]),
       ["tcp_port", config.clientPort],
       ["server_time_usec", Math.floor(us)],
       ["uptime_in_seconds", uptime],

@@ -1,0 +1,17 @@
+// The messages between the application's thread and the worker thread that runs the node.
+import type { ServerRecord } from "./record.ts";
+
+export interface StartMessage extends Omit<ServerRecord, "port"> {
+  readonly dir: string;
+  /** The entry of the lock that the application's thread owns. */
+  readonly lockPath: string;
+  /** Undefined selects a free port. */
+  readonly port: number | undefined;
+}
+
+export type ParentMessage = StartMessage | "stop";
+
+export type WorkerMessage =
+  | { readonly kind: "ready"; readonly port: number }
+  | { readonly kind: "error"; readonly text: string } // the node keeps running
+  | { readonly kind: "stopped"; readonly cause: string | undefined }; // no cause: the requested stop has succeeded

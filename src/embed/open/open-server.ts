@@ -1,0 +1,106 @@
+// Implements `openServer`. All calls for one directory in a thread share one participant, and each gets its own handle.
+import {
+  absolute,
+  checkDirectoryAccess,
+  listDirectory,
+  problemOf,
+  realPath,
+  setMode,
+} from "../../io/disk.ts";
+import { makePrivateDirectory } from "../../io/files/private-output.ts";
+import { canonicalHost, table } from "../../io/intercept/routes.ts";
+import { printError } from "../../io/process.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { threadState } from "../../io/thread-state.ts";
+import { keepAliveUntil } from "../../io/time/keep-alive.ts";
+import type { OpenedServer, OpenOptions } from "../api.ts";
+import { addClientOptions, nodeClientOptions } from "../client-options.ts";
+import { type Caller, Commands } from "./commands.ts";
+import { readSettings, requireSameSettings, type Settings } from "./options.ts";
+import { Participant } from "./participant.ts";
+import { HOST, type ServerRecord, urlOf } from "./record.ts";
+
+/** By real path. It outlasts a hot reload of this module. */
+const directories = threadState("opened-directories", () => new Map<string, OpenedDirectory>());
+
+export async function open(options: OpenOptions): Promise<OpenedServer> {
+  const given = readSettings(options);
+  const settings = { ...given, dir: prepareDirectory(absolute(given.dir)) };
+  const directory = directories.get(settings.dir) ?? new OpenedDirectory(settings);
+  directories.set(settings.dir, directory);
+  return await keepAliveUntil(directory.addHandle(settings));
+}
+
+/** Returns the real path. A directory that has files keeps its mode, because other users may depend on it. */
+function prepareDirectory(dir: string): string {
+  makePrivateDirectory(dir);
+  const problem = checkDirectoryAccess(dir);
+  if (problem !== undefined) throw new StartError(`cannot use dir ${dir}: ${problem}`);
+  if (listDirectory(dir).length === 0) problemOf(() => setMode(dir, 0o700));
+  return realPath(dir);
+}
+
+class OpenedDirectory {
+  readonly #participant: Participant;
+  /** The settings of the open handles that have a callback. */
+  readonly #listeners = new Set<Settings>();
+  #handleCount = 0;
+  #commands: Commands | undefined;
+  #address = "";
+
+  constructor(settings: Settings) {
+    this.#participant = new Participant(settings, {
+      onCrash: (error, port) =>
+        this.#notify(
+          ({ onCrash }) => onCrash?.bind(undefined, error, port),
+          `the server of ${settings.dir} has crashed, and restarts from its files: ${error.message}`,
+        ),
+      onError: (error) => this.#notify(({ onError }) => onError?.bind(undefined, error), error.message),
+    });
+  }
+
+  async addHandle(settings: Settings): Promise<OpenedServer> {
+    this.#handleCount++;
+    if (settings.onCrash ?? settings.onError) this.#listeners.add(settings);
+    try {
+      const record = await this.#participant.opened;
+      requireSameSettings(settings, record);
+      this.#address = `${canonicalHost(HOST)} ${record.port}`;
+      table.embeddedAddresses.set(this.#address, globalThis); // exempts the address from slotmesh/intercept
+      return this.#createHandle(settings, record);
+    } catch (error) {
+      await this.#removeHandle(settings);
+      throw error;
+    }
+  }
+
+  #createHandle(settings: Settings, record: ServerRecord): OpenedServer {
+    const { port, password } = record;
+    const address = { host: HOST, port, url: urlOf(record) };
+    const target = { host: HOST, port, password };
+    const commands = (this.#commands ??= new Commands(target, settings.timeoutMs, this.#participant));
+    const caller: Caller = { isClosed: false, blockedLinks: new Set() };
+    let closing: Promise<void> | undefined;
+    const close = (): Promise<void> =>
+      (closing ??= keepAliveUntil(commands.release(caller).then(() => this.#removeHandle(settings))));
+    const command = ((...call: unknown[]) => commands.run(call, caller)) as OpenedServer["command"];
+    const handle = { ...address, dir: settings.dir, command, close, [Symbol.asyncDispose]: close };
+    return addClientOptions(handle, () => nodeClientOptions(address, { login: { password } }));
+  }
+
+  async #removeHandle(settings: Settings): Promise<void> {
+    this.#listeners.delete(settings);
+    if (--this.#handleCount > 0) return;
+    directories.delete(settings.dir);
+    table.embeddedAddresses.delete(this.#address);
+    this.#commands?.close();
+    await this.#participant.close();
+  }
+
+  /** Runs each callback outside the participant's call stack, or prints the message if no handle has a callback. */
+  #notify(callbackOf: (settings: Settings) => (() => void) | undefined, message: string): void {
+    const callbacks = [...this.#listeners].flatMap((settings) => callbackOf(settings) ?? []);
+    for (const callback of callbacks) queueMicrotask(callback);
+    if (callbacks.length === 0) printError(`slotmesh: ${message}\n`);
+  }
+}

@@ -1,0 +1,175 @@
+// This thread's part in serving one directory. Each round tries the directory's lock. The owner runs the node until
+// it stops. Every other participant verifies the owner's server, and then waits until the lock is released.
+import { basename } from "node:path";
+import { tryQuery } from "../../client/command-link.ts";
+import { readInfo } from "../../client/info.ts";
+import { processMs } from "../../io/clock.ts";
+import { lockDirectory, type OwnedLock, type TakenLock } from "../../io/directory-lock.ts";
+import { makePrivateDirectory } from "../../io/files/private-output.ts";
+import { randomFraction, randomHex } from "../../io/random.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { backoff } from "../../io/time/polling.ts";
+import { startTimeout } from "../../io/time/real-time.ts";
+import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
+import { rethrowWithPath } from "../handle.ts";
+import { requireSameSettings, type Settings } from "./options.ts";
+import { HOST, readRecord, type ServerRecord, urlOf } from "./record.ts";
+import { startThread } from "./thread.ts";
+
+const PASSWORD_BYTES = 24;
+/** The longest random delay before a round, by the number of recent failures. It separates simultaneous candidates. */
+const roundDelayMs = backoff(30, 2, 5000);
+/** A round that lasts this long resets the number of failures. */
+const STABLE_MS = 10_000;
+const probeDelayMs = backoff(20, 1.1, 500);
+
+export interface ParticipantListener {
+  onCrash(error: Error, port: number): void;
+  onError(error: Error): void;
+}
+
+export class Participant {
+  /** Resolves when the server first answers. Rejects with a StartError, after which the participant is closed. */
+  readonly opened: Promise<ServerRecord>;
+  /** The reason why the server is unavailable, if it is known. */
+  problem: string | undefined;
+  /** Set once `opened` has resolved. */
+  #record: ServerRecord | undefined;
+  #resolveOpened!: (record: ServerRecord) => void;
+  #failures = 0;
+  #isClosed = false;
+  /** Ends the current wait, or stops the node. */
+  #interrupt: () => void = () => {};
+  readonly #deadlineMs: number;
+  readonly #finished: Promise<void>;
+
+  constructor(
+    private readonly settings: Settings,
+    private readonly listener: ParticipantListener,
+  ) {
+    this.#deadlineMs = processMs() + settings.timeoutMs;
+    const answered = new Promise<ServerRecord>((resolve) => (this.#resolveOpened = resolve));
+    this.#finished = this.#run();
+    this.opened = Promise.race([answered, this.#finished.then(() => answered)]);
+  }
+
+  /** Resolves when the lock is released. Rejects if this thread's node could not sync its files. */
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#interrupt();
+    return this.#finished;
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isClosed) {
+      const startedAtMs = processMs();
+      try {
+        await this.#runRound().catch(rethrowWithPath);
+      } catch (error) {
+        if (this.#record === undefined || (this.#isClosed && !(error instanceof StartError))) throw error;
+        this.#onFailure(error as Error);
+      }
+      if (processMs() - startedAtMs > STABLE_MS) this.#failures = 0;
+      await this.#sleep(randomFraction() * roundDelayMs(this.#failures));
+    }
+  }
+
+  async #runRound(): Promise<void> {
+    const { dir } = this.settings;
+    makePrivateDirectory(dir);
+    const lock = await lockDirectory(lockFolderOf(dir), SHARED_PURPOSE);
+    if (lock.kind === "owned") await this.#serve(lock).finally(lock.release);
+    else await this.#standBy(lock).finally(lock.stopWatching);
+  }
+
+  async #serve(lock: OwnedLock): Promise<void> {
+    if (this.#isClosed) return;
+    const { dir, config } = this.settings;
+    const known = this.#record ?? readRecord(dir);
+    const password = known?.password ?? randomHex(PASSWORD_BYTES);
+    let servedPort: number | undefined;
+    const thread = startThread(
+      { dir, config, password, port: this.settings.port ?? known?.port, lockPath: lock.path },
+      {
+        onReady: (port) => {
+          servedPort = port;
+          // Not earlier: an owner on another machine looks stale too, until the node has its file lock.
+          lock.removeStaleEntries();
+          this.#onAvailable({ port, password, config });
+        },
+        onError: (text) => this.listener.onError(new Error(text)),
+      },
+    );
+    this.#interrupt = thread.stop;
+    const cause = await thread.exited;
+    if (cause === undefined) return;
+    if (servedPort === undefined) throw new StartError(cause);
+    if (this.#isClosed) throw new Error(cause);
+    this.#failures++;
+    this.listener.onCrash(new Error(cause), servedPort);
+  }
+
+  async #standBy(owner: TakenLock): Promise<void> {
+    const { dir, timeoutMs } = this.settings;
+    if (owner.purpose !== SHARED_PURPOSE || owner.isInOtherNetwork) throw directoryInUse(dir, owner);
+    const watch = { isReleased: false };
+    void owner.released.then(() => (watch.isReleased = true));
+    for (let probes = 0; !watch.isReleased && !this.#isClosed; probes++) {
+      const record = await probe(dir, owner);
+      if (record !== undefined) {
+        this.#onAvailable(record);
+        return await this.#waitFor(owner.released);
+      }
+      if (this.#record === undefined && processMs() > this.#deadlineMs)
+        throw new StartError(
+          `process ${owner.processId} has ${dir} open, but its server has not answered for ${timeoutMs / 1000} s: ` +
+            "resume or stop that process, or raise timeoutMs if it is loading much data",
+        );
+      await this.#sleep(probeDelayMs(probes));
+    }
+  }
+
+  /** Throws a StartError if a process with other options has started the server. */
+  #onAvailable(record: ServerRecord): void {
+    if (this.#record !== undefined && urlOf(record) !== urlOf(this.#record))
+      throw new StartError(`another process has given ${this.settings.dir} a new URL: restart this process`);
+    requireSameSettings(this.settings, record);
+    this.problem = undefined;
+    this.#resolveOpened((this.#record = record));
+  }
+
+  #onFailure(error: Error): void {
+    this.#failures++;
+    if (error.message !== this.problem && !this.#isClosed) this.listener.onError(error);
+    this.problem = error.message;
+  }
+
+  async #sleep(delayMs: number): Promise<void> {
+    let wake!: () => void;
+    const elapsed = new Promise<void>((resolve) => (wake = resolve));
+    const timeout = startTimeout(wake, delayMs);
+    timeout.unref();
+    await this.#waitFor(elapsed);
+    timeout.cancel();
+  }
+
+  /** Waits for the event, or until `close`. */
+  #waitFor(event: Promise<void>): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#isClosed) resolve();
+      this.#interrupt = resolve;
+      void event.then(resolve);
+    });
+  }
+}
+
+/**
+ * Resolves to the record if the lock's owner answers at its URL. The password does not identify the server, because a
+ * copy of the directory has the same URL.
+ */
+async function probe(dir: string, owner: TakenLock): Promise<ServerRecord | undefined> {
+  const record = readRecord(dir);
+  const info = record && (await tryQuery({ host: HOST, ...record }, (link) => readInfo(link, "server")));
+  // Read the file again: the owner may have updated it just before it began to answer.
+  return info?.get("directory_lock") === basename(owner.path) ? readRecord(dir) : undefined;
+}

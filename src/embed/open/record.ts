@@ -1,0 +1,60 @@
+// The file open-server.json, which contains the URL and the directives of the latest server. Only the owner of the
+// directory's lock writes it.
+import { exists, readBeforeRewrite } from "../../io/disk.ts";
+import { updatePrivateFile } from "../../io/files/private-file.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { recordPathOf } from "../../server/base/opened-directory.ts";
+
+export const HOST = "127.0.0.1";
+const URL_FORM = /^redis:\/\/default:([\w-]+)@127\.0\.0\.1:([1-9]\d{0,4})$/;
+
+/** The same in every directory. Cluster mode is off, because the cluster bus would accept peers without the password. */
+export const FIXED_DIRECTIVES: Readonly<Record<string, string>> = {
+  bind: HOST,
+  "cluster-enabled": "no",
+  replicaof: "no one",
+  appendonly: "yes",
+  appenddirname: "appendonlydir",
+  appendfilename: "appendonly.aof",
+  dbfilename: "dump.rdb",
+};
+
+export interface ServerRecord {
+  readonly port: number;
+  readonly password: string;
+  /** The arguments of each directive in the option `config`. */
+  readonly config: Readonly<Record<string, readonly string[]>>;
+}
+
+/** The URL names the user, because redis-cli would send an empty name. */
+export const urlOf = ({ password, port }: ServerRecord): string =>
+  `redis://default:${password}@${HOST}:${port}`;
+
+/** Returns undefined if the file does not exist. Throws a DiskError, or a StartError if the file is damaged. */
+export function readRecord(dir: string): ServerRecord | undefined {
+  const path = recordPathOf(dir);
+  if (!exists(path)) return undefined;
+  const record = parseRecord(toUnicode(readBeforeRewrite(path)).trim());
+  if (record !== undefined) return record;
+  throw new StartError(
+    `${path} is damaged: stop every process that has the directory open, and delete that file. The server then keeps its data and gets a new URL`,
+  );
+}
+
+function parseRecord(text: string): ServerRecord | undefined {
+  try {
+    const { url, config } = JSON.parse(text) as { url: string; config: ServerRecord["config"] };
+    const [, password, port] = URL_FORM.exec(url) ?? [];
+    const isValid = Number(port) <= 65_535 && Object.values(config).every(Array.isArray);
+    return isValid ? { port: Number(port), password: password!, config } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Writes nothing if the record is unchanged, so that a server can start on a full disk. Throws DiskError. */
+export function writeRecord(dir: string, record: ServerRecord): void {
+  const text = JSON.stringify({ url: urlOf(record), config: record.config }, undefined, 2);
+  updatePrivateFile(recordPathOf(dir), fromUnicode(`${text}\n`));
+}

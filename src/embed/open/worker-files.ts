@@ -1,0 +1,66 @@
+// Prepares the directory for the node of a worker thread, and restricts how that thread creates files.
+import { appendFileSync } from "node:fs";
+import { join } from "node:path";
+import { isSocketEntry } from "../../io/directory-lock.ts";
+import { attempt, exists, listDirectory, problemOf, readBeforeRewrite, setMode } from "../../io/disk.ts";
+import { fs, replaceFileSystem } from "../../io/files/file-system.ts";
+import { lockFile } from "../../io/lock.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { recordPathOf } from "../../server/base/opened-directory.ts";
+import { warn } from "../validation/warnings.ts";
+
+/** A node that has data in the directory has locked at least one of these files. */
+const NODE_LOCKS = ["appendonly.aof.lock", "dump.rdb.lock", "nodes.conf.lock"];
+
+/** Throws if the lock is gone. Another process may then own a new directory at the same path. */
+export function requireLock(lockPath: string): void {
+  if (!exists(lockPath)) throw new Error("the directory or its lock was deleted or moved");
+}
+
+/**
+ * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an
+ * alternative, because it applies to the whole process.
+ */
+export function restrictFileSystem(lockPath: string): void {
+  const real = fs;
+  const withLock = <T>(call: () => T): T => {
+    requireLock(lockPath);
+    return call();
+  };
+  replaceFileSystem({
+    ...real,
+    openSync: (path, flags) => withLock(() => real.openSync(path, flags, 0o600)),
+    mkdirSync: (path, options) => withLock(() => real.mkdirSync(path, { ...options, mode: 0o700 })),
+    appendFileSync: (path, data) => appendFileSync(path, data, { mode: 0o600 }),
+  });
+}
+
+/** Makes the files that an ordinary server has left private. A file of another user keeps its mode. */
+export function makeFilesPrivate(dir: string): void {
+  const aof = join(dir, "appendonlydir");
+  const files = ["dump.rdb", "node.log", "nodes.conf", ...NODE_LOCKS].map((name) => join(dir, name));
+  for (const path of [...files, ...listDirectory(aof).map((name) => join(aof, name))])
+    problemOf(() => setMode(path, 0o600));
+  problemOf(() => setMode(aof, 0o700));
+}
+
+/**
+ * Throws a StartError if the files belong to a node that the directory's lock does not exclude: a node that started
+ * before the first `openServer`, a node on another machine, or a member of a cluster.
+ */
+export function refuseOtherNodes(dir: string, lockPath: string): void {
+  const needsFlock = !exists(recordPathOf(dir)) || (process.platform === "linux" && !isSocketEntry(lockPath));
+  for (const path of NODE_LOCKS.map((name) => join(dir, name)).filter(exists)) {
+    const lock = attempt(path, () => lockFile(path));
+    if (lock === undefined)
+      throw new StartError(
+        `${dir} is in use by a slotmesh server or by another container: stop it, or use another directory`,
+      );
+    lock.release();
+    if (needsFlock && !lock.isExclusive)
+      warn(`this system has no flock: make sure that no slotmesh server or other container uses ${dir}`);
+  }
+  const members = readBeforeRewrite(join(dir, "nodes.conf")).match(/^[\da-f]{40} /gm) ?? [];
+  if (members.length > 1)
+    throw new StartError(`${dir} belongs to a node of a cluster: use another directory, and slotmesh import`);
+}
