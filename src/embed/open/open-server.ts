@@ -18,7 +18,7 @@ import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { type Caller, Commands } from "./commands.ts";
 import { readSettings, requireSameSettings, type Settings } from "./options.ts";
 import { Participant } from "./participant.ts";
-import { HOST, type ServerRecord, urlOf } from "./record.ts";
+import { HOST, type ServerRecord, targetOf, urlOf } from "./record.ts";
 
 /** By real path. It outlasts a hot reload of this module. */
 const directories = threadState("opened-directories", () => new Map<string, OpenedDirectory>());
@@ -77,8 +77,11 @@ class OpenedDirectory {
   #createHandle(settings: Settings, record: ServerRecord): OpenedServer {
     const { port, password } = record;
     const address = { host: HOST, port, url: urlOf(record) };
-    const target = { host: HOST, port, password };
-    const commands = (this.#commands ??= new Commands(target, settings.timeoutMs, this.#participant));
+    const commands = (this.#commands ??= new Commands(
+      targetOf(record),
+      settings.timeoutMs,
+      this.#participant,
+    ));
     const caller: Caller = { isClosed: false, blockedLinks: new Set() };
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> =>

@@ -1,11 +1,11 @@
 // This thread's part in serving one directory. Each round tries the directory's lock. The owner runs the node until
 // it stops. Every other participant verifies the owner's server, and then waits until the lock is released.
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 import { tryQuery } from "../../client/command-link.ts";
 import { readInfo } from "../../client/info.ts";
 import { processMs } from "../../io/clock.ts";
 import { lockDirectory, type OwnedLock, type TakenLock } from "../../io/directory-lock.ts";
-import { makePrivateDirectory } from "../../io/files/private-output.ts";
+import { exists } from "../../io/disk.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { backoff } from "../../io/time/polling.ts";
@@ -13,7 +13,7 @@ import { startTimeout } from "../../io/time/real-time.ts";
 import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
 import { rethrowWithPath } from "../handle.ts";
 import { requireSameSettings, type Settings } from "./options.ts";
-import { HOST, readRecord, type ServerRecord, urlOf } from "./record.ts";
+import { AOF_FOLDER, readRecord, type ServerRecord, targetOf, urlOf } from "./record.ts";
 import { startThread } from "./thread.ts";
 
 const PASSWORD_BYTES = 24;
@@ -76,7 +76,9 @@ export class Participant {
 
   async #runRound(): Promise<void> {
     const { dir } = this.settings;
-    makePrivateDirectory(dir);
+    // The application must not continue with an empty server, for example after its volume was unmounted.
+    if (this.#record !== undefined && !exists(join(dir, AOF_FOLDER)))
+      throw new StartError(`the data in ${dir} was deleted or moved: put it back, or restart this process`);
     const lock = await lockDirectory(lockFolderOf(dir), SHARED_PURPOSE);
     if (lock.kind === "owned") await this.#serve(lock).finally(lock.release);
     else await this.#standBy(lock).finally(lock.stopWatching);
@@ -165,11 +167,11 @@ export class Participant {
 
 /**
  * Resolves to the record if the lock's owner answers at its URL. The password does not identify the server, because a
- * copy of the directory has the same URL.
+ * clone of the volume, mounted at the same path, has the same URL.
  */
 async function probe(dir: string, owner: TakenLock): Promise<ServerRecord | undefined> {
   const record = readRecord(dir);
-  const info = record && (await tryQuery({ host: HOST, ...record }, (link) => readInfo(link, "server")));
+  const info = record && (await tryQuery(targetOf(record), (link) => readInfo(link, "server")));
   // Read the file again: the owner may have updated it just before it began to answer.
   return info?.get("directory_lock") === basename(owner.path) ? readRecord(dir) : undefined;
 }

@@ -1,12 +1,15 @@
 // The file open-server.json, which contains the URL and the directives of the latest server. Only the owner of the
 // directory's lock writes it.
-import { exists, readBeforeRewrite } from "../../io/disk.ts";
+import type { Target } from "../../client/resp-client.ts";
+import { attempt, exists, readBeforeRewrite } from "../../io/disk.ts";
+import { fs } from "../../io/files/file-system.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 
 export const HOST = "127.0.0.1";
+export const AOF_FOLDER = "appendonlydir";
 const URL_FORM = /^redis:\/\/default:([\w-]+)@127\.0\.0\.1:([1-9]\d{0,4})$/;
 
 /** The same in every directory. Cluster mode is off, because the cluster bus would accept peers without the password. */
@@ -15,7 +18,7 @@ export const FIXED_DIRECTIVES: Readonly<Record<string, string>> = {
   "cluster-enabled": "no",
   replicaof: "no one",
   appendonly: "yes",
-  appenddirname: "appendonlydir",
+  appenddirname: AOF_FOLDER,
   appendfilename: "appendonly.aof",
   dbfilename: "dump.rdb",
 };
@@ -31,23 +34,40 @@ export interface ServerRecord {
 export const urlOf = ({ password, port }: ServerRecord): string =>
   `redis://default:${password}@${HOST}:${port}`;
 
-/** Returns undefined if the file does not exist. Throws a DiskError, or a StartError if the file is damaged. */
+export const targetOf = ({ password, port }: ServerRecord): Target => ({ host: HOST, port, password });
+
+/** Identifies the directory. Another mount point changes only the path, and a restore in place only the inode. */
+interface Origin {
+  readonly path: string;
+  readonly inode: number;
+}
+
+const originOf = (dir: string): Origin => ({ path: dir, inode: attempt(dir, () => fs.statSync(dir).ino) });
+
+/**
+ * Returns undefined if the file does not exist, or if the directory is a copy: with the same URL, the original's clients
+ * could reach the copy during a takeover. Throws a DiskError, or a StartError if the file is damaged.
+ */
 export function readRecord(dir: string): ServerRecord | undefined {
   const path = recordPathOf(dir);
   if (!exists(path)) return undefined;
   const record = parseRecord(toUnicode(readBeforeRewrite(path)).trim());
-  if (record !== undefined) return record;
-  throw new StartError(
-    `${path} is damaged: stop every process that has the directory open, and delete that file. The server then keeps its data and gets a new URL`,
-  );
+  if (record === undefined)
+    throw new StartError(
+      `${path} is damaged: stop every process that has the directory open, and delete that file. The server then keeps its data and gets a new URL`,
+    );
+  return record.path === dir || record.inode === originOf(dir).inode ? record : undefined;
 }
 
-function parseRecord(text: string): ServerRecord | undefined {
+function parseRecord(text: string): (ServerRecord & Origin) | undefined {
   try {
-    const { url, config } = JSON.parse(text) as { url: string; config: ServerRecord["config"] };
+    const { url, config, path, inode } = JSON.parse(text) as Origin & {
+      url: string;
+      config: ServerRecord["config"];
+    };
     const [, password, port] = URL_FORM.exec(url) ?? [];
     const isValid = Number(port) <= 65_535 && Object.values(config).every(Array.isArray);
-    return isValid ? { port: Number(port), password: password!, config } : undefined;
+    return isValid ? { port: Number(port), password: password!, config, path, inode } : undefined;
   } catch {
     return undefined;
   }
@@ -55,6 +75,6 @@ function parseRecord(text: string): ServerRecord | undefined {
 
 /** Writes nothing if the record is unchanged, so that a server can start on a full disk. Throws DiskError. */
 export function writeRecord(dir: string, record: ServerRecord): void {
-  const text = JSON.stringify({ url: urlOf(record), config: record.config }, undefined, 2);
+  const text = JSON.stringify({ url: urlOf(record), config: record.config, ...originOf(dir) }, undefined, 2);
   updatePrivateFile(recordPathOf(dir), fromUnicode(`${text}\n`));
 }

@@ -8,14 +8,13 @@ import { lockFile } from "../../io/lock.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 import { warn } from "../validation/warnings.ts";
+import { AOF_FOLDER } from "./record.ts";
 
 /** A node that has data in the directory has locked at least one of these files. */
 const NODE_LOCKS = ["appendonly.aof.lock", "dump.rdb.lock", "nodes.conf.lock"];
 
-/** Throws if the lock is gone. Another process may then own a new directory at the same path. */
-export function requireLock(lockPath: string): void {
-  if (!exists(lockPath)) throw new Error("the directory or its lock was deleted or moved");
-}
+/** Another process may then own a new directory at the same path, so the node must stop. */
+export const LOCK_LOST = "the directory or its lock was deleted or moved";
 
 /**
  * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an
@@ -24,7 +23,7 @@ export function requireLock(lockPath: string): void {
 export function restrictFileSystem(lockPath: string): void {
   const real = fs;
   const withLock = <T>(call: () => T): T => {
-    requireLock(lockPath);
+    if (!exists(lockPath)) throw new Error(LOCK_LOST);
     return call();
   };
   replaceFileSystem({
@@ -37,7 +36,7 @@ export function restrictFileSystem(lockPath: string): void {
 
 /** Makes the files that an ordinary server has left private. A file of another user keeps its mode. */
 export function makeFilesPrivate(dir: string): void {
-  const aof = join(dir, "appendonlydir");
+  const aof = join(dir, AOF_FOLDER);
   const files = ["dump.rdb", "node.log", "nodes.conf", ...NODE_LOCKS].map((name) => join(dir, name));
   for (const path of [...files, ...listDirectory(aof).map((name) => join(aof, name))])
     problemOf(() => setMode(path, 0o600));

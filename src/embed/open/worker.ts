@@ -6,7 +6,7 @@ import type { Config } from "../../config/config.ts";
 import { DIRECTIVES, type Name } from "../../config/directives.ts";
 import { withStartError } from "../../config/start.ts";
 import { every } from "../../io/clock.ts";
-import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
+import { DiskError, exists, pathAndReasonOf } from "../../io/disk.ts";
 import { onUncaught } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
@@ -17,7 +17,7 @@ import { withFreePort } from "../nodes/ports.ts";
 import { warn } from "../validation/warnings.ts";
 import type { ParentMessage, StartMessage, WorkerMessage } from "./messages.ts";
 import { FIXED_DIRECTIVES, writeRecord } from "./record.ts";
-import { makeFilesPrivate, refuseOtherNodes, requireLock, restrictFileSystem } from "./worker-files.ts";
+import { LOCK_LOST, makeFilesPrivate, refuseOtherNodes, restrictFileSystem } from "./worker-files.ts";
 
 const LOCK_CHECK_MS = 100;
 
@@ -60,7 +60,7 @@ async function start(message: StartMessage): Promise<void> {
   });
   writeRecord(dir, { ...message, port: started.port });
   makeFilesPrivate(dir);
-  started.domain.within(() => every(LOCK_CHECK_MS, () => requireLock(lockPath)));
+  started.domain.within(() => every(LOCK_CHECK_MS, () => exists(lockPath) || finish(LOCK_LOST)));
   started.onCrash = (cause) => finish(reasonOf(cause));
   started.onShutdown = () => {
     started.stop();
