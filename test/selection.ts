@@ -33,6 +33,7 @@ export const SELECTED: readonly string[] = [
   "e2e/embed/field-expiry.test.ts",
   "e2e/embed/first-start.test.ts",
   "e2e/embed/modules.test.ts",
+  "e2e/embed/open/handle.test.ts",
   "e2e/embed/state/",
   "e2e/hosts/three-hosts.test.ts",
   "e2e/intercept/handles.test.ts",

@@ -1,0 +1,181 @@
+// Tests the directory of openServer: its permissions, damaged files, disk errors, and other servers that use it.
+import { expect, test } from "bun:test";
+import * as fs from "node:fs";
+import { openServer, type OpenOptions, startCluster, startServer } from "../../../../src/embed/index.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { canMount, command, smallDisk } from "../../../support/persistence/disks.ts";
+import { freePort } from "../../../support/ports.ts";
+import { spawn } from "../../../support/process.ts";
+import { redisCli, ROOT } from "../../../support/servers.ts";
+import { tempDir } from "../../../support/temp.ts";
+
+const scope = fileScope();
+const diskTest = test.skipIf(!(await canMount(smallDisk)));
+
+/** Returns the options of a closed directory that contains one key. */
+async function withKey(dir = tempDir(scope)) {
+  await using server = await openServer({ dir, port: await freePort() });
+  await server.command("SET", "key", "value");
+  return { dir, port: server.port };
+}
+
+/** Returns the key, or the error of openServer. */
+async function readKey(options: OpenOptions) {
+  try {
+    await using server = await openServer(options);
+    return await server.command("GET", "key");
+  } catch (error) {
+    return String(error);
+  }
+}
+
+const sharedFiles = (dir: string) =>
+  [".", ...fs.readdirSync(dir, { recursive: true })].filter(
+    (name) => fs.statSync(`${dir}/${name}`).mode & 0o77,
+  );
+
+test("only the owner can read the files", async () => {
+  const dir = tempDir(scope);
+  fs.chmodSync(dir, 0o755);
+  await using server = await openServer({ dir, port: await freePort() });
+  await server.command("SAVE");
+  await server.command("BGREWRITEAOF");
+  await eventually(async () => (await server.command<string>("INFO")).includes("aof_rewrite_in_progress:0"));
+  await eventually(() => sharedFiles(dir).length === 0); // the old AOF is deleted in the background
+});
+
+test("the directory of an ordinary server is refused while it runs, and then opens with its data", async () => {
+  const options = { dir: tempDir(scope), port: await freePort() };
+  await using server = await startServer({ dir: options.dir });
+  await server.command("SET", "key", "value");
+  expect(await readKey(options)).toContain("in use by a slotmesh server");
+  await server.stop();
+  expect(await readKey(options)).toBe("value");
+  expect(sharedFiles(options.dir)).toEqual([]);
+  await server.restart();
+  await server.command("SET", "key", "newer");
+  await server.kill();
+  expect(await readKey(options)).toBe("newer");
+});
+
+test("without flock, slotmesh server and openServer exclude each other and share the data", async () => {
+  const options = await withKey();
+  const port = await freePort();
+  const program = [...WITHOUT_FLOCK, Bun.which("node")!, `${ROOT}dist/main.js`, "server", "--warm-up", "no"];
+  const serve = (...flags: string[]) =>
+    spawn(scope, [...program, "--dir", options.dir, "--port", `${port}`, ...flags]);
+  const opened = await openServer(options);
+  expect((await serve().exited).output).toContain(`in use by openServer in process ${process.pid}`);
+  await opened.close();
+  expect((await serve("--appendonly", "no").exited).output).toContain("remove 'appendonly no'");
+  const server = serve();
+  await server.waitForOutput("Ready to accept");
+  expect(await redisCli(["-p", port, "getset", "key", "newer"])).toBe("value\n");
+  expect(await readKey(options)).toContain(`in use by a slotmesh server in process ${server.pid}`);
+  await server.stop();
+  expect(await readKey(options)).toBe("newer");
+});
+
+test("the directory of a cluster node is refused", async () => {
+  const cluster = await startCluster({ masters: 2, replicas: 0, dir: tempDir(scope) });
+  await cluster.stop();
+  expect(await readKey({ dir: cluster.nodes[0]!.dir })).toContain("belongs to a node of a cluster");
+});
+
+test("a copy of the directory gets its own URL", async () => {
+  const [options, dir] = [await withKey(), tempDir(scope)];
+  fs.cpSync(options.dir, dir, { recursive: true });
+  await using original = await openServer(options);
+  await original.command("SET", "key", "newer");
+  await using copy = await openServer({ dir });
+  expect(await copy.command("GET", "key")).toBe("value");
+  expect(new URL(copy.url).password).not.toBe(new URL(original.url).password);
+});
+
+test("a port that another program took is named, and the option moves the server", async () => {
+  const { dir, port } = await withKey();
+  using program = Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } });
+  expect(await readKey({ dir })).toContain(`another program uses port ${program.port}`);
+  expect(await readKey({ dir, port: await freePort() })).toBe("value");
+  expect(await readKey({ dir })).toBe("value");
+});
+
+test("a damaged AOF is named and left unchanged", async () => {
+  const options = await withKey();
+  const path = `${options.dir}/appendonlydir/appendonly.aof.1.incr.aof`;
+  const intact = fs.readFileSync(path, "latin1");
+  const damaged = intact.replace("*3", "?3");
+  fs.writeFileSync(path, damaged, "latin1");
+  expect(await readKey(options)).toContain(
+    `StartError: Bad file format reading the append only file ${path}`,
+  );
+  expect(fs.readFileSync(path, "latin1")).toBe(damaged);
+  fs.writeFileSync(path, `${intact}*3\r\n$3\r\nSE`, "latin1");
+  expect(await readKey(options)).toBe("value");
+});
+
+test("a damaged record can be deleted", async () => {
+  const options = await withKey();
+  const path = `${options.dir}/open-server.json`;
+  for (const text of ["", "null", '{"url":"redis://127.0.0.1:1","config":{}}']) {
+    fs.writeFileSync(path, text);
+    expect(await readKey(options)).toContain(`${path} is damaged`);
+  }
+  fs.rmSync(path);
+  expect(await readKey(options)).toBe("value");
+});
+
+test("a node stops when its directory is moved, and resumes when the directory is back", async () => {
+  const options = await withKey(`${tempDir(scope)}/data`);
+  const messages: string[] = [];
+  const report = ({ message }: Error) => void messages.push(message);
+  await using server = await openServer({ ...options, onCrash: report, onError: report });
+  fs.renameSync(options.dir, `${options.dir}.old`);
+  await eventually(() => messages.length === 2);
+  expect(messages).toEqual([
+    expect.stringContaining("deleted or moved"),
+    expect.stringContaining("put it back"),
+  ]);
+  fs.renameSync(`${options.dir}.old`, options.dir);
+  expect(await server.command("GET", "key")).toBe("value");
+});
+
+test.skipIf(process.getuid?.() !== 0)("root does not serve another user's directory", async () => {
+  const options = await withKey();
+  await command("chown", "-R", "12345", options.dir);
+  expect(await readKey(options)).toContain("belongs to user 12345");
+  expect(fs.readdirSync(`${options.dir}/open-server.lock`)).toEqual([]);
+});
+
+diskTest("a read-only disk is named", async () => {
+  const options = await withKey(await smallDisk(scope));
+  await eventually(() => command("mount", "-o", "remount,ro", options.dir).then(() => true));
+  for (const dir of [options.dir, `${options.dir}/new`])
+    expect(await readKey({ dir })).toMatch(/^StartError: .*Read-only file system/);
+});
+
+diskTest.each(["everysec", "always"])(
+  "a full disk loses no acknowledged write with %s",
+  async (appendfsync) => {
+    const disk = await smallDisk(scope, 4);
+    const options = { dir: `${disk}/data`, port: await freePort(), config: { appendfsync } };
+    fs.writeFileSync(`${disk}/ballast`, Buffer.alloc(2_000_000));
+    const push = 'server.command("RPUSH", "list", "x".repeat(50000))';
+    const first = new Opener(scope, options);
+    let acknowledged = 0;
+    while (await first.evaluate(push).catch(() => false)) acknowledged++;
+    expect(acknowledged).toBeGreaterThan(10);
+    await first.child.waitForOutput(/slotmesh: .*No space left on device/);
+    if (appendfsync === "everysec")
+      await expect(first.evaluate(push)).rejects.toThrow(/MISCONF.*No space left/);
+    await first.child.stop("SIGKILL");
+    expect(() => fs.appendFileSync(`${disk}/ballast`, Buffer.alloc(2_000_000))).toThrow("ENOSPC");
+    expect(await readKey({ dir: `${disk}/new`, port: options.port })).toContain("No space left on device");
+    const second = new Opener(scope, options);
+    expect(await second.command("LLEN", "list")).toBe(acknowledged);
+    fs.rmSync(`${disk}/ballast`);
+    expect(await second.evaluate(push)).toBe(acknowledged + 1);
+  },
+);

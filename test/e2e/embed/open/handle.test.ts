@@ -1,0 +1,98 @@
+// Tests the options and the handle of openServer, within one process.
+import { expect, test } from "bun:test";
+import { Redis } from "ioredis";
+import { createClient } from "redis";
+import { type OpenOptions, openServer, StartError } from "../../../../src/embed/index.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { freePort } from "../../../support/ports.ts";
+import { tempDir } from "../../../support/temp.ts";
+
+const scope = fileScope();
+const newOptions = async () => ({ dir: tempDir(scope), port: await freePort() });
+const messageOf = (work: Promise<unknown>) => work.then(String, (error: Error) => error.message);
+
+test("clients need the password, which the URL and the client options contain", async () => {
+  await using server = await openServer(await newOptions());
+  expect(server.url).toMatch(/^redis:\/\/default:[\da-f]{48}@127\.0\.0\.1:\d+$/);
+  const anonymous = { host: server.host, port: server.port, protocol: 2, enableReadyCheck: false } as const;
+  const clients = [new Redis(server.url), new Redis(server.ioredisOptions), new Redis(anonymous)];
+  const replies = await Promise.all(clients.map((client) => messageOf(client.dbsize())));
+  for (const client of clients) client.disconnect();
+  expect(replies).toEqual(["0", "0", "NOAUTH Authentication required."]);
+  const client = await createClient(server.nodeRedisOptions).connect();
+  expect(await client.configGet("bind")).toEqual({ bind: "127.0.0.1" });
+  client.destroy();
+  for (const pair of ["appendonly no", "requirepass x", "bind 127.0.0.2", `port ${await freePort()}`])
+    expect(await messageOf(server.command("CONFIG", "SET", ...pair.split(" ")))).toContain("immutable");
+});
+
+test("calls run in order, and a blocked call delays none", async () => {
+  await using server = await openServer(await newOptions());
+  const bytes = new Uint8Array([0, 255]);
+  const popped = server.command("BLPOP", "list", 0);
+  const counts = Array.from({ length: 1000 }, (_, i) => i + 1);
+  expect(await Promise.all(counts.map(() => server.command("INCR", "n")))).toEqual(counts);
+  await server.command("RPUSH", "list", bytes);
+  expect(await popped).toEqual(["list", bytes]);
+  expect(await server.command("WAITAOF", 1, 0, 0)).toEqual([1, 0]);
+  expect(await messageOf(server.command("LPOP", "n"))).toStartWith("WRONGTYPE");
+  expect(await messageOf(server.command("SELECT", 1))).toContain("use a client library");
+});
+
+test("handles share a server until the last one is closed", async () => {
+  const options = await newOptions();
+  const [first, second] = await Promise.all([openServer(options), openServer({ dir: `${options.dir}/.` })]);
+  expect(await messageOf(openServer({ ...options, config: { hz: 20 } }))).toContain("different config.hz");
+  const blocked = messageOf(first.command("BLPOP", "list", 0));
+  await eventually(async () => (await second.command<string>("INFO")).includes("blocked_clients:1"));
+  await Promise.all([first.close(), first.close()]);
+  expect(await blocked).toContain("closed");
+  expect(await messageOf(first.command("PING"))).toContain("is closed");
+  void second.command("SET", "key", "not awaited");
+  await second.close();
+  await using third = await openServer({ dir: options.dir, config: { hz: 20, appendonly: true } });
+  expect([third.url, await third.command("GET", "key")]).toEqual([first.url, "not awaited"]);
+});
+
+test("a restart notifies the application, and restores indexes and functions before any reply", async () => {
+  const crashes: unknown[] = [];
+  const onCrash = (error: Error, port: number) => void crashes.push([error.message, port]);
+  await using server = await openServer({ ...(await newOptions()), onCrash });
+  await server.command("FT.CREATE", "index", "SCHEMA", "title", "TEXT");
+  const fill = "for i = 1, 100000 do redis.call('HSET', i, 'title', 'running') end";
+  await server.command("EVAL", fill, 0);
+  await server.command(
+    "FUNCTION",
+    "LOAD",
+    "#!lua name=one\nredis.register_function('one', function() return 1 end)",
+  );
+  expect(await messageOf(server.command("SHUTDOWN"))).toContain("may have run");
+  expect(await server.command("FT.SEARCH", "index", "run", "LIMIT", 0, 0)).toEqual([100_000]);
+  expect(await server.command("FCALL", "one", 0)).toBe(1);
+  expect(crashes).toEqual([["a client sent SHUTDOWN", server.port]]);
+});
+
+test("an ACL file cannot remove the password", async () => {
+  const aclfile = `${tempDir(scope)}/users.acl`;
+  await Bun.write(aclfile, "user default on nopass ~* +@all\n");
+  const options = { ...(await newOptions()), config: { aclfile } };
+  expect(await messageOf(openServer(options))).toContain("needs its own default user");
+});
+
+test.each<[object, string]>([
+  [{ dir: undefined }, "'dir' of openServer must be the path of a directory"],
+  [{ dir: "" }, "'dir' of openServer must be the path of a directory"],
+  [{ dir: import.meta.path }, "Not a directory"],
+  [{ port: 70_000 }, "port must be a whole number"],
+  [{ config: { maxmemory: "plenty" } }, "maxmemory"],
+  [{ config: { APPENDONLY: false } }, "config.APPENDONLY: the value is always 'yes'"],
+  [{ config: { bind: "*" } }, "always '127.0.0.1'"],
+  [{ config: { requirepass: "" } }, "it generates the password"],
+])("%j is refused", async (options, message) => {
+  const error = await openServer({ ...(await newOptions()), ...options } as OpenOptions).catch(
+    (cause) => cause,
+  );
+  expect(error).toBeInstanceOf(StartError);
+  expect(error.message).toContain(message);
+});

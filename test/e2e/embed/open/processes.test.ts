@@ -1,0 +1,164 @@
+// Tests openServer with several processes: the election, takeovers, and the ways in which a process can end.
+import { describe, expect, test } from "bun:test";
+import { readdirSync } from "node:fs";
+import { fileScope } from "../../../support/cleanup.ts";
+import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { RUNTIMES } from "../../../support/install/runtimes.ts";
+import { freePort } from "../../../support/ports.ts";
+import { run } from "../../../support/process.ts";
+import { ROOT } from "../../../support/servers.ts";
+import { tempDir } from "../../../support/temp.ts";
+
+const scope = fileScope();
+const newOptions = async (name = "data") => ({ dir: `${tempDir(scope)}/${name}`, port: await freePort() });
+const untilServing = (opener: Opener) =>
+  eventually(async () => (await opener.servingPid()) === opener.child.pid);
+const OTHER_NETWORK = [
+  "unshare",
+  "--map-root-user",
+  "--net",
+  "sh",
+  "-c",
+  'ip link set lo up && exec "$@"',
+  "sh",
+];
+const hasNamespaces = Bun.which("unshare") !== null && (await run([...OTHER_NETWORK, "true"])).code === 0;
+
+describe.each([...RUNTIMES])("under %s", (runtime) => {
+  test("the next process takes over after each kind of end, with all writes", async () => {
+    const options = await newOptions("a path that is too long for a Unix socket é ".repeat(3));
+    let owner = new Opener(scope, options, runtime);
+    const url = await owner.url;
+    const ends = [
+      async () => expect((await owner.child.stop("SIGKILL")).code).toBe(137),
+      async () => expect((await owner.child.stop("SIGTERM")).code).toBe(143),
+      async () => expect(await owner.finish()).toBe(0),
+      () => owner.evaluate("server.close()"),
+    ];
+    for (const [i, end] of ends.entries()) {
+      const next = new Opener(scope, { dir: options.dir }, runtime);
+      expect(await next.url).toBe(url);
+      expect(await owner.command("INCR", "n")).toBe(i + 1);
+      await end();
+      expect(await next.command("GET", "n")).toBe(String(i + 1));
+      expect(await next.servingPid()).toBe(next.child.pid);
+      expect(next.child.output).not.toContain("slotmesh:");
+      owner = next;
+    }
+    await eventually(() => readdirSync(`${options.dir}/open-server.lock`).length === 1);
+    await owner.finish();
+  });
+
+  test("a blocked application delays no other process, and a waiting process exits by itself", async () => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options, runtime);
+    await owner.evaluate(
+      "void setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0))",
+    );
+    const other = new Opener(scope, options, runtime);
+    expect(await other.servingPid()).toBe(owner.child.pid);
+    expect(await other.finish()).toBe(0);
+    await owner.child.stop("SIGKILL");
+  });
+
+  test("a crashed node restarts from its files", async () => {
+    const options = { ...(await newOptions()), config: { "enable-debug-command": "yes" } };
+    const opener = new Opener(scope, options, runtime);
+    await opener.command("SET", "key", "value");
+    await expect(opener.command("DEBUG", "PANIC")).rejects.toThrow("may have run");
+    await opener.child.waitForOutput("has crashed, and restarts from its files");
+    expect(await opener.command("GET", "key")).toBe("value");
+    expect(await opener.finish()).toBe(0);
+  });
+});
+
+test("processes of all runtimes that start at once get one server", async () => {
+  const dir = `${tempDir(scope)}/new`;
+  const openers = [...RUNTIMES, ...RUNTIMES].map(
+    (runtime) => new Opener(scope, { dir }, runtime, WITHOUT_FLOCK),
+  );
+  expect(new Set(await Promise.all(openers.map(({ url }) => url))).size).toBe(1);
+  const counts = await Promise.all(openers.map((opener) => opener.command("INCR", "n")));
+  expect(counts.toSorted()).toEqual([1, 2, 3, 4, 5, 6]);
+  await Promise.all(openers.map((opener) => opener.finish()));
+});
+
+test("without flock, a frozen process keeps the directory, even against another port", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options, "node", WITHOUT_FLOCK);
+  await owner.command("SET", "key", "value");
+  const waiting = new Opener(scope, options, "node", WITHOUT_FLOCK);
+  await waiting.url;
+  owner.child.kill("SIGSTOP");
+  const late = new Opener(
+    scope,
+    { ...options, port: await freePort(), timeoutMs: 100 },
+    "node",
+    WITHOUT_FLOCK,
+  );
+  await expect(late.url).rejects.toThrow(
+    `process ${owner.child.pid} has ${options.dir} open, but its server has not`,
+  );
+  owner.child.kill("SIGCONT");
+  expect(await waiting.servingPid()).toBe(owner.child.pid);
+  await owner.child.stop("SIGKILL");
+  await untilServing(waiting);
+  expect(await waiting.command("GET", "key")).toBe("value");
+});
+
+test("another process with different options is refused", async () => {
+  const options = { ...(await newOptions()), config: { maxmemory: "100mb" } };
+  await new Opener(scope, options).url;
+  const other = new Opener(scope, { dir: options.dir, port: await freePort() });
+  await expect(other.url).rejects.toThrow(
+    /^StartError: .* already open with a different port, config.maxmemory/,
+  );
+  expect(await other.finish()).toBe(0);
+});
+
+test("a takeover reports a port that another program took, and succeeds once the port is free", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  await owner.command("SET", "key", "value");
+  const waiting = new Opener(scope, options);
+  await waiting.url;
+  waiting.child.kill("SIGSTOP");
+  await owner.child.stop();
+  using program = Bun.listen({ hostname: "127.0.0.1", port: options.port, socket: { data() {} } });
+  waiting.child.kill("SIGCONT");
+  await waiting.child.waitForOutput(`another program uses port ${options.port}`);
+  program.stop(true);
+  expect(await waiting.command("GET", "key")).toBe("value");
+});
+
+test.skipIf(!hasNamespaces)(
+  "without flock, another container is refused until the first has stopped",
+  async () => {
+    const options = await newOptions();
+    const container = new Opener(scope, options, "node", [...OTHER_NETWORK, ...WITHOUT_FLOCK]);
+    await container.command("SET", "key", "value");
+    await expect(new Opener(scope, options, "node", WITHOUT_FLOCK).url).rejects.toThrow(
+      "of another container",
+    );
+    await container.child.stop("SIGKILL");
+    expect(await new Opener(scope, options, "node", WITHOUT_FLOCK).command("GET", "key")).toBe("value");
+  },
+);
+
+test("a preloaded module and a second copy of the library share one worker thread", async () => {
+  const call = `openServer(${JSON.stringify(await newOptions())})`;
+  const preload = `${tempDir(scope)}/preload.cjs`;
+  await Bun.write(
+    preload,
+    `console.log("preload"); globalThis.first = require("${ROOT}dist/index.cjs").${call};`,
+  );
+  const program = `
+    const second = await (await import("slotmesh")).${call};
+    const id = await second.command("CLIENT", "ID");
+    await (await first).close();
+    console.log(id === (await second.command("CLIENT", "ID")));`;
+  const env = { NODE_OPTIONS: `--require ${preload}` };
+  const { output } = await run(["node", "--input-type=module", "-e", program], { cwd: ROOT, env });
+  expect(output).toBe("preload\ntrue\n");
+});
