@@ -12,6 +12,7 @@ import { run as crc16 } from "./crc16.ts";
 import { run as dashboard } from "./cluster/dashboard.ts";
 import { run as decoder } from "./decoder.ts";
 import { run as elements } from "./elements.ts";
+import { run as embedded } from "./embedded.ts";
 import { run as drops } from "./drops.ts";
 import { run as eviction } from "./eviction.ts";
 import { run as expiry } from "./expiry.ts";
@@ -164,6 +165,12 @@ export const CASES: Readonly<Record<string, Case>> = {
     seconds: 20,
     topic: "snapshot(), restore() and reset() under Node",
     needs: ["node"],
+  },
+  embedded: {
+    run: embedded,
+    seconds: 280,
+    topic: "openServer: takeover, latency and memory",
+    needs: ["redis-server", "node"],
   },
   runtimes: {
     run: runtimes,
