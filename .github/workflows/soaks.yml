@@ -27,6 +27,7 @@ jobs:
         # Each duration gives every file of the soak a turn.
         include:
           - { soak: application, minutes: 60 }
+          - { soak: embedded, minutes: 30 }
           - { soak: simulator, minutes: 120 }
           - { soak: fuzzing, minutes: 180 }
           - { soak: kills, minutes: 120 }

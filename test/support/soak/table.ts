@@ -23,6 +23,12 @@ export const SOAKS: readonly Soak[] = [
     overruns: ["soak/application/job-queues.test.ts"],
   },
   {
+    name: "embedded",
+    summary: "workers of node:cluster and PM2 share openServer(), and are killed, frozen and reloaded",
+    needs: "the npm registry",
+    loops: ["soak/embedded/"],
+  },
+  {
     name: "simulator",
     summary: "the simulators, with fresh seeds and all variants",
     groups: ["sim"],

@@ -1,0 +1,28 @@
+// Keeps WORKER_COUNT workers of node:cluster running. A line on standard input reloads them one by one, as PM2 does.
+import { fork } from "node:child_process";
+import cluster from "node:cluster";
+import { once } from "node:events";
+
+const workers = new Set();
+
+function startWorker() {
+  // Under Deno 2.9, node:worker_threads fails in a worker of node:cluster, so openServer cannot serve there.
+  const worker = "Deno" in globalThis ? fork("worker.mjs") : cluster.fork().process;
+  workers.add(worker);
+  return worker.on("exit", () => workers.delete(worker) && startWorker());
+}
+
+async function reload() {
+  for (const worker of Array.from(workers)) {
+    await once(startWorker(), "message");
+    workers.delete(worker);
+    // Under Deno, worker.kill() also closes the IPC channel.
+    process.kill(worker.pid, "SIGINT");
+    await once(worker, "exit");
+  }
+  console.log("reloaded");
+}
+
+cluster.setupPrimary({ exec: "worker.mjs" });
+for (let i = 0; i < Number(process.env.WORKER_COUNT); i++) startWorker();
+process.stdin.on("data", reload);
