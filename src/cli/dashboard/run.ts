@@ -3,8 +3,9 @@ import { type Credentials, discover } from "../../monitor/discovery.ts";
 import { Dashboard } from "../../http/dashboard.ts";
 import { environmentBytes, exit, onSignal, print } from "../../io/process.ts";
 import { textOrBytes } from "../../resp/byte-text.ts";
-import { readEntry } from "../command-line/connection.ts";
+import { readEntry, readServer } from "../command-line/connection.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
+import { isUrl } from "../command-line/server-url.ts";
 
 /** @param args the arguments after `dashboard`, as byte strings (one character per byte) */
 export async function runDashboard(args: readonly string[]): Promise<void> {
@@ -12,7 +13,9 @@ export async function runDashboard(args: readonly string[]): Promise<void> {
   const [address, ...more] = flags.words;
   if (more.length > 0) throw usageError("dashboard", "expected at most one address");
   const options = { port: readHttpPort(flags), canChange: flags.has("allow-changes") };
-  const deployment = await discover(await readEntry(flags, address), readSentinelCredentials(flags));
+  const entry =
+    address !== undefined && isUrl(address) ? readServer(flags, address) : await readEntry(flags, address);
+  const deployment = await discover(entry, readSentinelCredentials(flags));
   const dashboard = await Dashboard.start(deployment, options);
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     onSignal(signal, () => void dashboard.stop().then(() => exit(0)));
