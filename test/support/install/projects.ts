@@ -21,7 +21,10 @@ const VERSIONS = {
   jsdom: "26.1.0",
   mocha: "12.0.3",
   msw: "2.15.0",
+  next: "16.5.3",
   nock: "15.0.2",
+  react: "19.3.1",
+  "react-dom": "19.3.1",
   redis: "6.3.1",
   "ts-jest": "29.4.15",
   typescript: "6.0.3",
@@ -226,9 +229,9 @@ const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeReso
 `;
 
 const TYPES = `
-import { startCluster, startServer, StartError } from "slotmesh";
+import { openServer, startCluster, startServer, StartError } from "slotmesh";
 import type { ClusterOptions, CommandReply, DirectiveName, Directives, DirectiveValue } from "slotmesh";
-import type { EmbeddedCluster, EmbeddedServer } from "slotmesh";
+import type { EmbeddedCluster, EmbeddedServer, OpenedServer, OpenOptions } from "slotmesh";
 import { server as intercepting } from "slotmesh/intercept";
 
 const options: ClusterOptions = { masters: 3, config: { maxmemory: "1gb", save: [60, 1000] } };
@@ -241,6 +244,16 @@ export async function broken(): Promise<void> {
 }
 // @ts-expect-error a count is a number
 void startCluster({ masters: "3" });
+
+const durable: OpenOptions = { dir: "data", config: { appendfsync: "always" }, onError: (error) => void why(error) };
+export async function opened(): Promise<[string, number]> {
+  await using server: OpenedServer = await openServer(durable);
+  return [server.url, await server.command<number>("INCR", "visits")];
+}
+// @ts-expect-error the directory is required
+void openServer({ port: 7000 });
+// @ts-expect-error an opened server has no faults
+export const kill = (server: OpenedServer) => server.kill();
 
 export const names: DirectiveName[] = ["maxmemory-policy", "slaveof", "include"];
 // @ts-expect-error the type lists the names
