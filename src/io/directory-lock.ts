@@ -6,7 +6,8 @@
 // decides: the kernel accepts connections for a frozen process, and refuses them once the process has exited.
 //
 // On Linux, the folder contains the socket itself, which containers with that folder can reach. On other systems, and
-// on a file system without sockets, an empty file has the name of a socket in /tmp or of a Windows pipe.
+// on a file system without sockets, an empty file has the name of a socket in /tmp or of a Windows pipe. That socket can
+// be deleted, and macOS refuses connections while its backlog is full. The node's port is the second guard in both cases.
 import { Buffer } from "node:buffer";
 import { readlinkSync } from "node:fs";
 import type { Server, Socket } from "node:net";
@@ -15,10 +16,12 @@ import { attempt, DiskError, exists, listDirectory, problemOf, remove, setMode }
 import { fs } from "./files/file-system.ts";
 import { writePrivateFile } from "./files/private-file.ts";
 import { makePrivateDirectory } from "./files/private-output.ts";
+import { essentialLibc } from "./native.ts";
 import { randomHex } from "./random.ts";
 import { codeOf, reasonOf } from "./reason.ts";
-import { builtin, isPermitted } from "./runtime.ts";
+import { builtin, isPermitted, runtimeName } from "./runtime.ts";
 import { startTimeout } from "./time/real-time.ts";
+import { sendUnixDatagram } from "./unix-datagram.ts";
 
 /** PURPOSE-PID-NETWORK-RANDOM, followed by `.sock` for a socket or `.ref` for a file that names one. */
 const ENTRY = /^([a-z]+)-(\d+)-(\d+)-[\da-f]+\.(?:sock|ref)$/;
@@ -109,7 +112,7 @@ async function announce(stem: string): Promise<Pick<OwnedLock, "path" | "release
       server.listen({ path, exclusive: true }, () => resolve(server.unref()));
     });
   const inFolder =
-    process.platform === "linux" ? await listen(`${stem}.sock`).catch(() => undefined) : undefined;
+    process.platform === "linux" ? await listen(`${stem}.sock`).catch(ignoreSystemError) : undefined;
   const path = `${stem}.${inFolder ? "sock" : "ref"}`;
   const server = inFolder ?? (await listen(path));
   const release = (): void => {
@@ -125,6 +128,11 @@ async function announce(stem: string): Promise<Pick<OwnedLock, "path" | "release
     throw error;
   }
   return { path, release };
+}
+
+/** Rethrows an error without a system's code, such as a missing permission of Deno. */
+function ignoreSystemError(error: unknown): undefined {
+  if (codeOf(error) === "") throw error;
 }
 
 async function findListening(entries: readonly string[]): Promise<TakenLock | undefined> {
@@ -143,7 +151,8 @@ async function findListening(entries: readonly string[]): Promise<TakenLock | un
 async function watchEntry(entry: string): Promise<Pick<TakenLock, "released" | "stopWatching"> | undefined> {
   try {
     return await withAddress(entry, (path, resolve, reject) => {
-      const socket = builtin("node:net").createConnection(path).on("error", reject);
+      const socket = builtin("node:net").createConnection(path);
+      socket.on("error", (error) => reject(withBacklogCode(error, path)));
       socket.once("connect", () =>
         resolve({ released: untilClosed(socket), stopWatching: () => void socket.destroy() }),
       );
@@ -154,6 +163,16 @@ async function watchEntry(entry: string): Promise<Pick<TakenLock, "released" | "
     const released = new Promise<void>((resolve) => startTimeout(resolve, RETRY_MS).unref());
     return { released, stopWatching: () => {} };
   }
+}
+
+/**
+ * Bun reports the full backlog of a frozen process as ECONNREFUSED. A datagram shows the difference: it fails with
+ * EPROTOTYPE as long as the socket is open.
+ */
+function withBacklogCode(error: Error, address: string): Error {
+  const libc = runtimeName === "Bun" && process.platform === "linux" ? essentialLibc() : undefined;
+  const isOpen = libc !== undefined && codeOf(sendUnixDatagram(libc, address, "?")) === "EPROTOTYPE";
+  return isOpen ? Object.assign(new Error(error.message), { code: "EAGAIN" }) : error;
 }
 
 const untilClosed = (socket: Socket): Promise<void> =>

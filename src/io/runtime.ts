@@ -27,6 +27,7 @@ interface Modules {
   "bun:jsc": typeof import("bun:jsc");
   "node:async_hooks": typeof import("node:async_hooks");
   "node:child_process": typeof import("node:child_process");
+  "node:cluster": { readonly isWorker: boolean };
   "node:crypto": typeof import("node:crypto");
   "node:dgram": typeof import("node:dgram");
   "node:dns": typeof import("node:dns");

@@ -1,11 +1,9 @@
 // Readiness notification for service managers. systemd reads messages from a socket (see sd_notify(3));
 // upstart waits until the process stops itself with SIGSTOP.
 import { libc } from "./native.ts";
+import { sendUnixDatagram } from "./unix-datagram.ts";
 
 export type ServiceManager = "systemd" | "upstart";
-
-const UNIX_SOCKETS = 1;
-const DATAGRAMS = 2;
 
 /**
  * Returns the service manager to notify. Returns undefined if the environment variables indicate no service
@@ -29,21 +27,7 @@ export const canNotifySystemd = libc !== undefined;
 export function notifySystemd(lines: string): string | undefined {
   const name = process.env["NOTIFY_SOCKET"] ?? "";
   if (libc === undefined) return "this runtime cannot send to NOTIFY_SOCKET";
-  const socket = libc.socket(UNIX_SOCKETS, DATAGRAMS, 0);
-  if (socket < 0) return "cannot create a socket";
-  const [address, message] = [unixAddress(name), new TextEncoder().encode(lines)];
-  const sent = libc.sendto(socket, message, message.length, 0, address, address.length);
-  libc.close(socket);
-  return sent === message.length ? undefined : `cannot send to NOTIFY_SOCKET ${name}`;
-}
-
-/**
- * Builds a `sockaddr_un`: the address family in native byte order, then the name. A leading @ denotes the
- * abstract namespace.
- */
-function unixAddress(name: string): Uint8Array {
-  const bytes = new TextEncoder().encode(name.replace(/^@/, "\0"));
-  return new Uint8Array([...new Uint8Array(Uint16Array.of(UNIX_SOCKETS).buffer), ...bytes]);
+  return sendUnixDatagram(libc, name, lines) && `cannot send to NOTIFY_SOCKET ${name}`;
 }
 
 /** Signals readiness to upstart by stopping this process. upstart then resumes it. */

@@ -363,7 +363,6 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     this.socket.setKeepAlive(seconds > 0, seconds * 1000);
   }
 
-  /** Lets the process exit while the connection is open. */
   unref(): void {
     this.socket.unref?.();
   }
