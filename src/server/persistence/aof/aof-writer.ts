@@ -29,6 +29,7 @@ const MAX_PENDING_BYTES = 67_108_864;
 
 export interface AofWriterHost {
   readonly mutations: MutationLog;
+  readonly changes: { readonly loggedWrites: number; readonly isInsideUnit: boolean };
   /** Monotonic. */
   nowMs(): number;
   readonly replyBarrier: ReplyBarrier;
@@ -81,8 +82,8 @@ export class AofWriter {
   /** The last error came from an fsync, so it lasts until everything written is durable. */
   #isSyncError = false;
   #isWriteRequired = false;
-  /** The end of the log when replies were last discarded. No client waits for a write before this offset. */
-  #discardedTo = 0;
+  /** `loggedWrites` when replies were last discarded. No client waits for the reply to one of those writes. */
+  #discardedWrites = 0;
   readonly #replies: ReplyQueue;
 
   constructor(
@@ -221,12 +222,13 @@ export class AofWriter {
     this.#releaseWritten();
   }
 
-  /** Call after an attempt to write. After a failure, the node refuses writes, so later replies are safe again. */
+  /** Call after an attempt to write. After a failure, the node refuses writes, and serves reads from memory. */
   #releaseWritten(): void {
     const { host, stream } = this;
-    if (!this.#isWriteRequired || stream.length === 0 || stream.end === this.#discardedTo)
+    const { isInsideUnit, loggedWrites } = host.changes;
+    if (!this.#isWriteRequired || stream.length === 0 || loggedWrites === this.#discardedWrites)
       return this.#replies.releaseAll();
-    this.#discardedTo = stream.end;
+    if (!isInsideUnit) this.#discardedWrites = loggedWrites; // a running script has not replied yet
     host.closeClients(this.#replies.abandon(), `the AOF could not be written: ${host.writeError.value}`);
   }
 

@@ -80,6 +80,7 @@ export class NodeAof implements AppendOnly {
     this.#positionFile = new PositionFile(files, log);
     this.writer = new AofWriter(this.#stream, {
       mutations: parts.changes.log,
+      changes: parts.changes,
       nowMs: monotonicMs,
       replyBarrier: parts.replyBarrier,
       get hasPeers() {

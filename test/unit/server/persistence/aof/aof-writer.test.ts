@@ -108,6 +108,7 @@ class FakeHost implements AofWriterHost {
   syncsBegun = 0;
   rewriteRequests = 0;
   readonly log: string[] = [];
+  readonly changes = { loggedWrites: 0, isInsideUnit: false };
   readonly closedClients: Outlet[] = [];
   exitReason: string | undefined;
   readonly stream = new AofStream(() => this.ms);
@@ -147,6 +148,7 @@ class FakeHost implements AofWriterHost {
   }
 
   set(key: string): void {
+    this.changes.loggedWrites++;
     this.stream.append(0, 0, encodeRequest(["SET", key, "v"]));
   }
 
@@ -644,6 +646,7 @@ test.each(["everysec", "no"] as const)(
     host.set("1");
     host.answer(writer, "OK");
     await nextIteration();
+    host.stream.append(0, 0, encodeRequest(["DEL", "expired"]));
     host.answer(reader, "read");
     await nextIteration();
     host.set("by a script that was already running");
