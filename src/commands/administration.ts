@@ -19,6 +19,8 @@ export interface Configuration {
   readonly mode: "sentinel" | "cluster" | "standalone";
   /** True if cluster mode is on only because that is the default. */
   readonly isClusterByDefault: boolean;
+  /** The directives that must not change on this node. */
+  readonly fixed: ReadonlySet<string>;
   /** Returns the value of a directive, formatted as for CONFIG GET. */
   text(name: string): string;
   /** Returns the name and value of every directive that matches one of the glob patterns. */

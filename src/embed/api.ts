@@ -512,7 +512,7 @@ export interface OpenedServer {
   readonly nodeRedisOptions: NodeRedisConnection & { readonly url: string };
   /**
    * Runs one request on database 0, and resolves with its reply. Calls run in order, except that later calls do not wait
-   * for a command that can block, such as `BLPOP` or `XREAD`. During a takeover, a call waits for the next server.
+   * for a command that can block, such as `BLPOP`. During a takeover, a call waits for the next server.
    *
    * Rejects with an Error that has the text of an error reply. Also rejects for a command that changes the state of a
    * connection, such as `SELECT`, and if the server stops before it replies. The command may have run in that case.
@@ -533,7 +533,8 @@ export interface OpenedServer {
  * runs the server in a worker thread, and another takes over when it exits. An acknowledged write survives any end of
  * the process. The server does not keep the process alive.
  *
- * Resolves when the data is loaded. Rejects with a StartError if an option is invalid or differs from that of the
+ * Resolves when the data is loaded. Under Bun and Deno, call it on the main thread.
+ * Rejects with a StartError if an option is invalid or differs from that of the
  * running server, if the port is in use, or if the directory is unusable, damaged or in use by another kind of server.
  */
 export declare function openServer(options: OpenOptions): Promise<OpenedServer>;

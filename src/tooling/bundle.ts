@@ -28,7 +28,7 @@ const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
 const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
 const STEMMER_LIBRARY = /[\\/]search[\\/]analysis[\\/]stemmer-library\.ts$/;
 const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
-const CREATE_WORKER = /[\\/]open[\\/]create-worker\.ts$/;
+const WORKER_PROGRAM = /[\\/]open[\\/]worker-program\.ts$/;
 const IMPORTS = `
   import { Buffer } from "node:buffer";
   import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
@@ -222,7 +222,7 @@ const PLUGINS = [
 const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as const;
 
 /**
- * Returns a bundler plugin that replaces src/embed/open/create-worker.ts. The replacement embeds the worker's program
+ * Returns a bundler plugin that replaces src/embed/open/worker-program.ts. The replacement embeds the worker's program
  * as data, because an application's bundle has no file from which a worker could start.
  */
 async function withWorker(): Promise<Bun.BunPlugin> {
@@ -234,18 +234,19 @@ async function withWorker(): Promise<Bun.BunPlugin> {
     plugins: PLUGINS,
   });
   const program = Buffer.from(`"use strict";${escapeToAscii(await outputs[0]!.text(), WORKER)}`);
-  const bootstrap = `
-    const assets = require("node:worker_threads").workerData, builtin = require;
-    const $loader = { asset: (start, end) => assets.slice(start, end) }, { Buffer } = require("node:buffer");
+  const code = `function (builtin, assets) {
+    const { Buffer } = builtin("node:buffer");
+    const $loader = { asset: (start, end) => assets.slice(start, end) };
+    const scope = { require: builtin, $loader, Buffer };
     const program = ${compressed(program)}.toString();
     const options = { filename: "slotmesh-worker.js" };
-    require("node:vm").compileFunction(program, ["require", "$loader", "Buffer"], options)(require, $loader, Buffer);`;
-  const contents = `${IMPORTS}
-    export const createWorker = (options) => new (builtin("node:worker_threads").Worker)(
-      ${JSON.stringify(bootstrap)}, { ...options, eval: true, workerData: $loader.asset(0, ${assets.length}) });`;
+    builtin("node:vm").compileFunction(program, Object.keys(scope), options)(...Object.values(scope));
+  }`;
+  const contents = `export const workerProgram = () =>
+    ({ code: ${JSON.stringify(code)}, assets: $loader.asset(0, ${assets.length}) });`;
   return {
     name: "worker",
-    setup: (build) => replaceModule(build, CREATE_WORKER, () => ({ loader: "js", contents })),
+    setup: (build) => replaceModule(build, WORKER_PROGRAM, () => ({ loader: "js", contents })),
   };
 }
 

@@ -120,6 +120,7 @@ export function psync(ctx: Context, args: Args, reply: Reply): void {
   if (replication.master.isReplica(ctx.client)) return;
   if (args.count > 3 && args.is(3, "FAILOVER")) {
     if (ctx.server.clusterEnabled) throw FAILOVER_IN_CLUSTER;
+    refuseFixedRole(ctx);
     replication.failover.takeOver(args.latin1(1));
   }
   checkCanSync(ctx);
@@ -148,6 +149,7 @@ export function replicaof(ctx: Context, args: Args, reply: Reply): void {
     if (replication.role.name === "slave") replication.transitions.becomeMaster();
     return reply.ok();
   }
+  refuseFixedRole(ctx);
   if (replication.master.isReplica(ctx.client)) throw CLIENT_IS_REPLICA;
   const port = args.number(2);
   if (port === undefined || port < 0 || port > LARGEST_PORT) throw INVALID_MASTER_PORT;
@@ -161,6 +163,11 @@ export function failover(ctx: Context, args: Args, reply: Reply): void {
   if (args.count === 2 && args.is(1, "ABORT")) replication.failover.abort();
   else replication.failover.begin(failoverRequest(args));
   reply.ok();
+}
+
+function refuseFixedRole({ server }: Context): void {
+  if (server.admin.config.fixed.has("replicaof"))
+    throw new ReplyError("ERR the server of openServer is always a master: use slotmesh import to copy data");
 }
 
 function failoverRequest(args: Args): FailoverRequest {

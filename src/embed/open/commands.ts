@@ -3,6 +3,8 @@ import { CommandLink } from "../../client/command-link.ts";
 import { shortReasonOf } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { commandTable } from "../../commands/families.ts";
+import type { Row } from "../../commands/table.ts";
+import type { Args } from "../../engine/args.ts";
 import { waitAtMost } from "../../io/clock.ts";
 import { keepAliveWhile, stopKeepingAlive } from "../../io/time/keep-alive.ts";
 import { backoff, retryWhile } from "../../io/time/polling.ts";
@@ -17,6 +19,7 @@ const CONNECT_TIMEOUT_MS = 2000;
 /** The state of one handle. All handles of a directory share one Commands. */
 export interface Caller {
   isClosed: boolean;
+  readonly timeoutMs: number;
   /** Each blocking command has its own connection, so that it does not delay later calls. */
   readonly blockedLinks: Set<CommandLink>;
 }
@@ -34,21 +37,22 @@ export class Commands {
   /** @param server `problem` is the reason why the server is unavailable */
   constructor(
     private readonly target: Target,
-    private readonly timeoutMs: number,
     private readonly server: { readonly problem: string | undefined },
   ) {}
 
   async run(call: readonly unknown[], caller: Caller): Promise<CommandReply> {
     if (caller.isClosed) throw closedError();
     const request = encodeCall(call);
-    const row = commandTable.rows[commandTable.resolveArgs(decodeRequest(request))];
+    const args = decodeRequest(request);
+    const row = commandTable.rows[commandTable.resolveArgs(args)];
     refuseConnectionState(row);
-    // WAIT and WAITAOF refer to the earlier writes of their connection.
-    const isBlocking = row?.command.flags.includes("blocking") && !row.fullName.startsWith("wait");
+    const isBlocking = row !== undefined && canBlockOnKeys(row, args);
     this.#pendingCalls++;
     keepAliveWhile(this.#hasPendingCalls);
     try {
-      return decodeReply(await (isBlocking ? this.#sendAlone(request, caller) : this.#sendInOrder(request)));
+      return decodeReply(
+        await (isBlocking ? this.#sendAlone(request, caller) : this.#sendInOrder(request, caller)),
+      );
     } finally {
       if (--this.#pendingCalls === 0) stopKeepingAlive(this.#hasPendingCalls);
     }
@@ -58,7 +62,7 @@ export class Commands {
   async release(caller: Caller): Promise<void> {
     caller.isClosed = true;
     for (const link of caller.blockedLinks) link.close();
-    await waitAtMost(this.timeoutMs, this.#latest);
+    await waitAtMost(caller.timeoutMs, this.#latest);
   }
 
   close(): void {
@@ -66,9 +70,9 @@ export class Commands {
     this.#link?.close();
   }
 
-  #sendInOrder(request: Uint8Array): Promise<Uint8Array> {
+  #sendInOrder(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
     if (this.#link?.isClosed) this.#link = this.#connecting = undefined;
-    this.#connecting ??= this.#connect(() => this.#isClosed).then(
+    this.#connecting ??= this.#connect(caller.timeoutMs, () => this.#isClosed).then(
       (link) => (this.#link = link),
       (error: unknown) => {
         this.#connecting = undefined;
@@ -82,7 +86,7 @@ export class Commands {
 
   async #sendAlone(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
     await this.#latest;
-    const link = await this.#connect(() => caller.isClosed);
+    const link = await this.#connect(caller.timeoutMs, () => caller.isClosed);
     caller.blockedLinks.add(link);
     try {
       if (caller.isClosed) throw closedError();
@@ -94,11 +98,11 @@ export class Commands {
   }
 
   /** Waits through a takeover. The connection does not keep the process alive. */
-  async #connect(isClosed: () => boolean): Promise<CommandLink> {
+  async #connect(timeoutMs: number, isClosed: () => boolean): Promise<CommandLink> {
     const link = await retryWhile(
       () => !isClosed(),
       () => CommandLink.open(this.target, CONNECT_TIMEOUT_MS),
-      { intervalMs: backoff(10, 1.2, 100), timeoutMs: this.timeoutMs },
+      { intervalMs: backoff(10, 1.2, 100), timeoutMs },
     ).catch((error: unknown) => {
       if (isClosed()) throw closedError();
       throw new Error(`the server is unavailable: ${this.server.problem ?? shortReasonOf(error)}`);
@@ -108,6 +112,13 @@ export class Commands {
     link.close();
     throw closedError();
   }
+}
+
+/** WAIT and WAITAOF do not count: they refer to the earlier writes of their connection. */
+function canBlockOnKeys({ command, fullName }: Row, args: Args): boolean {
+  if (!fullName.startsWith("xread"))
+    return command.flags.includes("blocking") && !fullName.startsWith("wait");
+  return Array.from({ length: args.count }).some((_, i) => args.is(i, "BLOCK"));
 }
 
 const closedError = (): Error => new Error("this handle of openServer is closed");

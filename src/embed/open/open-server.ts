@@ -10,20 +10,31 @@ import {
 import { makePrivateDirectory } from "../../io/files/private-output.ts";
 import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { printError } from "../../io/process.ts";
+import { builtin, runtimeName } from "../../io/runtime.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { threadState } from "../../io/thread-state.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
 import type { OpenedServer, OpenOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
+import { warn } from "../validation/warnings.ts";
 import { type Caller, Commands } from "./commands.ts";
 import { readSettings, requireSameSettings, type Settings } from "./options.ts";
 import { Participant } from "./participant.ts";
 import { HOST, type ServerRecord, targetOf, urlOf } from "./record.ts";
 
-/** By real path. It outlasts a hot reload of this module. */
-const directories = threadState("opened-directories", () => new Map<string, OpenedDirectory>());
+/**
+ * By real path. The map outlasts a hot reload of this module. It is not in `threadState`, because Jest disables the
+ * modules of a finished test file.
+ */
+const directories = ((globalThis as Record<symbol, Map<string, OpenedDirectory>>)[
+  Symbol.for("slotmesh.opened-directories")
+] ??= new Map<string, OpenedDirectory>());
 
 export async function open(options: OpenOptions): Promise<OpenedServer> {
+  // These runtimes do not release the node's file locks when the calling thread exits.
+  if (runtimeName !== "Node" && !builtin("node:worker_threads").isMainThread)
+    throw new StartError(
+      `under ${runtimeName}, call openServer on the main thread, and pass the URL to the worker`,
+    );
   const given = readSettings(options);
   const settings = { ...given, dir: prepareDirectory(absolute(given.dir)) };
   const directory = directories.get(settings.dir) ?? new OpenedDirectory(settings);
@@ -37,6 +48,8 @@ function prepareDirectory(dir: string): string {
   const problem = checkDirectoryAccess(dir);
   if (problem !== undefined) throw new StartError(`cannot use dir ${dir}: ${problem}`);
   if (listDirectory(dir).length === 0) problemOf(() => setMode(dir, 0o700));
+  if (/[\\/]\.next[\\/]/.test(realPath(dir)))
+    warn(`the next build of Next.js deletes ${dir}: give openServer an absolute dir outside the project`);
   return realPath(dir);
 }
 
@@ -64,6 +77,7 @@ class OpenedDirectory {
     if (settings.onCrash ?? settings.onError) this.#listeners.add(settings);
     try {
       const record = await this.#participant.opened;
+      if (this.#participant.problem !== undefined) throw new StartError(this.#participant.problem);
       requireSameSettings(settings, record);
       this.#address = `${canonicalHost(HOST)} ${record.port}`;
       table.embeddedAddresses.set(this.#address, globalThis); // exempts the address from slotmesh/intercept
@@ -79,10 +93,10 @@ class OpenedDirectory {
     const address = { host: HOST, port, url: urlOf(record) };
     const commands = (this.#commands ??= new Commands(
       targetOf(record),
-      settings.timeoutMs,
+
       this.#participant,
     ));
-    const caller: Caller = { isClosed: false, blockedLinks: new Set() };
+    const caller: Caller = { isClosed: false, timeoutMs: settings.timeoutMs, blockedLinks: new Set() };
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> =>
       (closing ??= keepAliveUntil(commands.release(caller).then(() => this.#removeHandle(settings))));

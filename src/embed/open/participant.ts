@@ -125,7 +125,7 @@ export class Participant {
       if (this.#record === undefined && processMs() > this.#deadlineMs)
         throw new StartError(
           `process ${owner.processId} has ${dir} open, but its server has not answered for ${timeoutMs / 1000} s: ` +
-            "resume or stop that process, or raise timeoutMs if it is loading much data",
+            "resume or restart that process, or raise timeoutMs if it is loading much data or running a long script",
         );
       await this.#sleep(probeDelayMs(probes));
     }

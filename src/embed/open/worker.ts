@@ -21,7 +21,9 @@ import { LOCK_LOST, makeFilesPrivate, refuseOtherNodes, restrictFileSystem } fro
 
 const LOCK_CHECK_MS = 100;
 
-const send = (message: WorkerMessage): void => parentPort!.postMessage(message, []);
+/** In a web worker, the global object is the port. */
+const parent = parentPort ?? (globalThis as unknown as MessagePort);
+const send = (message: WorkerMessage): void => parent.postMessage(message, []);
 
 let node: Node | undefined;
 let isReady = false;
@@ -105,7 +107,11 @@ function stop(running: Node): void {
 
 let starting: Promise<void> | undefined;
 onUncaught((cause) => (isReady ? node!.domain.fail(cause) : finish(reasonOf(cause))));
-parentPort!.on("message", (message: ParentMessage) => {
+
+function onMessage(message: ParentMessage): void {
   if (message === "stop") void starting!.then(() => node?.domain.run(stop, node, undefined));
   else starting = start(message).catch((error: unknown) => finish(describeStartFailure(error, message)));
-});
+}
+
+if (parentPort) parentPort.on("message", onMessage);
+else parent.addEventListener("message", (event) => onMessage((event as MessageEvent).data as ParentMessage));

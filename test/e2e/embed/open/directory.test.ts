@@ -138,6 +138,7 @@ test("a node stops when its directory is moved, and resumes when the directory i
     expect.stringContaining("deleted or moved"),
     expect.stringContaining("put it back"),
   ]);
+  expect(await readKey(options)).toContain("put it back");
   fs.renameSync(`${options.dir}.old`, options.dir);
   expect(await server.command("GET", "key")).toBe("value");
 });

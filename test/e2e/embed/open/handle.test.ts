@@ -25,6 +25,7 @@ test("clients need the password, which the URL and the client options contain", 
   client.destroy();
   for (const pair of ["appendonly no", "requirepass x", "bind 127.0.0.2", `port ${await freePort()}`])
     expect(await messageOf(server.command("CONFIG", "SET", ...pair.split(" ")))).toContain("immutable");
+  expect(await messageOf(server.command("REPLICAOF", "127.0.0.1", server.port))).toContain("always a master");
 });
 
 test("calls run in order, and a blocked call delays none", async () => {
@@ -35,6 +36,12 @@ test("calls run in order, and a blocked call delays none", async () => {
   expect(await Promise.all(counts.map(() => server.command("INCR", "n")))).toEqual(counts);
   await server.command("RPUSH", "list", bytes);
   expect(await popped).toEqual(["list", bytes]);
+  await server.command("XADD", "stream", "1-1", "field", "value");
+  const [read] = await Promise.all([
+    server.command("XREAD", "STREAMS", "stream", 0),
+    server.command("DEL", "stream"),
+  ]);
+  expect(read).toHaveLength(1);
   expect(await server.command("WAITAOF", 1, 0, 0)).toEqual([1, 0]);
   expect(await messageOf(server.command("LPOP", "n"))).toStartWith("WRONGTYPE");
   expect(await messageOf(server.command("SELECT", 1))).toContain("use a client library");

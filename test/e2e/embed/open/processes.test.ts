@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { RUNTIMES } from "../../../support/install/runtimes.ts";
+import { commandOf, downloadDeno, OLDEST_DENO, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run } from "../../../support/process.ts";
 import { ROOT } from "../../../support/servers.ts";
@@ -161,4 +161,57 @@ test("a preloaded module and a second copy of the library share one worker threa
   const env = { NODE_OPTIONS: `--require ${preload}` };
   const { output } = await run(["node", "--input-type=module", "-e", program], { cwd: ROOT, env });
   expect(output).toBe("preload\ntrue\n");
+});
+
+test("a frozen process keeps the directory when the backlog of its lock is full", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options, "node", WITHOUT_FLOCK);
+  await owner.url;
+  owner.child.kill("SIGSTOP");
+  const fillBacklog = `(function connect() {
+    const socket = net.connect(fs.readdirSync(".")[0], () => (socket.destroy(), connect()));
+    socket.on("error", ({ code }) => console.log(code));
+  })()`;
+  const { output } = await run(["node", "-e", fillBacklog], { cwd: `${options.dir}/open-server.lock` });
+  expect(output).toBe("EAGAIN\n");
+  for (const runtime of RUNTIMES) {
+    const late = new Opener(scope, { ...options, port: await freePort(), timeoutMs: 100 }, runtime);
+    await expect(late.url).rejects.toThrow(`process ${owner.child.pid} has`);
+  }
+  await owner.child.stop("SIGKILL");
+});
+
+/** Returns the path of a module that runs `code`, in which `ping()` opens a server and prints its reply. */
+async function scriptOf(code: string) {
+  const path = `${tempDir(scope)}/script.mjs`;
+  await Bun.write(
+    path,
+    `import { openServer } from "${ROOT}dist/index.js";
+    const ping = () => openServer(${JSON.stringify(await newOptions())})
+      .then((server) => server.command("PING"), String).then(console.log);
+    ${code}`,
+  );
+  return path;
+}
+
+test.each([...RUNTIMES])(
+  "under %s, a finished worker thread does not keep the directory",
+  async (runtime) => {
+    const script = await scriptOf(`import { isMainThread, Worker } from "node:worker_threads";
+    if (isMainThread) new Worker(new URL(import.meta.url)).on("exit", ping);
+    else await ping();`);
+    const { output } = await run(commandOf(runtime, script));
+    expect(output).toMatch(runtime === "node" ? /^PONG\nPONG\n$/ : /on the main thread.*\nPONG\n$/);
+  },
+);
+
+test("the oldest Deno serves, and exits by itself", async () => {
+  const command = [downloadDeno(OLDEST_DENO), "run", "-A", await scriptOf("await ping();")];
+  expect(await run(command, { cwd: tempDir(scope) })).toMatchObject({ code: 0, output: "PONG\n" });
+});
+
+test("a directory in the build output of Next.js causes a warning", async () => {
+  const opener = new Opener(scope, await newOptions(".next/standalone/data"));
+  await opener.child.waitForOutput("the next build of Next.js deletes");
+  expect(await opener.command("PING")).toBe("PONG");
 });

@@ -1,13 +1,11 @@
 // Keeps WORKER_COUNT workers of node:cluster running. A line on standard input reloads them one by one, as PM2 does.
-import { fork } from "node:child_process";
 import cluster from "node:cluster";
 import { once } from "node:events";
 
 const workers = new Set();
 
 function startWorker() {
-  // Under Deno 2.9, node:worker_threads fails in a worker of node:cluster, so openServer cannot serve there.
-  const worker = "Deno" in globalThis ? fork("worker.mjs") : cluster.fork().process;
+  const worker = cluster.fork().process;
   workers.add(worker);
   return worker.on("exit", () => workers.delete(worker) && startWorker());
 }
