@@ -118,6 +118,10 @@ export function createLifecycle(
     const { release } = await lockOpenedDirectory(lower.base.directory);
     releaseDirectory = release;
     status.domain.own({ abort: release });
+    if (clients.users.default.rules.isPasswordless)
+      log.warn(
+        "This server has no password, although openServer protected its data with one: set requirepass",
+      );
   };
   const stop = (): void => {
     stopAll(lower, metrics, shutdown);

@@ -72,6 +72,7 @@ test("without flock, slotmesh server and openServer exclude each other and share
   expect((await serve("--appendonly", "no").exited).output).toContain("remove 'appendonly no'");
   const server = serve();
   await server.waitForOutput("Ready to accept");
+  expect(server.output).toContain("This server has no password");
   expect(await redisCli(["-p", port, "getset", "key", "newer"])).toBe("value\n");
   expect(await readKey(options)).toContain(`in use by a slotmesh server in process ${server.pid}`);
   await server.stop();
