@@ -196,6 +196,8 @@ test.each([0, 1])("a directory from TCP does not lead to its old ports (%d repli
 test("sentinels on several hosts replace a master", async () => {
   const hosts = ["a.invalid", "b.invalid", "c.invalid"];
   await using set = await startSentinels({ intercept: hosts.map((host) => `redis://${host}:26379`) });
+  // After a stall, 30 seconds of TILT mode would make every replica look outdated.
+  for (const { command } of set.sentinels) await command("SENTINEL", "DEBUG", "tilt-period", 100);
   const sentinels = hosts.map((host) => ({ host, port: 26_379 }));
   using client = disposable(new Redis({ sentinels, name: "mymaster", maxRetriesPerRequest: null }));
   await client.set("key", "value");
