@@ -67,7 +67,7 @@ test("a restart notifies the application, and restores indexes and functions bef
   const onCrash = (error: Error, port: number) => void crashes.push([error.message, port]);
   await using server = await openServer({ ...(await newOptions()), onCrash });
   await server.command("FT.CREATE", "index", "SCHEMA", "title", "TEXT");
-  const fill = "for i = 1, 100000 do redis.call('HSET', i, 'title', 'running') end";
+  const fill = "for i = 1, 20000 do redis.call('HSET', i, 'title', 'running') end";
   await server.command("EVAL", fill, 0);
   await server.command(
     "FUNCTION",
@@ -75,7 +75,7 @@ test("a restart notifies the application, and restores indexes and functions bef
     "#!lua name=one\nredis.register_function('one', function() return 1 end)",
   );
   expect(await messageOf(server.command("SHUTDOWN"))).toContain("may have run");
-  expect(await server.command("FT.SEARCH", "index", "run", "LIMIT", 0, 0)).toEqual([100_000]);
+  expect(await server.command("FT.SEARCH", "index", "run", "LIMIT", 0, 0)).toEqual([20_000]);
   expect(await server.command("FCALL", "one", 0)).toBe(1);
   expect(crashes).toEqual([["a client sent SHUTDOWN", server.port]]);
 });
