@@ -7,6 +7,7 @@ import {
   realPath,
   setMode,
 } from "../../io/disk.ts";
+import { fs } from "../../io/files/file-system.ts";
 import { makePrivateDirectory } from "../../io/files/private-output.ts";
 import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { printError } from "../../io/process.ts";
@@ -20,6 +21,9 @@ import { type Caller, Commands } from "./commands.ts";
 import { readSettings, requireSameSettings, type Settings } from "./options.ts";
 import { Participant } from "./participant.ts";
 import { HOST, type ServerRecord, targetOf, urlOf } from "./record.ts";
+
+/** Linux's types of NFS, CIFS, SMB2 and CephFS. The directory's lock cannot reach another machine. */
+const NETWORK_FILE_SYSTEMS = new Set([0x6969, 0xff534d42, 0xfe534d42, 0xc36400]);
 
 /**
  * By real path. The map outlasts a hot reload of this module. It is not in `threadState`, because Jest disables the
@@ -37,6 +41,7 @@ export async function open(options: OpenOptions): Promise<OpenedServer> {
     );
   const given = readSettings(options);
   const settings = { ...given, dir: prepareDirectory(absolute(given.dir)) };
+  warnOfUnsafeLocation(settings.dir);
   const directory = directories.get(settings.dir) ?? new OpenedDirectory(settings);
   directories.set(settings.dir, directory);
   return await keepAliveUntil(directory.addHandle(settings));
@@ -48,9 +53,22 @@ function prepareDirectory(dir: string): string {
   const problem = checkDirectoryAccess(dir);
   if (problem !== undefined) throw new StartError(`cannot use dir ${dir}: ${problem}`);
   if (listDirectory(dir).length === 0) problemOf(() => setMode(dir, 0o700));
-  if (/[\\/]\.next[\\/]/.test(realPath(dir)))
-    warn(`the next build of Next.js deletes ${dir}: give openServer an absolute dir outside the project`);
   return realPath(dir);
+}
+
+function warnOfUnsafeLocation(dir: string): void {
+  if (/[\\/]\.next[\\/]/.test(dir))
+    warn(`the next build of Next.js deletes ${dir}: give openServer an absolute dir outside the project`);
+  if (isOnNetworkFileSystem(dir))
+    warn(`${dir} is on a network file system: if another machine opens it too, the data can be damaged`);
+}
+
+function isOnNetworkFileSystem(dir: string): boolean {
+  try {
+    return NETWORK_FILE_SYSTEMS.has(fs.statfsSync(dir).type >>> 0);
+  } catch {
+    return false; // a runtime without statfs
+  }
 }
 
 class OpenedDirectory {
@@ -91,11 +109,7 @@ class OpenedDirectory {
   #createHandle(settings: Settings, record: ServerRecord): OpenedServer {
     const { port, password } = record;
     const address = { host: HOST, port, url: urlOf(record) };
-    const commands = (this.#commands ??= new Commands(
-      targetOf(record),
-
-      this.#participant,
-    ));
+    const commands = (this.#commands ??= new Commands(targetOf(record), this.#participant));
     const caller: Caller = { isClosed: false, timeoutMs: settings.timeoutMs, blockedLinks: new Set() };
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> =>

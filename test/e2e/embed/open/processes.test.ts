@@ -215,3 +215,11 @@ test("a directory in the build output of Next.js causes a warning", async () => 
   await opener.child.waitForOutput("the next build of Next.js deletes");
   expect(await opener.command("PING")).toBe("PONG");
 });
+
+test("a directory on a network file system causes a warning", async () => {
+  const preload = `${tempDir(scope)}/nfs.cjs`;
+  await Bun.write(preload, 'require("node:fs").statfsSync = () => ({ type: 0x6969 });');
+  const opener = new Opener(scope, await newOptions(), "node", ["env", `NODE_OPTIONS=--require ${preload}`]);
+  await opener.child.waitForOutput("is on a network file system");
+  expect(await opener.command("PING")).toBe("PONG");
+});
