@@ -131,7 +131,10 @@ export class AppendFile implements Resource {
       let problem: Error | null = null;
       try {
         if (sync === undefined) syncData(file);
-        else if (!sync.wait(waitMs)) return void startTimeout(() => poll(0), POLL_INTERVAL_MS);
+        else if (!sync.wait(waitMs)) {
+          startTimeout(() => poll(0), POLL_INTERVAL_MS);
+          return;
+        }
       } catch (error) {
         problem = error as Error;
       }

@@ -90,7 +90,10 @@ export class Gateway implements GatewayAccess {
     const relay = new Relay(socket);
     const dialer: Dialer<undefined> = { data: undefined, events: relay, isApplication: true, urlLogins };
     const memory = await this.findRoute(host, port)?.dial(host, port, dialer);
-    if (memory === undefined) return void socket.destroy();
+    if (memory === undefined) {
+      socket.destroy();
+      return;
+    }
     if (wantsAck) socket.write("+OK\r\n");
     relay.open(memory, Buffer.concat([Buffer.from(hello ? encodeCommand(hello) : ""), rest]));
   }

@@ -17,7 +17,10 @@ export function handshakeFailureLogger(
   const recent = new Map<TlsFailureKind, { readonly loggedAtMs: number; skipped: number }>();
   return ({ kind, reason, remoteAddress, remotePort }) => {
     const last = recent.get(kind);
-    if (last !== undefined && nowMs() - last.loggedAtMs < INTERVAL_MS) return void last.skipped++;
+    if (last !== undefined && nowMs() - last.loggedAtMs < INTERVAL_MS) {
+      last.skipped++;
+      return;
+    }
     recent.set(kind, { loggedAtMs: nowMs(), skipped: 0 });
     const more = last?.skipped ? ` (${last.skipped} more since the last report)` : "";
     write(

@@ -29,8 +29,10 @@ export function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
     binaryType: "uint8array" as const,
     open(socket: Socket<T>): void {
       // The address is undefined if the peer has already disconnected, although the type does not allow that.
-      if (hasAddresses && (socket.remoteAddress as string | undefined) === undefined)
-        return void socket.terminate();
+      if (hasAddresses && (socket.remoteAddress as string | undefined) === undefined) {
+        socket.terminate();
+        return;
+      }
       if (hasAddresses) socket.setNoDelay(true);
       open(socket);
     },

@@ -141,7 +141,10 @@ export class NodeSocket<T> implements RawSocket<T> {
 
   end(): void {
     const { socket } = this;
-    if (socket.writableLength === 0) return void socket.destroy();
+    if (socket.writableLength === 0) {
+      socket.destroy();
+      return;
+    }
     socket.destroySoon();
     const timer = startTimeout(() => socket.destroy(), FLUSH_MS);
     timer.unref();
