@@ -1,5 +1,5 @@
 // Locates the WebAssembly files: the engine builds and the Lua interpreter, in build/ of a source checkout.
-// A bundle embeds the release engine and Lua, and replaces this module (see src/tooling/bundle.ts).
+// A bundle embeds the release engine and Lua, and replaces this module (see src/tooling/embedded-files.ts).
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 

@@ -1,5 +1,5 @@
 // Reads the dashboard's page from build/ of a source checkout. A bundle embeds the page and replaces this module
-// (see src/tooling/bundle.ts).
+// (see src/tooling/embedded-files.ts).
 import { existsSync, readFileSync } from "node:fs";
 import { checkout } from "../engine/wasm-files.ts";
 

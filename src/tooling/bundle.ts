@@ -1,17 +1,11 @@
-// Builds the release artifacts. The WebAssembly modules and the dashboard's page are embedded in each of them.
-// - `bun run build` writes dist/ for the npm package: the library as an ES module and as CommonJS, its type
-//   declarations, the other entries, and the CLI.
-// - `bun run build:exe [file]` writes a standalone executable that needs no runtime. Default: build/slotmesh.
+// `bun run build`: writes dist/ for the npm package. It contains the library as an ES module and as CommonJS, its type
+// declarations, the other entries, and the CLI.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
-import { createRequire, isBuiltin } from "node:module";
-import { dirname, join } from "node:path";
+import { isBuiltin } from "node:module";
 import { fileURLToPath } from "node:url";
-import { deflateRawSync } from "node:zlib";
 import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec";
-import { moduleFile } from "../engine/wasm-files.ts";
-import { readPageFiles } from "../http/page-files.ts";
-import { STEMMER_MODULES } from "../search/analysis/languages.ts";
 import { withDeferredModules } from "./deferred-modules.ts";
+import { compressed, replaceModule, withEmbeddedFiles } from "./embedded-files.ts";
 import { writeLibraryFiles } from "./library-files.ts";
 import { escapeToAscii, tuneForV8, withUsedMetricTypes } from "./load-time.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
@@ -23,134 +17,18 @@ const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/tooling/library.ts`;
 const MAIN = `${ROOT}src/main.ts`;
 const WORKER = `${ROOT}src/embed/open/worker.ts`;
-const isExecutable = process.argv[2] === "--executable";
-const WASM_FILES = /[\\/]engine[\\/]wasm-files\.ts$/;
-const REGEX_LIBRARY = /[\\/]engine[\\/]regex[\\/]library\.ts$/;
-const STEMMER_LIBRARY = /[\\/]search[\\/]analysis[\\/]stemmer-library\.ts$/;
-const PAGE_FILES = /[\\/]http[\\/]page-files\.ts$/;
 const WORKER_PROGRAM = /[\\/]open[\\/]worker-program\.ts$/;
-const IMPORTS = `
-  import { Buffer } from "node:buffer";
-  import { builtin } from ${JSON.stringify(`${ROOT}src/io/runtime.ts`)};`;
 
 /** The embedded files in base64, one after another. The library and the CLI share this text. */
 let assets = "";
 
-/** Returns an expression that evaluates to a Buffer of `bytes`. It needs `IMPORTS`. */
-function embedded(bytes: Buffer): string {
+/** Appends `bytes` to the assets, and returns the expression that reads them. */
+function embedAsAsset(bytes: Buffer): string {
   const text = bytes.toString("base64");
-  if (isExecutable) return `Buffer.from("${text}", "base64")`;
   if (!assets.includes(text)) assets += text;
   const start = assets.indexOf(text);
   return `Buffer.from($loader.asset(${start}, ${start + text.length}), "base64")`;
 }
-
-/** Like `embedded`, but smaller. It loads node:zlib, so it suits only data that a plain server does not need. */
-const compressed = (bytes: Buffer): string =>
-  `builtin("node:zlib").inflateRawSync(${embedded(deflateRawSync(bytes, { level: 9 }))})`;
-
-/** Creates the replacement now. The bundler loads modules in a varying order, which would change the assets. */
-function replaceModule(build: Bun.PluginBuilder, filter: RegExp, create: () => Bun.OnLoadResult): void {
-  const replacement = create();
-  build.onLoad({ filter }, () => replacement);
-}
-
-/**
- * A bundler plugin that replaces src/engine/wasm-files.ts, which reads the WebAssembly files from disk. The
- * replacement embeds the release build of the keyspace engine and the Lua interpreter.
- */
-const withEngine: Bun.BunPlugin = {
-  name: "engine",
-  setup(build) {
-    replaceModule(build, WASM_FILES, () => {
-      // Each text has its own function, so that reading one module does not compile the others' texts.
-      const readers = ["engine", "lua"].map(
-        (name) => `"${name}": function () { return ${embedded(readFileSync(moduleFile(name)))}; }`,
-      );
-      return {
-        loader: "ts",
-        contents: `${IMPORTS}
-          export const checkout: string | undefined = undefined;
-          export const moduleFile = (name: string): string => name;
-          const READERS = { ${readers.join(",\n")} };
-          export function readModule(name: string): Uint8Array<ArrayBuffer> {
-            if (!Object.hasOwn(READERS, name)) throw new Error("not in this bundle");
-            return new Uint8Array(READERS[name]());
-          }`,
-      };
-    });
-  },
-};
-
-/** A bundler plugin that replaces src/http/page-files.ts with the page's files as base64. */
-const withPage: Bun.BunPlugin = {
-  name: "page",
-  setup(build) {
-    replaceModule(build, PAGE_FILES, () => {
-      const files = Object.entries(readPageFiles()).map(
-        ([name, bytes]) => `"${name}": ${embedded(Buffer.from(bytes))}`,
-      );
-      return {
-        loader: "ts",
-        contents: `${IMPORTS}
-          export const readPageFiles = () => ({ ${files.join(", ")} });`,
-      };
-    });
-  },
-};
-
-/**
- * A bundler plugin that replaces src/engine/regex/library.ts, which loads re2js from node_modules. The replacement
- * embeds the package as data, so that only a process that runs a regular expression parses it.
- */
-const withRegexLibrary: Bun.BunPlugin = {
-  name: "regex-library",
-  setup(build) {
-    replaceModule(build, REGEX_LIBRARY, () => {
-      const transpiler = new Bun.Transpiler({ loader: "js", minifyWhitespace: true });
-      const source = transpiler.transformSync(readFileSync(`${ROOT}node_modules/re2js/build/index.cjs`));
-      return {
-        loader: "js",
-        contents: `${IMPORTS}
-          let library;
-          export function loadLibrary() {
-            if (library !== undefined) return library;
-            const loaded = {};
-            const source = ${compressed(Buffer.from(source))}.toString();
-            builtin("node:vm").compileFunction(source, ["exports"])(loaded);
-            return (library = loaded);
-          }`,
-      };
-    });
-  },
-};
-
-/**
- * A bundler plugin that replaces src/search/analysis/stemmer-library.ts in the same way. The stemmers share much
- * code, so they are compressed together.
- */
-const withStemmers: Bun.BunPlugin = {
-  name: "stemmers",
-  setup(build) {
-    replaceModule(build, STEMMER_LIBRARY, () => {
-      const { resolve } = createRequire(import.meta.url);
-      const sources = STEMMER_MODULES.map((name) => [
-        name,
-        readFileSync(resolve(`@orama/stemmers/${name}`), "utf8"),
-      ]);
-      return {
-        loader: "js",
-        contents: `${IMPORTS}
-          export function loadStemmer(name) {
-            const loaded = {};
-            const sources = ${compressed(Buffer.from(JSON.stringify(Object.fromEntries(sources))))}.toString();
-            builtin("node:vm").compileFunction(JSON.parse(sources)[name], ["exports"])(loaded);
-            return loaded.stemmer;
-          }`,
-      };
-    });
-  },
-};
 
 /**
  * A bundler plugin that routes `require` calls for Node built-ins, such as `require("fs")` in bundled
@@ -204,16 +82,7 @@ function withRuntimeGlobals(banner = ""): Pick<Bun.BuildConfig, "banner" | "defi
   };
 }
 
-const inputsOf = (build: Bun.BuildOutput): string[] => Object.keys(build.metafile!.inputs);
-
-const PLUGINS = [
-  withEngine,
-  withPage,
-  withRegexLibrary,
-  withStemmers,
-  withPortableRequire,
-  withUsedMetricTypes,
-];
+const PLUGINS = [...withEmbeddedFiles(embedAsAsset), withPortableRequire, withUsedMetricTypes];
 
 /**
  * The output is not minified. Stack traces then have function names without a source map, and Node prints the
@@ -238,7 +107,7 @@ async function withWorker(): Promise<Bun.BunPlugin> {
     const { Buffer } = builtin("node:buffer");
     const $loader = { asset: (start, end) => assets.slice(start, end) };
     const scope = { require: builtin, $loader, Buffer };
-    const program = ${compressed(program)}.toString();
+    const program = ${compressed(embedAsAsset, program)}.toString();
     const options = { filename: "slotmesh-worker.js" };
     builtin("node:vm").compileFunction(program, Object.keys(scope), options)(...Object.values(scope));
   }`;
@@ -289,11 +158,11 @@ async function buildCode(folder: string): Promise<Bun.BuildOutput[]> {
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
-  const inputs = [await buildPage(), ...(await buildCode(fresh))].flatMap(inputsOf);
+  const builds = [await buildPage(), ...(await buildCode(fresh))];
   for (const file of readdirSync(fresh)) if (file.endsWith(".map")) shrinkSourceMap(`${fresh}/${file}`);
   makeExecutable(`${fresh}/main.js`);
   await buildEntries(fresh);
-  writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
+  writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(builds, "package"));
   putInPlace(fresh);
 }
 
@@ -344,23 +213,4 @@ function putInPlace(fresh: string): void {
     if (!files.includes(file)) rmSync(`${DIST}/${file}`, { recursive: true });
 }
 
-async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void> {
-  const page = await buildPage();
-  const build = await Bun.build({
-    entrypoints: [MAIN],
-    // The executable must not load bunfig.toml or .env from its working directory.
-    compile: { outfile, autoloadBunfig: false, autoloadDotenv: false },
-    // Keep function names and line breaks, for the stack traces in crash reports.
-    minify: { syntax: true },
-    bytecode: true,
-    format: "cjs",
-    metafile: true,
-    plugins: [withEngine, withPage, withRegexLibrary, withStemmers],
-  });
-  writeFileSync(
-    join(dirname(outfile), NOTICES_FILE),
-    thirdPartyNotices([page, build].flatMap(inputsOf), "executable"),
-  );
-}
-
-await (isExecutable ? buildExecutable(process.argv[3]) : buildPackage());
+await buildPackage();

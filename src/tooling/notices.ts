@@ -72,12 +72,13 @@ function bunSection(): string {
 
 /**
  * Returns the text of the notices file.
- * @param bundledFiles the bundler's input files, absolute or relative to the working directory
+ * @param builds the bundles of the product, built with `metafile`
  */
 export function thirdPartyNotices(
-  bundledFiles: readonly string[],
+  builds: readonly Bun.BuildOutput[],
   product: "package" | "executable",
 ): string {
+  const bundledFiles = builds.flatMap(({ metafile }) => Object.keys(metafile!.inputs));
   const folders = new Set([
     ...bundledFiles.flatMap((file) => packageFolderOf(file) ?? []),
     ...EMBEDDED_PACKAGES.map((name) => join(ROOT, "node_modules", name)),
@@ -89,4 +90,10 @@ export function thirdPartyNotices(
     snowballSection(),
     ...(product === "executable" ? [bunSection()] : []),
   ].join("\n");
+}
+
+/** Returns the npm packages that the text of a notices file lists. */
+export function packagesIn(notices: string): { name: string; version: string }[] {
+  const titles = notices.matchAll(new RegExp(String.raw`^${RULE}\n(\S+) (\d+\.\d+\.\S+) \(`, "gm"));
+  return [...titles].map(([, name, version]) => ({ name: name!, version: version! }));
 }

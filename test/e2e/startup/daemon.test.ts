@@ -33,12 +33,7 @@ const env = daemonEnvironment(scope);
  */
 const program = join(tempDir(scope), "slotmesh");
 beforeAll(async () => {
-  const { code, output } = await run([
-    process.execPath,
-    `${ROOT}src/tooling/bundle.ts`,
-    "--executable",
-    program,
-  ]);
+  const { code, output } = await run([process.execPath, `${ROOT}src/tooling/executable.ts`, program]);
   if (code !== 0) throw new Error(output);
 });
 

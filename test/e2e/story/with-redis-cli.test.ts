@@ -43,7 +43,7 @@ describe.skipIf(!hasRedisCli)("redis-cli", () => {
 
   beforeAll(async () => {
     const program = join(tempDir(scope), "slotmesh");
-    const built = await run([process.execPath, `${ROOT}src/tooling/bundle.ts`, "--executable", program]);
+    const built = await run([process.execPath, `${ROOT}src/tooling/executable.ts`, program]);
     if (built.code !== 0) throw new Error(built.output);
     nodes = await NodeDirectories.start(scope, program);
   }, START_TIMEOUT_MS);

@@ -21,12 +21,7 @@ const BASE_PATHS = ["/usr", "/bin", "/lib", "/lib64", "/etc/resolv.conf", "/etc/
 /** Builds the executable as the Dockerfile does, and returns its directory. */
 export async function buildImage(scope: Scope): Promise<string> {
   const directory = tempDir(scope);
-  await mustRun([
-    process.execPath,
-    `${ROOT}src/tooling/bundle.ts`,
-    "--executable",
-    join(directory, "slotmesh"),
-  ]);
+  await mustRun([process.execPath, `${ROOT}src/tooling/executable.ts`, join(directory, "slotmesh")]);
   return directory;
 }
 
