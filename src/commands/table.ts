@@ -229,6 +229,14 @@ export class CommandTable {
     return this.#byName.get(lowerAscii(fullName));
   }
 
+  /**
+   * Returns the id of the row with this `fullName`, or UNKNOWN. Unlike `named`, this ignores `rename-command`. It scans
+   * all rows, so call it once and keep the result.
+   */
+  idOf(fullName: string): number {
+    return this.rows.find((row) => row.fullName === fullName)?.id ?? UNKNOWN;
+  }
+
   #insert(row: Row): void {
     const { id, container } = row;
     const call = this.#clientNames[id]!;

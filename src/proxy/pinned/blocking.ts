@@ -26,15 +26,15 @@ const CLIENT_ID = encodeRequest(["CLIENT", "ID"]);
 const BLOCKED_MS = 500;
 const UNBLOCK_RETRY_MS = 10;
 const TIMEOUT_FIRST = new Set(["blmpop", "bzmpop"]);
+/** These commands have no keys, and their timeout is in milliseconds. */
+const WAITS = new Set(["wait", "waitaof"]);
+const STREAM_READS = new Set(["xread", "xreadgroup"]);
 
 /** The position and unit of the timeout, and for a stream command the position of the first key. */
-function layoutOf(
-  { fullName, group, command }: Row,
-  args: Args,
-): { at: number; unitMs: number; streamsAt?: number } {
-  if (group !== "stream") {
+function layoutOf({ fullName }: Row, args: Args): { at: number; unitMs: number; streamsAt?: number } {
+  if (!STREAM_READS.has(fullName)) {
     const at = TIMEOUT_FIRST.has(fullName) ? 1 : args.count - 1;
-    return { at, unitMs: command.keys === undefined ? 1 : 1000 };
+    return { at, unitMs: WAITS.has(fullName) ? 1 : 1000 };
   }
   let [at, i] = [0, 1];
   for (; i < args.count && !args.is(i, "STREAMS"); i++) {
@@ -125,8 +125,8 @@ export function block(
     verify &&
     new ReplyCollector((reply) => void verify(reply).then((bytes) => deliverReply(pendingReply, bytes)));
   const request = new BlockingRequest(session, receiver ?? pendingReply, access, row);
-  // Any node would run a request without keys.
-  if (row.command.keys === undefined) session.queue.submitOwn(encodeRequest(OWNER_PROBE));
+  // WAIT has no key, so a node that has lost the database would not redirect it. The probe detects that case.
+  if (WAITS.has(row.fullName)) session.queue.submitOwn(encodeRequest(OWNER_PROBE));
   session.submit(request);
 }
 

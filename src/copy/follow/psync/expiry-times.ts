@@ -7,13 +7,20 @@ import { CommandCursor } from "../../resp-cursor.ts";
 import { overrideSink } from "../../sinks.ts";
 import type { ExpiryFilter } from "./expiry-filter.ts";
 
-/** Where a command has its expiry time: as its second argument, or after an option such as PXAT. */
+/**
+ * How a command gives an expiry time:
+ * - `absolute`: as its second argument, in Unix milliseconds.
+ * - `other`: as its second argument, but relative or in seconds.
+ * - `option`: after an option such as PXAT.
+ */
 type Form = "absolute" | "other" | "option" | undefined;
 
-const FORMS: readonly Form[] = commandTable.rows.map(({ fullName, command }) => {
+const WITH_EXPIRY_OPTIONS = new Set(["getex", "hgetex", "hsetex", "increx", "msetex", "set"]);
+
+const FORMS: readonly Form[] = commandTable.rows.map(({ fullName }) => {
   if (/^h?pexpireat$/.test(fullName)) return "absolute";
   if (/^(h?p?expire(at)?|p?setex)$/.test(fullName)) return "other";
-  return command.syntax?.includes("PXAT") ? "option" : undefined;
+  return WITH_EXPIRY_OPTIONS.has(fullName) ? "option" : undefined;
 });
 
 const NONE: readonly number[] = [];

@@ -47,7 +47,7 @@ interface FastPathParts extends Parts<
 
 export class FastPath {
   /** XADD, which needs a preparation only if it trims under a policy. */
-  readonly #addAndTrimId: number;
+  readonly #xaddId: number;
   /** The most requests to admit. If the engine stops early, as with keyspace events, their admission is wasted. */
   #limit = MAX_LOOKAHEAD;
 
@@ -62,7 +62,7 @@ export class FastPath {
     runner: CommandRunner,
   ) {
     const { table } = parts;
-    this.#addAndTrimId = table.rows.findIndex(({ command }) => command.preparation === "addAndTrim");
+    this.#xaddId = table.idOf("xadd");
     this.#minCounts = Uint8Array.from(table.arity, Math.abs);
     this.#maxCounts = this.#minCounts.map((count, id) => {
       const hasKeyRange = table.hasPlainKeys[id] === 1 && table.firstKey[id] === 1 && count > 1;
@@ -179,7 +179,7 @@ export class FastPath {
       const argc = u32[wordOf(i, AHEAD_ARGC)]!;
       if (argc < this.#minCounts[id]! || argc > this.#maxCounts[id]!) return i;
       const refused = gates.needs[id]! & closed;
-      if (refused !== 0 && (refused !== NEEDS_PREPARATION || id !== this.#addAndTrimId || this.#mayTrim(i)))
+      if (refused !== 0 && (refused !== NEEDS_PREPARATION || id !== this.#xaddId || this.#mayTrim(i)))
         return i;
       if (!isMaster && !router.serves(database, u32[wordOf(i, AHEAD_SLOT)]!)) return i;
       const key = u32[wordOf(i, AHEAD_KEY)]! >> 2;

@@ -1,5 +1,6 @@
-// Runs a transaction that is in the lookahead from MULTI to EXEC, if the fast path admits all of its requests. Nothing
-// can happen between those requests, so they need no queue: EXEC runs them where they are.
+// Runs a short transaction without queueing its commands. A transaction is short if the lookahead (the requests that
+// are already decoded) contains all of it, from MULTI to EXEC, and the fast path admits each of its commands. No other
+// client can run between those requests, so EXEC runs them directly from the input buffer.
 import { AHEAD_ARGC } from "../../../../assembly/abi.ts";
 import { Decoder } from "../../../resp/decoder.ts";
 import type { ClientConnection } from "../../connections/client.ts";
@@ -23,27 +24,28 @@ interface ShortTransactionParts extends Parts<"memory" | "output" | "replies" | 
 export class ShortTransactions implements UnqueuedRequests {
   readonly multiId: number;
   readonly #execId: number;
-  /** The requests between MULTI and EXEC: the index of the first one in the lookahead, and their number. */
+  /** The lookahead index of the first request after MULTI. */
   #first = 0;
+  /** The number of requests between MULTI and EXEC. */
   count = 0;
-  /** Has the position of the running request. The client's decoder stays at EXEC. */
-  readonly #source = new Decoder();
+  /** Points to the command that EXEC is running. The client's own decoder must keep pointing to EXEC. */
+  readonly #commandDecoder = new Decoder();
 
   constructor(private readonly parts: ShortTransactionParts) {
-    const { table, transactions } = parts;
-    this.multiId = table.rows.findIndex(
-      ({ command }) => command.duringMulti === "refused" && command.arity === 1,
-    );
-    this.#execId = table.rows.findIndex(({ id }) => transactions.isExec(id));
+    this.multiId = parts.table.idOf("multi");
+    this.#execId = parts.table.idOf("exec");
   }
 
-  /** The lookahead's next request must be MULTI. Returns false if the request processor must take it. */
+  /**
+   * Runs the transaction that starts at the lookahead's next request, which must be MULTI. Returns false if the
+   * transaction is not short. The request processor must then run MULTI and queue the commands.
+   */
   run(client: ClientConnection, runner: CommandRunner): boolean {
     const { exec, fastPath, lookahead, reply, transactions } = this.parts;
     if (!fastPath.isOpen(client, runner)) return false;
     const execAt = this.#findExec(client);
     const multiAt = lookahead.next;
-    if (execAt < 0 || !this.#isAdmitted(client, runner, multiAt, execAt)) return false;
+    if (execAt < 0 || !this.#admitAll(client, runner, multiAt, execAt)) return false;
     this.#first = multiAt + 1;
     this.count = execAt - this.#first;
     client.traffic.requests += this.count + 2;
@@ -63,18 +65,22 @@ export class ShortTransactions implements UnqueuedRequests {
     return true;
   }
 
+  /** Called by EXEC to run the commands of the transaction. */
   runAll(client: ClientConnection, runner: CommandRunner): void {
     const { fastPath, lookahead, output, replies } = this.parts;
     const end = this.#first + this.count;
     for (lookahead.next = this.#first; lookahead.next < end;) {
       if (!client.isFinishing) output.ensureCapacity(client);
       const replyAt = replies.length;
-      fastPath.runAdmitted(client, runner, this.#source, fastPath.endOfMeasurement(runner, end));
+      fastPath.runAdmitted(client, runner, this.#commandDecoder, fastPath.endOfMeasurement(runner, end));
       if (client.isMaster) replies.truncate(Math.min(replyAt, replies.length));
     }
   }
 
-  /** Returns the index of EXEC, or -1 if the fast path cannot serve a command before it. If the lookahead ends first, it is filled again from MULTI on. */
+  /**
+   * Returns the lookahead index of EXEC. Returns -1 if EXEC is not found, or if the fast path cannot serve a command
+   * before EXEC. If the lookahead ends before EXEC, this refills the lookahead, starting at MULTI.
+   */
   #findExec({ input }: ClientConnection): number {
     const { fastPath, lookahead } = this.parts;
     for (;;) {
@@ -87,7 +93,8 @@ export class ShortTransactions implements UnqueuedRequests {
     }
   }
 
-  #isAdmitted(client: ClientConnection, runner: CommandRunner, multiAt: number, execAt: number): boolean {
+  /** Admits the transaction's requests to the fast path. Returns false if any of them needs the request processor. */
+  #admitAll(client: ClientConnection, runner: CommandRunner, multiAt: number, execAt: number): boolean {
     const { fastPath, lookahead, memory, router } = this.parts;
     if (memory.u32[wordOf(multiAt, AHEAD_ARGC)] !== 1 || memory.u32[wordOf(execAt, AHEAD_ARGC)] !== 1)
       return false;
