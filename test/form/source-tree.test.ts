@@ -10,7 +10,7 @@ import { sourcesBelow } from "../support/sources.ts";
 const PURE =
   /^src\/(resp|rdb|log|cluster|replication|migration|acl|scripting|catalog|search|commands|sentinel|proxy\/routing)\//;
 const IMPURE_API =
-  /\b(Date\.now|new Date|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
+  /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|setTimeout|setInterval|setImmediate|process\.|Bun\.|await )/;
 
 interface Import {
   readonly from: string;

@@ -5,7 +5,7 @@ import { parsePoint } from "../../analysis/numbers.ts";
 import { echo } from "../../query/errors.ts";
 import { numberOf, sizeOf, textOf, type Value } from "../values.ts";
 import type { Meter } from "./meter.ts";
-import { DAY_SECONDS, formatTime, parseTime, type Time, timeOf } from "./time.ts";
+import { dateOf, DAY_SECONDS, dayOfYear, formatTime, parseTime, unixSecondsOf } from "./time.ts";
 
 interface Definition {
   /** The least and the greatest number of operands. One number is both. */
@@ -43,15 +43,15 @@ const math = (compute: (x: number) => number): Definition =>
   unary((operand) => compute(numberOf(operand) ?? NaN));
 
 /** The operand is a Unix time in seconds. */
-const calendar = (compute: (time: Time) => number): Definition =>
+const calendar = (compute: (date: Date) => number): Definition =>
   unary((operand) => {
     const seconds = numberOf(operand) ?? NaN;
-    const time = seconds >= 0 ? timeOf(seconds) : undefined;
-    return time === undefined ? null : compute(time);
+    const date = seconds >= 0 ? dateOf(seconds) : undefined;
+    return date === undefined ? null : compute(date);
   });
 
 const startOf = (unitSeconds: number): Definition =>
-  calendar(({ unixSeconds }) => unixSeconds - (unixSeconds % unitSeconds));
+  calendar((date) => Math.floor(unixSecondsOf(date) / unitSeconds) * unitSeconds);
 
 /** Moves the ASCII letters that start at `from` to those that start at `to`. */
 const caseChange = (from: number, to: number): Definition =>
@@ -86,12 +86,12 @@ export const FUNCTIONS: ReadonlyMap<string, Definition> = new Map<string, Defini
   ["minute", startOf(60)],
   ["hour", startOf(3600)],
   ["day", startOf(DAY_SECONDS)],
-  ["month", calendar(({ year, month }) => Date.UTC(year, month) / 1000)],
-  ["year", calendar(({ year }) => year)],
-  ["dayofmonth", calendar(({ day }) => day)],
-  ["dayofweek", calendar(({ weekday }) => weekday)],
-  ["dayofyear", calendar(({ yearDay }) => yearDay)],
-  ["monthofyear", calendar(({ month }) => month)],
+  ["month", calendar((date) => Date.UTC(date.getUTCFullYear(), date.getUTCMonth()) / 1000)],
+  ["year", calendar((date) => date.getUTCFullYear())],
+  ["dayofmonth", calendar((date) => date.getUTCDate())],
+  ["dayofweek", calendar((date) => date.getUTCDay())],
+  ["dayofyear", calendar(dayOfYear)],
+  ["monthofyear", calendar((date) => date.getUTCMonth())],
   onStrings("parsetime", [2], ([text, pattern], meter) => parseTime(text!, pattern!, meter)),
   ["timefmt", { arity: [1, 2], call: timeText }],
 
@@ -175,8 +175,8 @@ function format([pattern, ...operands]: readonly Value[], meter: Meter): string 
 
 function timeText([seconds, pattern = "%FT%TZ"]: readonly Value[], meter: Meter): Value {
   if (typeof pattern !== "string") throw invalidType("timefmt", 1, "string");
-  const time = timeOf(numberOf(seconds) ?? NaN);
-  return time === undefined ? null : formatTime(time, pattern, meter) || null;
+  const date = dateOf(numberOf(seconds) ?? NaN);
+  return date === undefined ? null : formatTime(date, pattern, meter) || null;
 }
 
 /** Each of the two points is a text, or a longitude and a latitude. Returns NaN for anything else. */

@@ -4,7 +4,7 @@ import { echo } from "../../query/errors.ts";
 import type { Meter } from "./meter.ts";
 
 export const DAY_SECONDS = 86_400;
-const DAYS_IN_400_YEARS = 146_097;
+/** The range of `Date`, on both sides of 1970. */
 const MAX_SECONDS = 1e8 * DAY_SECONDS;
 /** The memory that one byte of a pattern can need. */
 const BYTES_PER_PATTERN_BYTE = 64;
@@ -22,42 +22,22 @@ const ABBREVIATIONS: Readonly<Record<string, string>> = {
   h: "%b",
 };
 
-/** A time in UTC. `month`, `weekday` (Sunday) and `yearDay` start at 0. */
-export interface Time {
-  readonly unixSeconds: number;
-  readonly year: number;
-  readonly month: number;
-  readonly day: number;
-  readonly weekday: number;
-  readonly yearDay: number;
-  readonly secondOfDay: number;
+/** Converts a Unix time to a date, without the fraction of a second. Returns undefined for NaN, and beyond MAX_SECONDS. */
+export function dateOf(seconds: number): Date | undefined {
+  return Math.abs(seconds) <= MAX_SECONDS ? new Date(Math.trunc(seconds) * 1000) : undefined;
+}
+
+export const unixSecondsOf = (date: Date): number => date.getTime() / 1000;
+
+/** Returns 0 for January 1. */
+export function dayOfYear(date: Date): number {
+  // Leap years repeat every 400 years. The real year would fail twice: `Date.UTC` reads 0 to 99 as 1900 to 1999, and
+  // January 1 of the earliest year is out of range.
+  const year = 2000 + (date.getUTCFullYear() % 400);
+  return (Date.UTC(year, date.getUTCMonth(), date.getUTCDate()) - Date.UTC(year, 0)) / 1000 / DAY_SECONDS;
 }
 
 const modulo = (value: number, period: number): number => ((value % period) + period) % period;
-
-/** Returns the days since 1970. `Date.UTC` takes the years 0 to 99 for others, so it gets an equivalent year. */
-function daysAt(year: number, month = 0, day = 1): number {
-  const equivalent = 2000 + modulo(year, 400);
-  return (
-    Date.UTC(equivalent, month, day) / 1000 / DAY_SECONDS + ((year - equivalent) / 400) * DAYS_IN_400_YEARS
-  );
-}
-
-/** Returns undefined for NaN, and beyond MAX_SECONDS. */
-export function timeOf(seconds: number): Time | undefined {
-  if (!(Math.abs(seconds) <= MAX_SECONDS)) return undefined;
-  const unixSeconds = Math.trunc(seconds);
-  const days = Math.floor(unixSeconds / DAY_SECONDS);
-  let year = 1971 + Math.floor((400 * days) / DAYS_IN_400_YEARS);
-  while (daysAt(year) > days) year--;
-  const yearDay = days - daysAt(year);
-  let month = Math.min(11, Math.floor(yearDay / 28));
-  while (daysAt(year, month) > days) month--;
-  const [day, weekday] = [days - daysAt(year, month) + 1, modulo(days + 4, 7)];
-  return { unixSeconds, year, month, day, weekday, yearDay, secondOfDay: modulo(unixSeconds, DAY_SECONDS) };
-}
-
-const hourOf = ({ secondOfDay }: Time): number => Math.floor(secondOfDay / 3600);
 
 /** Returns the conversions, such as `%Y`, and the other characters one by one. */
 function partsOf(pattern: string, meter: Meter): string[] {
@@ -72,35 +52,35 @@ const unsupported = (conversion: string, name: string): ReplyError =>
 
 const padded = (value: number, width = 2, filler = "0"): string => String(value).padStart(width, filler);
 
-const WRITERS: Readonly<Record<string, (time: Time) => string>> = {
+const WRITERS: Readonly<Record<string, (date: Date) => string>> = {
   "%%": () => "%",
-  "%A": (time) => WEEKDAYS[time.weekday]!,
-  "%B": (time) => MONTHS[time.month]!,
-  "%H": (time) => padded(hourOf(time)),
-  "%I": (time) => padded(hourOf(time) % 12 || 12),
-  "%M": (time) => padded(Math.floor(time.secondOfDay / 60) % 60),
-  "%S": (time) => padded(time.secondOfDay % 60),
-  "%Y": (time) => String(time.year),
+  "%A": (date) => WEEKDAYS[date.getUTCDay()]!,
+  "%B": (date) => MONTHS[date.getUTCMonth()]!,
+  "%H": (date) => padded(date.getUTCHours()),
+  "%I": (date) => padded(date.getUTCHours() % 12 || 12),
+  "%M": (date) => padded(date.getUTCMinutes()),
+  "%S": (date) => padded(date.getUTCSeconds()),
+  "%Y": (date) => String(date.getUTCFullYear()),
   "%Z": () => "GMT",
-  "%a": (time) => WEEKDAYS[time.weekday]!.slice(0, 3),
-  "%b": (time) => MONTHS[time.month]!.slice(0, 3),
-  "%d": (time) => padded(time.day),
-  "%e": (time) => padded(time.day, 2, " "),
-  "%j": (time) => padded(time.yearDay + 1, 3),
-  "%m": (time) => padded(time.month + 1),
-  "%p": (time) => (hourOf(time) < 12 ? "AM" : "PM"),
-  "%s": (time) => String(time.unixSeconds),
-  "%u": (time) => String(time.weekday || 7),
-  "%w": (time) => String(time.weekday),
-  "%y": (time) => padded(modulo(time.year, 100)),
+  "%a": (date) => WEEKDAYS[date.getUTCDay()]!.slice(0, 3),
+  "%b": (date) => MONTHS[date.getUTCMonth()]!.slice(0, 3),
+  "%d": (date) => padded(date.getUTCDate()),
+  "%e": (date) => padded(date.getUTCDate(), 2, " "),
+  "%j": (date) => padded(dayOfYear(date) + 1, 3),
+  "%m": (date) => padded(date.getUTCMonth() + 1),
+  "%p": (date) => (date.getUTCHours() < 12 ? "AM" : "PM"),
+  "%s": (date) => String(unixSecondsOf(date)),
+  "%u": (date) => String(date.getUTCDay() || 7),
+  "%w": (date) => String(date.getUTCDay()),
+  "%y": (date) => padded(modulo(date.getUTCFullYear(), 100)),
   "%z": () => "+0000",
 };
 
-export function formatTime(time: Time, pattern: string, meter: Meter): string {
+export function formatTime(date: Date, pattern: string, meter: Meter): string {
   const texts = partsOf(pattern, meter).map((part) => {
     if (part.length === 1) return part;
     if (WRITERS[part] === undefined) throw unsupported(part, "timefmt");
-    return WRITERS[part](time);
+    return WRITERS[part](date);
   });
   return texts.join("");
 }
@@ -146,5 +126,6 @@ export function parseTime(text: string, pattern: string, meter: Meter): number |
     else if (text[at++] !== part[0]) return null;
   }
   const [year, month, day, hour, minute, second] = fields;
-  return daysAt(year, month - 1, day) * DAY_SECONDS + hour * 3600 + minute * 60 + second;
+  const midnightMs = new Date(0).setUTCFullYear(year, month - 1, day); // `Date.UTC` reads 0 to 99 as 1900 to 1999
+  return midnightMs / 1000 + hour * 3600 + minute * 60 + second;
 }

@@ -1,28 +1,28 @@
+// Tests the times that `Date` handles specially: years below 100, negative years, and the ends of its range.
 import { expect, test } from "bun:test";
-import { timeOf } from "../../../../src/search/aggregate/expressions/time.ts";
-import { Random } from "../../../support/random.ts";
+import { compute } from "../../../support/search/aggregations.ts";
 
-test("the calendar agrees with Date, around the turn of each month and at random times", () => {
-  const random = new Random(1);
-  const times = Array.from(
-    { length: 2000 },
-    () => (random.below(2 ** 30) - 2 ** 29) * random.pick([1, 100, 16_000]),
-  );
-  for (const year of [-1, 0, 99, 1900, 1969, 1970, 2000, 2024, 2100])
-    for (let month = 0; month < 12; month++) {
-      const start = new Date(0).setUTCFullYear(year, month, 1) / 1000;
-      times.push(start - 1, start);
-    }
-  for (const seconds of times) {
-    const date = new Date(seconds * 1000);
-    expect(timeOf(seconds)).toEqual({
-      unixSeconds: seconds,
-      year: date.getUTCFullYear(),
-      month: date.getUTCMonth(),
-      day: date.getUTCDate(),
-      weekday: date.getUTCDay(),
-      yearDay: (date.getTime() - new Date(date).setUTCMonth(0, 1)) / 86_400_000,
-      secondOfDay: date.getUTCHours() * 3600 + date.getUTCMinutes() * 60 + date.getUTCSeconds(),
-    });
-  }
+test.each([
+  [-8_640_000_000_001, null],
+  [-8_640_000_000_000, "-271821-04-20 00:00:00 Tue 110"],
+  [-62_167_219_201, "-1-12-31 23:59:59 Fri 365"],
+  [-62_135_596_801, "0-12-31 23:59:59 Sun 366"],
+  [-59_011_459_201, "99-12-31 23:59:59 Thu 365"],
+  [-2_203_891_200, "1900-03-01 00:00:00 Thu 060"],
+  [-1.5, "1969-12-31 23:59:59 Wed 365"],
+  [-0.5, "1970-01-01 00:00:00 Thu 001"],
+  [951_868_800, "2000-03-01 00:00:00 Wed 061"],
+  [8_640_000_000_000, "275760-09-13 00:00:00 Sat 257"],
+  [8_640_000_000_000.5, null],
+])("timefmt formats %d as %s", (time, text) => {
+  expect(compute(`timefmt(@time, "%F %T %a %j")`, { time })).toBe(text);
+});
+
+test.each([
+  ["0000-01-01", -62_167_219_200],
+  ["0099-12-31", -59_011_545_600],
+  ["1900-02-29", -2_203_891_200], // 1900 is not a leap year, so this is March 1
+  ["9999-12-31", 253_402_214_400],
+])("parsetime reads %s as %d", (text, time) => {
+  expect(compute(`parsetime(@text, "%F")`, { text })).toBe(time);
 });
