@@ -144,7 +144,7 @@ export class Cluster {
       throw new Error(`port ${master.port} is a replica: replicaOf must be a master`);
     const member = await this.startExtraNode();
     if (resetCount !== this.#resetCount) {
-      await member.node.close();
+      await member.node.stopPermanently();
       removeDirectory(member.node.dir);
       throw new Error("the cluster was reset while the node was being added");
     }

@@ -131,7 +131,7 @@ async function launchServer(
     link.close();
     return createServerHandle(node, certificates?.access);
   } catch (error) {
-    await node?.close();
+    await node?.stopPermanently();
     if (isTemporary) removeDirectory(dir);
     throw error;
   }

@@ -11,10 +11,11 @@ import type { NodeView } from "../node-view.ts";
 import type { OperatorUi } from "../operator-ui.ts";
 import { Rollout } from "./rollout.ts";
 
-const write = async (node: LiveNode, entries: readonly SharedEntry[]): Promise<number> =>
+/** Stores the entries on a node. Returns the greatest version counter that the node has. */
+const writeEntries = async (node: LiveNode, entries: readonly SharedEntry[]): Promise<number> =>
   Number(await node.ask("REPLCONF", ...writeWords(node.id, entries).map(bytesOf)));
 
-/** Returns the encoded entries of a node, or none if it refuses. */
+/** Returns a node's users and settings as encoded entries. Returns an empty list if the node replies with an error. */
 export async function readEntries(node: Pick<LiveNode, "askBytes">): Promise<string[]> {
   const reply = await node.askBytes("REPLCONF", ...comparisonWords()).catch(ignoreErrorReply);
   return Array.isArray(reply) ? reply.slice(1).map(String) : [];
@@ -27,7 +28,7 @@ export async function copyEntries(source: LiveNode, target: LiveNode): Promise<b
   return entries.length > 0 && (await target.ask(...request).catch(ignoreErrorReply)) !== undefined;
 }
 
-/** True if `nodes` include most masters with slots. A master counts only if its own view also gives it slots. */
+/** True if `nodes` include a majority of the masters that own slots. A master counts only if it also reports slots itself. */
 function isMajority(nodes: readonly LiveNode[], view: NodeView): boolean {
   const owners = new Set(view.nodes.filter(({ slots }) => slots.length > 0).map(({ id }) => id));
   const voters = nodes.filter(({ id, initialView }) => owners.has(id) && initialView.myself.slots.length > 0);
@@ -35,10 +36,11 @@ function isMajority(nodes: readonly LiveNode[], view: NodeView): boolean {
 }
 
 export class SharedChange {
-  #stored: readonly LiveNode[] = [];
+  /** The nodes that have stored the change. */
+  #storedOn: readonly LiveNode[] = [];
 
   private constructor(
-    /** The nodes that will store the change. Without a majority, there are none. */
+    /** The nodes that will store the change. Empty if the reservation has not reached a majority. */
     readonly nodes: readonly LiveNode[],
     private readonly view: NodeView,
     private readonly version: Version,
@@ -47,31 +49,35 @@ export class SharedChange {
   ) {}
 
   /**
-   * Chooses a version, and reserves it on a majority of the masters. Every later change then gets a greater version, whatever its
-   * operator's clock shows, even if this change reaches only a minority.
+   * Chooses a version, and reserves it on a majority of the masters. Every later change then gets a greater version. That
+   * is true even if the later operator's clock is behind, or if only a minority stores this change.
    */
   static async reserve(nodes: readonly LiveNode[], view: NodeView): Promise<SharedChange> {
     const errors: unknown[] = [];
-    const writeAll = async (
-      some: readonly LiveNode[],
-      entries: SharedEntry[],
-    ): Promise<[LiveNode[], number]> => {
-      const record = (error: unknown): undefined => ignoreNodeFailure((errors.push(error), error));
-      const counters = await Promise.all(some.map((node) => write(node, entries).catch(record)));
-      return [
-        some.filter((_, i) => counters[i] !== undefined),
-        Math.max(0, ...counters.map((each) => each ?? 0)),
-      ];
+    const recordError = (error: unknown): undefined => {
+      errors.push(error);
+      return ignoreNodeFailure(error);
     };
-    const [responders, counter] = await writeAll(nodes, []);
-    const version = { counter: Math.max(nowMs(), counter + 1), origin: randomHex(8) };
-    const reservation = { name: RESERVATION, version, definition: undefined };
-    if (isMajority(responders, view) && isMajority((await writeAll(responders, [reservation]))[0], view))
-      return new SharedChange(responders, view, version, undefined);
+    const writeAll = async (targets: readonly LiveNode[], entries: SharedEntry[]) => {
+      const counters = await Promise.all(
+        targets.map((node) => writeEntries(node, entries).catch(recordError)),
+      );
+      return {
+        responders: targets.filter((_, i) => counters[i] !== undefined),
+        maxCounter: Math.max(0, ...counters.map((each) => each ?? 0)),
+      };
+    };
+    const { responders, maxCounter } = await writeAll(nodes, []); // an empty write only reads the counters
+    const version = { counter: Math.max(nowMs(), maxCounter + 1), origin: randomHex(8) };
+    if (isMajority(responders, view)) {
+      const reserved = await writeAll(responders, [{ name: RESERVATION, version, definition: undefined }]);
+      if (isMajority(reserved.responders, view))
+        return new SharedChange(responders, view, version, undefined);
+    }
     return new SharedChange([], view, version, describeFailure(responders, errors, view));
   }
 
-  /** Writes the change to the nodes. If a majority stores it, the other nodes count as failures of the rollout. */
+  /** Writes the change to the nodes. If a majority stores it, adds the nodes that have failed to the rollout's failures. */
   async store(definitions: ReadonlyMap<string, readonly string[]>, rollout: Rollout): Promise<void> {
     const entries = Array.from(definitions, ([name, definition]) => ({
       name,
@@ -79,8 +85,8 @@ export class SharedChange {
       definition,
     }));
     const attempt = new Rollout(this.nodes.length);
-    this.#stored = await attempt.tryEach(this.nodes, "not stored", (node) =>
-      write(node, entries).then(() => node),
+    this.#storedOn = await attempt.tryEach(this.nodes, "not stored", (node) =>
+      writeEntries(node, entries).then(() => node),
     );
     if (this.isAgreed) rollout.failures.push(...attempt.failures);
     else if (attempt.failures.length > 0)
@@ -88,15 +94,15 @@ export class SharedChange {
   }
 
   hasStored(node: object): boolean {
-    return this.#stored.some((each) => each === node);
+    return this.#storedOn.some((each) => each === node);
   }
 
-  /** True if no restart and no returning node can undo the change. */
+  /** True if a majority of the masters has stored the change. Neither a restart nor a returning node can then undo it. */
   get isAgreed(): boolean {
-    return isMajority(this.#stored, this.view);
+    return isMajority(this.#storedOn, this.view);
   }
 
-  /** True if the node keeps the change without its configuration files. */
+  /** True if the change survives a restart of the node, even if the node cannot rewrite its configuration files. */
   isKeptBy(node: object): boolean {
     return this.isAgreed && this.hasStored(node);
   }

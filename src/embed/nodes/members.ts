@@ -191,5 +191,5 @@ async function startAll(
 /** Kills the nodes without saving. Some may not have loaded their data yet, and a save would overwrite it. */
 async function killAll(nodes: readonly EmbeddedNode[]): Promise<void> {
   await Promise.all(nodes.map((node) => node.kill()));
-  await Promise.all(nodes.map((node) => node.close()));
+  await Promise.all(nodes.map((node) => node.stopPermanently()));
 }

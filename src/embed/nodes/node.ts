@@ -1,5 +1,10 @@
 // Manages the lifecycle of one embedded node (a node that runs in the caller's process): start, stop,
 // restart, kill and pause.
+//
+// There are three ways to stop a node:
+// - `kill` acts like SIGKILL, and saves nothing. The node can restart.
+// - `stop` acts like SHUTDOWN. The node can restart.
+// - `stopPermanently` saves without waiting for replicas, and releases the ports. The node cannot restart.
 import { Sequence, untilSoon } from "../../io/clock.ts";
 import { exists, makeDirectory, removeDirectory } from "../../io/disk.ts";
 import type { FaultDomain } from "../../io/fault-domain.ts";
@@ -51,11 +56,11 @@ interface EmbeddedNodeOptions {
 /** A restartable node. Each start uses a new `Node` instance. */
 export class EmbeddedNode {
   /** Serializes graceful stops and restarts. */
-  readonly #changes = new Sequence();
-  /** Outlasts a restart, because ACL SAVE can make a deletion permanent. */
+  readonly #transitions = new Sequence();
+  /** The names of deleted ACL users. Kept across restarts, because ACL SAVE can make a deletion permanent. */
   readonly #deletedUsers = new Set<string>();
-  #pendingChanges = 0;
-  #isClosed = false;
+  #pendingTransitions = 0;
+  #isStoppedPermanently = false;
   #files: DataFiles | undefined;
   /** Undoes `#register`. */
   #unregister: (() => void) | undefined;
@@ -151,12 +156,12 @@ export class EmbeddedNode {
     return { libraries: librariesOf(this.node), scripts: this.node.layers.execution.scripting.sources };
   }
 
-  /** The definitions of the search indexes, which stay readable too. */
+  /** The definitions of the search indexes, which stay readable after the node has stopped. */
   get catalog(): Catalog {
     return this.node.layers.base.catalog;
   }
 
-  /** The host in the node's handle. */
+  /** The host name that the public API reports to the caller. */
   get publicHost(): string {
     return this.options.interception?.hostOf(this.port) ?? this.host;
   }
@@ -231,7 +236,7 @@ export class EmbeddedNode {
 
   /** Stops the node like SHUTDOWN. If the data cannot be saved, still stops the node and then rejects. */
   stop(): Promise<void> {
-    const stopping = this.#change(async () => {
+    const stopping = this.#enqueue(async () => {
       const problem = await this.#shutDown();
       if (this.options.isSingle) {
         this.options.claim.releaseLater(); // this is usually the server's last call
@@ -247,17 +252,18 @@ export class EmbeddedNode {
 
   /** True while a stop or a restart is in progress. */
   get isChanging(): boolean {
-    return this.#pendingChanges > 0;
+    return this.#pendingTransitions > 0;
   }
 
-  #change<T>(work: () => Promise<T>): Promise<T> {
-    this.#pendingChanges++;
-    return this.waitFor(this.#changes.run(() => work().finally(() => this.#pendingChanges--)));
+  /** Runs a stop or a restart after the earlier ones have finished. */
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
+    this.#pendingTransitions++;
+    return this.waitFor(this.#transitions.run(() => work().finally(() => this.#pendingTransitions--)));
   }
 
   /** Kills the node now, and again after any restarts that are already queued. */
-  async halt(): Promise<void> {
-    await Promise.all([this.kill(), this.#change(() => this.kill())]);
+  async killIncludingRestarts(): Promise<void> {
+    await Promise.all([this.kill(), this.#enqueue(() => this.kill())]);
   }
 
   /**
@@ -270,8 +276,8 @@ export class EmbeddedNode {
 
   /** Like `restart`, but calls `prepare` while the node is stopped. */
   restartAfter(prepare: () => void): Promise<void> {
-    return this.#change(async () => {
-      this.#requireOpen();
+    return this.#enqueue(async () => {
+      this.#requireRestartable();
       await this.#stopAndStart(false, prepare);
     });
   }
@@ -279,8 +285,8 @@ export class EmbeddedNode {
   /** Like `restart`, but saves a snapshot first. If the save fails, rejects and leaves the node running. */
   restartWithData(): Promise<void> {
     if (this.node.layers.sentinel !== undefined) return this.restart();
-    return this.#change(async () => {
-      this.#requireOpen();
+    return this.#enqueue(async () => {
+      this.#requireRestartable();
       const { files, port } = this;
       if (!this.isRunning && !files.hasPersistence)
         throw new Error(
@@ -296,8 +302,9 @@ export class EmbeddedNode {
     });
   }
 
-  #requireOpen(): void {
-    if (this.#isClosed) throw new Error(`the node on port ${this.port} has been stopped permanently`);
+  #requireRestartable(): void {
+    if (this.#isStoppedPermanently)
+      throw new Error(`the node on port ${this.port} has been stopped permanently`);
   }
 
   async #stopAndStart(mustSave: boolean, prepare?: () => void): Promise<void> {
@@ -328,15 +335,15 @@ export class EmbeddedNode {
   async #shutDown(mustSave = false): Promise<string | undefined> {
     const { node } = this;
     let problem: string | undefined;
-    const ask = (): void =>
-      node.shutdown.request({ save: mustSave || undefined, now: false, force: false }, (refusal) => {
-        if (refusal === undefined) return;
+    const requestShutdown = (): void =>
+      node.shutdown.request({ save: mustSave || undefined, now: false, force: false }, (error) => {
+        if (error === undefined) return;
         problem = this.#saveFailureMessage;
         if (!mustSave) node.stop();
       });
     this.resume();
     if (this.#usesTcp) await this.#readPendingInput();
-    if (this.isRunning) node.domain.run(ask, undefined, undefined);
+    if (this.isRunning) node.domain.run(requestShutdown, undefined, undefined);
     await pollUntil(() => !this.isRunning || problem !== undefined, { intervalMs: POLL_INTERVAL_MS });
     return problem;
   }
@@ -369,24 +376,24 @@ export class EmbeddedNode {
    * Does not wait for replicas or trigger a failover, because the other nodes are usually stopping too.
    * Returns an error message if the data could not be saved.
    */
-  close(): Promise<string | undefined> {
-    this.#isClosed = true;
-    const closing = this.#change(async () => {
+  stopPermanently(): Promise<string | undefined> {
+    this.#isStoppedPermanently = true;
+    const stopping = this.#enqueue(async () => {
       const { node } = this;
       this.resume();
       if (this.#usesTcp) await this.#readPendingInput();
       let isSaved = !this.isRunning; // never save the state of a crashed node
-      const end = (): void => {
+      const saveAndStop = (): void => {
         isSaved = node.shutdown.prepare({ save: undefined, now: true, force: false }) === undefined;
         node.stop();
       };
-      if (this.isRunning) node.domain.run(end, undefined, undefined);
+      if (this.isRunning) node.domain.run(saveAndStop, undefined, undefined);
       this.#unregister?.();
       this.options.claim.release();
       this.#removeDir();
       return isSaved ? undefined : this.#saveFailureMessage;
     });
-    return this.#trackStop(closing);
+    return this.#trackStop(stopping);
   }
 
   get #saveFailureMessage(): string {
@@ -421,7 +428,7 @@ export async function closeAll(
   dir: string | undefined,
   interception: Interception | undefined,
 ): Promise<void> {
-  const problems = await Promise.all(nodes.map((node) => node.close()));
+  const problems = await Promise.all(nodes.map((node) => node.stopPermanently()));
   interception?.disable();
   if (dir !== undefined) removeDirectory(dir);
   await untilStopped(problems);

@@ -42,7 +42,7 @@ export class ClusterTopology implements Topology {
 
   async startAgain(): Promise<void> {
     for (const { node } of this.members.splice(this.#nodesConfs.size)) {
-      await node.close();
+      await node.stopPermanently();
       removeDirectory(node.dir);
     }
     await Promise.all(

@@ -93,7 +93,7 @@ export class Reset {
     const indexesOf = this.#planIndexes();
     await Promise.all(this.#running.map((node) => finishRequests(node, `the ${topology.name} was reset`)));
     this.requireStarted();
-    await Promise.all(this.#all.map((node) => node.halt()));
+    await Promise.all(this.#all.map((node) => node.killIncludingRestarts()));
     this.requireStarted();
     await topology.startAgain();
     for (const { node, users, code } of states) {

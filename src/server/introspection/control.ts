@@ -37,28 +37,30 @@ export function controlAdmin(parts: ControlParts): Pick<Administration, ClientCo
       const found = clients.get(client.id);
       return found !== undefined && blockedClients.unblock(found, how);
     },
-    resolveHost(client, name, answer) {
+    resolveHost(client, name, writeReply) {
       const connection = connectionOf(client);
       blockedClients.block(connection, 0, {});
-      const found = contained((ip: string | undefined) =>
-        blockedClients.unblockWithReply(connection, (reply) => answer(reply, ip)),
+      const onResolved = contained((ip: string | undefined) =>
+        blockedClients.unblockWithReply(connection, (reply) => writeReply(reply, ip)),
       );
-      void resolveHost(name).then(found);
+      void resolveHost(name).then(onResolved);
     },
     shutdown(client, request) {
       if (request.save !== false && scripting.busy !== undefined) throw scripting.busy;
       const connection = connectionOf(client);
       log.write("warning", "User requested shutdown...");
-      let isAnswered = false;
-      let refusal: string | undefined;
-      shutdown.request(request, (answer) => {
-        if (!isAnswered) return void ([isAnswered, refusal] = [true, answer]);
-        if (answer !== undefined)
-          blockedClients.unblockWithError(connection, new ReplyError(`ERR ${answer}`));
+      // The callback runs synchronously if the shutdown has nothing to wait for. Otherwise the client blocks until then.
+      let isBlocked = false;
+      let immediate: { readonly error: string | undefined } | undefined;
+      shutdown.request(request, (error) => {
+        if (!isBlocked) immediate = { error };
+        else if (error !== undefined)
+          blockedClients.unblockWithError(connection, new ReplyError(`ERR ${error}`));
       });
-      if (!isAnswered) blockedClients.block(connection, 0, {});
-      isAnswered = true;
-      return refusal;
+      if (immediate !== undefined) return immediate.error;
+      blockedClients.block(connection, 0, {});
+      isBlocked = true;
+      return undefined;
     },
   };
 }

@@ -1,5 +1,7 @@
-// Connects to another member of the cluster, for an atomic slot migration or a search. A cluster without replicas
-// often has no `masterauth`, so a node then answers NOAUTH with its own `requirepass`.
+// Connects to another member of the cluster, for an atomic slot migration or a search.
+//
+// A cluster without replicas often has no `masterauth`. In that case this node sends PING first. If the peer replies
+// with NOAUTH, this node logs in with its own `requirepass`.
 import { isIdentified } from "../../cluster/links.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterState } from "../../cluster/state.ts";
@@ -12,7 +14,10 @@ const RETRY_MS = 100;
 const MAX_RETRIES = 20;
 
 export interface LinkRequest extends PeerListener {
-  /** False if the requesting user may not know `requirepass`, and could obtain it by adding a node. */
+  /**
+   * True if the link may log in with `requirepass`. Must be false for a user who is not allowed to know that password:
+   * such a user could add a node to the cluster and receive the password there.
+   */
   readonly canUseRequirepass: boolean;
 }
 
@@ -24,7 +29,7 @@ export function openMemberLink(
 ): PeerLink {
   const { config } = parts;
   const { ip, port } = peer;
-  const hasFallback = config.text("masterauth") === "" && config.text("requirepass") !== "";
+  const hasOnlyRequirepass = config.text("masterauth") === "" && config.text("requirepass") !== "";
   const fail = (reason: string): void => {
     link.close();
     request.closed(reason);
@@ -35,18 +40,22 @@ export function openMemberLink(
     if (!line.startsWith("-NOAUTH")) return request.connected();
     const password = config.text("requirepass");
     if (!request.canUseRequirepass) return fail(line.slice(1));
+    // Send the password only after the cluster bus has confirmed that the peer is at this address.
     if (peer.ip !== ip || peer.port !== port || !isIdentified(state, peer)) {
-      if (retries++ < MAX_RETRIES) return void after(RETRY_MS, ping);
+      if (retries++ < MAX_RETRIES) {
+        after(RETRY_MS, ping);
+        return;
+      }
       return fail("the node requires a password, but does not answer on the cluster bus");
     }
-    // The error is not quoted: a node on which AUTH is renamed repeats the password in it.
+    // Do not report the peer's error text. If AUTH is renamed there, the "unknown command" error contains the password.
     link.ask(["AUTH", bytesOf(password)], (reply) =>
       reply === "+OK" ? request.connected() : fail("WRONGPASS the nodes do not share one requirepass"),
     );
   };
   const link: PeerLink = new PeerLink(parts, peer, state.options.nodeTimeoutMs, {
     ...request,
-    connected: () => (hasFallback ? ping() : request.connected()),
+    connected: () => (hasOnlyRequirepass ? ping() : request.connected()),
     closed: fail,
   });
   return link;

@@ -1,13 +1,14 @@
 // Postpones or rejects requests while this node may lack the cluster's newest users and settings.
 //
-//   phase         state of the node                             requests
-//   starting      waits for the masters to announce versions    are postponed, except those of other nodes
-//   copying       reads a newer version from a master           are postponed, except keyless ones of other nodes
-//   refusing      has timed out in one of those two phases      get an error if they use keys
-//   unauthorized  has no login with which to read the version   run with the node's own users and settings
-//   current       knows of no newer version                     run
-//
-// A refusing node accepts logins, because an operator must be able to repair it.
+// The node is in one of these phases:
+// - `starting`: it waits for the masters to announce their versions. It postpones the requests of clients, and serves
+//   those of other nodes.
+// - `fetching`: it reads a newer version from a master. It postpones all requests, except requests from other nodes
+//   that use no keys.
+// - `refusing`: one of those two phases has timed out. The node rejects requests that use keys. It accepts logins,
+//   because an operator must be able to repair it.
+// - `unauthorized`: the masters do not let it read the newer version. It serves requests with its own users and settings.
+// - `current`: it knows of no newer version, and serves all requests.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { RESTART_DELAY_MS } from "../../cluster/health.ts";
 import { flagBit } from "../../commands/flags.ts";
@@ -23,15 +24,15 @@ import { PostponedClients } from "../connections/postponed-clients.ts";
 import type { NodeSettings } from "./settings.ts";
 import type { SettingsSync } from "./sync.ts";
 
-const COPY_TIMEOUT_MS = 5000;
+const FETCH_TIMEOUT_MS = 5000;
 const POLL_MS = 10;
 const KEY_FLAGS = flagBit.write | flagBit.readonly | flagBit.may_replicate;
 
-const OUTDATED = new ReplyError(
+const NO_CURRENT_SETTINGS = new ReplyError(
   "CLUSTERDOWN this node cannot get the cluster's current users and settings from the masters",
 );
 
-type Phase = "current" | "starting" | "copying" | "refusing" | "unauthorized";
+type Phase = "current" | "starting" | "fetching" | "refusing" | "unauthorized";
 
 interface HoldParts {
   readonly args: Args;
@@ -49,11 +50,15 @@ export class SettingsHold {
   #phase: Phase = "starting";
   #startedAtMs: number | undefined;
   #behindSinceMs: number | undefined;
-  /** True once at least half of the masters have announced their versions. One of them then has every change. */
-  #isConfirmed = false;
-  #hasStarted = false;
+  /**
+   * True once at least half of the masters have announced their versions. A majority stores each change, so at least
+   * one of those masters has it.
+   */
+  #hasAnnouncementQuorum = false;
+  /** True once all masters that have not failed have announced their versions, or RESTART_DELAY_MS has passed. */
+  #isStartupWaitOver = false;
   #timer: Timer | undefined;
-  readonly #waiting = new PostponedClients();
+  readonly #postponed = new PostponedClients();
 
   constructor(private readonly parts: HoldParts) {}
 
@@ -62,14 +67,14 @@ export class SettingsHold {
     return this.#phase === "refusing" || this.#phase === "unauthorized";
   }
 
-  /** Called after each change of the cluster, and periodically. */
+  /** Recomputes the phase, and retries the postponed requests. Called after each change of the cluster, and periodically. */
   update(): void {
     const { gates, settings } = this.parts;
     const before = this.#phase;
     const phase = (this.#phase = this.#currentPhase());
     gates.set(NEEDS_SETTINGS, settings.hasPending || (phase !== "current" && phase !== "unauthorized"));
-    if (phase !== before || !settings.hasPending) this.#waiting.retryAll();
-    if (phase === "starting" || phase === "copying" || settings.hasPending)
+    if (phase !== before || !settings.hasPending) this.#postponed.retryAll();
+    if (phase === "starting" || phase === "fetching" || settings.hasPending)
       this.#timer ??= after(POLL_MS, () => {
         this.#timer = undefined;
         this.tick();
@@ -91,43 +96,48 @@ export class SettingsHold {
   #currentPhase(): Phase {
     const { config, settings, sync } = this.parts;
     const nowMs = monotonicMs();
-    if (!this.#isConfirmed || !this.#hasStarted) {
+    if (!this.#hasAnnouncementQuorum || !this.#isStartupWaitOver) {
       const { announcements } = sync;
       this.#startedAtMs ??= nowMs;
-      this.#isConfirmed ||= announcements !== "few";
-      this.#hasStarted ||= announcements === "all" || nowMs - this.#startedAtMs >= RESTART_DELAY_MS;
+      this.#hasAnnouncementQuorum ||= announcements !== "few";
+      this.#isStartupWaitOver ||= announcements === "all" || nowMs - this.#startedAtMs >= RESTART_DELAY_MS;
     }
     this.#behindSinceMs = sync.isBehind ? (this.#behindSinceMs ?? nowMs) : undefined;
     if (this.#behindSinceMs !== undefined) {
       if (sync.lacksAccess) return "unauthorized";
-      return nowMs - this.#behindSinceMs < COPY_TIMEOUT_MS ? "copying" : "refusing";
+      return nowMs - this.#behindSinceMs < FETCH_TIMEOUT_MS ? "fetching" : "refusing";
     }
-    if (!this.#hasStarted) return "starting";
-    const mayBeBehind = !this.#isConfirmed && settings.versionSum > 0;
+    if (!this.#isStartupWaitOver) return "starting";
+    const mayBeBehind = !this.#hasAnnouncementQuorum && settings.versionSum > 0;
     return mayBeBehind && !config.flag("cluster-allow-reads-when-down") ? "refusing" : "current";
   }
 
-  /** Called for each request while the gate is closed. */
+  /** Called for each request while the NEEDS_SETTINGS gate is closed. Returns undefined if the request may run now. */
   check(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
     const { conditions, settings, table } = this.parts;
     const { command } = table.rows[id]!;
     const usesKeys = (table.flags[id]! & KEY_FLAGS) !== 0 || command.runs !== undefined;
     const phase = this.#phase;
     if (client.isReplica) return undefined;
-    if (phase === "refusing") return usesKeys ? OUTDATED : undefined;
-    const isBehind = phase === "copying" || (settings.hasPending && !conditions.isLoading);
+    if (phase === "refusing") return usesKeys ? NO_CURRENT_SETTINGS : undefined;
+    const isBehind = phase === "fetching" || (settings.hasPending && !conditions.isLoading);
     const mustWait =
-      (isBehind && usesKeys) || ((phase === "starting" || phase === "copying") && !this.#isNode(id, client));
+      (isBehind && usesKeys) ||
+      ((phase === "starting" || phase === "fetching") && !this.#isFromNode(id, client));
     if (!mustWait) return undefined;
-    this.#waiting.add(client);
+    this.#postponed.add(client);
     return POSTPONE;
   }
 
-  /** True for a request of another node or of a supervisor, which a starting cluster depends on. */
-  #isNode(id: number, client: ClientConnection): boolean {
+  /**
+   * True if the client is logged in, or is logging in, as the user that the nodes use among themselves. Such a client is
+   * another node or a supervisor, and a cluster cannot start without its requests.
+   */
+  #isFromNode(id: number, client: ClientConnection): boolean {
     const { args, nodeUser, table } = this.parts;
     const { fullName } = table.rows[id]!;
-    if (fullName === "acl|list") return false; // a host's proxy copies these users
+    // The proxy of `slotmesh host` copies its users from ACL LIST, so that request must wait for the newest users.
+    if (fullName === "acl|list") return false;
     let name = client.user.name;
     if (fullName === "auth") name = args.count === 3 ? args.latin1(1) : DEFAULT_USER;
     if (fullName !== "hello") return name === nodeUser();

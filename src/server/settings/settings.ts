@@ -1,4 +1,5 @@
-// Puts the cluster's users and settings into effect on this node, and saves them.
+// Applies the cluster's users and settings on this node, and saves them to disk. They are stored as entries
+// (config/shared/entries.ts): each entry has a name, a version and a value.
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { summaryOf } from "../../catalog/reconciliation.ts";
@@ -34,9 +35,10 @@ const UNLOADED_AOF =
 
 /**
  * The sender of new entries:
- * - `operator`: `acl apply` or `config set`, at the time of the change.
+ * - `operator`: `slotmesh acl apply` or `slotmesh config set`, at the time of the change.
  * - `peer`: a master, some time after the change. Clients may have logged in with revoked passwords meanwhile.
- * - `add-node`: that command sets the running users itself, so this node only stores the entries for users.
+ * - `add-node`: the command that adds this node to a cluster. That command creates the users itself, so this node
+ *   stores the user entries without applying them.
  */
 type Source = "operator" | "peer" | "add-node";
 
@@ -53,7 +55,7 @@ interface SettingsParts {
 
 export class NodeSettings {
   readonly changed = new Emitter();
-  /** Equal on nodes with the same entries. */
+  /** A hash of the entries. Two nodes with the same entries have the same digest. */
   digest = "";
   /** The sum of the version counters. A node with a greater sum has an entry that this node lacks. */
   versionSum = 0;
@@ -74,7 +76,7 @@ export class NodeSettings {
       tryRead(() => hasAofAfterSnapshot(config, config.path("dir"))) === true;
     stored.onChange = () => this.save();
     this.hasPending = stored.pending.size > 0;
-    this.#summarize();
+    this.#updateVersion();
     this.#adoptIncoming();
     this.save();
     stored.onUsersLoaded = () => this.#logOverrides(overriddenUsers(stored, users));
@@ -91,7 +93,7 @@ export class NodeSettings {
     return this.parts.stored.catalog.entries();
   }
 
-  /** Stores and applies the entries that are newer. */
+  /** Stores the entries that are newer than this node's, and applies their users. `applyPending` applies their settings. */
   adopt(entries: readonly SharedEntry[], source: Source = "peer"): void {
     const { log, stored } = this.parts;
     const adopted = stored.adopt(entries);
@@ -102,11 +104,14 @@ export class NodeSettings {
     const names = adopted.flatMap(({ name, definition }) => (definition === undefined ? [] : name));
     if (names.length === 0) return;
     log.notice(printableLine(toUnicode(`Adopted the cluster's version of ${names.join(", ")}`)));
-    this.#summarize();
+    this.#updateVersion();
     this.changed.emit();
   }
 
-  /** Applies a stored entry again, after a concurrent `config set` with an older version has overwritten its value. */
+  /**
+   * Applies a stored entry again. Called when a concurrent `slotmesh config set` with an older version has overwritten
+   * the running value.
+   */
   restore(name: string): void {
     const { stored } = this.parts;
     stored.use(name);
@@ -114,23 +119,27 @@ export class NodeSettings {
     else this.hasPending = true;
   }
 
-  /** Applies the pending settings, except during a load or a script, when settings such as `appendonly` cannot change. */
+  /**
+   * Applies the pending settings. Does nothing while the node is loading data or running a script, because settings such
+   * as `appendonly` cannot change then.
+   */
   applyPending(): void {
     const { conditions, config, frame, log, scripting, stored } = this.parts;
     if (!this.hasPending || conditions.isLoading || scripting.busy !== undefined) return;
     this.hasPending = false;
     const names = [...stored.pending].filter(isShareable);
-    const set = (some: readonly string[]): string | undefined => {
-      if (some.includes("appendonly") && this.#wouldReplaceAof()) return UNLOADED_AOF;
-      const error = config.set(some.map((name) => [name, stored.valueOf(name)]));
-      if (error === undefined) for (const name of some) stored.pending.delete(name);
+    /** Returns the reason if the settings cannot be applied. */
+    const tryApply = (batch: readonly string[]): string | undefined => {
+      if (batch.includes("appendonly") && this.#wouldReplaceAof()) return UNLOADED_AOF;
+      const error = config.set(batch.map((name) => [name, stored.valueOf(name)]));
+      if (error === undefined) for (const name of batch) stored.pending.delete(name);
       return error?.reason;
     };
     frame.run(() => {
       // Try all settings in one step first, because a certificate is valid only with its key.
-      if (set(names) === undefined) return;
+      if (tryApply(names) === undefined) return;
       for (const name of names) {
-        const reason = set([name]);
+        const reason = tryApply([name]);
         if (reason !== undefined) log.warn(printableLine(`Cannot apply the cluster's ${name}: ${reason}`));
       }
     });
@@ -148,7 +157,7 @@ export class NodeSettings {
   forget(): void {
     this.parts.stored.clear();
     this.save();
-    this.#summarize();
+    this.#updateVersion();
     this.changed.emit();
   }
 
@@ -160,7 +169,7 @@ export class NodeSettings {
     this.saveError = error;
   }
 
-  #summarize(): void {
+  #updateVersion(): void {
     const { catalog } = this.parts.stored;
     const defined = catalog.entries().filter(({ definition }) => definition !== undefined);
     this.versionSum = defined.reduce((sum, { version }) => sum + version.counter, 0);
@@ -168,7 +177,7 @@ export class NodeSettings {
     this.digest = defined.length === 0 ? "" : digest("sha1", summaryOf(catalog));
   }
 
-  /** Adopts the entries that a host has fetched for this node before its first start. */
+  /** Adopts the entries that `slotmesh host` has fetched for this node before its first start. */
   #adoptIncoming(): void {
     const { config, log } = this.parts;
     const path = incomingFileOf(config);
@@ -181,36 +190,50 @@ export class NodeSettings {
     if (this.saveError === undefined) problemOf(() => remove(path));
   }
 
-  /** @param isLate true to disconnect the clients that may have used a revoked password since the change */
+  /**
+   * Creates, changes and deletes users as the entries specify. Skips the users that the operator has edited in this node's files.
+   * @param isLate true if the change was made some time ago. Clients that may have logged in with a revoked password since
+   * then are disconnected.
+   */
   #applyUsers(entries: readonly SharedEntry[], isLate: boolean): void {
     const { clients, stored, users } = this.parts;
     const { environment } = users;
-    const [all, rules, password] = [USERS, DEFAULT_RULES, REQUIREPASS].map((wanted) =>
-      entries.find(({ name }) => name === wanted),
+    const [userList, defaultRules, password] = [USERS, DEFAULT_RULES, REQUIREPASS].map((entryName) =>
+      entries.find(({ name }) => name === entryName),
     );
-    const wanted = new Map(all && usersOf(all, environment));
-    if (all !== undefined) users.retain({ has: (name) => wanted.has(name) || stored.isEdited(name) });
+    const wanted = new Map(userList && usersOf(userList, environment));
+    if (userList !== undefined) users.retain({ has: (name) => wanted.has(name) || stored.isEdited(name) });
     wanted.delete(DEFAULT_USER);
-    if (rules !== undefined || password !== undefined)
-      wanted.set(DEFAULT_USER, stored.defaultUserOver(users.default.rules, environment, rules !== undefined));
-    const lockedOut = new Set<User>();
+    if (defaultRules !== undefined || password !== undefined)
+      wanted.set(
+        DEFAULT_USER,
+        stored.defaultUserOver(users.default.rules, environment, defaultRules !== undefined),
+      );
+    const withRevokedLogin = new Set<User>();
     for (const [name, next] of wanted) {
       const user = users.get(name);
       if (stored.isEdited(name) || user?.rules.isEquivalentTo(next) === true) continue;
-      if (user !== undefined && losesLogin(user.rules, next)) lockedOut.add(user);
+      if (user !== undefined && revokesLogin(user.rules, next)) withRevokedLogin.add(user);
       users.define(name, next);
     }
-    if (!isLate || lockedOut.size === 0) return;
+    if (!isLate || withRevokedLogin.size === 0) return;
     // As after ACL SETUSER, the clients that had connected before the change stay logged in.
-    const changedAtMs = Math.min(...[all, rules, password].map((each) => each?.version.counter ?? Infinity));
+    // A version counter is the Unix time of its change, in milliseconds.
+    const changedAtMs = Math.min(
+      ...[userList, defaultRules, password].map((each) => each?.version.counter ?? Infinity),
+    );
     for (const client of clients.all())
-      if (lockedOut.has(client.user) && client.authenticated && toWallMs(client.createdAtMs) >= changedAtMs)
+      if (
+        withRevokedLogin.has(client.user) &&
+        client.authenticated &&
+        toWallMs(client.createdAtMs) >= changedAtMs
+      )
         client.close("it may have logged in with a revoked password");
   }
 }
 
 /** True if `next` rejects a login that `old` accepts. */
-function losesLogin(old: UserRules, next: UserRules): boolean {
+function revokesLogin(old: UserRules, next: UserRules): boolean {
   if (!next.isEnabled) return old.isEnabled;
   if (next.isPasswordless) return false;
   return old.isPasswordless || [...old.passwordHashes].some((hash) => !next.passwordHashes.has(hash));
