@@ -37,6 +37,7 @@ const ENTRY = "C";
 const AGREED = "[OK] All nodes agree about slots configuration.";
 const UNREACHABLE = "--cluster-fix-with-unreachable-masters";
 
+/** The masters are A, B and C, and their replicas are a, b and c. Slots migrate from shard A to shard B. */
 const SLOTS = { A: "0-5460", B: "5461-10922", C: "10923-16383" };
 const roles = (kind: Kind): Role[] =>
   Object.entries(SLOTS).flatMap(([name, slots]) => [
@@ -45,6 +46,7 @@ const roles = (kind: Kind): Role[] =>
   ]);
 
 const scope = fileScope();
+/** A cluster of redis-server, and a cluster of slotmesh. */
 let clusters: FixtureCluster[];
 let tags: Tag[];
 
@@ -72,8 +74,8 @@ async function pairOf(
   name: "A" | "B",
 ): Promise<{ master: FixtureNode; replica: FixtureNode }> {
   const masters = await mastersOf(cluster);
-  const [upper, lower] = [cluster.node(name), cluster.node(name.toLowerCase())];
-  return masters.includes(upper) ? { master: upper, replica: lower } : { master: lower, replica: upper };
+  const [first, second] = [cluster.node(name), cluster.node(name.toLowerCase())];
+  return masters.includes(first) ? { master: first, replica: second } : { master: second, replica: first };
 }
 
 /** Returns true if every running node sees `promoted` as a master that owns slots. */
@@ -90,7 +92,7 @@ async function isPromoted(cluster: FixtureCluster, promoted: FixtureNode): Promi
 type FailoverTrigger = "a manual failover" | "a killed master";
 
 /** Fails over a shard to its replica, and returns the former master. */
-async function takeOver(
+async function failOver(
   cluster: FixtureCluster,
   name: "A" | "B",
   trigger: FailoverTrigger,
@@ -131,17 +133,17 @@ interface ScenarioResult {
 
 async function runScenario(
   cluster: FixtureCluster,
-  end: "A" | "B",
+  failingShard: "A" | "B",
   trigger: FailoverTrigger,
   { tag, slot }: Tag,
-): Promise<{ end: ScenarioResult; hadGossipRace: boolean }> {
+): Promise<{ result: ScenarioResult; hadGossipRace: boolean }> {
   const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
   const fixture = new SlotFixture(cluster, slot, tag);
   await fixture.fill(source.name);
   await fixture.open(source.name, target.name);
   await fixture.moveKeys(source.name, target.name, SlotFixture.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
-  const former = await takeOver(cluster, end, trigger);
+  const former = await failOver(cluster, failingShard, trigger);
   if (cluster !== clusters[0] && !subjectIsRedis()) await untilOk(cluster.running.map(({ port }) => port)); // slotmesh must recover even before fix runs
   const refused = former.isRunning ? undefined : summarize(await cluster.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
@@ -152,7 +154,7 @@ async function runScenario(
   await rejoin(cluster, former);
   const [slotAfter, keys] = [await slotViewsOf(fixture), await fixture.locateKeys()];
   await clear(fixture, (await pairOf(cluster, "A")).master.name);
-  return { end: { refused, repaired, keys, slot: slotAfter }, hadGossipRace };
+  return { result: { refused, repaired, keys, slot: slotAfter }, hadGossipRace };
 }
 
 /**
@@ -162,18 +164,18 @@ async function runScenario(
  * master as the owner until fix has run. slotmesh accepts the new owner, so its nodes agree and the cluster
  * is up even before fix runs.
  */
-function withAgreement(end: ScenarioResult): ScenarioResult {
+function withAgreement(result: ScenarioResult): ScenarioResult {
   const agree = ({ code, lines }: CliSummary): CliSummary => ({
     code,
     lines: lines
       .map((line) => line.replace("[ERR] Nodes don't agree about configuration!", AGREED))
       .toSorted(),
   });
-  const { before, fix } = end.repaired;
+  const { before, fix } = result.repaired;
   return {
-    ...end,
-    refused: end.refused && agree(end.refused),
-    repaired: { ...end.repaired, before: agree(before), fix: agree(fix) },
+    ...result,
+    refused: result.refused && agree(result.refused),
+    repaired: { ...result.repaired, before: agree(before), fix: agree(fix) },
   };
 }
 
@@ -185,20 +187,23 @@ const CASES = [
 ] as const;
 
 describe("fix repairs a half-migrated slot as in Redis", () => {
-  test.each(variants(CASES, 3))("after the %s (%s) is replaced through %s", async (_, end, trigger) => {
-    // Avoid the lowest slots. The reshard tests below move those slots, because redis-cli reshards the lowest
-    // slots first.
-    const late = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
-    const caseIndex = CASES.findIndex((each) => each[1] === end && each[2] === trigger);
-    const ends = await retryOnGossipRace(late.slice(caseIndex * ATTEMPTS), (tag) =>
-      Promise.all(clusters.map((cluster) => runScenario(cluster, end, trigger, tag))),
-    );
-    const [theirs, ours] = ends.map((each) => each.end);
-    expect(ours!.repaired.after.code).toBe(0);
-    expect(isSettled(ours!.slot)).toBe(true);
-    expect(Object.keys(ours!.keys).toSorted()).toEqual(SlotFixture.SAMPLES.toSorted());
-    expect(ours).toEqual(end === "A" && !subjectIsRedis() ? withAgreement(theirs!) : theirs!);
-  });
+  test.each(variants(CASES, 3))(
+    "after the %s (%s) is replaced through %s",
+    async (_, failingShard, trigger) => {
+      // Avoid the lowest slots. The reshard tests below move those slots, because redis-cli reshards the lowest
+      // slots first.
+      const highTags = tags.filter(({ slot }) => slot > 5000 && slot <= 5460);
+      const caseIndex = CASES.findIndex((each) => each[1] === failingShard && each[2] === trigger);
+      const runs = await retryOnGossipRace(highTags.slice(caseIndex * ATTEMPTS), (tag) =>
+        Promise.all(clusters.map((cluster) => runScenario(cluster, failingShard, trigger, tag))),
+      );
+      const [redis, slotmesh] = runs.map(({ result }) => result);
+      expect(slotmesh!.repaired.after.code).toBe(0);
+      expect(isSettled(slotmesh!.slot)).toBe(true);
+      expect(Object.keys(slotmesh!.keys).toSorted()).toEqual(SlotFixture.SAMPLES.toSorted());
+      expect(slotmesh).toEqual(failingShard === "A" && !subjectIsRedis() ? withAgreement(redis!) : redis!);
+    },
+  );
 });
 
 // --- Failover during redis-cli --cluster reshard -----------------------------------------------------------
@@ -228,63 +233,66 @@ async function firstSlots(node: FixtureNode): Promise<{ slots: number[]; tags: s
 }
 
 describe("a failover during a reshard under load loses no key", () => {
-  test.each(variants(CASES, 0))("when the %s (%s) is replaced through %s", async (_, end, trigger) => {
-    const cluster = clusters[1]!;
-    const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
-    const moving = await firstSlots(source);
-    const wanted = new Map<string, string>();
-    for (const tag of moving.tags)
-      for (let i = 0; i < KEYS_PER_TAG; i++) wanted.set(`{${tag}}:${i}`, `value ${i} of ${tag}`);
-    await source.client.mustAll([...wanted].map(([key, value]) => ["SET", key, value]));
-    expect(await source.client.ask("WAIT", 1, 5000)).toBe(1);
+  test.each(variants(CASES, 0))(
+    "when the %s (%s) is replaced through %s",
+    async (_, failingShard, trigger) => {
+      const cluster = clusters[1]!;
+      const [source, target] = [(await pairOf(cluster, "A")).master, (await pairOf(cluster, "B")).master];
+      const moving = await firstSlots(source);
+      const wanted = new Map<string, string>();
+      for (const tag of moving.tags)
+        for (let i = 0; i < KEYS_PER_TAG; i++) wanted.set(`{${tag}}:${i}`, `value ${i} of ${tag}`);
+      await source.client.mustAll([...wanted].map(([key, value]) => ["SET", key, value]));
+      expect(await source.client.ask("WAIT", 1, 5000)).toBe(1);
 
-    // redis-cli refuses to reshard until all nodes agree. Wait until heartbeats have informed the replicas of
-    // the slot changes made by the previous test's fix.
-    const passesCheck = async (): Promise<boolean> => (await cluster.cli("check", ENTRY)).code === 0;
-    await eventually(passesCheck, "all nodes agree");
-    const writer = new Writer(cluster, moving.tags);
-    const address = `127.0.0.1:${cluster.node(ENTRY).port}`;
-    const ends = `--cluster-from ${source.id} --cluster-to ${target.id} --cluster-slots ${MOVING_SLOTS}`;
-    const words = `redis-cli --cluster reshard ${address} ${ends} --cluster-yes --cluster-pipeline 1`;
-    const reshard = spawn(scope, words.split(" "));
-    const quarter = wanted.size / 4;
-    const hasMoved = async (): Promise<boolean> => {
-      if (!reshard.isRunning && (await reshard.exited).code !== 0)
-        throw new Error(cluster.named(reshard.output));
-      return (await keysAt(target, moving.slots)) > quarter;
-    };
-    await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
-    // As in Redis, killing the target loses the keys that the target has not replicated yet. Pause redis-cli
-    // until the target's replica has caught up.
-    const pausesReshard = trigger !== "a manual failover" && end === "B";
-    if (pausesReshard) {
-      reshard.kill("SIGSTOP");
-      await untilCaughtUp(target.client, (await pairOf(cluster, "B")).replica.client);
-    }
-    const taking = takeOver(cluster, end, trigger);
-    if (pausesReshard) reshard.kill("SIGCONT");
-    const former = await taking;
-    const { output } = await reshard.exited;
-    await writer.stop();
-    expect(writer.unexpectedReplies).toEqual([]);
+      // redis-cli refuses to reshard until all nodes agree. Wait until heartbeats have informed the replicas of
+      // the slot changes made by the previous test's fix.
+      const passesCheck = async (): Promise<boolean> => (await cluster.cli("check", ENTRY)).code === 0;
+      await eventually(passesCheck, "all nodes agree");
+      const writer = new Writer(cluster, moving.tags);
+      const address = `127.0.0.1:${cluster.node(ENTRY).port}`;
+      const move = `--cluster-from ${source.id} --cluster-to ${target.id} --cluster-slots ${MOVING_SLOTS}`;
+      const words = `redis-cli --cluster reshard ${address} ${move} --cluster-yes --cluster-pipeline 1`;
+      const reshard = spawn(scope, words.split(" "));
+      const quarter = wanted.size / 4;
+      const hasMoved = async (): Promise<boolean> => {
+        if (!reshard.isRunning && (await reshard.exited).code !== 0)
+          throw new Error(cluster.named(reshard.output));
+        return (await keysAt(target, moving.slots)) > quarter;
+      };
+      await eventually(hasMoved, 40_000, "a quarter of the keys have moved");
+      // As in Redis, killing the target loses the keys that the target has not replicated yet. Pause redis-cli
+      // until the target's replica has caught up.
+      const pausesReshard = trigger !== "a manual failover" && failingShard === "B";
+      if (pausesReshard) {
+        reshard.kill("SIGSTOP");
+        await untilCaughtUp(target.client, (await pairOf(cluster, "B")).replica.client);
+      }
+      const failover = failOver(cluster, failingShard, trigger);
+      if (pausesReshard) reshard.kill("SIGCONT");
+      const former = await failover;
+      const { output } = await reshard.exited;
+      await writer.stop();
+      expect(writer.unexpectedReplies).toEqual([]);
 
-    const fixed = await eventually(async () => {
-      const { code, output: text } = await cluster.cli(
-        "fix",
-        ENTRY,
-        ...(former.isRunning ? [] : [UNREACHABLE]),
-      );
-      if (code !== 0) throw new Error(text);
-      return text;
-    }, "fix succeeds");
-    await rejoin(cluster, former);
-    const diagnostics = `${cluster.named(output).slice(-1500)}\n${fixed}`;
-    await eventually(passesCheck, `check succeeds\n${diagnostics}`);
-    for (const [key, value] of writer.replicated) wanted.set(key, value);
-    expect(writer.replicated.size).toBeGreaterThan(0);
-    const { lost, duplicated, changed } = await compare(cluster, moving.slots, wanted);
-    expect({ lost, duplicated, changed }, diagnostics).toEqual({ lost: [], duplicated: [], changed: [] });
-  });
+      const fixed = await eventually(async () => {
+        const { code, output: text } = await cluster.cli(
+          "fix",
+          ENTRY,
+          ...(former.isRunning ? [] : [UNREACHABLE]),
+        );
+        if (code !== 0) throw new Error(text);
+        return text;
+      }, "fix succeeds");
+      await rejoin(cluster, former);
+      const diagnostics = `${cluster.named(output).slice(-1500)}\n${fixed}`;
+      await eventually(passesCheck, `check succeeds\n${diagnostics}`);
+      for (const [key, value] of writer.replicated) wanted.set(key, value);
+      expect(writer.replicated.size).toBeGreaterThan(0);
+      const { lost, duplicated, changed } = await compare(cluster, moving.slots, wanted);
+      expect({ lost, duplicated, changed }, diagnostics).toEqual({ lost: [], duplicated: [], changed: [] });
+    },
+  );
 });
 
 /** Returns the keys that are missing, that exist on more than one master, or that have a wrong value. */

@@ -1,6 +1,13 @@
 // Tests active defragmentation in the WebAssembly engine. A pass quarantines sparsely used memory pages, so
 // that they get no new allocations, and moves their contents elsewhere.
 import { expect, test } from "bun:test";
+import {
+  STATE_HASH_MAX_ENTRIES,
+  STATE_HASH_MAX_VALUE,
+  STATE_LIST_MAX_LISTPACK_SIZE,
+  STATE_ZSET_MAX_ENTRIES,
+  STATE_ZSET_MAX_VALUE,
+} from "../../../assembly/abi.ts";
 import type { EngineName } from "../../../src/engine/exports.ts";
 import { bytesOf, Keyspace } from "../../support/engine/keyspace.ts";
 import { seeded, type Random } from "../../support/random.ts";
@@ -14,6 +21,14 @@ const READS: Readonly<Record<string, (key: string) => readonly [EngineName, ...s
   stream: (key) => ["xrange", key, "-", "+"],
 };
 const KINDS = Object.keys(READS);
+
+/** The addresses of the engine's limits for hashes and sorted sets in the listpack encoding. */
+const LISTPACK_LIMITS = [
+  STATE_HASH_MAX_ENTRIES,
+  STATE_HASH_MAX_VALUE,
+  STATE_ZSET_MAX_ENTRIES,
+  STATE_ZSET_MAX_VALUE,
+];
 
 /** Adds `count` random elements to a collection of the given type, or overwrites a string. */
 function grow(space: Keyspace, random: Random, kind: string, key: string, count: number): void {
@@ -39,8 +54,8 @@ test("defragmentation moves the allocations of every type and leaves the data un
   await seeded((random) => {
     const space = new Keyspace(random.seed);
     // Use low encoding thresholds so that all encodings occur.
-    for (const at of [176, 180, 188, 192]) space.memory.setU32(at, random.below(40));
-    space.memory.setU32(168, random.between(1, 200));
+    for (const limit of LISTPACK_LIMITS) space.memory.setU32(limit, random.below(40));
+    space.memory.setU32(STATE_LIST_MAX_LISTPACK_SIZE, random.between(1, 200));
     const keys = new Set<string>();
     for (let i = 0; i < 6000; i++) {
       const kind = random.pick(KINDS);
@@ -53,6 +68,7 @@ test("defragmentation moves the allocations of every type and leaves the data un
       keys.add(key);
       for (let i = 0; i < 20; i++) grow(space, random, kind, key, 500);
     }
+    // Delete most of the small keys, which leaves sparsely used pages.
     for (const key of keys) {
       if (key.startsWith("big") || random.chance(0.15)) continue;
       keys.delete(key);
@@ -83,8 +99,8 @@ test("defragmentation moves the allocations of every type and leaves the data un
 test("keys can be created, modified and deleted during a defragmentation pass", async () => {
   await seeded((random) => {
     const space = new Keyspace(random.seed);
-    for (const at of [176, 180, 188, 192]) space.memory.setU32(at, 20);
-    space.memory.setU32(168, 30);
+    for (const limit of LISTPACK_LIMITS) space.memory.setU32(limit, 20);
+    space.memory.setU32(STATE_LIST_MAX_LISTPACK_SIZE, 30);
     const values = new Map<string, string>();
     const kinds = ["list", "hash", "zset", "stream"];
     const { wasm } = space.memory;

@@ -27,14 +27,15 @@ function requestTimes(
 test.each([
   [8, 6],
   [400, 100],
-])("with %d MiB of objects, a lasting growth of %d MiB requests one full collection", (objects, growth) => {
+])("with %d MiB of objects, a sustained growth of %d MiB requests one full collection", (objects, growth) => {
   const [objectBytes, sizeBytes] = [objects * MIB, START.sizeBytes + growth * MIB];
   expect(requestTimes(() => ({ objectBytes, sizeBytes: sizeBytes - 1 }))).toEqual({ minor: [], full: [] });
   expect(requestTimes(() => ({ objectBytes, sizeBytes }))).toEqual({ minor: [], full: [100] });
 });
 
-test("the growth of the engine's memory requests no collection, but garbage beside it does", () => {
-  // The new buffer hides the objects at once, and is part of the size from the next collection on.
+test("the growth of the engine's memory requests no collection, but additional garbage does", () => {
+  // The engine's new buffer counts as external memory at once, so `objectBytes` drops to 0. `sizeBytes` includes the
+  // buffer only after the next collection, here at 1000 ms.
   const withGarbage = (garbageBytes: number) =>
     requestTimes(
       (atMs) =>
@@ -59,35 +60,56 @@ test("blocks that grow to over 12 MiB beyond the objects request a minor collect
   expect(requestTimes(() => ({ blockBytes: blockBytes + 1 }))).toEqual({ minor, full: [] });
 });
 
+/**
+ * Returns a program that creates garbage in the old generation, and requests full collections until the garbage is
+ * freed. The program then prints whether the collection was "concurrent" or "blocking".
+ */
+const fullCollectionProgram = (bunVersion: string): string => `
+  Object.defineProperty(process.versions, "bun", { value: "${bunVersion}" });
+
+  // Only the request for a concurrent collection calls edenGC.
+  const jsc = require("bun:jsc");
+  const { edenGC } = jsc;
+  let kind = "blocking";
+  jsc.edenGC = () => {
+    kind = "concurrent";
+    return edenGC();
+  };
+
+  const { bunHeap } = await import(${JSON.stringify(`${ROOT}src/io/memory/garbage.ts`)});
+  // Like a node's engine, this memory counts towards the size of the heap.
+  const memory = new WebAssembly.Memory({ initial: 1000 });
+  const registry = new FinalizationRegistry(() => {
+    console.log(kind);
+    process.exit(0);
+  });
+  globalThis.keptAlive = [memory, registry];
+
+  function createOldGarbage() {
+    const objects = Array.from({ length: 1000 }, () => ({}));
+    for (const object of objects) registry.register(object, 0);
+    Bun.gc(true); // the objects survive, and move to the old generation
+    objects.fill(undefined);
+  }
+
+  // Bun runs a full collection after the main module, so the garbage must be created later.
+  setTimeout(() => {
+    createOldGarbage();
+    setInterval(() => bunHeap.requestFullCollection(bunHeap.usage()), 100);
+  }, 10);`;
+
 test.each([
   ["auto", "1.4.5", "concurrent"],
   ["auto", "1.4.6", "blocking"],
   ["off", "1.4.5", "blocking"],
 ])("with runtime tricks %s, Bun %s frees old objects in a %s collection", async (setting, version, kind) => {
-  const program = `
-    Object.defineProperty(process.versions, "bun", { value: "${version}" });
-    const jsc = require("bun:jsc");
-    const { edenGC } = jsc;
-    let kind = "blocking";
-    jsc.edenGC = () => ((kind = "concurrent"), edenGC());
-    const { bunHeap } = await import(${JSON.stringify(`${ROOT}src/io/memory/garbage.ts`)});
-    const memory = new WebAssembly.Memory({ initial: 1000 });
-    const registry = new FinalizationRegistry(() => (console.log(kind), process.exit(0)));
-    // Bun runs a full collection after the main module, so the objects are created later.
-    setTimeout(() => {
-      const objects = Array.from({ length: 1000 }, () => ({}));
-      for (const object of objects) registry.register(object, 0);
-      Bun.gc(true);
-      objects.fill(undefined);
-      setInterval(() => memory && registry && bunHeap.requestFullCollection(bunHeap.usage()), 100);
-    }, 10);`;
   // Without these variables, the runtime's timers would start a full collection eventually.
   const env = {
     SLOTMESH_RUNTIME_TRICKS: setting,
     BUN_GC_TIMER_DISABLE: "1",
     BUN_JSC_percentCPUPerMBForFullTimer: "0",
   };
-  expect(await run([process.execPath, "-e", program], { env })).toMatchObject({
+  expect(await run([process.execPath, "-e", fullCollectionProgram(version)], { env })).toMatchObject({
     code: 0,
     output: `${kind}\n`,
   });
