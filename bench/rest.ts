@@ -73,7 +73,10 @@ function drive(port: number, request: string, count: number): Promise<void> {
     socket.on("data", (chunk: string) => {
       response += chunk;
       if (!response.includes("}")) return;
-      if (!response.startsWith("HTTP/1.1 200") || response.includes('"error"')) return void socket.destroy();
+      if (!response.startsWith("HTTP/1.1 200") || response.includes('"error"')) {
+        socket.destroy();
+        return;
+      }
       response = "";
       if (--remaining > 0) socket.write(request);
       else socket.destroy();

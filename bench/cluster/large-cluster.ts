@@ -260,7 +260,10 @@ export class LargeCluster {
     const delivered: BusMessage = isOffer
       ? { header, body: { ...body, extensions: { ...body.extensions, readsCompact: true } } }
       : message;
-    if (end.batch?.atMs === this.nowMs) return void end.batch.messages.push(delivered);
+    if (end.batch?.atMs === this.nowMs) {
+      end.batch.messages.push(delivered);
+      return;
+    }
     const messages = [delivered];
     end.batch = { atMs: this.nowMs, messages };
     this.#later(DELAY_MS, () => {

@@ -116,7 +116,10 @@ export class Users {
   define(name: string, rules: UserRules): void {
     this.onRevised?.();
     const user = this.#byName.get(name);
-    if (user === undefined) return void this.#byName.set(name, new User(name, rules));
+    if (user === undefined) {
+      this.#byName.set(name, new User(name, rules));
+      return;
+    }
     user.rules = rules;
     this.onChanged(new Set([user]));
   }

@@ -198,7 +198,10 @@ function logConfigWarnings({ config, log }: Node): void {
  * cannot notify systemd, which would then wait for readiness in vain.
  */
 function notifySystemdLoading(): void {
-  if (canNotifySystemd) return void notifySystemd("STATUS=Loading the data");
+  if (canNotifySystemd) {
+    notifySystemd("STATUS=Loading the data");
+    return;
+  }
   const subject = areTricksEnabled ? runtimeName : "a node with SLOTMESH_RUNTIME_TRICKS=off";
   throw new StartError(
     `${subject} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,

@@ -246,7 +246,8 @@ export class RespClient<Reply> {
     try {
       return read(this.#reader);
     } catch (error) {
-      return void this.#fail({ kind: "protocol", reason: reasonOf(error) });
+      this.#fail({ kind: "protocol", reason: reasonOf(error) });
+      return undefined;
     }
   }
 

@@ -105,7 +105,10 @@ export class Dashboard {
 }
 
 function sendError(response: ServerResponse, error: unknown): void {
-  if (response.headersSent) return void response.destroy();
+  if (response.headersSent) {
+    response.destroy();
+    return;
+  }
   const status = error instanceof HttpError ? error.status : error instanceof OperatorError ? 400 : 500;
   response.setHeader("connection", "close"); // the rest of the request may be unread
   sendJson(response, status, { error: reasonOf(error) } satisfies ApiError);

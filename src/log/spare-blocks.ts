@@ -23,7 +23,10 @@ export class SpareBlocks {
   }
 
   add(block: Uint8Array): void {
-    if (this.#kept.length < KEPT_BLOCKS) return void this.#kept.push(block);
+    if (this.#kept.length < KEPT_BLOCKS) {
+      this.#kept.push(block);
+      return;
+    }
     const surplus = this.#surplus?.deref();
     if (surplus === undefined) this.#surplus = new WeakRef([block]);
     else if (surplus.length < MAX_SURPLUS_BLOCKS) surplus.push(block);

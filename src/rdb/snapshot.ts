@@ -232,7 +232,10 @@ export class Snapshot {
 
   /** Writes one chunk towards the completion of a slot, ahead of the other slots. */
   advanceSlot(slot: number): void {
-    if (this.#partialValue !== undefined) return void this.#writePiece();
+    if (this.#partialValue !== undefined) {
+      this.#writePiece();
+      return;
+    }
     for (const remaining of this.#remaining) {
       const source = remaining.begun[slot] === 1 ? remaining.open.get(slot) : this.#begin(remaining, slot);
       if (source !== undefined) return this.#put(remaining, slot, source, source.step());

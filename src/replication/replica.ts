@@ -431,7 +431,10 @@ export class ReplicaMachine {
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
     const { offset, syncedOffset, importWork, isFenced } = this.context;
-    if (isFenced) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
+    if (isFenced) {
+      this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
+      return;
+    }
     // A master ignores the arguments after the offset that it does not know. Redis expects FACK to be the first.
     const synced = syncedOffset === undefined ? [] : ["FACK", syncedOffset];
     const indexing = importWork === undefined ? [] : ["INDEXING", importWork];

@@ -413,7 +413,10 @@ export class World implements WorldContext {
 
   dispatch(node: SimNode, run: () => void): void {
     if (!node.running) return;
-    if (node.pausedEvents !== undefined) return void node.pausedEvents.push(run);
+    if (node.pausedEvents !== undefined) {
+      node.pausedEvents.push(run);
+      return;
+    }
     run();
     this.invariants.onStep(node);
   }

@@ -133,7 +133,10 @@ export class HostAgent {
     await this.parts.state.publish();
     const checks = this.#checks;
     const status = await this.#membership.step();
-    if (status.kind === "waiting") return void (this.#membershipProblem = status.reason);
+    if (status.kind === "waiting") {
+      this.#membershipProblem = status.reason;
+      return;
+    }
     const entry = status.nodes[0]!;
     this.#clusterSize = entry.view.nodes.length;
     this.#schedule.observe(entry.view, checks, monotonicMs());

@@ -216,7 +216,8 @@ class SettingChange {
         return server;
       }
       if (await rewriteConfiguration(server)) return server;
-      return void unsaved.push(server.address);
+      unsaved.push(server.address);
+      return undefined;
     });
     if (saved.length > 0)
       ui.printLine(

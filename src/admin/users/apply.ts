@@ -108,7 +108,10 @@ async function save(
   ui: OperatorUi,
 ): Promise<void> {
   const unsaved = await rollout.tryEach(nodes, "not saved", async (each) => {
-    if (shared.isKeptBy(each.node)) return void (await each.save(true).catch(ignoreErrorReply));
+    if (shared.isKeptBy(each.node)) {
+      await each.save(true).catch(ignoreErrorReply);
+      return undefined;
+    }
     return (await each.save()) ? undefined : each.node.address;
   });
   if (unsaved.length > 0) ui.printLine(unsavedWarning(unsaved));

@@ -223,7 +223,10 @@ class Supervisor implements Supervised {
     node.state = "ended";
     if (this.#isStopping || !this.#isReady) return;
     const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
-    if (isCrash && node.restarts.tryRestart(steadyMs())) return void this.#restartAfterCrash(node);
+    if (isCrash && node.restarts.tryRestart(steadyMs())) {
+      void this.#restartAfterCrash(node);
+      return;
+    }
     if (!isCrash && wasStarting && steadyMs() < node.retryUntilMs) {
       node.state = "crashed";
       after(RETRY_EVERY_MS, () => void this.start(node));

@@ -35,7 +35,9 @@ async function whyUnreachable({ addresses, tls, tlsServerName }: RestBackend): P
   const reasons: string[] = [];
   for (const address of addresses) {
     try {
-      return void (await connectTo({ ...address, tls, tlsServerName }, QUERY_TIMEOUT_MS)).close();
+      const client = await connectTo({ ...address, tls, tlsServerName }, QUERY_TIMEOUT_MS);
+      client.close();
+      return undefined;
     } catch (error) {
       if (error instanceof TlsError) return undefined;
       reasons.push(`cannot use ${addressText(address)}: ${reasonOf(error)}`);

@@ -81,7 +81,10 @@ export function driveReinstatement(step: StepContext): void {
   const { state, nowMs } = step;
   const { myself, reinstatement } = state;
   if (reinstatement === undefined || state.isLoading) return;
-  if (!isVoter(myself)) return void (state.reinstatement = undefined);
+  if (!isVoter(myself)) {
+    state.reinstatement = undefined;
+    return;
+  }
   const { flaggedAtMs, confirmed, votesEndAtMs } = reinstatement;
   const flagsMe = ({ id, linkUp }: ClusterNode): boolean =>
     linkUp && nowMs - (flaggedAtMs.get(id) ?? -Infinity) <= state.options.nodeTimeoutMs;

@@ -141,7 +141,10 @@ export class KeyReader {
     const { command, replies } = await server.expiries(group.map(({ key }) => key));
     return group.filter((item, i) => {
       const reply = replies[i];
-      if (isError(reply)) return void this.#redirect(server, item, command, reply);
+      if (isError(reply)) {
+        this.#redirect(server, item, command, reply);
+        return false;
+      }
       if (reply === NO_KEY) item.state = "missing";
       else if (item.state === "new") {
         const expireAtMs = expireAtOf(command, Number(reply), server.clockOffsetMs);

@@ -63,7 +63,10 @@ export class ValueEngine {
     const { memory } = this;
     const value = this.open(key, type, true);
     for (const block of blocks) value.feed(block);
-    if (value.isEmpty) return void value.abandon();
+    if (value.isEmpty) {
+      value.abandon();
+      return undefined;
+    }
     value.store(SCRATCH_DATABASE);
     const { database } = memory;
     const compatibility = memory.getU32(abi.STATE_COMPAT_8);

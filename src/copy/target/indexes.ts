@@ -129,9 +129,10 @@ export class TargetIndexes {
       const canReplace = master.product === "slotmesh";
       if (!this.replaces || !canReplace) {
         this.omissions.add("existingIndexes");
-        return void this.warnings.add(
+        this.warnings.add(
           `The target keeps its own ${indexText(name)}, whose definition may differ.${canReplace ? " To replace it and keep its keys, first run FT.DROPINDEX with the option _FORCEKEEPDOCS." : ""}`,
         );
+        return;
       }
       await drop(master, name);
       refusal = await send();

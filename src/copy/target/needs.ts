@@ -150,7 +150,10 @@ export class NeedsSink implements Needs, Omit<KeySink, "unsupported"> {
     this.keys++;
     // The writer selects the database of an expired key too, to remove an older key of that name.
     addCount(this.keysByDatabase, database);
-    if (expireAtMs !== undefined && expireAtMs < this.startedAtMs) return void this.expiredKeys++;
+    if (expireAtMs !== undefined && expireAtMs < this.startedAtMs) {
+      this.expiredKeys++;
+      return;
+    }
     const slot = keySlot(this.target, database, key);
     this.bytes += key.length + valueBytes;
     this.bySlot.keys[slot]!++;

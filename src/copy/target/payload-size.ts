@@ -128,7 +128,10 @@ class LengthReader {
 
   skip(part: Part): void {
     if (part === "score") return this.advance(8);
-    if (part === "length") return void this.length();
+    if (part === "length") {
+      this.length();
+      return;
+    }
     const first = this.byte();
     if (first >> 6 !== RDB_ENCODED) return this.advance(this.length(first));
     // The other encodings are integers of 1, 2 and 4 bytes.

@@ -221,8 +221,10 @@ class TransactionAttempt implements ReplyReceiver {
         this.receiver,
         this.#client.encode((to) => to.nullArray()),
       );
-    if (redirect.startsWith("TRYAGAIN ") && this.#claimRetry())
-      return void after(TRY_AGAIN_MS, () => this.send(link));
+    if (redirect.startsWith("TRYAGAIN ") && this.#claimRetry()) {
+      after(TRY_AGAIN_MS, () => this.send(link));
+      return;
+    }
     if (found === undefined) return deliverReply(this.receiver, reply);
     whenReady(found, () => this.send(this.router.sharedLinkTo(found.shard), found.isAsking));
   }

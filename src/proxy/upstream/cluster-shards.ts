@@ -204,7 +204,10 @@ export class ClusterShards implements ShardSet, Redirects {
   #addNewMaster(shard: ProxyShard): void {
     if (this.watchers.size === 0) return;
     const known = this.#newMasters.get(shard);
-    if (known !== undefined) return void (known.redirectedAtMs = monotonicMs());
+    if (known !== undefined) {
+      known.redirectedAtMs = monotonicMs();
+      return;
+    }
     const added: NewMaster = { redirectedAtMs: monotonicMs(), subscribed: undefined };
     this.#newMasters.set(shard, added);
     this.changed();

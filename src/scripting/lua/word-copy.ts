@@ -23,8 +23,10 @@ export function copyWords(
   at: number,
   length: number,
 ): void {
-  if (length > SHORT_BYTES || from + length + COPY_OVERRUN_BYTES > source.bytes.length)
-    return void copyBytes(source.bytes, from, from + length, target.bytes, at);
+  if (length > SHORT_BYTES || from + length + COPY_OVERRUN_BYTES > source.bytes.length) {
+    copyBytes(source.bytes, from, from + length, target.bytes, at);
+    return;
+  }
   const input = source.unaligned;
   const output = target.unaligned;
   for (let i = from, j = at; i < from + length; i += 16, j += 16) {

@@ -56,7 +56,10 @@ export class ReplyValues {
       case 36: {
         // $
         const length = this.#integer(bytes);
-        if (length < 0) return void this.#values.push(L, LUA_TBOOLEAN, 0);
+        if (length < 0) {
+          this.#values.push(L, LUA_TBOOLEAN, 0);
+          return;
+        }
         lua.pushFrom(L, this.memory, this.#at, length);
         this.#at += length + 2;
         return;
@@ -101,7 +104,10 @@ export class ReplyValues {
   #array(L: Pointer, bytes: Uint8Array): void {
     const { api } = this.lua;
     const count = this.#integer(bytes);
-    if (count < 0) return void this.#values.push(L, LUA_TBOOLEAN, 0);
+    if (count < 0) {
+      this.#values.push(L, LUA_TBOOLEAN, 0);
+      return;
+    }
     api.luaL_checkstack(L, 4, this.#overflowText);
     api.lua_createtable(L, count, 0);
     const table = this.#values.topTable(L);

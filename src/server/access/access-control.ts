@@ -90,7 +90,10 @@ export class NodeAccessControl implements AccessControl {
   }
 
   restrictScripts(client: Client, text: string): void {
-    if (text === "") return void (connectionOf(client).scriptUser = undefined);
+    if (text === "") {
+      connectionOf(client).scriptUser = undefined;
+      return;
+    }
     try {
       // The rules could exceed those of a restricted user, so its scripts get no permission.
       const rules = client.user.isRestricted ? client.user.name : text;

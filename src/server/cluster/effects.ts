@@ -68,7 +68,8 @@ export class ClusterEffects {
         replication.writeHold.routesChanged();
         return slotEffects.routesChanged(cluster);
       case "replicateFrom":
-        return void replication.transitions.becomeReplica(effect.ip, effect.port, effect.sharesHistory);
+        replication.transitions.becomeReplica(effect.ip, effect.port, effect.sharesHistory);
+        return;
       case "promote":
         replication.transitions.becomeMaster();
         return cron.wake();

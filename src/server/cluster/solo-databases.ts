@@ -161,7 +161,10 @@ export class SoloDatabases {
     if (transaction !== undefined && (database !== 0 || transaction.selectsDatabase))
       transaction.isAborted = true;
     if (database === 0) return;
-    if (this.parts.keys.pinned.isOn) return void (this.parts.databaseScope.hasUsedOthers = true);
+    if (this.parts.keys.pinned.isOn) {
+      this.parts.databaseScope.hasUsedOthers = true;
+      return;
+    }
     client.setGate(NEEDS_DATABASE, true);
     if (client.state.kind === "blocked" && client.state.on === "keys")
       this.parts.blockedClients.unblockWithError(client, DATABASE_UNAVAILABLE);

@@ -152,7 +152,10 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   }
 
   closed(): void {
-    if (this.#outlivesPeer) return void (this.#hasPeerLeft = true);
+    if (this.#outlivesPeer) {
+      this.#hasPeerLeft = true;
+      return;
+    }
     if (this.state === CLOSED) return;
     this.state = CLOSED;
     if (!this.isRunning) this.input.release();

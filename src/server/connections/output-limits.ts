@@ -42,7 +42,10 @@ export class OutputLimits {
     const { barrierBytes, queuedBytes } = client.connection;
     const outputBytes = queuedBytes + Math.max(0, barrierBytes + pendingBytes - EXEMPT_BYTES);
     if (hardBytes > 0 && outputBytes >= hardBytes) return this.#close(client, "hard");
-    if (softBytes === 0 || outputBytes < softBytes) return void this.#overSoftSinceMs.delete(client);
+    if (softBytes === 0 || outputBytes < softBytes) {
+      this.#overSoftSinceMs.delete(client);
+      return;
+    }
     const since = this.#overSoftSinceMs.get(client);
     if (since === undefined) this.#overSoftSinceMs.set(client, nowMs);
     else if (nowMs - since > softSeconds * 1000) this.#close(client, "soft");

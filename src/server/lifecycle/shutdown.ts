@@ -79,8 +79,10 @@ export class Shutdown {
     const { scripting } = this.parts;
     const isNoSave = request.save === false;
     // SHUTDOWN NOSAVE overrides a shutdown that waits for a script.
-    if (this.#wait !== undefined && !(scripting.hasPartialWrites && isNoSave))
-      return void this.#wait.callbacks.push(callback);
+    if (this.#wait !== undefined && !(scripting.hasPartialWrites && isNoSave)) {
+      this.#wait.callbacks.push(callback);
+      return;
+    }
     const callbacks = [...(this.#wait?.callbacks ?? []), callback];
     this.stop();
     if (!this.#awaitsScript(request, callbacks)) this.#awaitFailover(request, callbacks);

@@ -254,7 +254,10 @@ export class NodePersistence implements Persistence {
     if (this.#isFullSyncSaveDue) this.#saveFullSync();
     const now = monotonicMs();
     if (!this.lastSucceeded && now - this.#triedAtMs <= RETRY_MS) return;
-    if (this.#isScheduled) return void this.saveInBackground();
+    if (this.#isScheduled) {
+      this.saveInBackground();
+      return;
+    }
     const seconds = (now - this.savedAtClockMs) / 1000;
     const due = config
       .value("save")

@@ -222,7 +222,8 @@ export class ReplicationMaster {
       const line = `FULLRESYNC ${replId} ${offset}`;
       if (isDeferred) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
-        return void this.#pump(link);
+        this.#pump(link);
+        return;
       }
       if (request !== undefined) reply.simple(line);
     };

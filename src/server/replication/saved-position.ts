@@ -58,7 +58,10 @@ export class SavedPosition {
     const position = config.flag("appendonly") ? this.forRdb() : undefined;
     if (position === undefined) return undefined;
     const doubt = this.#doubt();
-    if (doubt !== undefined) return void log.notice(`Not saving the replication position: ${doubt}`);
+    if (doubt !== undefined) {
+      log.notice(`Not saving the replication position: ${doubt}`);
+      return undefined;
+    }
     // After the restart, nothing would keep these bytes from a replica that lacks the pinned databases.
     const hasPinnedWrites = keyspace.keys.pinned.isOn && databaseScope.hasUsedOthers;
     return {

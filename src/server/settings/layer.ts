@@ -36,8 +36,10 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   const { admission, scripting } = lower.execution;
   const { cluster } = lower.cluster;
   const { shared: stored } = config;
-  if (cluster === undefined || !(stored instanceof StoredSettings))
-    return void links.connect(admission, "settings", undefined);
+  if (cluster === undefined || !(stored instanceof StoredSettings)) {
+    links.connect(admission, "settings", undefined);
+    return undefined;
+  }
 
   const nodeUser = (): string => {
     if (config.text("masterauth") !== "") return config.text("masteruser") || DEFAULT_USER;

@@ -221,7 +221,10 @@ export class Changes {
 
   readonly #handleEvent = (event: EngineEvent): void => {
     const { kind, key } = event;
-    if (kind === EVENT_FIELD_EXPIRED) return void this.#expiredFields.push(key);
+    if (kind === EVENT_FIELD_EXPIRED) {
+      this.#expiredFields.push(key);
+      return;
+    }
     if (kind === EVENT_EXPIRED || kind === EVENT_EVICTED) this.#propagateRemoval(event);
     else if (isFieldExpiry(kind)) this.#logDeletion(event, ["HDEL", key, ...this.#expiredFields.splice(0)]);
     this.listener(event);

@@ -96,7 +96,10 @@ export class ScriptRunner {
       const isRecorded = operator !== "-";
       for (;;) {
         const reply = await this.#read(connection.client);
-        if (reply === undefined) return void this.transcript.push(`${name} is closed`);
+        if (reply === undefined) {
+          this.transcript.push(`${name} is closed`);
+          return;
+        }
         if (isRecorded) this.#recordReply(name, reply, isListing(request));
         if (reply.value.kind !== "push" || isConfirmation(reply)) break;
       }
@@ -121,7 +124,10 @@ export class ScriptRunner {
     client.write(encodeRequest(["PING", word]));
     for (;;) {
       const reply = await this.#read(client);
-      if (reply === undefined) return void this.transcript.push(`${name} is closed`);
+      if (reply === undefined) {
+        this.transcript.push(`${name} is closed`);
+        return;
+      }
       this.#recordReply(name, reply);
       if (reply.raw.includes(word) || reply.value.kind === "error") return;
     }

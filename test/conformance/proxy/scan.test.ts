@@ -95,7 +95,10 @@ test("SCAN returns all keys when slots migrate to a master that was already scan
     client,
     ["COUNT", 300, "TYPE", "string", "MATCH", "*key*"],
     async (_, cursor) => {
-      if (isListing(cursor)) return void listed++;
+      if (isListing(cursor)) {
+        listed++;
+        return;
+      }
       if (moves > 0 || Number(cursor & 0x3fffn) !== firsts[middle]) return;
       moves++;
       await move(middle, first);

@@ -62,7 +62,10 @@ function recordRequests(): { readonly link: ShardLink; readonly text: string }[]
 describe.each(["independent masters", "a cluster"])("in front of %s", (kind) => {
   let backend: Parameters<typeof startInProcessProxy>[1];
   beforeAll(async () => {
-    if (kind !== "a cluster") return void (backend = { servers: serverLines(shards) });
+    if (kind !== "a cluster") {
+      backend = { servers: serverLines(shards) };
+      return;
+    }
     const cluster = await startCluster({ masters: 3, replicas: 0 });
     scope.defer(() => cluster.stop());
     backend = { cluster: [`127.0.0.1:${cluster.ports[0]}`] };

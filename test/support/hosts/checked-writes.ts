@@ -62,7 +62,10 @@ class Writer {
     try {
       const opening = this.#client === undefined ? this.#connect() : Promise.resolve(this.#client);
       const client = await Promise.race([opening, timeout]);
-      if (client === undefined) return void opening.then((late) => late.close()).catch(() => {});
+      if (client === undefined) {
+        void opening.then((late) => late.close()).catch(() => {});
+        return;
+      }
       this.#client = client;
       const reply = await Promise.race([client.reply(...request), timeout]);
       const [, host, port] = /^-MOVED \d+ (.*):(\d+)/.exec(reply?.raw.toString("latin1", 0, 100) ?? "") ?? [];

@@ -79,7 +79,8 @@ export class FakeTarget {
         const answer = this.respond(nameOf(this.words.at(-1)!), connection);
         if (answer === HANG_UP) {
           socket.uncork();
-          return void socket.destroy();
+          socket.destroy();
+          return;
         }
         if (answer !== undefined) socket.write(answer);
       }

@@ -17,7 +17,10 @@ export function startFakeNode(
       data(socket, chunk) {
         for (const [, name = ""] of chunk.toString().matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g)) {
           const reply = name === "HELLO" ? "*0\r\n" : answer(name);
-          if (reply === undefined) return void socket.end();
+          if (reply === undefined) {
+            socket.end();
+            return;
+          }
           socket.write(reply);
         }
       },

@@ -38,7 +38,10 @@ function startRandomShard(port: number, random: Random): void {
       data(socket, chunk) {
         const count = chunk.toString("latin1").split("*").length - 1;
         for (let i = 0; i < count; i++) {
-          if (random.chance(0.01)) return void socket.end();
+          if (random.chance(0.01)) {
+            socket.end();
+            return;
+          }
           socket.write(random.chance(0.02) ? random.bytes(random.between(1, 40)) : random.pick(REPLIES));
         }
       },

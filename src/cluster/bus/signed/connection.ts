@@ -98,7 +98,10 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   send(bytes: Uint8Array): void {
-    if (this.#stage !== "records") return void this.#unsent.push(bytes);
+    if (this.#stage !== "records") {
+      this.#unsent.push(bytes);
+      return;
+    }
     for (let at = 0; at < bytes.length; at += MAX_RECORD_BYTES) {
       const record = bytes.subarray(at, at + MAX_RECORD_BYTES);
       const head = new Uint8Array(LENGTH_BYTES + SIGNATURE_BYTES);

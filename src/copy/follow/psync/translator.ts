@@ -201,7 +201,10 @@ export class Translator {
   #onMigrationRecord(text: string): void {
     const record = parseControlRecord(text);
     if (record === undefined || record.type === "staying") return;
-    if (record.type === "database") return void (this.#database = undefined);
+    if (record.type === "database") {
+      this.#database = undefined;
+      return;
+    }
     const isOwned = (slot: number): boolean =>
       this.shard.slots.some(({ start, end }) => slot >= start && slot <= end);
     const slot = record.slots.find((each) => isOwned(each) !== (record.type === "arrived"));

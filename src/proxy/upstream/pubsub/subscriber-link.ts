@@ -86,7 +86,10 @@ export class SubscriberLink {
   /** Probes an idle connection. Time is counted in ticks, so that a stall of this process is no silence. */
   tick(elapsedMs: number): void {
     const kind = TOPIC_KINDS.find((each) => this.#subscriptions[each].size > 0);
-    if (kind === undefined) return void (this.silentMs = 0);
+    if (kind === undefined) {
+      this.silentMs = 0;
+      return;
+    }
     this.silentMs += elapsedMs;
     if (this.silentMs < PROBE_AFTER_MS || !this.#isReady || this.#requests.count > 0) return;
     // Another login than the pool's may lack the permission for PING. A repeated subscription has no effect.
@@ -142,8 +145,10 @@ export class SubscriberLink {
 
   readonly #reconnect = (): void => {
     this.#disconnect();
-    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0))
-      return void (this.isUnresponsive = false);
+    if (this.#isClosed || TOPIC_KINDS.every((kind) => this.#subscriptions[kind].size === 0)) {
+      this.isUnresponsive = false;
+      return;
+    }
     const { address, connectOptions } = this.shard;
     if (address === undefined) return this.abort("its address is unknown");
     const target = { ...address, ...connectOptions, ...this.login };

@@ -106,7 +106,10 @@ export class ClauseReader {
   }
 
   #readLoad(): void {
-    if (this.cursor.accept("*")) return void this.clauses.push({ kind: "load", fields: "*" });
+    if (this.cursor.accept("*")) {
+      this.clauses.push({ kind: "load", fields: "*" });
+      return;
+    }
     const fields: [string, string][] = [];
     for (const list = new Cursor(this.cursor.list("LOAD")); !list.isAtEnd;) {
       if (++this.#loadedFields > MAX_LISTED_FIELDS) throw overLimit(MAX_LISTED_FIELDS, "fields in LOAD");

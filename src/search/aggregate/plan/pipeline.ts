@@ -69,7 +69,8 @@ class PipelineBuilder {
         }));
         if (!this.#isGrouped) this.#used.add(IDENTITY);
         const { offset, limit = DEFAULT_LIMIT } = clause;
-        return void this.#steps.push({ kind: "page", order, offset, limit });
+        this.#steps.push({ kind: "page", order, offset, limit });
+        return;
       }
       default:
         return clause satisfies never;
@@ -97,7 +98,10 @@ class PipelineBuilder {
 
   #load(fields: Extract<Clause, { kind: "load" }>["fields"]): void {
     if (this.#isGrouped) throw new ReplyError("LOAD cannot be applied after projectors or reducers");
-    if (fields === "*") return void (this.#wholeDocument ??= this.#documentInput(undefined));
+    if (fields === "*") {
+      this.#wholeDocument ??= this.#documentInput(undefined);
+      return;
+    }
     for (const [source, name] of fields)
       if (this.#implicit.delete(name) || !this.#columns.has(name))
         this.#columns.set(name, this.#input(source));

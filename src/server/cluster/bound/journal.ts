@@ -70,7 +70,10 @@ export class Journal {
 
   addMessage({ shard, channel: name, payload }: PubSubMessage, origin: Origin): void {
     if (this.#nameBytes > MAX_NAME_BYTES) return;
-    if (name.length > MAX_NAME_BYTES) return void (this.#nameBytes += name.length);
+    if (name.length > MAX_NAME_BYTES) {
+      this.#nameBytes += name.length;
+      return;
+    }
     const channel = this.#openChannel(shard, byteText(name));
     if (channel.entries === undefined) return;
     if (this.#messageBytes + payload.length > MAX_MESSAGE_BYTES) {

@@ -41,7 +41,10 @@ export class ExportTracker {
 
   onPeerRecord(record: PeerRecord): void {
     if (record.type === "progress") return;
-    if (record.type === "importStarted") return void this.#peerImports.set(record.job, record.slots);
+    if (record.type === "importStarted") {
+      this.#peerImports.set(record.job, record.slots);
+      return;
+    }
     if (record.type === "importSucceeded")
       for (const slot of this.#peerImports.get(record.job) ?? []) this.cluster?.noteImport(slot);
     this.#peerImports.delete(record.job);

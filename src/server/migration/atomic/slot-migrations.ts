@@ -380,7 +380,8 @@ export class NodeSlotMigrations implements SlotMigrations {
       });
       if (!this.parts.target.importStaging.clearStep(slots)) {
         connection.send(KEEPALIVE_NEWLINE);
-        return void after(CLEAR_INTERVAL_MS, begin);
+        after(CLEAR_INTERVAL_MS, begin);
+        return;
       }
       this.parts.target.clients.remove(client);
       const spec = { id, ranges, slots, source };

@@ -278,8 +278,10 @@ export class SlotSource {
 
   /** Sends the request after all buffered changes. */
   #send(request: Uint8Array): void {
-    if (this.#logReader === undefined || this.machine.phase === "unconfirmed")
-      return void this.#link?.send(request);
+    if (this.#logReader === undefined || this.machine.phase === "unconfirmed") {
+      this.#link?.send(request);
+      return;
+    }
     this.parts.changes.flush();
     this.#log.write(request);
     this.#markOffset = this.#log.end;

@@ -102,7 +102,10 @@ export class AofRewriter {
   /** Starts a scheduled or automatic rewrite. */
   startIfDue(): void {
     if (this.isRunning || !this.retries.allows(monotonicMs(), this.isScheduled)) return;
-    if (this.isScheduled) return void this.start();
+    if (this.isScheduled) {
+      this.start();
+      return;
+    }
     const { config, log } = this.parts;
     const { state, sizeBytes, baseBytes } = this.rotation;
     const limit = config.number("auto-aof-rewrite-percentage");

@@ -136,7 +136,10 @@ export class LocalShard {
     const { definition } = entry;
     const keyPatterns = this.#patternsOf(request, definition);
     if (operation === "check" || operation === "checkIdle") return this.#answer(covered, []);
-    if (operation === "delete") return void this.#delete(definition, covered.slots, keyPatterns, respond);
+    if (operation === "delete") {
+      this.#delete(definition, covered.slots, keyPatterns, respond);
+      return undefined;
+    }
     if (operation === "info")
       return this.#answer(covered, STATS.write(indexes.stats(name, { slots: covered.slots, keyPatterns })));
 

@@ -201,7 +201,10 @@ export class Workload {
   }
 
   #record(write: Write, requests: Argument[][], reply: Plain, connection: Connection): void {
-    if (reply === NO_REPLY) return void (write.connection = connection);
+    if (reply === NO_REPLY) {
+      write.connection = connection;
+      return;
+    }
     const last: Plain = Array.isArray(reply) ? reply.at(-1) : reply;
     const isRejection = (error: string): boolean =>
       REJECTIONS.test(error) || (this.mayLackMemory && OUT_OF_MEMORY.test(error));

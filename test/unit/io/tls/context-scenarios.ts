@@ -182,7 +182,10 @@ export const contextScenarios: Scenarios = {
     }
     f.context.reconfigure(settings);
     await f.listen();
-    if (runtimeName !== "Bun") return void (await f.pair());
+    if (runtimeName !== "Bun") {
+      await f.pair();
+      return;
+    }
     assert.throws(() => new TlsContext(settings, "replication"), reason);
     await assert.rejects(f.connect(), reason);
   },

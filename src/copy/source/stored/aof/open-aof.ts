@@ -71,7 +71,10 @@ export class OpenAof {
   /** Throws an OperatorError or a DiskError. Call `close` in either case. */
   open(): void {
     const { path, files } = this;
-    if (!path.endsWith(MANIFEST_SUFFIX)) return void files.push(new AofFile(path, true));
+    if (!path.endsWith(MANIFEST_SUFFIX)) {
+      files.push(new AofFile(path, true));
+      return;
+    }
     try {
       const manifest = parseManifest(readByteText(path));
       this.isRewritten = manifest.baseSeq > 1;
