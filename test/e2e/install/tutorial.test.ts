@@ -25,7 +25,9 @@ const stepsOf = (page: string): Step[] => parseSteps(readFileSync(`${ROOT}${page
 
 function modeOf(command: string): Mode {
   if (/^bun run cluster |&$/.test(command)) return "background";
-  return /^masters$|^redis-cli (-p \d+ (get|sentinel get-\S+)|--cluster check) /.test(command)
+  return /^masters$|^slotmesh (doctor|status)$|^redis-cli (-p \d+ (get|sentinel get-\S+)|--cluster check) /.test(
+    command,
+  )
     ? "poll"
     : "once";
 }
