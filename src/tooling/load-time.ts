@@ -6,7 +6,7 @@ const PROM_CLIENT = /[\\/]prom-client[\\/]index\.js$/;
 
 /**
  * A bundler plugin that reduces prom-client to the classes that metrics/exposition.ts uses, a sixth of its code.
- * The bundler cannot remove the unused exports of a CommonJS package.
+ * The bundler cannot remove the unused exports of a CommonJS package. This saves 130 KB per bundle, but no time.
  */
 export const withUsedMetricTypes: Bun.BunPlugin = {
   name: "used-metric-types",

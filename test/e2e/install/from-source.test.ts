@@ -4,10 +4,16 @@ import { beforeAll, expect, test } from "bun:test";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { daemonEnvironment } from "../../support/system/daemons.ts";
-import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
+import {
+  INSTALL_MS,
+  linkIoredis,
+  NODE_ONLY,
+  runsReadmeExamples,
+  servesCluster,
+  succeeds,
+} from "../../support/install/installs.ts";
 import { freePort, freePortRun, untilFree } from "../../support/ports.ts";
 import { spawn } from "../../support/process.ts";
-import { variants } from "../../support/repetitions.ts";
 import { commitAll, copyFromCheckout, SOURCES } from "../../support/install/repository.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
@@ -18,40 +24,25 @@ const dir = tempDir(scope);
 const REPOSITORY = `${dir}/repository`;
 const README = readFileSync(`${ROOT}README.md`, "utf8");
 
-const USE_LIBRARY = `
-import { startCluster } from "slotmesh";
-const cluster = await startCluster({ masters: 1, replicas: 0 });
-console.log(cluster.ownerOf("key").role);
-await cluster.stop();
-`;
-
 beforeAll(async () => {
   copyFromCheckout(SOURCES, REPOSITORY);
   await commitAll(REPOSITORY);
 });
 
-test.each(
-  variants(
-    [
-      ["npm install", [...NODE_ONLY, "npm", "install", "--prefer-offline"], [...NODE_ONLY, "node"]],
-      ["bun add --trust", [process.execPath, "add", "--trust"], [process.execPath]],
-    ],
-    1,
-  ),
-)(
-  "%s of a git URL provides the command line and the library",
-  async (name, install, runtime) => {
-    expect(README).toContain(`${name} git+`);
-    const project = `${dir}/${name.replaceAll(" ", "-")}`;
+// package-managers.test.ts covers the other package managers.
+test(
+  "`bun add --trust` of a git URL provides the command line and the library",
+  async () => {
+    const project = `${dir}/project`;
     mkdirSync(project);
     writeFileSync(`${project}/package.json`, "{}");
-    writeFileSync(`${project}/use.mjs`, USE_LIBRARY);
-    await succeeds([...install, `git+file://${REPOSITORY}`], project);
+    await succeeds([process.execPath, "add", "--trust", `git+file://${REPOSITORY}`], project);
     const installed = `${project}/node_modules/slotmesh`;
     const files = readdirSync(installed).filter((file) => !file.startsWith("."));
     expect(files.toSorted()).toEqual(["LICENSE", "dist", "package.json"]);
-    expect(await succeeds([...runtime, "use.mjs"], project)).toBe("master\n");
-    await servesCluster(scope, [...runtime, "node_modules/.bin/slotmesh"], project);
+    linkIoredis(project);
+    await runsReadmeExamples(project, (file) => succeeds([process.execPath, file], project));
+    await servesCluster(scope, [process.execPath, "node_modules/.bin/slotmesh"], project);
   },
   2 * INSTALL_MS,
 );
@@ -94,7 +85,7 @@ test(
 test(
   "the README's first commands run a cluster in a fresh clone, with only Node and npm",
   async () => {
-    const [, clone, start] = /^```sh\n(git clone .*)\n(npx .* cluster .*?) +#/m.exec(README)!;
+    const [, clone, start] = /^```sh\n(git clone .*)\n(npx .* cluster .*)$/m.exec(README)!;
     const port = await freePortRun(6);
     const script = `${clone!.replace("REPOSITORY", REPOSITORY)} && ${start!.replace("8001", String(port))}`;
     // npx and Bun each start a child process. These environment variables mark the processes, so that the

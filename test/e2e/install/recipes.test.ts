@@ -1,5 +1,5 @@
 // Runs the example tests ("recipes") that appear in the documentation. package.test.ts runs the recipes for
-// Jest and Deno, and the projects in docs/examples.
+// Jest and Deno, and the projects in docs/examples. release.test.ts runs the examples of the README.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { linkedProject, VITEST } from "../../support/install/linked-project.ts";
@@ -31,15 +31,6 @@ const clusterRecipes = recipesOf(CLUSTERS_PAGE, "bun:test");
 const guideRecipes = [recipeFor("bun:test"), ...clusterRecipes];
 const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
 
-test.each(["slotmesh/intercept", "startCluster("])(
-  "the README's example with %s runs under Node",
-  async (text) => {
-    const [example] = recipesOf("README.md", text);
-    const cwd = linkedProject(scope, { "example.mjs": example! });
-    expect(await run(["node", "example.mjs"], { cwd }, RUN_MS)).toMatchObject({ code: 0, output: "hello\n" });
-  },
-);
-
 test("the recipes for Vitest pass", async () => {
   const recipes = ["docs/developers/interception.md", TESTING_PAGE].flatMap((page) =>
     recipesOf(page, 'vitest";'),
@@ -50,7 +41,7 @@ test("the recipes for Vitest pass", async () => {
 
 test("the recipes for bun test pass, and those with a cluster set a timeout", async () => {
   for (const recipe of clusterRecipes) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
-  const recipes = [...recipesOf("README.md", "bun:test"), ...variants(guideRecipes, 0, 1)];
+  const recipes = variants(guideRecipes, 0, 1);
   const { code, output } = await runRecipes(BUN_TEST, recipes, "ts");
   expect(code, output).toBe(0);
   expect(output).toContain(`across ${recipes.length} file`);

@@ -1,10 +1,12 @@
 // Helpers for tests that install slotmesh as a user does and then run it.
 import { expect } from "bun:test";
+import { symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Scope } from "../cleanup.ts";
 import { freePortRun } from "../ports.ts";
 import { run, spawn } from "../process.ts";
-import { redisCli } from "../servers.ts";
+import { redisCli, ROOT } from "../servers.ts";
+import { recipesOf } from "./recipes.ts";
 
 /**
  * Timeout for an installation. Packages are downloaded from a registry, and installing Jest alone takes a
@@ -30,4 +32,25 @@ export async function servesCluster(scope: Scope, command: readonly string[], cw
   await child.waitForOutput("next: redis-cli", INSTALL_MS);
   expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
   expect((await child.stop("SIGINT")).code).toBe(0);
+}
+
+/**
+ * Runs the README's three examples in a project that has installed slotmesh and ioredis.
+ * @param runFile runs a file of the project, and returns its output
+ */
+export async function runsReadmeExamples(
+  project: string,
+  runFile: (file: string) => Promise<string>,
+): Promise<void> {
+  const examples = recipesOf("README.md", "slotmesh");
+  expect(examples).toHaveLength(3);
+  for (const example of examples) {
+    writeFileSync(`${project}/example.mjs`, example);
+    expect(await runFile("example.mjs"), example).toBe("hello\n");
+  }
+}
+
+/** Gives a project the checkout's ioredis, without a download. */
+export function linkIoredis(project: string): void {
+  symlinkSync(`${ROOT}node_modules/ioredis`, `${project}/node_modules/ioredis`);
 }
