@@ -7,6 +7,7 @@ on:
   schedule:
     - cron: "17 2 * * 0"
   workflow_dispatch:
+  workflow_call: # release.yml runs this workflow before it publishes
 
 permissions:
   contents: read
@@ -17,12 +18,23 @@ defaults:
 
 jobs:
   test:
+    name: test (${{ matrix.part }})
     runs-on: ubuntu-24.04
     # Debian 12 has the reference server, Redis 7.0. Some tests mount small disks and filter packets.
     container:
       image: node:20-bookworm
       options: --init --privileged
-    timeout-minutes: 90
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        # Together, these arguments of .ci/run cover every test once.
+        part:
+          - quick
+          - rest unit sim
+          - rest conformance no-tricks compatibility
+          - rest e2e --shard=1/2
+          - rest e2e --shard=2/2
     steps:
       - uses: actions/checkout@v6
         with:
@@ -31,7 +43,19 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
+
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - run: npx -y bun@1.4.5 run audit
 
   pack:
     runs-on: ubuntu-24.04
@@ -57,7 +81,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        os: [macos-latest, windows-latest]
+        os: [macos-latest, windows-latest, ubuntu-24.04-arm]
     steps:
       - uses: actions/checkout@v6
         with:

@@ -33,6 +33,7 @@ jobs:
           - { soak: kills, minutes: 120 }
           - { soak: variants, minutes: 180 }
           - { soak: deploy, minutes: 30 }
+          - { soak: platforms, minutes: 45 }
           - { soak: large, minutes: 240 }
     steps:
       - uses: actions/checkout@v6

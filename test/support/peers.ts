@@ -13,6 +13,9 @@ export const PEER_VERSIONS = { redis: "8.8.0", valkey: "9.1.0" } as const;
 /** Contains one installation prefix per peer, named like the peer. */
 export const PEERS_DIRECTORY = process.env["SLOTMESH_PEERS"] ?? join(ROOT, ".peers");
 
+/** `.ci/run` installs the linter of the GitHub workflows beside the peers. */
+export const ACTIONLINT = join(PEERS_DIRECTORY, "actionlint/bin/actionlint");
+
 /** Returns the path of one of a peer's programs, such as valkey-cli. */
 export function peerProgram(peer: PeerName, program: "server" | "cli" | "benchmark" | "check-rdb"): string {
   return join(PEERS_DIRECTORY, peer, "bin", `${peer}-${program}`);

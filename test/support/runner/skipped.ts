@@ -1,9 +1,10 @@
 // Explains skipped tests: which files skipped them, what this machine lacks, and how to provide it.
+import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { canBreakNetwork } from "../clusters/breakable-network.ts";
 import { JOB_LIBRARIES } from "../job-queues/libraries.ts";
 import { hasRedisPy } from "../libraries/python.ts";
-import { hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
+import { ACTIONLINT, hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
 import { canMount, smallDisk } from "../persistence/disks.ts";
 import { hasChromium } from "../system/browser.ts";
 import { hasRedisCli, hasReferenceServer } from "../tools.ts";
@@ -48,6 +49,7 @@ async function otherRequirements(): Promise<Requirement[]> {
       missingPackage === undefined,
       `apt-get install ${missingPackage}`,
     ]),
+    ["actionlint", existsSync(ACTIONLINT), "install micromamba, and run `.ci/run install`"],
     ["chromium", hasChromium, "apt-get install chromium, or set SLOTMESH_CHROMIUM"],
     ["redis-py (soaks)", hasRedisPy, "apt-get install python3-redis"],
     ["firewall rules", canBreakNetwork, "apt-get install nftables, and run as root"],

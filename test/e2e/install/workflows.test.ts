@@ -1,0 +1,77 @@
+// Checks the GitHub workflows, which cannot run here, and the audit that one of them starts.
+import { expect, test } from "bun:test";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import manifest from "../../../package.json" with { type: "json" };
+import { fileScope } from "../../support/cleanup.ts";
+import { ACTIONLINT } from "../../support/peers.ts";
+import { run } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+import { SOAKS } from "../../support/soak/table.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
+const WORKFLOWS = `${ROOT}.github/workflows`;
+
+function matrixOf(file: string, job: string) {
+  const workflow = Bun.YAML.parse(readFileSync(`${WORKFLOWS}/${file}`, "utf8")) as {
+    jobs: Record<string, { strategy: { matrix: { part: string[]; include: { soak: string }[] } } }>;
+  };
+  return workflow.jobs[job]!.strategy.matrix;
+}
+
+test.skipIf(!existsSync(ACTIONLINT))("the workflows pass actionlint", async () => {
+  const files = readdirSync(WORKFLOWS).map((file) => `${WORKFLOWS}/${file}`);
+  expect(await run([ACTIONLINT, ...files], { cwd: ROOT })).toMatchObject({ code: 0, output: "" });
+});
+
+test("the jobs of ci.yml run every group of tests", async () => {
+  const { output } = await run([process.execPath, "test/run.ts", "unknown"], { cwd: ROOT });
+  const groups = /valid groups: fast, rest, all, (.*)/.exec(output)![1]!.split(", ");
+  const [first, ...rest] = matrixOf("ci.yml", "test").part;
+  expect(first).toBe("quick");
+  const named = rest.flatMap((part) => part.split(" ").slice(1)).filter((word) => !word.startsWith("-"));
+  expect(new Set(named)).toEqual(new Set(groups));
+});
+
+test("soaks.yml runs every soak", () => {
+  const named = matrixOf("soaks.yml", "soak").include.map(({ soak }) => soak);
+  expect(new Set(named)).toEqual(new Set(SOAKS.map(({ name }) => name)));
+});
+
+/** Runs the audit against a registry that has the given advisories. */
+async function audit(advisories: object) {
+  let asked: Record<string, string[]> = {};
+  const registry = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    async fetch(request) {
+      if (!request.url.endsWith("/advisories/bulk")) return new Response("{}", { status: 404 });
+      asked = JSON.parse(new TextDecoder().decode(Bun.gunzipSync(await request.arrayBuffer())));
+      return Response.json(advisories);
+    },
+  });
+  scope.defer(() => registry.stop(true));
+  const env = {
+    npm_config_registry: registry.url.href,
+    npm_config_cache: tempDir(scope),
+    no_proxy: "127.0.0.1",
+  };
+  const result = await run([process.execPath, "src/tooling/audit.ts"], { cwd: ROOT, env }, 120_000);
+  return { ...result, asked };
+}
+
+test("the audit asks about the bundled packages, and about no development tool", async () => {
+  const { code, output, asked } = await audit({});
+  expect(code, output).toBe(0);
+  for (const name of ["msgpackr", "preact", "re2js", "@orama/stemmers", "wasmoon-lua5.1"] as const)
+    expect(asked[name]).toEqual([manifest.devDependencies[name]]);
+  expect(asked).toHaveProperty("which"); // an indirect dependency
+  expect(asked).not.toHaveProperty("vitest");
+});
+
+test("the audit fails if a bundled package has an advisory", async () => {
+  const advisory = { id: 1, title: "A test advisory", url: "", severity: "high", vulnerable_versions: "*" };
+  const { code, output } = await audit({ msgpackr: [advisory] });
+  expect(output).toContain("A test advisory");
+  expect(code).toBe(1);
+});
