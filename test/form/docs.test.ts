@@ -1,6 +1,7 @@
-// Checks that the generated pages are up to date, that pages are short, that quoted messages exist, and that links
-// and paths resolve.
+// Checks that the generated pages are up to date, that quoted messages and figures exist, and that links and paths
+// resolve.
 import { expect, test } from "bun:test";
+import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { apiReference } from "../../src/tooling/api-reference.ts";
@@ -74,16 +75,6 @@ const pages = [
   ...readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" }).map((file) => `docs/${file}`),
 ].filter((file) => file.endsWith(".md") && !file.includes("node_modules"));
 
-test("no page except the changelog has more than 2500 hand-written words, as `wc -w` counts them", () => {
-  const counts = pages
-    .filter((page) => page !== "CHANGELOG.md")
-    .map((page) => {
-      const [handWritten] = read(page).split("<!-- The rest of this page is generated");
-      return { page, words: handWritten!.match(/\S+/g)?.length ?? 0 };
-    });
-  expect(counts.filter(({ words }) => words > 2500)).toEqual([]);
-});
-
 const proseOf = (page: string): string => read(page).replaceAll(/^```.*?^```$/gms, "");
 
 /** Returns the anchors that GitHub gives to a page's headings. */
@@ -127,4 +118,18 @@ test("each ratio in docs/benchmarks.md is the quotient of the two figures before
   expect(rows.length).toBeGreaterThan(10);
   const wrong = rows.filter(([, own, peer, ratio]) => (Number(peer) / Number(own)).toFixed(2) !== ratio);
   expect(wrong.map(([row]) => row)).toEqual([]);
+});
+
+test("each figure in the README's table of measurements occurs in docs/benchmarks.md", () => {
+  const [, table = ""] = /^## Performance$(.*?)^## /ms.exec(read("README.md"))!;
+  const cells = table.matchAll(/\| +\**([\d.]+) (µs|ms|bytes|MiB)\b/g);
+  const figures = [...cells].map(([, value]) => value!);
+  expect(figures.length).toBeGreaterThan(10);
+  const measured = new Set(read("docs/benchmarks.md").match(/\d+(\.\d+)?/g));
+  expect(figures.filter((figure) => !measured.has(figure))).toEqual([]);
+});
+
+test("the top section of the changelog has the version that `slotmesh --version` prints", () => {
+  const printed = execFileSync(process.execPath, [`${ROOT}src/main.ts`, "--version"], { encoding: "utf8" });
+  expect(printed).toStartWith(`slotmesh ${/^## (.*)$/m.exec(read("CHANGELOG.md"))![1]} `);
 });

@@ -1,14 +1,17 @@
 // Runs the documented command of each package manager that installs slotmesh from a git URL. The test installs a
-// miniature with slotmesh's manifests. A soak installs slotmesh itself, and runs a documented test.
+// miniature with slotmesh's manifests. A soak installs slotmesh itself, from its sources and from a prebuilt tree, and
+// runs the README's examples.
 import { afterEach, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import manifest from "../../../package.json" with { type: "json" };
+import { PREBUILT_TAG, writePackage } from "../../../src/tooling/release/prebuilt.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { INSTALL_MS, NODE_ONLY, succeeds } from "../../support/install/installs.ts";
+import { INSTALL_MS, NODE_ONLY, runsReadmeExamples, succeeds } from "../../support/install/installs.ts";
 import { writeFiles } from "../../support/install/linked-project.ts";
 import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
 import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
+import { provideDeno, provideNewestNode } from "../../support/install/runtimes.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -20,22 +23,37 @@ afterEach(() => scope.close(), INSTALL_MS);
 const PAGE = readFileSync(`${ROOT}docs/operators/runtimes.md`, "utf8");
 
 interface Manager {
-  /** The first cell of its row in the documentation. */
   readonly name: string;
+  /** The first cell of its row in the documentation. Default: the name. */
+  readonly row?: string;
   /** Its package in the registry. Default: it is installed already. */
   readonly tool?: string;
+  /** Returns a program that must come first on PATH. */
+  readonly program?: () => string;
   readonly add: string;
+  /** Runs a package's program. */
   readonly exec: string;
+  /** Runs a file. */
+  readonly runtime: string;
 }
 
+const NPM = { row: "npm 10 to 12", add: "npm install", exec: "npx", runtime: "node" };
+const PNPM = { add: "pnpm add", exec: "pnpm exec", runtime: "node" };
+
 const MANAGERS: readonly Manager[] = [
-  { name: "pnpm 10", tool: "pnpm@10.34.10", add: "pnpm add", exec: "pnpm exec" },
-  { name: "Yarn 4", tool: "@yarnpkg/cli-dist@4.19.0", add: "yarn add", exec: "yarn" },
-  { name: "Yarn 1", tool: "yarn@1.22.22", add: "yarn add", exec: "yarn --silent" },
-  { name: "pnpm 12", tool: "pnpm@12.31.0", add: "pnpm add", exec: "pnpm exec" },
-  { name: "npm", add: "npm install", exec: "npx" },
-  { name: "Bun", add: "bun add", exec: "bun run" },
+  { name: "npm 12", tool: "npm@12.2.3", program: provideNewestNode, ...NPM },
+  { name: "pnpm 10", tool: "pnpm@10.34.10", ...PNPM },
+  { name: "Yarn 4", tool: "@yarnpkg/cli-dist@4.19.0", add: "yarn add", exec: "yarn", runtime: "yarn node" },
+  { name: "Yarn 1", tool: "yarn@1.22.22", add: "yarn add", exec: "yarn --silent", runtime: "node" },
+  { name: "npm 10", tool: "npm@10.9.11", ...NPM },
+  { name: "npm 11", tool: "npm@11.21.3", ...NPM },
+  { name: "pnpm 12", tool: "pnpm@12.31.0", ...PNPM },
+  { name: "Deno", program: provideDeno, add: "deno add --npm", exec: "npx", runtime: "deno run -A" },
+  { name: "Bun", program: () => process.execPath, add: "bun add", exec: "bun run", runtime: "bun" },
 ];
+
+const commandOf = ({ name, row = name }: Manager): string =>
+  new RegExp(`^\\| ${row} +\\| \`(.*REPOSITORY.*)\``, "m").exec(PAGE)![1]!;
 
 /** Like those of slotmesh, the development dependencies disagree about a peer, and ask for a newer Node. */
 function writeMiniature(dir: string): void {
@@ -49,14 +67,15 @@ function writeMiniature(dir: string): void {
     "client/package.json": { name: "client", version: "6.0.0", engines: { node: ">=999" } },
     "mock/package.json": { name: "mock", version: "1.0.0", peerDependencies: { client: "^5" } },
     "build.cjs": `fs = require("fs"); fs.cpSync("source", "dist", { recursive: true });`,
-    "source/index.cjs": `module.exports = "built";`,
+    "source/index.js": `export default "built";`,
     "source/main.js": "",
   });
 }
 
 /** Commits `dir` and serves it with git's plain HTTP protocol, because Yarn 4 does not accept a file URL. */
-async function serveRepository(dir: string): Promise<{ url: string; commit: string }> {
+async function serveRepository(dir: string, tag?: string): Promise<{ url: string; commit: string }> {
   const commit = await commitAll(dir);
+  if (tag !== undefined) await succeeds(["git", "tag", tag], dir);
   for (const command of ["repack", "update-server-info"]) await succeeds(["git", command], dir);
   const server = Bun.serve({
     hostname: "127.0.0.1",
@@ -70,16 +89,20 @@ async function serveRepository(dir: string): Promise<{ url: string; commit: stri
   return { url: `${server.url}slotmesh.git`, commit };
 }
 
-/** Installs a repository in a new project. Returns the project, and a function that runs a command line in it. */
-async function install({ name, tool }: Manager, write: (dir: string) => void) {
+/**
+ * Installs a repository in a new project. Returns the project, and a function that runs a command line in it.
+ * @param tag a tag to create, and to append to the URL
+ */
+async function install(manager: Manager, write: (dir: string) => void, tag?: string) {
+  const { name, program } = manager;
   const [repository, tools, project] = [tempDir(scope), tempDir(scope), tempDir(scope)];
   write(repository);
-  const { url, commit } = await serveRepository(repository);
+  const { url, commit } = await serveRepository(repository, tag);
   writeFiles(project, { "package.json": { private: true } });
-  if (tool !== undefined)
-    await succeeds(["npm", "install", "--prefer-offline", "--prefix", tools, tool], tools);
+  if (manager.tool !== undefined)
+    await succeeds(["npm", "install", "--prefer-offline", "--prefix", tools, manager.tool], tools);
   const registry = (await succeeds(["npm", "config", "get", "registry"], project)).trim();
-  const bin = name === "Bun" ? dirname(process.execPath) : `${tools}/node_modules/.bin`;
+  const bin = [`${tools}/node_modules/.bin`, ...(program ? [dirname(program())] : [])].join(":");
   const environment = [
     NODE_ONLY[1]!.replace("=", `=${bin}:`),
     // The caches of pnpm and Yarn would keep each repository.
@@ -93,31 +116,49 @@ async function install({ name, tool }: Manager, write: (dir: string) => void) {
   ];
   const shell = (line: string): Promise<string> =>
     succeeds(["env", ...environment, "sh", "-c", line], project);
-  const [, command] = new RegExp(`^\\| ${name} +\\| \`(.*REPOSITORY.*)\``, "m").exec(PAGE)!;
-  await shell(command!.replaceAll("REPOSITORY", url).replaceAll("COMMIT", commit));
+  const command =
+    tag === undefined
+      ? commandOf(manager)
+      : commandOf(manager).replace(/REPOSITORY(#COMMIT)?$/, `REPOSITORY#${tag}`);
+  await shell(command.replaceAll("REPOSITORY", url).replaceAll("COMMIT", commit));
   return { project, shell };
 }
 
-test.each(variants(MANAGERS.slice(0, 4), 0, 1, 2))(
+test("the README has the documented command of npm", () => {
+  expect(readFileSync(`${ROOT}README.md`, "utf8")).toContain(`\n${commandOf(MANAGERS[0]!)}\n`);
+});
+
+// Bun is missing here, because from-source.test.ts installs slotmesh itself with it.
+test.each(variants(MANAGERS.slice(0, -1), 0, 1, 2, 3, 4, 7))(
   "$name builds a git dependency that has slotmesh's manifests",
   async (manager) => {
-    const { shell } = await install(manager, writeMiniature);
-    expect(await shell(`${manager.exec} node -p 'require("slotmesh")'`)).toContain("built");
+    const { project, shell } = await install(manager, writeMiniature);
+    writeFiles(project, { "use.mjs": 'import text from "slotmesh"; console.log(text);' });
+    expect(await shell(`${manager.runtime} use.mjs`)).toBe("built\n");
   },
   INSTALL_MS,
 );
 
 describe.each([...MANAGERS])("$name", (manager) => {
+  async function installsAndRuns(write: (dir: string) => void, tag?: string): Promise<void> {
+    const { project, shell } = await install(manager, write, tag);
+    const { ioredis, vitest } = manifest.devDependencies;
+    await shell(`${manager.add} ioredis@${ioredis} vitest@${vitest}`);
+    await runsReadmeExamples(project, (file) => shell(`${manager.runtime} ${file}`));
+    writeFiles(project, { "example.test.ts": recipesOf(TESTING_PAGE, "slotmesh/vitest")[0]! });
+    expect(await shell(`${manager.exec} vitest run --testTimeout=120000`)).toContain("1 passed");
+    expect(await shell(`${manager.exec} slotmesh --version`)).toContain(manifest.version);
+  }
+
   longTest(
-    "installs slotmesh, and a documented test passes",
-    async () => {
-      const { project, shell } = await install(manager, (dir) => copyFromCheckout(SOURCES, dir));
-      const { ioredis, vitest } = manifest.devDependencies;
-      await shell(`${manager.add} ioredis@${ioredis} vitest@${vitest}`);
-      writeFiles(project, { "example.test.ts": recipesOf(TESTING_PAGE, "slotmesh/vitest")[0]! });
-      expect(await shell(`${manager.exec} vitest run --testTimeout=120000`)).toContain("1 passed");
-      expect(await shell(`${manager.exec} slotmesh --version`)).toContain(manifest.version);
-    },
+    "builds slotmesh from its sources, and the documented examples run",
+    () => installsAndRuns((dir) => copyFromCheckout(SOURCES, dir)),
     4 * INSTALL_MS,
+  );
+
+  longTest(
+    "installs a prebuilt tree, and the documented examples run",
+    () => installsAndRuns((dir) => writePackage(dir, undefined), PREBUILT_TAG),
+    2 * INSTALL_MS,
   );
 });
