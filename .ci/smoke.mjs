@@ -1,18 +1,19 @@
 // Installs the packed package in a new project and uses it as an ES module, as CommonJS and from the command line.
-// Needs only Node and npm, on any operating system.
+// Then runs the scenarios of scenarios.mjs there. Needs only Node and npm, on any operating system.
 //
 //   node .ci/smoke.mjs slotmesh-VERSION.tgz
 import { deepStrictEqual, ok } from "node:assert/strict";
 import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const TIMEOUT_MS = 180_000;
+const SCENARIOS_TIMEOUT_MS = 600_000;
 
 /** Sends inline commands on a new connection, and returns the lines of their replies. */
 async function ask({ host, port }, ...commands) {
@@ -82,13 +83,17 @@ async function usePackage() {
 function installAndUse(tarball) {
   const project = mkdtempSync(join(tmpdir(), "slotmesh-smoke-"));
   // On Windows, npm is a batch file and needs a shell.
-  const run = (command) => execSync(command, { cwd: project, stdio: "inherit", timeout: TIMEOUT_MS });
+  const run = (command, timeout = TIMEOUT_MS) =>
+    execSync(command, { cwd: project, stdio: "inherit", timeout });
   try {
     writeFileSync(join(project, "package.json"), "{}");
     copyFileSync(tarball, join(project, "slotmesh.tgz"));
-    copyFileSync(fileURLToPath(import.meta.url), join(project, "smoke.mjs"));
+    const programs = dirname(fileURLToPath(import.meta.url));
+    for (const name of readdirSync(programs).filter((each) => each.endsWith(".mjs")))
+      copyFileSync(join(programs, name), join(project, name));
     run("npm install --no-audit --no-fund ./slotmesh.tgz");
     run("node smoke.mjs --installed");
+    run("node scenarios.mjs", SCENARIOS_TIMEOUT_MS);
   } finally {
     rmSync(project, { recursive: true, force: true, maxRetries: 5 });
   }
