@@ -38,7 +38,9 @@ async function writeArchive(target: Target, scratch: string, outdir: string): Pr
   const name = `${manifest.name}-${manifest.version}-${target}`;
   await buildExecutable(`${scratch}/${name}/slotmesh`, target);
   copyFileSync(`${ROOT}LICENSE`, `${scratch}/${name}/LICENSE`);
-  execFileSync("tar", ["-czf", `${outdir}/${name}.tar.gz`, name], { cwd: scratch, stdio: "pipe" });
+  // When root unpacks an archive, tar restores the recorded owner. That must not be the builder's user ID.
+  const owner = ["--owner=0", "--group=0", "--numeric-owner"];
+  execFileSync("tar", [...owner, "-czf", `${outdir}/${name}.tar.gz`, name], { cwd: scratch, stdio: "pipe" });
   rmSync(`${scratch}/${name}`, { recursive: true });
   return `${name}.tar.gz`;
 }
@@ -61,6 +63,8 @@ async function main(): Promise<void> {
     },
   });
   const targets = new Set(values.target.map(parseTarget));
+  if (values.repository !== undefined && !/^https:\/\/[^@]+$/.test(values.repository))
+    throw new Error("--repository must be an https:// URL without credentials");
   const notes = releaseNotes(readFileSync(`${ROOT}CHANGELOG.md`, "utf8"), manifest.version);
   const outdir = resolve(values.out);
   prepareFolder(outdir);

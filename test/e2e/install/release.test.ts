@@ -72,9 +72,9 @@ test.each([
     const installed = JSON.parse(readFileSync(`${project}/node_modules/slotmesh/package.json`, "utf8"));
     expect(installed).not.toHaveProperty("scripts");
     expect(installed.repository.url).toBe(`git+${REPOSITORY}`);
-    expect(readdirSync(`${project}/node_modules/slotmesh/dist`).toSorted()).toEqual(
-      readdirSync(`${ROOT}dist`).toSorted(),
-    );
+    const files = readdirSync(`${project}/node_modules/slotmesh`, { recursive: true, encoding: "utf8" });
+    const packed = (await succeeds(["tar", "-tzf", `${NAME}.tgz`], OUT)).match(/(?<=^package\/).+/gm)!;
+    expect(new Set(files)).toEqual(new Set(["dist", ...packed]));
     linkIoredis(project);
     await runsReadmeExamples(project, (file) => succeeds([...NODE_ONLY, "node", file], project));
     const printed = await succeeds([...NODE_ONLY, "node_modules/.bin/slotmesh", "--version"], project);
@@ -88,6 +88,9 @@ test.each(targets)(
   async (target) => {
     const dir = tempDir(scope);
     await succeeds(["tar", "-xzf", `${OUT}/${NAME}-${target}.tar.gz`, "--strip-components=1"], dir);
+    expect(
+      await succeeds(["tar", "--numeric-owner", "-tvzf", `${OUT}/${NAME}-${target}.tar.gz`], dir),
+    ).toMatch(/^(\S+ 0\/0 .*\n)+$/);
     const program = target === "windows-x64" ? "slotmesh.exe" : "slotmesh";
     expect(readdirSync(dir).toSorted()).toEqual(["LICENSE", "THIRD-PARTY-NOTICES.txt", program]);
     const bytes = readFileSync(`${dir}/${program}`);
@@ -109,6 +112,17 @@ test("a folder that contains files is refused and left unchanged", async () => {
   expect([code, output]).toEqual([1, `release: ${dir} is not empty\n`]);
   expect(readdirSync(dir)).toEqual(["mine"]);
 });
+
+test.each(["git+https://example.invalid/a.git", "https://user:token@example.invalid/a.git"])(
+  "the repository %s is refused",
+  async (url) => {
+    const { code, output } = await run([...RELEASE, "--out", tempDir(scope), "--repository", url]);
+    expect([code, output]).toEqual([
+      1,
+      "release: --repository must be an https:// URL without credentials\n",
+    ]);
+  },
+);
 
 test("an unknown target is refused with the list of targets", async () => {
   const { code, output } = await run([
