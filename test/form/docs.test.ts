@@ -120,13 +120,17 @@ test("each ratio in docs/benchmarks.md is the quotient of the two figures before
   expect(wrong.map(([row]) => row)).toEqual([]);
 });
 
-test("each figure in the README's table of measurements occurs in docs/benchmarks.md", () => {
+test("the figures of each measurement in the README share a line in docs/benchmarks.md", () => {
   const [, table = ""] = /^## Performance$(.*?)^## /ms.exec(read("README.md"))!;
-  const cells = table.matchAll(/\| +\**([\d.]+) (µs|ms|bytes|MiB)\b/g);
-  const figures = [...cells].map(([, value]) => value!);
-  expect(figures.length).toBeGreaterThan(10);
-  const measured = new Set(read("docs/benchmarks.md").match(/\d+(\.\d+)?/g));
-  expect(figures.filter((figure) => !measured.has(figure))).toEqual([]);
+  const rows = table
+    .split("\n")
+    .map((row) => [...row.matchAll(/\| +\**([\d.]+) (?:µs|ms|bytes|MiB)\b/g)].map(([, value]) => value!));
+  const pairs = rows.filter((figures) => figures.length > 0);
+  expect(pairs.length).toBeGreaterThan(5);
+  const lines = read("docs/benchmarks.md")
+    .split("\n")
+    .map((line) => new Set(line.match(/\d+(\.\d+)?/g)));
+  expect(pairs.filter((pair) => !lines.some((line) => pair.every((figure) => line.has(figure))))).toEqual([]);
 });
 
 test("the top section of the changelog has the version that `slotmesh --version` prints", () => {

@@ -1,13 +1,18 @@
-// Runs the documented command of each package manager that installs slotmesh from a git URL. The test installs a
+// Runs the documented command of each package manager that installs slotmesh from a git URL. Most tests install a
 // miniature with slotmesh's manifests. A soak installs slotmesh itself, from its sources and from a prebuilt tree, and
 // runs the README's examples.
 import { afterEach, describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { mkdirSync, readFileSync, symlinkSync } from "node:fs";
 import manifest from "../../../package.json" with { type: "json" };
 import { PREBUILT_TAG, writePackage } from "../../../src/tooling/release/prebuilt.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { INSTALL_MS, NODE_ONLY, runsReadmeExamples, succeeds } from "../../support/install/installs.ts";
+import {
+  INSTALL_MS,
+  linkIoredis,
+  NODE_ONLY,
+  runsReadmeExamples,
+  succeeds,
+} from "../../support/install/installs.ts";
 import { writeFiles } from "../../support/install/linked-project.ts";
 import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
 import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
@@ -28,28 +33,37 @@ interface Manager {
   readonly row?: string;
   /** Its package in the registry. Default: it is installed already. */
   readonly tool?: string;
-  /** Returns a program that must come first on PATH. */
-  readonly program?: () => string;
+  /** A program that must come first on PATH: its name, and a function that returns its path. */
+  readonly program?: readonly [name: string, provide: () => string];
   readonly add: string;
   /** Runs a package's program. */
   readonly exec: string;
   /** Runs a file. */
   readonly runtime: string;
+  /** Runs the `slotmesh` command. Default: through `exec`. */
+  readonly slotmesh?: string;
 }
 
 const NPM = { row: "npm 10 to 12", add: "npm install", exec: "npx", runtime: "node" };
 const PNPM = { add: "pnpm add", exec: "pnpm exec", runtime: "node" };
 
 const MANAGERS: readonly Manager[] = [
-  { name: "npm 12", tool: "npm@12.2.3", program: provideNewestNode, ...NPM },
+  { name: "npm 12", tool: "npm@12.2.3", program: ["node", provideNewestNode], ...NPM },
   { name: "pnpm 10", tool: "pnpm@10.34.10", ...PNPM },
   { name: "Yarn 4", tool: "@yarnpkg/cli-dist@4.19.0", add: "yarn add", exec: "yarn", runtime: "yarn node" },
   { name: "Yarn 1", tool: "yarn@1.22.22", add: "yarn add", exec: "yarn --silent", runtime: "node" },
   { name: "npm 10", tool: "npm@10.9.11", ...NPM },
   { name: "npm 11", tool: "npm@11.21.3", ...NPM },
   { name: "pnpm 12", tool: "pnpm@12.31.0", ...PNPM },
-  { name: "Deno", program: provideDeno, add: "deno add --npm", exec: "npx", runtime: "deno run -A" },
-  { name: "Bun", program: () => process.execPath, add: "bun add", exec: "bun run", runtime: "bun" },
+  {
+    name: "Deno",
+    program: ["deno", provideDeno],
+    add: "deno add --npm",
+    exec: "npx",
+    runtime: "deno run -A",
+    slotmesh: "deno run -A node_modules/slotmesh/dist/main.js",
+  },
+  { name: "Bun", program: ["bun", () => process.execPath], add: "bun add", exec: "bun run", runtime: "bun" },
 ];
 
 const commandOf = ({ name, row = name }: Manager): string =>
@@ -102,7 +116,9 @@ async function install(manager: Manager, write: (dir: string) => void, tag?: str
   if (manager.tool !== undefined)
     await succeeds(["npm", "install", "--prefer-offline", "--prefix", tools, manager.tool], tools);
   const registry = (await succeeds(["npm", "config", "get", "registry"], project)).trim();
-  const bin = [`${tools}/node_modules/.bin`, ...(program ? [dirname(program())] : [])].join(":");
+  const bin = `${tools}/node_modules/.bin`;
+  mkdirSync(bin, { recursive: true });
+  if (program !== undefined) symlinkSync(program[1](), `${bin}/${program[0]}`);
   const environment = [
     NODE_ONLY[1]!.replace("=", `=${bin}:`),
     // The caches of pnpm and Yarn would keep each repository.
@@ -128,8 +144,18 @@ test("the README has the documented command of npm", () => {
   expect(readFileSync(`${ROOT}README.md`, "utf8")).toContain(`\n${commandOf(MANAGERS[0]!)}\n`);
 });
 
-// Bun is missing here, because from-source.test.ts installs slotmesh itself with it.
-test.each(variants(MANAGERS.slice(0, -1), 0, 1, 2, 3, 4, 7))(
+test(
+  "the README's command builds slotmesh under npm 12, and the README's examples run",
+  async () => {
+    const { project, shell } = await install(MANAGERS[0]!, (dir) => copyFromCheckout(SOURCES, dir));
+    linkIoredis(project);
+    await runsReadmeExamples(project, (file) => shell(`node ${file}`));
+  },
+  2 * INSTALL_MS,
+);
+
+// npm 12 installs slotmesh itself above, and Bun in from-source.test.ts.
+test.each(variants(MANAGERS.slice(1, -1), 0, 1, 2, 3, 6))(
   "$name builds a git dependency that has slotmesh's manifests",
   async (manager) => {
     const { project, shell } = await install(manager, writeMiniature);
@@ -147,7 +173,8 @@ describe.each([...MANAGERS])("$name", (manager) => {
     await runsReadmeExamples(project, (file) => shell(`${manager.runtime} ${file}`));
     writeFiles(project, { "example.test.ts": recipesOf(TESTING_PAGE, "slotmesh/vitest")[0]! });
     expect(await shell(`${manager.exec} vitest run --testTimeout=120000`)).toContain("1 passed");
-    expect(await shell(`${manager.exec} slotmesh --version`)).toContain(manifest.version);
+    const { slotmesh = `${manager.exec} slotmesh` } = manager;
+    expect(await shell(`${slotmesh} --version`)).toContain(manifest.version);
   }
 
   longTest(

@@ -1,6 +1,6 @@
 // Helpers for tests that install slotmesh as a user does and then run it.
 import { expect } from "bun:test";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Scope } from "../cleanup.ts";
 import { freePortRun } from "../ports.ts";
@@ -45,9 +45,11 @@ export async function runsReadmeExamples(
   const examples = recipesOf("README.md", "slotmesh");
   expect(examples).toHaveLength(3);
   for (const example of examples) {
-    writeFileSync(`${project}/example.mjs`, example);
+    // The example with openServer would otherwise write to the developer's own Redis.
+    writeFileSync(`${project}/example.mjs`, `delete process.env.REDIS_URL;\n${example}`);
     expect(await runFile("example.mjs"), example).toBe("hello\n");
   }
+  expect(readdirSync(`${project}/data/redis`)).toContain("appendonlydir");
 }
 
 /** Gives a project the checkout's ioredis, without a download. */
