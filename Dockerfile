@@ -1,8 +1,15 @@
 # The slotmesh image: `docker build -t slotmesh .`. See docs/operators/deploy.md.
-FROM oven/bun:1.4.5 AS build
+# For both architectures: `docker buildx build --platform linux/amd64,linux/arm64 .`.
+# Bun cross-compiles, so this stage needs no emulation. The default platform is for builders that do not set
+# BUILDPLATFORM, such as Docker without BuildKit. Those builders work only on x86-64.
+FROM --platform=${BUILDPLATFORM:-linux/amd64} oven/bun:1.4.5 AS build
 WORKDIR /slotmesh
 COPY . .
-RUN mkdir /out && bun run build:exe /out/slotmesh
+# The engine is WebAssembly, so all architectures share this layer.
+RUN bun src/tooling/setup.ts
+ARG TARGETARCH
+RUN arch=$(echo "$TARGETARCH" | sed s/amd64/x64/) \
+  && bun run build:exe /out/slotmesh ${arch:+--target linux-$arch}
 
 FROM debian:stable-slim
 # curl runs the health check of the Compose file, and the runbooks use redis-cli.
