@@ -71,7 +71,7 @@ async function restart(dir) {
   await load.write(second.url, 500);
   await shutDown(second);
 
-  const third = await startServer(location);
+  const third = await startServer({ ...location, appendonly: "no" });
   await load.verify(third.url);
   await shutDown(third);
 }

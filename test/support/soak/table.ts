@@ -66,6 +66,13 @@ export const SOAKS: readonly Soak[] = [
     overruns: ["soak/deploy/hosts.test.ts", "soak/deploy/kubernetes.test.ts"],
   },
   {
+    name: "platforms",
+    summary:
+      "the package and the executables on arm64 under qemu and on Windows under Wine, and the Dockerfile",
+    needs: "root on x86-64 Debian, Linux 6.7, micromamba and the npm registry; it installs 3 GB of programs",
+    overruns: ["soak/platforms/"],
+  },
+  {
     name: "large",
     summary: "full nodes, large copies and reshardings, and the conformance tests under Node and Deno",
     needs: "10 GB of memory and of disk space; one test needs 20 GiB and 25 GiB",
