@@ -1,15 +1,8 @@
 # The slotmesh image: `docker build -t slotmesh .`. See docs/operators/deploy.md.
-# For both architectures: `docker buildx build --platform linux/amd64,linux/arm64 .`.
-# Bun cross-compiles, so this stage needs no emulation. The default platform is for builders that do not set
-# BUILDPLATFORM, such as Docker without BuildKit. Those builders work only on x86-64.
-FROM --platform=${BUILDPLATFORM:-linux/amd64} oven/bun:1.4.5 AS build
+FROM oven/bun:1.4.5 AS build
 WORKDIR /slotmesh
 COPY . .
-# The engine is WebAssembly, so all architectures share this layer.
-RUN bun src/tooling/setup.ts
-ARG TARGETARCH
-RUN arch=$(echo "$TARGETARCH" | sed s/amd64/x64/) \
-  && bun run build:exe /out/slotmesh ${arch:+--target linux-$arch}
+RUN mkdir /out && bun run build:exe /out/slotmesh
 
 FROM debian:stable-slim
 # curl runs the health check of the Compose file, and the runbooks use redis-cli.

@@ -1,7 +1,8 @@
 // Installs the packed package in a new project and uses it as an ES module, as CommonJS and from the command line.
-// Then runs the scenarios of scenarios.mjs there. Needs only Node and npm, on any operating system.
+// Then runs the scenarios of scenarios.mjs there, and again with the executable if one is given.
+// Needs only Node and npm, on any operating system.
 //
-//   node .ci/smoke.mjs slotmesh-VERSION.tgz
+//   node .ci/smoke.mjs slotmesh-VERSION.tgz [EXECUTABLE]
 import { deepStrictEqual, ok } from "node:assert/strict";
 import { execSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -9,7 +10,7 @@ import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFile
 import { createRequire } from "node:module";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve as absolutePath } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const TIMEOUT_MS = 180_000;
@@ -80,7 +81,7 @@ async function usePackage() {
   console.log(`passed on ${process.platform}: ${printed.trim()}`);
 }
 
-function installAndUse(tarball) {
+function installAndUse(tarball, executable) {
   const project = mkdtempSync(join(tmpdir(), "slotmesh-smoke-"));
   // On Windows, npm is a batch file and needs a shell.
   const run = (command, timeout = TIMEOUT_MS) =>
@@ -94,12 +95,17 @@ function installAndUse(tarball) {
     run("npm install --no-audit --no-fund ./slotmesh.tgz");
     run("node smoke.mjs --installed");
     run("node scenarios.mjs", SCENARIOS_TIMEOUT_MS);
+    if (executable !== undefined)
+      run(
+        `node scenarios.mjs --executable "${absolutePath(executable)}" restart failover run`,
+        SCENARIOS_TIMEOUT_MS,
+      );
   } finally {
     rmSync(project, { recursive: true, force: true, maxRetries: 5 });
   }
 }
 
-const [, , argument] = process.argv;
-if (argument === undefined) throw new Error("usage: node .ci/smoke.mjs TARBALL");
+const [, , argument, executable] = process.argv;
+if (argument === undefined) throw new Error("usage: node .ci/smoke.mjs TARBALL [EXECUTABLE]");
 if (argument === "--installed") await usePackage();
-else installAndUse(argument);
+else installAndUse(argument, executable);

@@ -42,9 +42,37 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
-  # The three jobs below are independent, so that a failed one can be repeated alone.
+  # Runs the very files that are published.
+  smoke:
+    needs: build
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { target: linux-x64, os: ubuntu-24.04 }
+          - { target: linux-arm64, os: ubuntu-24.04-arm }
+          - { target: darwin-arm64, os: macos-latest }
+          - { target: windows-x64, os: windows-latest }
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+          sparse-checkout: .ci
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+          path: release
+      - run: mkdir bin && tar -xzf release/slotmesh-*-${{ matrix.target }}.tar.gz --strip-components=1 -C bin
+      - run: node .ci/smoke.mjs release/slotmesh-*.tgz bin/slotmesh*
+
+  # The files, the package and the images are independent, so that a failed job can be repeated alone.
   files:
-    needs: [build, ci]
+    needs: [smoke, ci]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -67,7 +95,7 @@ jobs:
           --notes-file NOTES.md slotmesh-* SHA256SUMS
 
   package:
-    needs: [build, ci]
+    needs: [smoke, ci]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -87,10 +115,17 @@ jobs:
           if [ -n "$NPM_TOKEN" ]; then npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"; fi
           npm publish ./slotmesh-*.tgz --provenance --access public
 
-  image:
-    needs: [build, ci]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 45
+  # Each architecture builds its image on a runner of its own, so nothing is emulated.
+  images:
+    needs: [smoke, ci]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { arch: amd64, os: ubuntu-24.04 }
+          - { arch: arm64, os: ubuntu-24.04-arm }
     permissions:
       contents: read
       packages: write
@@ -98,22 +133,28 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
-      - uses: docker/login-action@v3
-        with:
-          registry: ghcr.io
-          username: ${{ github.actor }}
-          password: ${{ github.token }}
-      - id: image
-        uses: docker/metadata-action@v5
-        with:
-          images: ghcr.io/${{ github.repository }}
-          tags: type=semver,pattern={{version}}
-      - uses: docker/build-push-action@v6
-        with:
-          context: .
-          platforms: linux/amd64,linux/arm64
-          push: true
-          tags: ${{ steps.image.outputs.tags }}
-          labels: ${{ steps.image.outputs.labels }}
+      - name: Build, run and push the image of one architecture
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-${{ matrix.arch }}"
+          docker build --tag "$image" --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
+          docker run --rm "$image" --version
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          docker push "$image"
+
+  image:
+    needs: images
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      packages: write
+    steps:
+      - name: Combine both architectures under one name
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          name="ghcr.io/${GITHUB_REPOSITORY,,}"
+          image="$name:${GITHUB_REF_NAME#v}"
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          docker buildx imagetools create --tag "$image" --tag "$name:latest" "$image-amd64" "$image-arm64"

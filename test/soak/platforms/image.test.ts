@@ -3,7 +3,6 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Buildah } from "../../support/platforms/buildah.ts";
 import { canInstallPrograms, runStep, SET_UP_TIMEOUT_MS } from "../../support/platforms/programs.ts";
-import { Sandbox } from "../../support/platforms/sandbox.ts";
 import { freePort } from "../../support/ports.ts";
 import { type Child, spawn } from "../../support/process.ts";
 
@@ -12,10 +11,8 @@ const scope = fileScope();
 describe.skipIf(!canInstallPrograms)("the Dockerfile", () => {
   let buildah: Buildah;
   let container: string;
-  let sandbox: Sandbox;
 
   beforeAll(async () => {
-    sandbox = await Sandbox.create(scope);
     buildah = await Buildah.create(scope);
     container = await buildah.build("slotmesh");
   }, SET_UP_TIMEOUT_MS);
@@ -51,21 +48,5 @@ describe.skipIf(!canInstallPrograms)("the Dockerfile", () => {
     const second = await start();
     expect(await redisCli("GET", "key")).toBe("42");
     await shutDown(second);
-  });
-
-  // The final stage would need a stand-in for arm64, and apt-get under qemu.
-  test("the build stage cross-compiles for arm64", async () => {
-    const stage = await buildah.build("slotmesh-arm64", "--platform", "linux/arm64", "--target", "build");
-    await buildah.output(
-      "run",
-      "--volume",
-      `${sandbox.project}:/mnt`,
-      stage,
-      "--",
-      "cp",
-      "/out/slotmesh",
-      "/mnt",
-    );
-    expect(await sandbox.onArm64("qemu-aarch64", "./slotmesh", "--version")).toStartWith("slotmesh ");
   });
 });

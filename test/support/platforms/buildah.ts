@@ -38,18 +38,8 @@ export class Buildah {
   }
 
   /** Builds the Dockerfile, and resolves to the name of a new container of the image. */
-  async build(tag: string, ...options: string[]): Promise<string> {
-    await this.output(
-      "bud",
-      "--pull-never",
-      "--layers",
-      "--format",
-      "docker",
-      "--tag",
-      tag,
-      ...options,
-      ROOT,
-    );
+  async build(tag: string): Promise<string> {
+    await this.output("bud", "--pull-never", "--format", "docker", "--tag", tag, ROOT);
     return await this.output("from", "--pull-never", tag);
   }
 
@@ -64,10 +54,7 @@ export class Buildah {
 
   async #addStandIns(debian: string): Promise<void> {
     const dockerfile = readFileSync(`${ROOT}Dockerfile`, "utf8");
-    const [bunImage, debianImage] = Array.from(
-      dockerfile.matchAll(/^FROM (?:--\S+ )?(\S+)/gm),
-      ([, name]) => name!,
-    );
+    const [bunImage, debianImage] = Array.from(dockerfile.matchAll(/^FROM (\S+)/gm), ([, name]) => name!);
     const base = await this.output("from", "scratch");
     await this.output("copy", base, debian, "/");
     await this.output("config", "--env", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", base);

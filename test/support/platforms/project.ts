@@ -1,6 +1,7 @@
 // Puts the built artifacts and the programs of .ci/scenarios.mjs into a user's project.
-import { copyFileSync, readdirSync, renameSync, writeFileSync } from "node:fs";
+import { copyFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { writePackage, writeTarball } from "../../../src/tooling/release/prebuilt.ts";
 import type { Target } from "../../../src/tooling/targets.ts";
 import { ROOT } from "../servers.ts";
 import { runStep } from "./programs.ts";
@@ -12,14 +13,15 @@ export const COMMAND_SCENARIOS = ["restart", "failover", "run"];
 /** The arguments with which a platform's npm installs the tarball. */
 export const NPM_INSTALL = ["install", "--offline", "--ignore-scripts", "--no-audit", "./slotmesh.tgz"];
 
-/** Writes slotmesh.tgz from dist/, which `bun run soak` has built, and the target's executable to bin/. */
+/** Writes the release's tarball from dist/, which `bun run soak` has built, and the target's executable to bin/. */
 export async function prepareProject(project: string, target: Target): Promise<void> {
   writeFileSync(join(project, "package.json"), "{}");
   for (const name of readdirSync(`${ROOT}.ci`).filter((each) => each.endsWith(".mjs")))
     copyFileSync(`${ROOT}.ci/${name}`, join(project, name));
-  const pack = ["npm", "pack", "--silent", "--ignore-scripts", "--pack-destination", project];
-  const tarball = (await runStep(pack, { cwd: ROOT })).trim().split("\n").at(-1)!;
-  renameSync(join(project, tarball), join(project, "slotmesh.tgz"));
+  const staged = join(project, "package");
+  writePackage(staged, undefined);
+  renameSync(join(project, writeTarball(staged, project)), join(project, "slotmesh.tgz"));
+  rmSync(staged, { recursive: true });
   const executable = join(project, "bin/slotmesh");
   await runStep([process.execPath, "run", "build:exe", executable, "--target", target], { cwd: ROOT });
 }
