@@ -65,7 +65,11 @@ async function main(): Promise<void> {
   const targets = new Set(values.target.map(parseTarget));
   if (values.repository !== undefined && !/^https:\/\/[^@]+$/.test(values.repository))
     throw new Error("--repository must be an https:// URL without credentials");
-  const notes = releaseNotes(readFileSync(`${ROOT}CHANGELOG.md`, "utf8"), manifest.version);
+  const notes = releaseNotes(
+    readFileSync(`${ROOT}CHANGELOG.md`, "utf8"),
+    manifest.version,
+    values.repository,
+  );
   const outdir = resolve(values.out);
   prepareFolder(outdir);
   const scratch = mkdtempSync(join(tmpdir(), "slotmesh-release-"));

@@ -142,3 +142,10 @@ test("the release notes are the changelog's top section, which must have the pac
   expect(releaseNotes(changelog, "2.0.0")).toBe("### Added\n\n- new\n");
   expect(() => releaseNotes(changelog, "1.0.0")).toThrow("the top section of CHANGELOG.md is '2.0.0'");
 });
+
+test("the links of the release notes point into the repository", () => {
+  const changelog = "## 2.0.0\n[a](docs/README.md#b) [c](https://example.invalid/)";
+  expect(releaseNotes(changelog, "2.0.0", REPOSITORY)).toBe(
+    "[a](https://example.invalid/slotmesh/blob/v2.0.0/docs/README.md#b) [c](https://example.invalid/)\n",
+  );
+});
