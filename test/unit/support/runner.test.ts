@@ -74,7 +74,7 @@ test(".ci/run fails if micromamba cannot install a peer", async () => {
   fake("micromamba", 1);
   const env = { PATH: `${dir}:${process.env["PATH"]}`, SLOTMESH_PEERS: dir };
   const { code, output } = await run(["bash", `${ROOT}.ci/run`], { env });
-  expect(output).toMatch(/micromamba could not install redis [\d.]+\n/);
+  expect(output).toMatch(/micromamba could not install redis-server [\d.]+\n/);
   expect(output).toContain("0 passed, 1 failed");
   expect(code).toBe(1);
 });
