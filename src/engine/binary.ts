@@ -1,5 +1,6 @@
 // Selects, loads and compiles the engine (the WebAssembly module that contains the keyspace), in its release
 // or debug build.
+import { stepChecks } from "../resp/invariant.ts";
 import { checkout, readModule } from "./wasm-files.ts";
 
 /**
@@ -22,6 +23,7 @@ const compiled = new Map<EngineBuild, { readonly module: WebAssembly.Module; rea
 /** Selects the build for all engines that this process creates from now on. */
 export function chooseEngine(build: EngineBuild): void {
   chosen = build;
+  stepChecks.areOn = build === "debug";
 }
 
 export function chosenEngine(): EngineBuild {

@@ -29,6 +29,7 @@
 // After TAKE, only the target knows whether it took ownership. If TAKE gets no reply, the source repeats an
 // OUTCOME request until the target replies or the cluster state shows the result.
 import type { TransferStatus } from "../cluster/requests/ownership-transfer.ts";
+import { invariant, stepChecks } from "../resp/invariant.ts";
 import { INDEXING } from "./slot-import.ts";
 
 export type ExportPhase =
@@ -206,8 +207,20 @@ export class SlotExport {
   step(event: ExportEvent, nowMs: number): readonly ExportEffect[] {
     this.#nowMs = nowMs;
     this.#effects = [];
+    const wasInDoubt = this.#isInDoubt;
     if (!this.isOver) this.#handle(event);
+    if (stepChecks.areOn) this.#checkInvariants(event, wasInDoubt);
     return this.#effects;
+  }
+
+  #checkInvariants(event: ExportEvent, wasInDoubt: boolean): void {
+    const isOutcome = event.type === "answered" || event.type === "released";
+    const isSettled = isOutcome || (event.type === "tick" && ["given", "notOwner"].includes(event.fate));
+    if (wasInDoubt && !this.#isInDoubt) invariant(isSettled, "no timeout decides an ownership transfer");
+    for (const effect of this.#effects) {
+      if (effect.type === "hold") invariant(this.phase === "pausing", "the slots are paused before TAKE");
+      if (effect.type === "ended") invariant(this.isOver, "an export ends in a final phase");
+    }
   }
 
   #handle(event: ExportEvent): void {

@@ -16,6 +16,7 @@
 // that a promoted replica has the imported keys, and so must its AOF. Second, the target and a replica must index
 // the keys for search. Third, the masters must vote for the epoch of the ownership transfer. The source pauses the
 // slots only after the reply, so none of these waits delays a client.
+import { invariant, stepChecks } from "../resp/invariant.ts";
 import { IndexWait } from "./index-wait.ts";
 
 export type ImportPhase = "snapshot" | "streaming" | "transferring" | "taken" | "dropped" | "cancelled";
@@ -124,8 +125,19 @@ export class SlotImport {
 
   step(event: ImportEvent, nowMs: number): readonly ImportEffect[] {
     this.#effects = [];
+    const before = this.phase;
     if (!this.isOver) this.#handle(event, nowMs);
+    if (stepChecks.areOn) this.#checkInvariants(before);
     return this.#effects;
+  }
+
+  #checkInvariants(before: ImportPhase): void {
+    for (const { type } of this.#effects) {
+      if (type === "take" || type === "adopt")
+        invariant(before === "transferring", "only TAKE transfers slots");
+      if (type === "discard") invariant(this.phase !== "taken", "the keys of taken slots are kept");
+      if (type === "ended") invariant(this.isOver, "an import ends in a final phase");
+    }
   }
 
   /** Resets the timeout. Called when data arrives from the source. */

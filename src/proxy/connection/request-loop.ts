@@ -8,7 +8,7 @@ import { type RequestTable, wordsOf } from "../routing/request-table.ts";
 import { Backpressure, BACKPRESSURE_BYTES } from "./backpressure.ts";
 import type { ClientSocket } from "./client-socket.ts";
 import { ProxyInput } from "./input.ts";
-import { invariant } from "./invariant.ts";
+import { invariant } from "../../resp/invariant.ts";
 import type { PendingReply, ReplyQueue } from "./reply-queue.ts";
 
 /** While no request may run, reading from the socket pauses at this many undecoded bytes. */

@@ -9,7 +9,7 @@ import { MOVED_PUSH, RESUME_ATTRIBUTE } from "../../resp/bound-connection.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError, ROLE_CHANGED, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { invariant } from "../connection/invariant.ts";
+import { invariant } from "../../resp/invariant.ts";
 import type { PushListener, ShardLink } from "../upstream/link.ts";
 import type { ConnectionProfile } from "../upstream/profile.ts";
 import { bulksOf } from "../upstream/reply-collector.ts";

@@ -13,7 +13,7 @@ import {
   SELECT_IN_CLUSTER,
 } from "../../resp/errors.ts";
 import type { ProxyClient } from "../connection/client.ts";
-import { invariant } from "../connection/invariant.ts";
+import { invariant } from "../../resp/invariant.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { ignoreReply } from "../upstream/reply-collector.ts";
 import type { Owner } from "./owner.ts";
