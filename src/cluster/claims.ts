@@ -391,7 +391,7 @@ function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpo
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
   // Do not take a new epoch if this master may have been replaced or cannot save the epoch. A later heartbeat
   // then resolves the collision.
-  if (mayBeReplaced(state) || state.manual.phase === "yielding") return;
+  if (mayBeReplaced(state) || state.manual.phase !== "idle") return;
   if (state.saveError !== undefined || !hasNextEpoch(state.currentEpoch)) return;
   step.beginDurableChange();
   state.currentEpoch++;

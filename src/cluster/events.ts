@@ -117,14 +117,19 @@ export type ClusterEffect =
    * TRACKING).
    */
   | { readonly type: "disownSlotKeys"; readonly slots: readonly number[] }
-  /** Pause client writes and replication PINGs until `untilMs` or a `resumeWrites`. */
-  | { readonly type: "pauseWrites"; readonly untilMs: number }
+  /** Pause client writes and replication PINGs until `resumeWrites`. */
+  | { readonly type: "pauseWrites" }
   | { readonly type: "resumeWrites" }
   /**
-   * Used on a replica during a failover with cluster-write-acks. Stop (`on` is true) or resume acknowledging
+   * Used during a failover with cluster-write-acks. Stop (`on` is true) or resume acknowledging
    * writes to the master. The server must then send a `replication` event immediately.
    */
   | { readonly type: "fenceAcks"; readonly on: boolean }
+  /**
+   * With cluster-write-acks: acknowledge no write until each of these nodes has received this master's next list of
+   * in-sync replicas. This replaces the wait for the members of the previous list.
+   */
+  | { readonly type: "awaitListReceipt"; readonly nodes: readonly NodeId[] }
   /** Deliver a Pub/Sub message from another node to local subscribers. */
   | {
       readonly type: "deliver";

@@ -31,9 +31,12 @@
 //   master goes up or down, and before each tick to update the offset. Also send it as soon as writes are
 //   paused after `pauseWrites` (with the final offset and `writesPaused`), and whenever a replica's offset
 //   changes during a manual failover.
+import { stepChecks } from "../resp/invariant.ts";
+import { checkInvariants } from "./invariants.ts";
 import { answerRequest } from "./requests/handlers.ts";
 import { RunningClock } from "./clock.ts";
 import { validatePacket } from "./packet-validation.ts";
+import { abortElections } from "./failover/abort.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { attributesForRemoved } from "./gossip/attributes.ts";
@@ -53,6 +56,7 @@ import {
   FLAG_MYSELF,
   type BusMessage,
   type LinkId,
+  type NodeId,
 } from "./bus/message.ts";
 import { addFlags, type ClusterNode, hasFailed, isMaster, isReplica, setAddress } from "./node.ts";
 import type { NodesConf, SavedNode } from "./nodes-conf.ts";
@@ -139,6 +143,8 @@ class Machine implements ClusterMachine {
   readonly #health: Health;
   /** True if the node has started without nodes.conf, or its first run ended during the address check. */
   readonly #isNew: boolean;
+  /** The replicas for which this master had paused writes when it stopped. */
+  readonly #savedCandidates: readonly NodeId[];
   #ticks = 0;
   #healthPending = false;
   /**
@@ -180,8 +186,9 @@ class Machine implements ClusterMachine {
     if (this.state.solo && saved.conflictPort === options.port)
       this.state.addressCheck = { phase: "conflict" };
     if (mustRecover(this.state)) this.state.recovery = new Map();
-    if (saved.competingCandidates !== undefined && options.writeAcks > 0)
-      restoreFence(this.#step, saved.competingCandidates);
+    if (options.writeAcks > 0) restoreFence(this.#step, saved);
+    this.#savedCandidates = isMaster(this.state.myself) ? [...(saved.yieldedTo?.keys() ?? [])] : [];
+    this.#updateDurabilityId();
     this.#routes.refresh(this.state);
     if (this.#isNew) this.#step.saveNow();
   }
@@ -206,6 +213,7 @@ class Machine implements ClusterMachine {
           "Replicas may have acknowledged writes that were lost in this restart. Waiting for every replica to reply before serving.",
         );
       if (this.state.fence !== undefined) this.#step.do({ type: "fenceAcks", on: true });
+      if (this.#savedCandidates.length > 0) abortElections(this.#step, this.#savedCandidates);
     });
   }
 
@@ -260,6 +268,7 @@ class Machine implements ClusterMachine {
         const changesMasterPort = event.options.replicatesOverTls !== state.options.replicatesOverTls;
         if (state.options.writeAcks > 0 && event.options.writeAcks === 0) endRecovery(step);
         state.configure(event.options);
+        this.#updateDurabilityId();
         for (const link of state.links.values())
           if (attributesForRemoved(state, link) !== undefined) sendHeartbeat(step, link, "pong", undefined);
         if (changesMasterPort) replicateFromMaster(step);
@@ -293,6 +302,14 @@ class Machine implements ClusterMachine {
       default:
         event satisfies never;
     }
+  }
+
+  /** An ID must leave nodes.conf before this node acknowledges a write that is not synced. */
+  #updateDurabilityId(): void {
+    const { state } = this;
+    if ((state.options.syncsAckedWrites === true) === (state.durabilityId !== undefined)) return;
+    state.durabilityId = state.durabilityId === undefined ? state.randomId().slice(0, 8) : undefined;
+    this.#step.saveNow();
   }
 
   #onReplication(facts: ReplicationFacts): void {
@@ -406,7 +423,9 @@ class Machine implements ClusterMachine {
     this.#updateHealth();
     this.#announce();
     this.#updateRoutes();
-    return this.#save();
+    const effects = this.#save();
+    if (stepChecks.areOn) checkInvariants(this.state, effects);
+    return effects;
   }
 
   #refreshOffset(): void {
@@ -516,6 +535,11 @@ function restoreState(
   for (const slot of slotsIn(saved.departed ?? [])) state.slots.departed.add(slot);
   if (saved.shardChange !== undefined) restoreShardChange(state, saved.shardChange, nowMs);
   (state.shardMasterOf(state.myself) ?? state.myself).shardId ??= saved.shardId;
+  for (const node of state.nodes.values()) {
+    node.shardId ??= saved.peerShardIds?.get(node.id);
+    node.listsRevokedAtEpoch = saved.revokedLists?.get(node.id) ?? 0;
+  }
+  state.durabilityId = saved.durabilityId;
   state.lastVoteEpoch = saved.lastVoteEpoch;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);

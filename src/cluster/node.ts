@@ -34,10 +34,17 @@ export interface PreferredCandidate {
   readonly nextCandidate?: NodeId;
 }
 
-/** The in-sync replicas that a master announced, and its configEpoch at that time. */
+/** Nodes that a candidate has compared itself with, and the epoch of its list of in-sync replicas. */
 export interface InSyncList {
   readonly epoch: number;
   readonly inSyncReplicas: readonly NodeId[];
+}
+
+/** The quorums with which a candidate requests votes in an epoch (see failover/write-acks/eligibility.ts). */
+export interface QuorumDeclaration {
+  readonly epoch: number;
+  readonly hasListQuorum: boolean;
+  readonly shard: InSyncList | undefined;
 }
 
 /** The bus extensions that a peer knows. `redis` is Redis 7.2 and later, or Valkey 7.2. */
@@ -110,13 +117,13 @@ export interface ClusterNode {
    * atomic slot migration (see requests/reservations.ts).
    */
   pendingTransfers: readonly PendingTransfer[];
+  /** With cluster-write-acks: what the node has last declared as a failover candidate. */
+  declaration: QuorumDeclaration | undefined;
   /**
-   * With cluster-write-acks: the last epoch in which the node, as a failover candidate, declared that it has
-   * every write that its master confirmed to clients.
+   * The epoch in which the local node last voted for a replica of this master that had no list quorum. The master's
+   * lists of in-sync replicas are revoked until its configEpoch reaches this one.
    */
-  inSyncEpoch: number;
-  /** Set if that declaration holds only as long as the shard has no members that this list lacks. */
-  outdatedList: InSyncList | undefined;
+  listsRevokedAtEpoch: number;
   replicationOffset: number;
   replicationOffsetAtMs: number;
   /** Failure reports: the masters that report the node as failing, with the time of their last report. */
@@ -214,8 +221,8 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     candidateDeferredAtMs: 0,
     votedFor: undefined,
     pendingTransfers: NO_TRANSFERS,
-    inSyncEpoch: 0,
-    outdatedList: undefined,
+    declaration: undefined,
+    listsRevokedAtEpoch: 0,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
     reports: undefined,

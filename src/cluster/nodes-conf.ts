@@ -15,7 +15,12 @@
 //   calls them `departed`.
 // - `rivals`: other replicas that may be replacing this shard's master, with cluster-write-acks. This node is
 //   "fenced": it acknowledges no writes until their elections have ended (see
-//   failover/write-acks/fencing.ts).
+//   failover/write-acks/fencing.ts). `fenced-<id> <epoch>` is the last epoch in which such a replica may win.
+// - `revoked-<id> <epoch>`: this voter has revoked that master's lists of in-sync replicas (see failover/voting.ts).
+// - `peer-<id>-<shard id> 1`: the shard of another master, which cannot announce it while it is down. Only
+//   cluster-write-acks needs it (see failover/write-acks/members.ts).
+// - `durable-<id> 1`: see `durabilityId` in state.ts.
+// - `yielded-<id> 1`: a replica for which this master has paused writes (see failover/abort.ts).
 // - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
 //   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
 //   `rejoining 1` means that this node has yet to choose its new master. The id is part of the name because
@@ -39,12 +44,13 @@ import {
   type NodeId,
   type SlotBitmap,
 } from "./bus/message.ts";
-import { isInHandshake, isReplica, type ClusterNode } from "./node.ts";
+import { isInHandshake, isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { BUS_OFFSET } from "./options.ts";
 import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
 import type { SavedShardChange } from "./state/failover.ts";
+import { candidatesOf } from "./failover/manual-failover.ts";
 import { promotedMember } from "./failover/successor.ts";
 import { type ClientOrigin, ipFor, portFor } from "./requests/client-address.ts";
 
@@ -63,6 +69,10 @@ const NO_FLAGS = "noflags";
 const SUCCESSOR = "successor-";
 const TAKER = "taker-";
 const SHARD = "shard-";
+const PEER = "peer-";
+const DURABLE = "durable-";
+/** The variables that map a node to a number, by the part of their name before the node's id. */
+const BY_NODE = { "fenced-": "fenceEpochs", "revoked-": "revokedLists", "yielded-": "yieldedTo" } as const;
 
 // --- Writing ---
 
@@ -128,7 +138,24 @@ export function describeNodes(state: ClusterState, client?: ClientOrigin): strin
 
 function candidatesText(state: ClusterState): string {
   const competingCandidates = competingCandidatesOf(state);
-  return competingCandidates.length === 0 ? "" : ` rivals ${competingCandidates.join(",")}`;
+  let text = competingCandidates.length === 0 ? "" : ` rivals ${competingCandidates.join(",")}`;
+  for (const id of competingCandidates) {
+    const { untilEpoch } = state.fence!.candidates.get(id)!;
+    if (untilEpoch !== Infinity) text += ` fenced-${id} ${untilEpoch}`;
+  }
+  for (const id of candidatesOf(state)) text += ` yielded-${id} 1`;
+  return text;
+}
+
+function writeAcksText({ durabilityId, myself, nodes, options }: ClusterState): string {
+  let text = durabilityId === undefined ? "" : ` ${DURABLE}${durabilityId} 1`;
+  for (const node of nodes.values()) {
+    const { id, configEpoch, listsRevokedAtEpoch, shardId } = node;
+    if (listsRevokedAtEpoch > configEpoch) text += ` revoked-${id} ${listsRevokedAtEpoch}`;
+    if (options.writeAcks > 0 && node !== myself && isMaster(node) && shardId !== undefined)
+      text += ` ${PEER}${id}-${shardId} 1`;
+  }
+  return text;
 }
 
 /** Returns the contents of nodes.conf. */
@@ -136,7 +163,7 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${shardChangeText(state)}${shardIdText(state)}${addressCheckText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${writeAcksText(state)}${shardChangeText(state)}${shardIdText(state)}${addressCheckText(state)}\n`;
 }
 
 function addressCheckText({ addressCheck, options }: ClusterState): string {
@@ -206,6 +233,11 @@ export interface NodesConf {
   readonly departed?: readonly SlotRange[];
   /** The `rivals` variable: other replicas whose elections must end before this node acknowledges writes. */
   readonly competingCandidates?: readonly NodeId[];
+  readonly fenceEpochs?: Map<NodeId, number>;
+  readonly revokedLists?: Map<NodeId, number>;
+  readonly yieldedTo?: Map<NodeId, number>;
+  readonly peerShardIds?: Map<NodeId, string>;
+  readonly durabilityId?: string;
   readonly shardChange?: SavedShardChange;
   /** The ID of this node's shard. */
   readonly shardId?: string;
@@ -263,6 +295,14 @@ function readVariable(vars: Variables, line: number, name: string, text: string)
     else if (name.startsWith(SHARD)) vars.shardId = readId(line, name.slice(SHARD.length));
     else if (name.startsWith(TAKER)) change().takers.set(readId(line, name.slice(TAKER.length)), value);
     else if (name.startsWith(SUCCESSOR)) change().successor = readId(line, name.slice(SUCCESSOR.length));
+    else if (name.startsWith(DURABLE)) vars.durabilityId = name.slice(DURABLE.length);
+    else if (name.startsWith(PEER)) {
+      const [, id, shardId] = name.split("-");
+      (vars.peerShardIds ??= new Map()).set(readId(line, id), readId(line, shardId));
+    }
+    for (const [prefix, field] of Object.entries(BY_NODE))
+      if (name.startsWith(prefix))
+        (vars[field] ??= new Map()).set(readId(line, name.slice(prefix.length)), value);
   }
 }
 

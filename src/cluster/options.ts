@@ -50,6 +50,8 @@ export interface ClusterOptions {
   readonly fastFail: boolean;
   /** cluster-write-acks: number of replicas that must have a write before it is acknowledged. */
   readonly writeAcks: number;
+  /** True if cluster-write-acks is on, and this node acknowledges only writes that are fsynced to its AOF. */
+  readonly syncsAckedWrites?: boolean;
   /** cluster-replica-no-failover. */
   readonly noFailover: boolean;
   /** True if a node without peers and without slots serves every key (see solo.ts). */

@@ -20,9 +20,10 @@ import {
 import {
   handleStatusRequest,
   handleOutcomeRequest,
-  handleTakeOver,
   handleStatusReply,
 } from "./failover/write-acks/eligibility.ts";
+import { handleTakeOver } from "./failover/write-acks/recovery.ts";
+import { driveAbort, handleAbort } from "./failover/abort.ts";
 import { handleInvitation } from "./failover/failover-invitation.ts";
 import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";
@@ -169,23 +170,32 @@ function handleModuleMessage(
   const text = byteText(message.payload);
   switch (message.kind) {
     case KINDS.statusRequest:
-      return handleStatusRequest(step, sender, text);
+      return handleStatusRequest(step, sender, header, text);
     case KINDS.statusReply:
-      return handleStatusReply(step, sender, text);
+      return handleStatusReply(step, sender, header, text);
     case KINDS.withdraw:
       return releaseFence(step, sender.id);
     case KINDS.outcomeRequest:
       return handleOutcomeRequest(step, sender, text);
     case KINDS.inSync:
-      sender.inSyncEpoch = header.currentEpoch;
-      sender.outdatedList = parseInSyncList(text, step.state.nodes.size);
+      sender.declaration = {
+        epoch: header.currentEpoch,
+        hasListQuorum: text === "",
+        shard: parseInSyncList(text, step.state.nodes.size),
+      };
       return;
+    case KINDS.shardQuorum:
+      sender.declaration &&= { ...sender.declaration, shard: parseInSyncList(text, step.state.nodes.size) };
+      return;
+    case KINDS.abortFailover:
+      return handleAbort(step, sender);
     case KINDS.takeOver:
       return handleTakeOver(step, sender, text);
     case KINDS.reserve:
       return handleReserve(step, sender, header, text);
     case KINDS.grant:
-      return handleGrant(step, sender, Number(text));
+      handleGrant(step, sender, Number(text));
+      return driveAbort(step);
     case KINDS.cancelReservation:
       return handleCancellation(step, sender, Number(text));
     case KINDS.reinstate:

@@ -43,17 +43,10 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   forEachSlot(master.slots, (slot) => void state.slots.unmarkDeparted(slot));
   markMovedSlotsUnverified(step);
   markDeparted(step, formerSlots);
-  // Decide whether the local data is an earlier version of the new master's data. If it is not, reset the
-  // replication status, so that this replica cannot start a failover before its first sync.
-  //
-  // With cluster-write-acks, the old master's list of in-sync replicas gives one more check. If the list no
-  // longer includes the promoted replica, the old master kept writing after it was replaced, and the two data
-  // sets have diverged.
-  const sharesHistory =
-    isPromotedReplica && state.replication.acked?.inSyncReplicas.includes(master.id) !== false;
-  if (!sharesHistory) state.replication = NOTHING_REPLICATED;
+  // Data of another shard must not let this replica start a failover before its first sync.
+  if (!isPromotedReplica) state.replication = NOTHING_REPLICATED;
   step.replicationTarget = undefined;
-  replicateFromMaster(step, sharesHistory);
+  replicateFromMaster(step, isPromotedReplica);
   step.saveNow();
   step.markTopologyChanged();
   step.pending.announceLater = true;

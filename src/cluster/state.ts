@@ -76,8 +76,12 @@ export interface ReplicationFacts {
   readonly isLoadingFullSync?: true;
   /** Replica: set if it has search indexes. */
   readonly indexes?: IndexBuildState;
-  /** Replica: set if the master uses cluster-write-acks. */
+  /** Set if the data includes a list of in-sync replicas (cluster-write-acks). */
   readonly acked?: AckedWrites;
+  /** True if this node has stopped sending acknowledgements, after a `fenceAcks` effect. */
+  readonly isFenced?: true;
+  /** Master: true if enough replicas respond, but writes still wait for a member of an earlier list. */
+  readonly isBlocked?: true;
 }
 
 export const NOTHING_REPLICATED: ReplicationFacts = {
@@ -88,7 +92,7 @@ export const NOTHING_REPLICATED: ReplicationFacts = {
 };
 
 /**
- * The cluster-write-acks state that a replica has read from its master's replication stream (see
+ * The cluster-write-acks state that was last announced in the replication stream (see
  * replication/in-sync-replicas.ts).
  */
 export interface AckedWrites {
@@ -99,10 +103,10 @@ export interface AckedWrites {
   /** Number of in-sync replicas that must have a write before the master confirms it to the client. */
   readonly requiredAcks: number;
   readonly inSyncReplicas: readonly NodeId[];
-  /** True if this replica is in sync: it still has every write that it has acknowledged to its master. */
+  /** True if the list names this very process. */
   readonly isInSync: boolean;
-  /** True if this replica has stopped sending acknowledgements, after a `fenceAcks` effect. */
-  readonly isFenced: boolean;
+  /** True if this node still has every write that it has acknowledged, as a replica or as a master. */
+  readonly isComplete: boolean;
 }
 
 export type MessageCounts = Map<BodyType, number>;
@@ -206,6 +210,11 @@ export class PersistedState {
    * failover/restart.ts and failover/write-acks/recovery.ts).
    */
   recovery: ReplicaStatuses | undefined = undefined;
+  /**
+   * Identifies the period since which the AOF has been synced for every write, across restarts. An AOF that names
+   * this ID has every write that this node has acknowledged. Undefined unless `options.syncsAckedWrites` is set.
+   */
+  durabilityId: string | undefined = undefined;
   /** True once this replica's link to its current master has been up. Until then, it has no write of that master. */
   hasSyncedWithMaster = false;
 }

@@ -9,6 +9,7 @@ import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
 import { resolveHostnames } from "./gossip/hostnames.ts";
 import { settleProbes } from "./gossip/probes.ts";
 import { recover } from "./failover/write-acks/recovery.ts";
+import { unblockShard } from "./failover/write-acks/unblocking.ts";
 import { pollCandidates } from "./failover/write-acks/fencing.ts";
 import { connectOrWait, openLink } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
@@ -44,6 +45,7 @@ export function tick(step: StepContext, tickNumber: number): void {
     replicateFromMaster(step);
   }
   if (isSecondOver) moveToOrphan(step);
+  if (isSecondOver) unblockShard(step);
   deleteLostKeys(step);
 }
 

@@ -2,6 +2,7 @@
 // Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
 // be cut after its last complete command. A transaction is complete only after its EXEC.
 import { byteText } from "../resp/byte-text.ts";
+import { AckStateReader } from "./aof-ack-state.ts";
 import { parsePosition, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import { EXEC, MULTI } from "./record-stream.ts";
 
@@ -39,6 +40,7 @@ type ScanState = "request" | "annotation" | "count" | "length" | "argument" | "e
 export class AofScanner {
   /** Offset of the end of the last complete command or transaction. */
   completeOffset: number;
+  readonly ackState = new AckStateReader();
   #at: number;
   #state: ScanState = "request";
   /** Bytes read of the current line. */
@@ -227,6 +229,7 @@ export class AofScanner {
     const position = parsePosition(this.#annotation);
     if (position !== undefined) this.#origin = { ...position, offset: position.offset - (this.#at + 1) };
     else this.#origin &&= skipAnnotation(this.#origin, `#${this.#annotation}\n`.length);
+    this.ackState.read(this.#annotation, this.#isInTransaction);
     this.#words = ["#", this.#annotation.slice(0, WORD_LIMIT)];
     this.#endRequest();
   }

@@ -1,5 +1,6 @@
 // The AOF buffer: records (RESP write commands) that have not been written to the append-only file yet. With
 // `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
+import { type AckState, ackStateLines } from "./aof-ack-state.ts";
 import { positionLine, skipAnnotation, type StreamPosition } from "./aof-position.ts";
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
@@ -18,6 +19,13 @@ export class AofStream extends RecordStream {
   onAppend: () => void = () => {};
   /** Returns the replication position of the last record, or undefined if the file needs none. */
   currentPosition: () => StreamPosition | undefined = () => undefined;
+  /** Returns the state that describes the records so far, or undefined if it is not known now. */
+  currentAckState: () => AckState | undefined = () => undefined;
+  /** The last state in the AOF's files. */
+  ackState: AckState | undefined;
+  /** The end of this stream at the last call of `annotateAckState`. */
+  #annotatedTo = 0;
+  #isAckStateInFile = false;
   /** The position of this stream's byte 0, according to the file's last annotation. */
   #origin: StreamPosition | undefined;
   #file: LogReader | undefined;
@@ -43,18 +51,43 @@ export class AofStream extends RecordStream {
     this.forgetDatabase();
     this.#stampedSecond = 0; // `restore --until` needs a time for the first record of each file
     this.#origin = undefined;
+    this.#isAckStateInFile = false;
     this.markPosition(); // a rewrite deletes the earlier annotations
     if (this.length > 0) this.onAppend();
   }
 
   /** Appends the replication position, unless it follows from the last one (see aof-position.ts). */
   markPosition(): void {
+    this.#markAckState();
     const position = this.currentPosition();
     if (position === undefined) return;
     const { replId, offset } = position;
     if (replId === this.#origin?.replId && offset === this.#origin.offset + this.end) return;
     this.write(positionLine(position));
     this.#origin = { replId, offset: offset - this.end };
+  }
+
+  /** Appends the state now if its text has changed, or if records were appended since the last call. */
+  annotateAckState(): void {
+    if (this.#file === undefined) return;
+    if (this.end === this.#annotatedTo && this.currentAckState()?.text === this.ackState?.text) return;
+    this.#markAckState();
+    this.#annotatedTo = this.end;
+    if (this.length > 0) this.onAppend();
+  }
+
+  #markAckState(): void {
+    const state = this.currentAckState();
+    if (state === undefined || (state.text === "" && (this.ackState?.text ?? "") === "")) return;
+    const lines = ackStateLines(state, this.#isAckStateInFile ? this.ackState : undefined);
+    this.ackState = state;
+    this.#isAckStateInFile = true;
+    this.#annotate(lines);
+  }
+
+  #annotate(lines: Uint8Array): void {
+    this.write(lines);
+    this.#origin &&= skipAnnotation(this.#origin, lines.length);
   }
 
   /** Stops buffering and discards the buffered records. */
@@ -93,8 +126,6 @@ export class AofStream extends RecordStream {
     const second = Math.floor(this.nowMs() / 1000);
     if (second <= this.#stampedSecond) return;
     this.#stampedSecond = second;
-    const line = timestampLine(second);
-    this.write(line);
-    this.#origin &&= skipAnnotation(this.#origin, line.length);
+    this.#annotate(timestampLine(second));
   }
 }

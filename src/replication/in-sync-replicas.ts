@@ -13,12 +13,14 @@
 //    A replica that has not received the record still uses the previous set. Later writes are therefore
 //    committed only after `requiredAcks` members of the previous set have the record too. From then on, a
 //    replica without the record cannot have the highest offset in a group that satisfies rule 1.
-// 3. A restarted process has lost its in-memory data, so each process picks a random session ID at startup.
+//    A promoted or restarted master may wait for other nodes instead (see `awaitReceipt`).
+// 3. A restarted process may have lost data, so each process picks a random session ID at startup.
 //    A replica is in sync once it has received a record that lists its current session. By then, the
 //    replica has all the data that the master had when the replica connected.
 // 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
 //    full sync therefore stays in the set, even if its master fails in the meantime.
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
+import { invariant, stepChecks } from "../resp/invariant.ts";
 
 export interface InSyncReplicas {
   /** Number of in-sync replicas that must have a write before it is committed. */
@@ -97,9 +99,10 @@ export interface ConnectedReplica {
   readonly ackOffset: number;
 }
 
-/** An in-sync replica set that a later control record has replaced. */
+/** Nodes that could be elected without later writes, until `requiredAcks` of them have received a new set. */
 interface PreviousSet {
-  readonly inSyncReplicas: InSyncReplicas;
+  readonly ids: readonly string[];
+  readonly requiredAcks: number;
   /** Offset of the end of the control record that replaced this set. */
   readonly until: number;
 }
@@ -114,8 +117,12 @@ export class CommitTracker {
   #idle = { from: 0, to: 0 };
   #inSyncReplicas = EMPTY_SET;
   #previousSets: PreviousSet[] = [];
-  /** Replicas that a control record has listed since they connected. */
-  readonly #announced = new WeakSet<ConnectedReplica>();
+  /** Replaces the members of the current set as the nodes that must receive the next one. */
+  #awaitedIds: readonly string[] | undefined;
+  /** Offset of the end of the last control record; Infinity until this master has announced a set. */
+  #announcedAt = Infinity;
+  /** The connections that the last control record has listed. */
+  #announced = new WeakSet<ConnectedReplica>();
 
   /**
    * @param ownId returns this node's ID. If this node is a promoted replica, the set that its old master
@@ -130,15 +137,22 @@ export class CommitTracker {
   ) {}
 
   /**
-   * Initializes the state when this node is promoted.
-   * @param inSyncReplicas the set that the old master announced last
+   * Initializes the state when this node is promoted, or restarts as a master.
+   * @param inSyncReplicas the last set in this node's data
    */
   onPromoted(inSyncReplicas: InSyncReplicas | undefined, offset: number): void {
     this.#inSyncReplicas = inSyncReplicas ?? EMPTY_SET;
     this.#previousSets = [];
+    this.#awaitedIds = undefined;
+    this.#announcedAt = Infinity;
     // The old master and this node both have all writes up to `offset`. If `requiredAcks` is 1, those two
     // copies make the writes committed.
     this.committedOffset = this.#inSyncReplicas.requiredAcks > 1 ? 0 : offset;
+  }
+
+  /** Makes commits wait until all of these nodes have received the next set, whatever the current set is. */
+  awaitReceipt(ids: readonly string[]): void {
+    this.#awaitedIds = ids;
   }
 
   /** The set that was announced last; undefined if there is none. */
@@ -153,14 +167,20 @@ export class CommitTracker {
   /**
    * Computes the next in-sync replica set. Call it when a replica connects or disconnects, or when
    * `requiredAcks` or the configEpoch changes.
+   * @param mayShrink true if `requiredAcks` of the replicas are known to be alive
    * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
    * `onAnnounced`.
    */
-  nextSet(requiredAcks: number, replicas: readonly ConnectedReplica[]): InSyncReplicas | undefined {
+  nextSet(
+    requiredAcks: number,
+    replicas: readonly ConnectedReplica[],
+    mayShrink = true,
+  ): InSyncReplicas | undefined {
     const present = replicas.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
     const old = this.#inSyncReplicas;
-    if (sessions.size < requiredAcks)
+    // Later commits depend on the members of each set, so a set of replicas that cannot commit must not be smaller.
+    if (sessions.size < requiredAcks || !mayShrink || this.#previousSets.length > 0)
       for (const [id, session] of old.sessions) if (!sessions.has(id)) sessions.set(id, session);
     const isSame =
       old.epoch >= this.epoch() && // an election treats a set with an older epoch as outdated
@@ -176,10 +196,23 @@ export class CommitTracker {
    * @param end offset of the end of the control record
    */
   onAnnounced(inSyncReplicas: InSyncReplicas, replicas: readonly ConnectedReplica[], end: number): void {
-    if (this.#inSyncReplicas.requiredAcks > 0)
-      this.#previousSets.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
+    const { requiredAcks, sessions } = this.#inSyncReplicas;
+    if (stepChecks.areOn) {
+      invariant(
+        this.#previousSets.every(({ until }) => until < end),
+        "the sets are in the order of the stream",
+      );
+      const isListed = ({ member }: ConnectedReplica): boolean => isInSync(inSyncReplicas, member);
+      invariant(replicas.every(isListed), "a set lists every replica that counts");
+    }
+    if (this.#awaitedIds !== undefined)
+      this.#previousSets.push({ ids: this.#awaitedIds, requiredAcks: Infinity, until: end });
+    else if (requiredAcks > 0)
+      this.#previousSets.push({ ids: [...sessions.keys()], requiredAcks, until: end });
+    this.#awaitedIds = undefined;
     this.#inSyncReplicas = inSyncReplicas;
-    for (const replica of replicas) this.#announced.add(replica);
+    this.#announcedAt = end;
+    this.#announced = new WeakSet(replicas);
   }
 
   /**
@@ -207,7 +240,8 @@ export class CommitTracker {
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
     const committed = requiredAcks === 0 ? 0 : (offsets[requiredAcks - 1] ?? 0);
-    if (committed <= this.committedOffset) return false;
+    // A replica without the last record would report an earlier epoch, and lose against a node with older data.
+    if (committed <= this.committedOffset || committed < this.#announcedAt) return false;
     this.committedOffset = committed;
     this.#skipIdleRange();
     return true;
@@ -221,9 +255,7 @@ export class CommitTracker {
     const announced = replicas.filter((replica) => this.#announced.has(replica));
     return (
       announced.length >= requiredAcks &&
-      this.#previousSets.every(({ inSyncReplicas }) =>
-        this.#isObsolete({ inSyncReplicas, until: 0 }, announced),
-      )
+      this.#previousSets.every((previous) => this.#isObsolete({ ...previous, until: 0 }, announced))
     );
   }
 
@@ -232,12 +264,13 @@ export class CommitTracker {
    * received the control record that replaced the set, so that a replica without the record cannot win an
    * election.
    */
-  #isObsolete({ inSyncReplicas, until }: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
+  #isObsolete(previous: PreviousSet, replicas: readonly ConnectedReplica[]): boolean {
     const own = this.ownId();
-    const ids = [...inSyncReplicas.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
+    const { requiredAcks, until } = previous;
+    const ids = previous.ids.filter((id) => id === own || this.canBePromoted(id));
     const informed = ids.filter(
       (id) => id === own || replicas.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),
     );
-    return informed.length >= Math.min(inSyncReplicas.requiredAcks, ids.length);
+    return informed.length >= Math.min(requiredAcks, ids.length);
   }
 }

@@ -6,6 +6,8 @@
 //             ^------------------------------ any error -------------------------------------'
 import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
+import { PSYNC_FAILOVER_TO_MASTER } from "../resp/errors.ts";
+import { invariant, stepChecks } from "../resp/invariant.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { LinkSilence } from "./link-silence.ts";
 import { PayloadReader } from "./payload.ts";
@@ -71,6 +73,8 @@ export class ReplicaMachine {
   /** The delay after the next unsupported data. A link must last for BACKOFF_MAX_MS to reset it. */
   #backoffMs = RETRY_FIRST_MS;
   #unsupportedReason: string | undefined;
+  /** The number of `PSYNC … FAILOVER` requests to the current master. */
+  #failoverRequestCount = 0;
   #receivedAtMs = 0;
   #ackAtMs = 0;
   #wentDownAtMs = 0;
@@ -147,6 +151,7 @@ export class ReplicaMachine {
     switch (event.type) {
       case "replicate":
         this.#master = { host: event.host, port: event.port };
+        this.#failoverRequestCount = 0;
         if (this.#phase.name === "loading" && event.sharesHistory === true)
           this.#phase = { name: "loading", switchesMaster: true };
         else this.#reconnect();
@@ -195,7 +200,15 @@ export class ReplicaMachine {
       default:
         event satisfies never;
     }
+    if (stepChecks.areOn) this.#checkInvariants();
     return this.#effects;
+  }
+
+  #checkInvariants(): void {
+    const { name } = this.#phase;
+    invariant((name === "idle") === (this.#master === undefined), "only a node without a master is idle");
+    invariant(name === "loading" || this.#bufferedBytes === 0, "the stream is buffered only during a load");
+    invariant(name === "loading" || this.#linkLostReason === undefined, "only a load defers a reconnect");
   }
 
   #tick(): void {
@@ -346,6 +359,7 @@ export class ReplicaMachine {
     this.#phase = { name: "psync" };
     const { replId, offset, isFailingOver } = this.context;
     const asksFor = replId === undefined ? ["?", -1] : [replId, offset + 1];
+    if (isFailingOver) this.#failoverRequestCount++;
     this.#send("PSYNC", ...asksFor, ...(isFailingOver ? ["FAILOVER"] : []));
   }
 
@@ -353,7 +367,12 @@ export class ReplicaMachine {
     const answer = parsePsyncReply(line, this.context.replId !== undefined);
     if (this.context.isFailingOver) {
       const isAccepted = answer.type === "full" || answer.type === "partial";
-      this.#effects.push({ type: "failoverResult", refusal: isAccepted ? undefined : line });
+      // An earlier request without a reply may have promoted the target, which a temporary error does not rule out.
+      const isRepeated = this.#failoverRequestCount > 1;
+      if (isAccepted || (isRepeated && line === `-${PSYNC_FAILOVER_TO_MASTER.message}`))
+        this.#effects.push({ type: "failoverResult", refusal: undefined });
+      else if (!isRepeated || answer.type !== "retryLater")
+        this.#effects.push({ type: "failoverResult", refusal: line });
       if (!isAccepted)
         return this.#fail(`the FAILOVER target rejected the PSYNC request: ${line}`, "warning");
     }
@@ -424,8 +443,9 @@ export class ReplicaMachine {
     this.#unsupportedReason = undefined;
     this.#retryMs = RETRY_FIRST_MS;
     // Acknowledge immediately: after a diskless sync, the master starts the stream only when it receives an
-    // ACK.
-    this.#acknowledge();
+    // ACK. A replica that must not acknowledge needs the stream too, to catch up for a manual failover.
+    if (this.context.isFenced) this.#send("REPLCONF", "ACK", 0);
+    else this.#acknowledge();
   }
 
   #acknowledge(): void {

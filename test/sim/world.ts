@@ -476,6 +476,7 @@ export class World implements WorldContext {
         return this.feed(node, { type: "resolved", name: effect.name, ips: [] });
       case "disownSlotKeys":
       case "fenceAcks":
+      case "awaitListReceipt":
       case "handoverStarted":
       case "handoverReady":
       case "handoverEnded":

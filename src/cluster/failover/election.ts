@@ -6,7 +6,7 @@ import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, hasAllData, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, formatInSyncList, sendToPeer } from "./write-acks/messages.ts";
-import { hasEveryWrite, missingWritesReason, outdatedList, withdraw } from "./write-acks/eligibility.ts";
+import { findQuorums, missingWritesReason, withdraw } from "./write-acks/eligibility.ts";
 import { hasFailed, isReplica, type ClusterNode } from "../node.ts";
 import { electionMs } from "../options.ts";
 import { becomeMaster } from "../roles.ts";
@@ -68,7 +68,7 @@ export function driveElection(step: StepContext): void {
         step.nowMs >= election.retryAtMs ||
         (isPlanned(step, master) && hasNewVoter(step, election.voters))
       ) {
-        if (hasEveryWrite(step)) requestVotes(step, master);
+        requestVotes(step, master);
       } else if (step.nowMs > election.endAtMs) {
         step.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
         state.election = { phase: "backoff", untilMs: election.endAtMs + retryDelayMs(step, master) };
@@ -76,14 +76,14 @@ export function driveElection(step: StepContext): void {
       // Retry in a new epoch if another node has won this epoch, or if a later epoch has started. The masters
       // cannot vote in this epoch any more, but they can vote in a new one.
       else if (isTaken(state, election.epoch) || isPast(step, election.epoch)) {
-        if (hasEveryWrite(step)) requestVotes(step, master);
+        requestVotes(step, master);
       } else if (
         state.currentEpoch === election.epoch &&
         election.retryAtMs === Infinity && // this epoch can still be won
         step.nowMs < election.endAtMs - ASK_EVERY_MS // do not ask just before the deadline: a late vote does not count, but the voter would still deny this replica's siblings afterwards
       ) {
-        // A voter may have corrected the master's configEpoch, after which more siblings must reply.
-        if (outdatedList(state) !== undefined && !hasEveryWrite(step)) return;
+        // The replies may have expired, or a voter may have corrected the master's configEpoch.
+        if (findQuorums(step, master) === undefined) return;
         state.election = { ...election, askedAtMs: step.nowMs };
         askVoters(
           step,
@@ -131,20 +131,21 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  * Returns the reason why this replica must not start an election, or undefined if it may. The possible
  * reasons are:
  * 1. The replica cannot save a new epoch.
- * 2. cluster-write-acks is enabled, and the replica may lack writes that the master confirmed to clients.
+ * 2. cluster-write-acks is enabled, and the replica has no position to compare with the other nodes.
  *    This check is skipped if the replica has caught up with its master in a manual failover.
  * 3. The replica is configured not to fail over (automatic failover only).
  * 4. The replica's data is too old: the link to the master was down for too long before the failure, or was
- *    never up (automatic failover only).
+ *    never up (automatic failover only). With cluster-write-acks, a quorum decides that instead.
  */
 function reasonNotToRun(step: StepContext, manual: boolean): string | undefined {
-  const { options, saveError } = step.state;
+  const { options, replication, saveError } = step.state;
   const dataLossRisk = hasAllData(step.state) ? undefined : missingWritesReason(step);
   if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
   if (dataLossRisk !== undefined) return dataLossRisk;
   if (manual) return undefined;
   if (options.noFailover) return "cluster-replica-no-failover is enabled";
+  if (replication.acked !== undefined) return undefined;
   if (options.validityFactor === 0 || hasRecentData(step, options.validityFactor)) return undefined;
   return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with slotmesh recover, which promotes the most current replica";
 }
@@ -165,12 +166,13 @@ function startDelay({ state, nowMs }: StepContext, master: ClusterNode): void {
 
 function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
   if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
-  if (!hasEveryWrite(step)) return; // with cluster-write-acks, wait for the siblings to report their offsets
+  if (findQuorums(step, master) === undefined) return; // with cluster-write-acks, the siblings report during the delay
   if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master);
 }
 
 function requestVotes(step: StepContext, master: ClusterNode): void {
   const { state, nowMs } = step;
+  if (findQuorums(step, master) === undefined) return;
   step.beginDurableChange();
   const isRetry = state.election.phase === "voting";
   state.currentEpoch = isRetry && isPlanned(step, master) ? distinctEpoch(step) : state.currentEpoch + 1;
@@ -189,6 +191,7 @@ function requestVotes(step: StepContext, master: ClusterNode): void {
     endAtMs,
     askedAtMs: nowMs,
     retryAtMs: Infinity,
+    usesListQuorum: false,
   };
   step.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
   const isMasterLast = isPlanned(step, master) && votesNeeded(step) > 1;
@@ -213,14 +216,21 @@ function askMasterLast(step: StepContext, epoch: number): void {
 }
 
 function askVoters(step: StepContext, master: ClusterNode, voters: readonly ClusterNode[]): void {
+  const { state } = step;
+  const quorums = findQuorums(step, master);
+  if (quorums === undefined || state.election.phase !== "voting") return;
+  const { hasListQuorum, shard, cleared, needsRevocation } = quorums;
+  if (hasListQuorum) state.election = { ...state.election, usesListQuorum: true };
   for (const voter of voters) {
     const { link } = voter;
-    if (link === undefined) continue;
+    // A redis-server would vote without revoking the list. An earlier release refuses, because of `cleared`.
+    if (link === undefined || (needsRevocation === true && voter.dialect !== "slotmesh")) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
-    if (step.state.options.writeAcks > 0)
-      sendToPeer(step, voter, "inSync", formatInSyncList(outdatedList(step.state)));
-    step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(step.state) });
+    if (state.options.writeAcks > 0 || state.replication.acked !== undefined)
+      sendToPeer(step, voter, "inSync", formatInSyncList(hasListQuorum ? undefined : cleared));
+    if (shard !== undefined) sendToPeer(step, voter, "shardQuorum", formatInSyncList(shard));
+    step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(state) });
   }
 }
 
@@ -249,6 +259,8 @@ export function handleAuthAck(step: StepContext, sender: ClusterNode, header: He
   step.beginDurableChange();
   step.log("notice", `Failover election won: I'm the new master.`);
   takeOver(step, election.epoch);
+  // After a shard quorum, no replica can be elected under an earlier list.
+  if (!election.usesListQuorum) step.do({ type: "awaitListReceipt", nodes: [] });
 }
 
 /**

@@ -1,7 +1,7 @@
 // Implements manual failover (CLUSTER FAILOVER). The replica sends an MFSTART message to its master. The
 // master pauses writes and reports its final replication offset. Once the replica has reached that offset, it
 // has all the data. The replica then holds a normal election, with a flag that makes the masters vote
-// although the replica's master has not failed.
+// although the replica's master has not failed. If the replica does not take over in time, abort.ts applies.
 //
 // A comment that starts with "Master:" or "Replica:" names the role in which the function runs.
 import type { Header, NodeId } from "../bus/message.ts";
@@ -11,9 +11,8 @@ import { type ClusterState, isOffsetFinal } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import { endHandover, prepareHandover } from "../handover.ts";
+import { abortElections, driveAbort } from "./abort.ts";
 
-/** The master pauses writes for longer than the failover timeout, so that it has time to learn the result. */
-const PAUSE_TIMEOUTS = 2;
 /**
  * Retry interval of MFSTART. The master ignores the request if it does not yet know the sender as its
  * replica, for example just after a role change.
@@ -21,15 +20,25 @@ const PAUSE_TIMEOUTS = 2;
 const ASK_EVERY_MS = 500;
 
 export function mayElectManually(state: ClusterState): boolean {
-  return state.manual.phase === "ready";
+  const { manual, myself } = state;
+  return (
+    manual.phase === "ready" && (manual.masterEpoch ?? Infinity) >= (state.masterOf(myself)?.configEpoch ?? 0)
+  );
 }
+
+/** Master: returns the replicas for which writes are paused. */
+export const candidatesOf = ({ manual }: ClusterState): readonly NodeId[] =>
+  manual.phase === "yielding" || manual.phase === "aborting" ? manual.candidates : [];
 
 /**
  * Returns true if a manual failover has established that this replica has all the data, and no full sync is
  * replacing that data.
  */
-export const hasAllData = ({ manual, replication }: ClusterState): boolean =>
-  manual.phase === "ready" && manual.hasAllData && replication.isLoadingFullSync !== true;
+export function hasAllData(state: ClusterState): boolean {
+  const { manual, replication } = state;
+  const isCaughtUp = manual.phase === "ready" && manual.hasAllData && mayElectManually(state);
+  return isCaughtUp && replication.isLoadingFullSync !== true;
+}
 
 /** Replica: starts a failover that is coordinated with the master. */
 export function startManual(step: StepContext): void {
@@ -40,8 +49,8 @@ export function startManual(step: StepContext): void {
 /**
  * Replica: starts a failover without pausing the master.
  * @param inSyncReplicas set only if a restarted master asks this replica to take over (see
- * write-acks/recovery.ts). Lists the replicas that still have every write they acknowledged. The master has
- * confirmed that none of them has more data than this replica.
+ * write-acks/recovery.ts). Lists the replicas that must be fenced. The master has confirmed that no node
+ * has more data than this replica.
  */
 export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[]): void {
   endManual(step);
@@ -68,12 +77,15 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
   if (!isMaster(state.myself) || state.masterOf(sender) !== state.myself || state.isLoading) return;
   if (state.recovery !== undefined) return; // a recovering master may lack acknowledged writes
   const { manual } = state;
-  const isKnown = manual.phase === "yielding" && manual.replica === sender.id;
+  // Only a slotmesh replica repeats its request. Any other replica has restarted its own timeout.
+  const isKnown =
+    manual.phase === "yielding" && manual.replica === sender.id && sender.dialect === "slotmesh";
   if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
-  endManual(step);
-  const timeoutMs = state.options.manualFailoverTimeoutMs;
-  state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + timeoutMs };
-  step.do({ type: "pauseWrites", untilMs: state.clock.toSteady(nowMs + PAUSE_TIMEOUTS * timeoutMs) });
+  const candidates = [...new Set([...candidatesOf(state), sender.id])];
+  const endAtMs = nowMs + state.options.manualFailoverTimeoutMs;
+  state.manual = { phase: "yielding", replica: sender.id, endAtMs, candidates };
+  step.saveSoon(); // a master with a failing disk must be able to yield
+  step.do({ type: "pauseWrites" });
   step.log("notice", `Manual failover requested by replica ${sender.id}.`);
 }
 
@@ -94,7 +106,12 @@ export function handlePausedMaster(step: StepContext, sender: ClusterNode, heade
   const { manual } = state;
   if (manual.phase !== "waiting" || !header.paused || !isReplica(state.myself)) return;
   if (state.masterOf(state.myself) !== sender) return;
-  state.manual = { phase: "catchingUp", offset: header.offset, endAtMs: manual.endAtMs };
+  state.manual = {
+    phase: "catchingUp",
+    offset: header.offset,
+    endAtMs: manual.endAtMs,
+    masterEpoch: header.configEpoch,
+  };
   step.log("notice", `Manual failover: the master paused its clients at offset ${header.offset}`);
   checkCaughtUp(step);
 }
@@ -109,13 +126,19 @@ export function checkCaughtUp(step: StepContext): void {
   const { manual } = state;
   const { masterLinkUp, offset } = state.replication;
   if (manual.phase !== "catchingUp" || !masterLinkUp || offset !== manual.offset) return;
-  state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAllData: true };
+  state.manual = {
+    phase: "ready",
+    endAtMs: manual.endAtMs,
+    hasAllData: true,
+    masterEpoch: manual.masterEpoch,
+  };
   step.log("notice", "All master replication stream processed, manual failover can start.");
 }
 
 /** Called at every tick, and when a handover advances. Times out the failover, or sends MFSTART. */
 export function driveManual(step: StepContext): void {
   expireManual(step);
+  driveAbort(step);
   const { manual } = step.state;
   if (manual.phase === "waiting" && step.nowMs - manual.askedAtMs >= ASK_EVERY_MS)
     askMaster(step, manual.endAtMs);
@@ -123,30 +146,21 @@ export function driveManual(step: StepContext): void {
 
 function expireManual(step: StepContext): void {
   const { manual } = step.state;
-  if (manual.phase === "idle" || step.nowMs <= manual.endAtMs) return;
+  if (manual.phase === "idle" || manual.phase === "aborting" || step.nowMs <= manual.endAtMs) return;
   step.log("warning", "Manual failover timed out.");
-  // The replica may still win, and would lack the writes from now on.
-  if (manual.phase === "yielding") step.state.handovers.outgoing.clear();
-  endManual(step);
+  if (manual.phase === "yielding") abortElections(step);
+  else endManual(step);
 }
 
 /**
  * Replica: subtracts the duration of a stall (a period in which this process did not run) from the failover's
  * remaining time. The state machine's clock stops during a stall (../clock.ts), but the master kept running
- * and may have resumed writes. A master keeps writes paused after a stall, because
- * it may have been replaced meanwhile.
+ * and may have resumed writes.
  */
 export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;
   const { manual } = state;
-  if (manual.phase === "idle") return;
-  if (manual.phase === "yielding") {
-    const totalMs = (manual.stalledMs ?? 0) + stalledMs;
-    state.manual = { ...manual, stalledMs: totalMs };
-    // The pause can then end before the failover times out.
-    if (totalMs >= state.options.manualFailoverTimeoutMs) state.handovers.outgoing.clear();
-    return;
-  }
+  if (manual.phase === "idle" || manual.phase === "yielding" || manual.phase === "aborting") return;
   state.manual = { ...manual, endAtMs: manual.endAtMs - stalledMs };
   expireManual(step);
   if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover
@@ -155,7 +169,10 @@ export function ageManual(step: StepContext, stalledMs: number): void {
 /** Ends the manual failover, whatever its outcome. A master resumes writes. */
 export function endManual(step: StepContext): void {
   const { state } = step;
-  if (state.manual.phase === "yielding") step.do({ type: "resumeWrites" });
-  else if (state.manual.phase !== "idle") endHandover(step, PINNED_SLOTS, false);
+  if (state.manual.phase === "yielding" || state.manual.phase === "aborting") {
+    step.do({ type: "resumeWrites" });
+    step.saveSoon();
+    step.pending.health = true; // a fenced master must stop serving now
+  } else if (state.manual.phase !== "idle") endHandover(step, PINNED_SLOTS, false);
   state.manual = { phase: "idle" };
 }

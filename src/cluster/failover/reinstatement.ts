@@ -6,7 +6,8 @@
 // 2. The master asks the voters to clear the flag. Once a majority has confirmed, no new election can be won.
 // 3. The master then asks its replicas, which ends their elections. The voters come first, because a master
 //    that only its replicas can reach must still be replaced.
-// 4. A voter reports a vote that is still valid. The master waits for that candidate or for the vote's expiry.
+// 4. A voter reports a vote that is still valid. The master waits for that candidate. If the vote expires first,
+//    the candidate may have won, so abort.ts applies.
 //
 // The master asks nothing while a replica that flags it has more data, so that the replica can be elected.
 // redis-server and older releases report no flag, so their heartbeats count as confirmations.
@@ -17,6 +18,7 @@ import { type ClusterNode, hasFailed, isSuspectedOrFailed } from "../node.ts";
 import { electionMs } from "../options.ts";
 import type { Reinstatement } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
+import { abortElections } from "./abort.ts";
 import { isVoter } from "./majority.ts";
 import { sendToPeer } from "./write-acks/messages.ts";
 
@@ -101,7 +103,10 @@ export function driveReinstatement(step: StepContext): void {
     const isDue = isCandidate(node) ? hasMajority : isVoter(node) || flagsMe(node);
     if (isDue) requestConfirmation(step, reinstatement, node);
   }
-  if (hasMajority && candidates.length === 0) state.reinstatement = undefined;
+  if (!hasMajority || candidates.length > 0) return;
+  state.reinstatement = undefined;
+  const silent = [...votesEndAtMs.keys()].filter((id) => !confirmed.has(id));
+  if (silent.length > 0) abortElections(step, silent);
 }
 
 function requestConfirmation(step: StepContext, reinstatement: Reinstatement, node: ClusterNode): void {

@@ -8,10 +8,12 @@
 //
 // The wait for a reply ends after the node timeout, so that the only survivor of a shard can serve and be backed up.
 // With cluster-write-acks, write-acks/recovery.ts applies instead.
+import type { NodeId } from "../bus/message.ts";
 import { type ClusterNode, hasNoAddress, isBarredFromFailover, isSuspectedOrFailed } from "../node.ts";
 import { isRedisServer } from "../state.ts";
 import type { DataPosition, ReplicaStatus } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
+import { abortElections } from "./abort.ts";
 import { isVoter } from "./majority.ts";
 import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
 import { endRecovery } from "./write-acks/recovery.ts";
@@ -20,7 +22,8 @@ import { endRecovery } from "./write-acks/recovery.ts";
 const CONNECT_MS = 300;
 
 export class RestartCheck {
-  #successor: ClusterNode | undefined;
+  /** The replicas that were asked to take over. */
+  readonly #asked = new Set<NodeId>();
 
   /**
    * Advances the comparison. Call at every tick, once the peers have had time to reply.
@@ -48,16 +51,17 @@ export class RestartCheck {
       .toSorted((a, b) => b.replicationOffset - a.replicationOffset);
     if (best !== undefined) return this.#yieldTo(step, best);
     for (const node of replicas) warnOfLoss(step, node, loaded);
+    if (this.#asked.size > 0) abortElections(step, [...this.#asked]);
     endRecovery(step);
   }
 
   #yieldTo(step: StepContext, replica: ClusterNode): void {
-    if (replica !== this.#successor)
+    if (!this.#asked.has(replica.id))
       step.log(
         "warning",
         `Replica ${replica.id} has writes that this master lost in its restart. Serving no clients until a majority of the masters has elected that replica. If no election succeeds although the masters are reachable, see the log of that replica, or send it CLUSTER FAILOVER TAKEOVER.`,
       );
-    this.#successor = replica;
+    this.#asked.add(replica.id);
     sendToPeer(step, replica, "takeOver");
   }
 }

@@ -20,6 +20,7 @@ import { correctStaleEpoch } from "../claims.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { isVoter } from "./majority.ts";
+import { membersOf } from "./write-acks/members.ts";
 
 /**
  * After a master has voted for the target of an atomic slot migration, it denies failover votes to the
@@ -45,6 +46,7 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   const master = state.masterOf(sender);
   if (master !== undefined) {
     master.votedAtMs = step.nowMs;
+    if (sender.declaration?.hasListQuorum === false) master.listsRevokedAtEpoch = state.currentEpoch;
     if (preferredCandidate(step, master) === undefined)
       master.votedFor = { id: sender.id, sinceMs: step.nowMs };
   }
@@ -75,11 +77,8 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
     return "its master's configEpoch has already reached this epoch";
   // 7. With cluster-write-acks, the candidate must have declared that it has every write that its master
   //    confirmed to clients.
-  if (state.options.writeAcks > 0 && sender.inSyncEpoch !== header.currentEpoch)
-    return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
-  const unasked = findUnasked(step, sender, master);
-  if (state.options.writeAcks > 0 && unasked !== undefined)
-    return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node and run slotmesh recover before you restart the master. If that node is lost and the master is running, CLUSTER FORGET the node`;
+  const dataLossRisk = missingWritesRisk(state, sender, master, header.currentEpoch);
+  if (dataLossRisk !== undefined) return dataLossRisk;
   // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";
@@ -93,24 +92,26 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
     : "can't vote about this master again so soon";
 }
 
-/**
- * Returns a member of the shard that a candidate with an outdated in-sync list has not asked (rule 6 in
- * write-acks/eligibility.ts). A master that was replaced while it was down still appears as a master without slots.
- */
-function findUnasked(
-  { state }: StepContext,
-  { outdatedList }: ClusterNode,
+/** Checks the quorum that a candidate has declared for this epoch (see write-acks/eligibility.ts). */
+function missingWritesRisk(
+  state: ClusterState,
+  { declaration }: ClusterNode,
   master: ClusterNode,
-): ClusterNode | undefined {
-  if (outdatedList === undefined) return undefined;
-  const { epoch, inSyncReplicas } = outdatedList;
-  // A voter forgets the shard IDs of its peers when it restarts.
-  const mayShareShard = (node: ClusterNode): boolean =>
-    state.shardIdOf(node) === state.shardIdOf(master) || node.dataReceivedAtMs === 0;
-  const formerMasters = state
-    .peers()
-    .filter((node) => isMaster(node) && !isVoter(node) && node.configEpoch > epoch && mayShareShard(node));
-  return [...state.replicasOf(master), ...formerMasters].find(({ id }) => !inSyncReplicas.includes(id));
+  epoch: number,
+): string | undefined {
+  if (declaration?.epoch !== epoch)
+    return state.options.writeAcks > 0
+      ? "it has not confirmed that it has every acknowledged write (cluster-write-acks)"
+      : undefined;
+  // The replica that has revoked the lists may have won, and acknowledged writes that no listed replica has.
+  if (declaration.hasListQuorum && master.listsRevokedAtEpoch <= master.configEpoch) return undefined;
+  const { shard } = declaration;
+  if (shard === undefined) return "its list of in-sync replicas was revoked (cluster-write-acks)";
+  const unasked = membersOf(state, master, shard.epoch).find(
+    (node) => node !== master && !shard.inSyncReplicas.includes(node.id),
+  );
+  if (unasked === undefined) return undefined;
+  return `node ${unasked.id} may have later acknowledged writes (cluster-write-acks); start that node, or CLUSTER FORGET it if it is lost`;
 }
 
 /**

@@ -24,7 +24,7 @@ import { applyClaim } from "../claims.ts";
 import { maxAcceptedEpoch } from "../packet-validation.ts";
 import { hasFailed, isMaster, isReplica } from "../node.ts";
 import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
-import { isReserved, reserveEpoch } from "./reservations.ts";
+import { isReserved, reserveEpoch, useEpoch } from "./reservations.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { endHandover } from "../handover.ts";
@@ -222,14 +222,4 @@ export function transferStatusOf(
   if (replacedTargets.has(id) && isCurrent) return "replaced";
   if (target !== undefined && !hasFailed(target)) return "open";
   return isCurrent ? "abandoned" : "unknown";
-}
-
-/** Makes a reserved epoch this node's configEpoch and announces it immediately. */
-function useEpoch(step: StepContext, epoch: number): void {
-  const { state } = step;
-  state.reservations.delete(epoch);
-  state.currentEpoch = Math.max(state.currentEpoch, epoch);
-  state.myself.configEpoch = epoch;
-  step.pending.announce = true;
-  step.log("warning", `New configEpoch set to ${epoch}`);
 }

@@ -13,7 +13,8 @@
 // have moved. The target must use its epoch well before the window ends, or cancel the reservation. The time
 // in which it may use the epoch is the reservation's "lifetime".
 //
-// A source also reserves an epoch when it takes slots back from a target that has failed.
+// A source also reserves an epoch when it takes slots back from a target that has failed, and so does a master
+// that ends the election of a silent replica (../failover/abort.ts).
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.
@@ -144,7 +145,7 @@ export function yieldToCandidate(step: StepContext, sender: ClusterNode): void {
 }
 
 /** Returns true if the slotmesh masters that have not failed can form a majority. */
-function canBeElected(step: StepContext): boolean {
+export function canBeElected(step: StepContext): boolean {
   const { state } = step;
   let unableToVote = 0;
   for (const node of state.nodes.values())
@@ -157,6 +158,16 @@ export function isReserved({ state, nowMs }: StepContext, epoch: number): boolea
   const reservation = state.reservations.get(epoch);
   if (reservation?.isGranted !== true || epoch <= state.myself.configEpoch) return false;
   return nowMs - reservation.askedAtMs < reservationLifetimeMs(state);
+}
+
+/** Makes a reserved epoch this node's configEpoch and announces it immediately. */
+export function useEpoch(step: StepContext, epoch: number): void {
+  const { state } = step;
+  state.reservations.delete(epoch);
+  state.currentEpoch = Math.max(state.currentEpoch, epoch);
+  state.myself.configEpoch = epoch;
+  step.pending.announce = true;
+  step.log("warning", `New configEpoch set to ${epoch}`);
 }
 
 export function handleGrant(step: StepContext, sender: ClusterNode, epoch: number): void {

@@ -2,6 +2,7 @@
 // replace its master. Its "siblings" are that master's other replicas.
 import type { StreamPosition } from "../../log/aof-position.ts";
 import type { NodeId, SlotBitmap } from "../bus/message.ts";
+import type { AckedWrites } from "../state.ts";
 
 /** State of this replica's attempt to replace its master. */
 export type Election =
@@ -26,6 +27,8 @@ export type Election =
       readonly askedAtMs: number;
       /** When to retry in a new epoch; Infinity while this epoch can still be won. */
       readonly retryAtMs: number;
+      /** True if any request has declared a list quorum (see ../failover/write-acks/eligibility.ts). */
+      readonly usesListQuorum: boolean;
     }
   /** The last attempt failed. The next attempt may start at `untilMs`. */
   | { readonly phase: "backoff"; readonly untilMs: number };
@@ -49,20 +52,30 @@ export type ManualFailover =
       readonly phase: "yielding";
       readonly replica: NodeId;
       readonly endAtMs: number;
-      readonly stalledMs?: number;
+      /** `replica`, and the replicas of earlier attempts that may still win. */
+      readonly candidates: readonly NodeId[];
     }
+  /** Master: writes are paused until the candidates can no longer win (see ../failover/abort.ts). */
+  | { readonly phase: "aborting"; readonly candidates: readonly NodeId[]; readonly sinceMs: number }
   /** Replica: waiting for the paused master's final offset. */
   | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
   /** Replica: waiting until it has applied the stream up to the master's final offset. */
-  | { readonly phase: "catchingUp"; readonly offset: number; readonly endAtMs: number }
+  | {
+      readonly phase: "catchingUp";
+      readonly offset: number;
+      readonly endAtMs: number;
+      readonly masterEpoch: number;
+    }
   /** Replica: may request votes. */
   | {
       readonly phase: "ready";
       readonly endAtMs: number;
       /** True if this replica has all of the master's data that still exists. */
       readonly hasAllData: boolean;
+      /** The configEpoch of the paused master. A master with a later one has resumed. */
+      readonly masterEpoch?: number;
       /**
-       * The replicas that are still in sync, as reported by a restarted master (see
+       * The replicas that must be fenced, as reported by a restarted master (see
        * ../failover/write-acks/recovery.ts).
        */
       readonly inSyncReplicas?: readonly NodeId[] | undefined;
@@ -75,10 +88,13 @@ export type ManualFailover =
 export interface Fence {
   /**
    * A candidate asks this replica for its replication offset, and that request fences this replica. Maps each
-   * such candidate to its request's token, which the reply must echo, or to undefined if no reply is due. The
+   * such candidate to the last epoch in which it may win, and to its request's token while a reply is due. The
    * map is never modified in place, because a step may be rolled back (see ../checkpoint.ts).
    */
-  readonly candidates: ReadonlyMap<NodeId, string | undefined>;
+  readonly candidates: ReadonlyMap<
+    NodeId,
+    { readonly untilEpoch: number; readonly token?: string | undefined }
+  >;
   /**
    * When to next ask the candidates how their elections ended. `isOverdue` is true once they have been asked.
    */
@@ -86,16 +102,18 @@ export interface Fence {
   readonly isOverdue: boolean;
 }
 
-/** A replica's report of how much of its master's replication stream it has. */
-export interface ReplicaStatus {
-  readonly replId: string;
-  /** The configEpoch of the master that produced the stream. */
+/** How much of a shard's history a node has. */
+export interface LogPosition extends StreamPosition {
+  /** The epoch of the last list of in-sync replicas in the node's data; -1 if there is none. */
   readonly epoch: number;
-  readonly offset: number;
-  /** True if the replica still has every write that it has acknowledged to its master. */
-  readonly isInSync: boolean;
+}
+
+/** A node's reply to a status request. */
+export interface ReplicaStatus extends LogPosition, Pick<AckedWrites, "isInSync" | "isComplete"> {
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
+  /** The last epoch for which a candidate may use this status. */
+  readonly untilEpoch: number;
   /**
    * Undefined if the replica has not synced in this shard since it started, or runs a release before 0.4.0.
    * `isRecent` is true if it was linked to the requester within the default limit of cluster-replica-validity-factor.

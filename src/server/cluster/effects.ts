@@ -66,6 +66,7 @@ export class ClusterEffects {
       case "routesChanged":
         this.parts.soloDatabases.update(cluster.state);
         replication.writeHold.routesChanged();
+        replication.master.acks.refresh();
         return slotEffects.routesChanged(cluster);
       case "replicateFrom":
         replication.transitions.becomeReplica(effect.ip, effect.port, effect.sharesHistory);
@@ -74,13 +75,15 @@ export class ClusterEffects {
         replication.transitions.becomeMaster();
         return cron.wake();
       case "pauseWrites":
-        replication.master.leaveAmbiguousOffset();
-        pauses.begin("failover", "write", effect.untilMs);
+        if (cluster.state.manual.phase !== "aborting") replication.master.leaveAmbiguousOffset();
+        pauses.begin("failover", "write", Infinity);
         this.parts.slotMigrations.wake(); // the masters must vote for the replica, not for a slot transfer
         return cluster.reportReplication(); // writes are paused, so the offset is final
       case "fenceAcks":
         replication.replica.isFenced = effect.on;
         return cluster.reportReplication(); // while fenced, the acknowledged offset is final
+      case "awaitListReceipt":
+        return replication.state.commits.awaitReceipt(effect.nodes);
       case "resumeWrites":
         return pauses.end("failover");
       case "deliver":
@@ -108,7 +111,7 @@ export class ClusterEffects {
 
   replicationFacts(): ReplicationFacts {
     const { migration, pauses, role, scripting } = this.parts;
-    const { replica, state } = this.parts.replication;
+    const { master, replica, state } = this.parts.replication;
     const indexes = role.isReplica ? state.indexes.buildState : undefined;
     const facts = {
       offset: replica.electionOffset,
@@ -118,10 +121,12 @@ export class ClusterEffects {
       writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
       ...(replica.isLoading && { isLoadingFullSync: true as const }),
       ...(indexes && { indexes }),
+      ...(replica.isFenced && { isFenced: true as const }),
     };
-    if (!role.isReplica || state.inSyncReplicas === undefined) return facts;
+    if (state.inSyncReplicas === undefined || !state.hasHistory) return facts;
     const { requiredAcks, epoch, sessions } = state.inSyncReplicas;
     const set = { replId: state.history.replId, epoch, requiredAcks, inSyncReplicas: [...sessions.keys()] };
-    return { ...facts, acked: { ...set, isInSync: state.isInSync, isFenced: replica.isFenced } };
+    const acked = { ...set, isInSync: role.isReplica && state.isInSync, isComplete: state.isComplete };
+    return { ...facts, acked, ...(master.acks.isBlocked && { isBlocked: true }) };
   }
 }

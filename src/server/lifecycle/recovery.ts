@@ -27,16 +27,19 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   if (!persistence.isLoading)
     persistence.beginLoading(isMaster, (history) => replication.position.restoreFromRdb(history, isMaster));
   if (!persistence.continueLoading(budgetUs)) return false;
+  const ackedPosition = replication.ackState.restore(persistence.annotatedAckState);
   if (config.flag("appendonly")) {
-    const position = parts.aof.begin();
+    const position = parts.aof.begin(persistence.annotatedAckState);
     if (position !== undefined) replication.position.restoreFromAof(position, isMaster);
     // Replayed commands do not count, except those that failed.
     const { replayErrors } = parts.stats.totals;
     parts.admin.resetStatistics();
     parts.stats.totals.replayErrors = replayErrors;
   }
+  const annotated = ackedPosition ?? (isMaster ? persistence.annotatedPosition : undefined);
+  if (cluster !== undefined) replication.position.continueFrom(annotated, isMaster);
+  replication.ackState.isRestored = true;
   if (!isMaster) return true;
-  if (cluster !== undefined) replication.position.continueFrom(persistence.annotatedPosition);
   // Delete the keys that this node must not have before the cluster sees them.
   replication.transitions.becomeMaster();
   parts.frame.run(() => parts.slotDeletions.finish());

@@ -143,7 +143,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   links.connect(blocking, "snapshots", snapshots);
   links.connect(admission, "snapshots", snapshots);
   links.connect(preparations, "slotFlushes", slotFlushes);
-  links.declare(aof, "onSyncStart", "onSynced", "currentPosition", "bus");
+  links.declare(aof, "onSyncStart", "onSynced", "currentPosition", "currentAckState", "bus");
   links.declare(persistence, "currentHistory");
   return {
     keyspace,

@@ -1,4 +1,5 @@
 // RDB persistence: SAVE, BGSAVE, save points and the final save, and loading the RDB file or AOF at startup.
+import type { AckState } from "../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../log/aof-position.ts";
 import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
@@ -53,6 +54,7 @@ export class NodePersistence implements Persistence {
   filesStarted = 0;
   /** The replication position that the annotations of the loaded AOF give. */
   annotatedPosition: StreamPosition | undefined;
+  annotatedAckState: AckState | undefined;
   #loaded: Loaded = { keys: 0, expired: 0 };
   #load: DataLoad | undefined;
   #triedAtMs = -Infinity;
@@ -307,6 +309,7 @@ export class NodePersistence implements Persistence {
     this.#load = undefined;
     if (load instanceof AofLoad) {
       this.annotatedPosition = load.position;
+      this.annotatedAckState = load.ackState;
       return true;
     }
     if (this.parts.snapshotFile.keyspace.keys.databases.total() !== this.#loaded.keys)

@@ -15,6 +15,7 @@ import { Redirects } from "./redirects.ts";
 import { ReplicationReplica } from "./replica.ts";
 import { NodeReplication } from "./replication.ts";
 import { RoleTransitions } from "./role-transitions.ts";
+import { SavedAckState } from "./saved-ack-state.ts";
 import { SavedPosition } from "./saved-position.ts";
 import { ReplicationState } from "./state.ts";
 import { WriteHold } from "./write-hold.ts";
@@ -60,6 +61,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   const writeHold = new WriteHold({ fullSyncs, pauses, role, snapshots, state });
   const master = new ReplicationMaster({
+    aof,
     backlog,
     changes,
     clients,
@@ -141,6 +143,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     state,
     stats,
   });
+  const ackState = new SavedAckState({ backlog, state, stream });
   const replication = new NodeReplication(
     { aof, backlog, conditions, config, cron, role },
     state,
@@ -150,6 +153,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     transitions,
     failover,
     position,
+    ackState,
     writeHold,
   );
 
@@ -162,6 +166,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     waiters.check();
   });
   links.connect(aof, "currentPosition", () => position.forAnnotation());
+  links.connect(aof, "currentAckState", () => ackState.current());
   links.connect(persistence, "currentHistory", () => position.forRdb());
   links.connect(pauses, "mayBeReplaced", () => position.mayBeReplaced);
   links.declare(state, "exports", "cluster", "indexes");

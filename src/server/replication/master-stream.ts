@@ -134,7 +134,7 @@ export class MasterStream {
         storedCatalog.replay(text);
         const inSyncReplicas = parseInSyncReplicas(text);
         if (inSyncReplicas === undefined) state.controlRecordReceived.emit(client, text);
-        else state.inSyncReplicas = inSyncReplicas.requiredAcks === 0 ? undefined : inSyncReplicas;
+        else state.adoptSet(inSyncReplicas);
       },
     });
     client.database = state.streamDatabase;

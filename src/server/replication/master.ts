@@ -341,7 +341,7 @@ export class ReplicationMaster {
     this.parts.fullSyncs.formats.onClosed(link);
     link.onClosed(this.parts.backlog);
     this.#checkPinnedDatabases();
-    this.acks.refresh();
+    this.acks.onReplicaLost();
     this.parts.conditions.replicaLagChanged.emit();
   }
 

@@ -70,8 +70,8 @@ export class ReplicaLoader {
   /** When the old data was deleted; undefined while it is still in place. */
   #replacedAtMs: number | undefined;
   readonly #hadData: boolean;
-  /** The master at the start of the transfer, in cluster mode. */
-  readonly #senderId: string | undefined;
+  /** The master's data includes every acknowledged write, so a complete replica stays complete. */
+  readonly #wasComplete: boolean;
   #isOver = false;
   #streamDatabase = 0;
   #inSyncReplicas: InSyncReplicas | undefined;
@@ -90,8 +90,8 @@ export class ReplicaLoader {
     private readonly onEnded: (event: ReplicaEvent) => void,
   ) {
     const { aof, functions, keyspace, persistence, state, stats, storedCatalog } = parts;
-    this.#hadData = keyspace.keys.databases.total() > 0 || state.isInSync;
-    this.#senderId = state.masterId;
+    this.#hadData = keyspace.keys.databases.total() > 0 || state.inSyncReplicas !== undefined;
+    this.#wasComplete = state.isComplete;
     if (!this.#hadData) state.historyStatus = "lost";
     this.#pacer = new StepPacer(stats, WORK_US);
     this.#aofBase = aof.receiveBase();
@@ -218,21 +218,17 @@ export class ReplicaLoader {
     const { replId, offset } = this.transfer;
     this.#attempt(() => this.#reader.finish());
     if (this.#isOver) return;
-    if (this.#aofBase !== undefined) aof.adoptBase(this.#aofBase, this.#reader.version);
-    this.#end();
-    conditions.isLoadingSync.value = false;
     state.streamDatabase = this.#streamDatabase;
-    state.inSyncReplicas = this.#inSyncReplicas;
+    state.adoptSet(this.#inSyncReplicas, this.#wasComplete);
     changes.sinceSave += keyspace.keys.databases.total(); // the keys are only in memory, so they count for `save`
     state.historyStatus = replId === undefined ? "lost" : "valid";
     state.restored = undefined;
     state.mayDifferFromStream = state.hasLocalWrites = changes.log.hasExcludedRecords = false;
     state.history.renew(replId ?? randomHex(20));
-    // The sender was replaced during the load by a replica that was not in sync (see cluster/roles.ts).
-    const { masterId } = state;
-    const isReplaced = masterId !== undefined && masterId !== this.#senderId;
-    if (isReplaced && this.#inSyncReplicas?.sessions.has(masterId) === false) state.forgetHistory(true);
     backlog.restart(offset);
+    if (this.#aofBase !== undefined) aof.adoptBase(this.#aofBase, this.#reader.version); // records the new position
+    this.#end();
+    conditions.isLoadingSync.value = false;
     this.synced.reset();
     databases.finishLoad();
     persistence.persistFullSync(!this.#hadData);

@@ -362,7 +362,7 @@ export class ReplicationReplica {
   }
 
   #onApplied(failure: ReplicaEvent | undefined): void {
-    const { backlog, master, state } = this.parts;
+    const { aof, backlog, master, state } = this.parts;
     if (failure !== undefined) {
       state.historyStatus = "lost"; // the data now differs from the master's, and only a full sync fixes that
       return this.feed(failure);
@@ -373,6 +373,7 @@ export class ReplicationReplica {
       this.#reportedZeroOffset = false;
       state.changed.emit();
     }
+    if (state.inSyncReplicas !== undefined) aof.annotateAckState(); // the ACK then waits for this annotation too
     if (this.#mustAcknowledge) {
       this.#mustAcknowledge = false;
       this.#getAckOffset = backlog.end;

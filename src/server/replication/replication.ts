@@ -15,6 +15,7 @@ import type { NodeRole } from "../base/role.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { ReplicationMaster } from "./master.ts";
 import type { ReplicationReplica } from "./replica.ts";
+import type { SavedAckState } from "./saved-ack-state.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
 import type { WriteHold } from "./write-hold.ts";
@@ -44,6 +45,7 @@ export class NodeReplication implements Replication {
     readonly transitions: RoleTransitions,
     readonly failover: CoordinatedFailover,
     readonly position: SavedPosition,
+    readonly ackState: SavedAckState,
     readonly writeHold: WriteHold,
   ) {
     const { backlog, config } = parts;

@@ -91,8 +91,7 @@ export class RoleTransitions {
       backlog.forgetDatabase();
       databases.finishLoad();
       if (wasOnline) master.acks.awaitReplicas();
-      master.acks.onPromoted(state.inSyncReplicas);
-      state.inSyncReplicas = undefined;
+      master.acks.onPromoted();
       master.restartBacklogTtl();
       config.recordMaster(undefined);
       master.dropReplicas("this node was promoted to master");

@@ -126,12 +126,12 @@ export class SavedPosition {
   }
 
   /**
-   * Call when a cluster master has loaded its data. After a crash, the offset continues from the AOF's annotations,
-   * so that it stays comparable with the replicas' offsets. The replicas still need a full sync.
+   * Call when a cluster node has loaded its data. After a crash, the offset continues from the AOF's annotations,
+   * so that it stays comparable with the other nodes' offsets. A replica still needs a full sync.
    */
-  continueFrom(annotated: StreamPosition | undefined): void {
+  continueFrom(annotated: StreamPosition | undefined, isMaster: boolean): void {
     if (annotated === undefined || this.#loaded !== undefined) return;
-    this.#restore({ ...annotated, database: 0 }, new Uint8Array(0), true);
+    this.#restore({ ...annotated, database: 0 }, new Uint8Array(0), isMaster);
     this.parts.state.renewHistory();
   }
 

@@ -59,8 +59,10 @@ export class ReplicationState {
   restored: { readonly replId: string; readonly offset: number } | undefined;
   /** On a replica, the database that is selected in the master's stream. */
   streamDatabase = 0;
-  /** On a replica, the set that the master announced last; undefined if it requires no acknowledgements. */
+  /** The last set in this node's data; undefined if the shard requires no acknowledgements. */
   inSyncReplicas: InSyncReplicas | undefined;
+  /** True if this node has every write that it has acknowledged (see cluster/failover/write-acks/eligibility.ts). */
+  isComplete = false;
   /** On a master, the in-sync replicas and the offset that they have acknowledged. */
   readonly commits = new CommitTracker(
     () => this.cluster?.id,
@@ -81,10 +83,16 @@ export class ReplicationState {
     return this.cluster?.state.myself.masterId ?? undefined;
   }
 
-  /** True if this replica has every write for which its master may have counted it. */
+  /** True if the last set lists this process. */
   get isInSync(): boolean {
     const { cluster, session } = this;
     return cluster !== undefined && isInSync(this.inSyncReplicas, { id: cluster.id, session });
+  }
+
+  /** Records a set that has become part of this node's data. */
+  adoptSet(inSyncReplicas: InSyncReplicas | undefined, isComplete = this.isComplete): void {
+    this.inSyncReplicas = inSyncReplicas?.requiredAcks === 0 ? undefined : inSyncReplicas;
+    this.isComplete = this.inSyncReplicas !== undefined && (isComplete || this.isInSync);
   }
 
   /** Starts a history that no other node shares. */
@@ -94,7 +102,7 @@ export class ReplicationState {
 
   /** Records that the data no longer matches its history. */
   forgetHistory(isReplica: boolean): void {
-    this.inSyncReplicas = undefined;
+    this.adoptSet(undefined);
     if (isReplica) this.historyStatus = "lost";
     else this.renewHistory();
   }

@@ -3,11 +3,8 @@
 // src/replication/in-sync-replicas.ts decides which replicas count, and
 // src/cluster/failover/write-acks/eligibility.ts decides which of them may be promoted.
 import { every, monotonicMs, soon, steadyMs, type Timer } from "../../io/clock.ts";
-import {
-  formatInSyncReplicas,
-  type CommitTracker,
-  type InSyncReplicas,
-} from "../../replication/in-sync-replicas.ts";
+import { isSuspectedOrFailed } from "../../cluster/node.ts";
+import { formatInSyncReplicas, type CommitTracker } from "../../replication/in-sync-replicas.ts";
 import type { Part } from "../../resp/encode.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -19,6 +16,7 @@ import { ConfigError } from "../../config/kinds.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Backlog } from "../../replication/backlog.ts";
+import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { ReplicationState } from "./state.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 
@@ -29,6 +27,7 @@ const ATTACH_TIMEOUT_MS = 500;
 const ATTACH_POLL_MS = 5;
 
 export interface WriteAcksParts {
+  readonly aof: NodeAof;
   readonly backlog: Backlog;
   readonly changes: Changes;
   readonly clients: Clients;
@@ -50,6 +49,9 @@ export class WriteAcks implements ReplyCondition {
   #attachWait: { readonly untilMs: number; readonly timer: Timer } | undefined;
   /** The end of the backlog when `loggedWrites` first had this count. */
   #lastWrite = { count: 0, logEnd: 0 };
+  #replicaLostAtMs = 0;
+  /** Since when enough replicas have responded while commits wait for a member of an earlier set. */
+  #blockedSinceMs: number | undefined;
 
   constructor(
     private readonly parts: WriteAcksParts,
@@ -77,6 +79,11 @@ export class WriteAcks implements ReplyCondition {
 
   get #hasTooFewReplicas(): boolean {
     return this.parts.conditions.lacksAcksSinceMs.value !== undefined;
+  }
+
+  /** True if only a failover can end the wait for a member of an earlier set. */
+  get isBlocked(): boolean {
+    return steadyMs() - (this.#blockedSinceMs ?? Infinity) > this.parts.config.number("cluster-node-timeout");
   }
 
   /** Returns true if the required number of replicas has acknowledged `offset`. */
@@ -140,9 +147,14 @@ export class WriteAcks implements ReplyCondition {
     if (this.parts.conditions.areKeysUnavailable.value) this.#updateAvailability();
   }
 
-  /** Called periodically, and when a replica connects or disconnects. */
+  onReplicaLost(): void {
+    this.#replicaLostAtMs = steadyMs();
+    this.refresh();
+  }
+
+  /** Called periodically, when a replica connects, and when a node's flags may have changed. */
   refresh(): void {
-    const { backlog, changes, pauses, state } = this.parts;
+    const { aof, backlog, changes, pauses, state } = this.parts;
     const isOff =
       this.#requiredAcks === 0 && this.#writes.inSyncReplicas === undefined && !this.#hasTooFewReplicas;
     const replicas = isOff ? [] : this.master.eligibleReplicas;
@@ -151,17 +163,31 @@ export class WriteAcks implements ReplyCondition {
       this.#endAttachWait();
     }
     if (isOff || this.#isStopped || this.parts.role.isReplica) return;
-    const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, replicas);
-    const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
+    const active = replicas.filter((link) => !this.#isSilent(link));
+    // The remaining replicas may have gone silent just before the other one disconnected.
+    const mayShrink =
+      active.filter(({ ackAtMs }) => ackAtMs > this.#replicaLostAtMs).length >= this.#requiredAcks;
+    const inSyncReplicas = this.#writes.nextSet(this.#requiredAcks, active, mayShrink);
+    const mayAnnounce = active.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
     // Announce the in-sync replicas only after nodes.conf is fsynced: a restarted master asks the replicas
     // that it finds there.
     if (inSyncReplicas !== undefined && mayAnnounce && state.cluster?.syncToDisk() === true) {
       this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
-      this.#writes.onAnnounced(inSyncReplicas, replicas, backlog.end);
+      this.#writes.onAnnounced(inSyncReplicas, active, backlog.end);
+      state.adoptSet(inSyncReplicas, true);
+      aof.annotateAckState();
       this.master.flush();
     }
     this.#countAcks();
     this.#updateAvailability();
+  }
+
+  /** A silent replica leaves the set within the node timeout, so that an election does not have to wait for it. */
+  #isSilent({ ackAtMs, member }: ReplicaLink): boolean {
+    const { config, state } = this.parts;
+    const node = state.cluster?.state.nodes.get(member?.id ?? "");
+    const graceMs = node !== undefined && isSuspectedOrFailed(node) ? 0 : ACK_EVERY_MS;
+    return steadyMs() - ackAtMs > graceMs + config.number("cluster-node-timeout") / 2;
   }
 
   #updateAvailability(): void {
@@ -173,6 +199,8 @@ export class WriteAcks implements ReplyCondition {
     if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
       lacksAcksSinceMs.value = undefined;
     else lacksAcksSinceMs.value ??= steadyMs();
+    if (!this.#hasTooFewReplicas || responsive.length < this.#requiredAcks) this.#blockedSinceMs = undefined;
+    else this.#blockedSinceMs ??= steadyMs();
     const isOverdue = steadyMs() - (lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
     const hadTimedOut = areKeysUnavailable.value;
     areKeysUnavailable.value =
@@ -226,16 +254,17 @@ export class WriteAcks implements ReplyCondition {
 
   onDemoted(): void {
     this.#endAttachWait();
+    this.#blockedSinceMs = undefined;
     this.parts.conditions.lacksAcksSinceMs.value = undefined;
     this.parts.conditions.areKeysUnavailable.value = false;
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }
 
-  /** @param inSyncReplicas the set that the former master announced last */
-  onPromoted(inSyncReplicas?: InSyncReplicas): void {
-    const { backlog, changes } = this.parts;
+  /** Also called when a master has loaded its files. */
+  onPromoted(): void {
+    const { backlog, changes, state } = this.parts;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
-    this.#writes.onPromoted(inSyncReplicas, backlog.end);
+    this.#writes.onPromoted(state.inSyncReplicas, backlog.end);
     this.refresh();
   }
 }

@@ -57,10 +57,10 @@ describe("a replica whose master has failed", () => {
       requiredAcks: 1,
       inSyncReplicas: [D, E],
       isInSync: true,
-      isFenced: true,
+      isComplete: true,
     };
     const facts = { offset: 100, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
-    node.feed({ type: "replication", facts: { ...facts, acked } });
+    node.feed({ type: "replication", facts: { ...facts, acked, isFenced: true } });
     node.take("send");
     node.receive(C, { type: "fail", node: B });
     return node;

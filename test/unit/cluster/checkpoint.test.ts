@@ -13,7 +13,7 @@ test("a rollback restores the epochs, the fence and the cluster's health", () =>
   state.currentEpoch++;
   state.transferEpoch = 7;
   state.isCurrent = !state.isCurrent;
-  state.fence = { candidates: new Map([[D, undefined]]), inquireAtMs: 0, isOverdue: false };
+  state.fence = { candidates: new Map([[D, { untilEpoch: 9 }]]), inquireAtMs: 0, isOverdue: false };
   restore();
   expect({ ...state }).toEqual(before);
 });

@@ -1,31 +1,35 @@
-// Implements fencing for failover with cluster-write-acks. With that setting, a master confirms a write to
-// the client only after enough replicas have acknowledged the write.
+// Implements fencing for failover with cluster-write-acks. A candidate asks the nodes of its shard for their
+// positions (eligibility.ts). A node that replies is *fenced*: as a replica it sends no acknowledgements, and as a
+// master it serves no client. No master can then acknowledge a write that the candidate lacks. The fence is saved to
+// nodes.conf before the position is reported, and stays in force under the next master.
 //
-// A "candidate" is a replica that tries to replace its master. It first asks the other replicas for their
-// offsets. A replica that reports its offset becomes "fenced": it stops sending acknowledgements to its
-// master. The master therefore cannot confirm new writes that the candidate lacks. The fence is saved to
-// nodes.conf before the offset is reported.
+// A fence never times out, because the candidate may have won and been cut off before its announcement. It ends when:
 //
-// The replica stays fenced until each such candidate has withdrawn (given up its election), has become the
-// master or has been removed with CLUSTER FORGET. eligibility.ts describes the whole protocol.
+// - The candidate withdraws, becomes the master, or is removed with CLUSTER FORGET.
+// - The shard's master has a configEpoch above `untilEpoch`. The candidate names that bound in its request, and uses
+//   the reply for no later epoch, so its claim can no longer win.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
+import type { NodesConf } from "../../nodes-conf.ts";
 import { electionMs } from "../../options.ts";
 import type { ClusterState } from "../../state.ts";
-import type { Fence } from "../../state/failover.ts";
 import type { StepContext } from "../../step-context.ts";
 import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
 
 /**
- * Fences this replica on behalf of a candidate.
- * @param requestToken the token to echo in the reply to the candidate's request for this replica's offset;
- * undefined if no reply is needed
+ * Fences this node on behalf of a candidate.
+ * @param token the token of the candidate's request; undefined if no reply is needed
  */
-export function addFence(step: StepContext, candidate: NodeId, requestToken?: string): void {
+export function addFence(step: StepContext, candidate: NodeId, untilEpoch: number, token?: string): void {
   const { state, nowMs } = step;
-  const candidates = new Map(state.fence?.candidates).set(candidate, requestToken);
+  const candidates = new Map(state.fence?.candidates);
+  candidates.set(candidate, {
+    untilEpoch: Math.max(untilEpoch, candidates.get(candidate)?.untilEpoch ?? 0),
+    token,
+  });
   const first = { inquireAtMs: nowMs + 2 * electionMs(state.options), isOverdue: false };
   state.fence = { ...(state.fence ?? first), candidates };
+  step.pending.health = true;
   step.do({ type: "fenceAcks", on: true });
 }
 
@@ -43,20 +47,16 @@ export function releaseFence(step: StepContext, candidate: NodeId): void {
  */
 export function answerCandidates(step: StepContext): void {
   const { nodes, replication, saveError, fence } = step.state;
-  if (fence === undefined || replication.acked?.isFenced !== true || saveError !== undefined) return;
-  for (const [id, requestToken] of fence.candidates) {
+  if (fence === undefined || replication.isFenced !== true || saveError !== undefined) return;
+  if (replication.isLoadingFullSync === true) return;
+  const candidates = new Map(fence.candidates);
+  for (const [id, { untilEpoch, token }] of fence.candidates) {
     const node = nodes.get(id);
-    if (node !== undefined && requestToken !== undefined)
-      sendStatus(step, node, requestToken, replication.acked);
+    if (node !== undefined && token !== undefined) sendStatus(step, node, token);
+    candidates.set(id, { untilEpoch });
   }
-  step.state.fence = {
-    ...fence,
-    candidates: withoutRequests([...fence.candidates.keys()]),
-  };
+  step.state.fence = { ...fence, candidates };
 }
-
-const withoutRequests = (ids: readonly NodeId[]): Fence["candidates"] =>
-  new Map(ids.map((id) => [id, undefined]));
 
 /** Returns the other candidates for which this node is fenced. */
 export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[] {
@@ -64,8 +64,18 @@ export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[]
 }
 
 /** Restores the fence that was saved in nodes.conf. */
-export function restoreFence({ state }: StepContext, candidateIds: readonly NodeId[]): void {
-  state.fence = { candidates: withoutRequests(candidateIds), inquireAtMs: 0, isOverdue: false };
+export function restoreFence({ state }: StepContext, saved: NodesConf): void {
+  const boundOf = (id: NodeId): number => saved.fenceEpochs?.get(id) ?? Infinity;
+  const candidates = new Map(saved.competingCandidates?.map((id) => [id, { untilEpoch: boundOf(id) }]));
+  if (candidates.size > 0) state.fence = { candidates, inquireAtMs: 0, isOverdue: false };
+}
+
+/** Ends the fences of the candidates whose claim would lose against that of the shard's master. */
+function releaseOutdatedFences(step: StepContext): void {
+  const { state } = step;
+  const masterEpoch = state.shardMasterOf(state.myself)?.configEpoch ?? 0;
+  for (const [id, { untilEpoch }] of state.fence?.candidates ?? [])
+    if (untilEpoch < masterEpoch) releaseFence(step, id);
 }
 
 /**
@@ -74,6 +84,7 @@ export function restoreFence({ state }: StepContext, candidateIds: readonly Node
  */
 export function pollCandidates(step: StepContext): void {
   const { state, nowMs } = step;
+  releaseOutdatedFences(step);
   const { myself, nodes, fence } = state;
   if (fence === undefined || nowMs <= fence.inquireAtMs) return;
   if (isMaster(myself) && myself.slotCount === 0) return unfence(step); // another candidate has taken the slots
@@ -95,7 +106,7 @@ export function pollCandidates(step: StepContext): void {
     if (!fence.isOverdue && !(isBlocked && node.linkUp))
       step.log(
         "warning",
-        `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,
+        `Replica ${id} may have taken over: no writes are acknowledged until it replies or the other nodes of the shard have held an election without it.`,
       );
     sendToPeer(step, node, "outcomeRequest", myself.masterId ?? myself.id);
   }
@@ -110,15 +121,16 @@ export function releaseFenceForWinner(step: StepContext, winner: NodeId): void {
   const { state, nowMs } = step;
   releaseFence(step, winner);
   releaseFence(step, state.myself.id);
+  releaseOutdatedFences(step);
   if (state.fence !== undefined) state.fence = { ...state.fence, inquireAtMs: nowMs + ASK_EVERY_MS };
 }
 
 /**
- * Returns true if this master is still fenced. While it was a replica, it reported its offset to another
- * candidate, and that candidate may still win an election and replace it.
+ * Returns true if this master must not serve because it is fenced. During a manual failover, its writes are paused
+ * anyway, so it continues to serve reads.
  */
-export const isAwaitingCandidates = ({ myself, fence }: ClusterState): boolean =>
-  fence !== undefined && isMaster(myself);
+export const isAwaitingCandidates = ({ myself, fence, manual, ok }: ClusterState): boolean =>
+  fence !== undefined && isMaster(myself) && !(manual.phase === "yielding" && ok);
 
 /** Removes the fence. Called when no candidate is left, or when an operator's command overrides the fence. */
 export function unfence(step: StepContext): void {

@@ -5,14 +5,14 @@
 //   "candidate" is a replica that tries to replace its master.
 // - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
 //   asks the masters to vote for that epoch, so that no election can use the same one.
-// - The return of a master that is flagged FAIL (../reinstatement.ts) or has restarted (../restart.ts).
+// - The return of a master that is flagged FAIL (../reinstatement.ts), has restarted (../restart.ts) or was not
+//   replaced in time (../abort.ts).
 // - The handover of pinned databases (../../handover.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
-import type { ClusterNode, InSyncList } from "../../node.ts";
-import type { AckedWrites } from "../../state.ts";
+import { type ClusterNode, type InSyncList, isMaster } from "../../node.ts";
 import type { StepContext } from "../../step-context.ts";
-import type { ReplicaStatus } from "../../state/failover.ts";
+import type { LogPosition, ReplicaStatus } from "../../state/failover.ts";
 import { hasNeverSynced, hasRecentData } from "../validity.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
@@ -26,23 +26,26 @@ export const ASK_EVERY_MS = 500;
 const RECENT_TIMEOUTS = 10;
 
 export const KINDS = {
-  /** Asks a replica for its replication status. Payload: `askedAtMs`, a token that the reply echoes. */
+  /**
+   * Asks a node for its replication status. Payload: a token that the reply echoes, `askedAtMs` from a master and
+   * `askedAtMs/untilEpoch` from a candidate (see fencing.ts).
+   */
   statusRequest: 1,
   /**
-   * Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. A reply to the sender's master can
+   * Reply to `statusRequest`. Payload: `token replId epoch offset completeness`. A reply to the sender's master can
    * continue with the last write: `replId offset isRecent`.
    */
   statusReply: 2,
   /** The sender is no longer a candidate. */
   withdraw: 3,
   /**
-   * Sent to a voter before a vote request: the candidate has every acknowledged write. Payload: the epoch and the
-   * ids of its in-sync list if that list may be outdated (eligibility.ts), otherwise empty.
+   * Sent to a voter before a vote request: the candidate has every acknowledged write. Payload: empty if it has
+   * a list quorum (eligibility.ts), otherwise the epoch of its list and the ids of the cleared nodes.
    */
   inSync: 4,
   /**
-   * A restarted master asks a replica to take over. Payload: the ids of the remaining in-sync replicas if all
-   * replicas have replied, otherwise empty.
+   * A restarted master asks a replica to take over. Payload: the ids of that replica and of the complete
+   * replicas if all nodes have replied, otherwise empty.
    */
   takeOver: 5,
   /**
@@ -73,14 +76,28 @@ export const KINDS = {
   markerSeen: 15,
   /** The source has issued its tickets. Payload: `handoverId database subscriberCount term...`. */
   handoverReport: 16,
+  /** Follows `inSync` if the candidate has a shard quorum. Payload: the epoch of its list and the ids of the nodes. */
+  shardQuorum: 17,
+  /** A master asks its replica to give up a manual failover. */
+  abortFailover: 18,
 } as const;
 
 export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
   return byteText(moduleId) === byteText(MODULE_ID);
 }
 
-export const requestStatus = (step: StepContext, node: ClusterNode): void =>
-  sendToPeer(step, node, "statusRequest", `${step.nowMs}`);
+/** @param untilEpoch a candidate's bound for the fence */
+export const requestStatus = (step: StepContext, node: ClusterNode, untilEpoch?: number): void =>
+  sendToPeer(step, node, "statusRequest", `${step.nowMs}${untilEpoch === undefined ? "" : `/${untilEpoch}`}`);
+
+/** A candidate of an earlier release sets no bound. */
+export function parseToken(token: string): Pick<ReplicaStatus, "askedAtMs" | "untilEpoch"> {
+  const [askedAtMs, untilEpoch = ""] = token.split("/");
+  return {
+    askedAtMs: Number(askedAtMs),
+    untilEpoch: /^\d+$/.test(untilEpoch) ? Number(untilEpoch) : Infinity,
+  };
+}
 
 export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typeof KINDS, text = ""): void {
   if (node.link === undefined || !node.linkUp) return;
@@ -88,25 +105,36 @@ export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typ
   step.send(node.link, body);
 }
 
+export const NO_POSITION: LogPosition = { replId: "-", epoch: -1, offset: 0 };
+
+/**
+ * The last number of a status. A restarted master of an earlier release yields to any replica that reports IN_SYNC,
+ * so a replica that is complete only because of its files reports COMPLETE to a master.
+ */
+const [INCOMPLETE, IN_SYNC, COMPLETE] = ["0", "1", "2"];
+
+/** Returns the position of this node's data. A master without a list has only the position of its files. */
+export function positionOf({ state, keyspace }: StepContext): LogPosition {
+  const { acked, offset } = state.replication;
+  if (acked !== undefined) return { replId: acked.replId, epoch: acked.epoch, offset };
+  return { ...NO_POSITION, ...(isMaster(state.myself) && keyspace.dataPosition?.()) };
+}
+
 /**
  * Replies to a `statusRequest`.
- * @param acked this replica's cluster-write-acks state for the master that the request is about; undefined if
- * the replica has no data from that master
+ * @param position NO_POSITION if this node has no data from the master that the request is about
  */
 export function sendStatus(
   step: StepContext,
   node: ClusterNode,
-  requestToken: string,
-  acked: AckedWrites | undefined,
+  token: string,
+  position = positionOf(step),
 ): void {
-  const { offset } = step.state.replication;
-  const words = [
-    requestToken,
-    acked?.replId ?? "-",
-    acked?.epoch ?? 0,
-    offset,
-    acked?.isInSync === true ? 1 : 0,
-  ];
+  const { myself, replication } = step.state;
+  let completeness = INCOMPLETE;
+  if (position.epoch >= 0 && replication.acked?.isComplete === true)
+    completeness = replication.acked.isInSync || myself.masterId !== node.id ? IN_SYNC : COMPLETE;
+  const words = [token, position.replId, position.epoch, position.offset, completeness];
   const hasItsData = step.state.myself.masterId === node.id && !hasNeverSynced(step.state);
   const lastWrite = hasItsData ? step.keyspace.dataPosition?.() : undefined;
   const isRecent = step.state.hasSyncedWithMaster && hasRecentData(step, RECENT_TIMEOUTS);
@@ -124,13 +152,16 @@ export function parseInSyncList(text: string, maxReplicas: number): InSyncList |
 }
 
 export function parseReplicaStatus(text: string): ReplicaStatus {
-  const [askedAtMs, replId = "", epoch, offset, isInSync, writeId, writeOffset, isRecent] = text.split(" ");
+  const [token = "", replId = "", epoch, offset, completeness, writeId, writeOffset, isRecent] =
+    text.split(" ");
   return {
-    askedAtMs: Number(askedAtMs),
-    replId,
-    epoch: Number(epoch),
-    offset: Number(offset),
-    isInSync: isInSync === "1",
+    ...parseToken(token),
+    // Earlier releases report epoch 0 with their offset if they have no list.
+    ...(replId === NO_POSITION.replId
+      ? NO_POSITION
+      : { replId, epoch: Number(epoch), offset: Number(offset) }),
+    isInSync: completeness === IN_SYNC,
+    isComplete: completeness === IN_SYNC || completeness === COMPLETE,
     ...(writeId !== undefined && {
       lastWrite: { replId: writeId, offset: Number(writeOffset), isRecent: isRecent === "1" },
     }),

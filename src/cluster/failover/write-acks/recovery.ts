@@ -1,19 +1,22 @@
-// Recovery of a master that uses cluster-write-acks and restarts before any replica has replaced it. Writes
-// that the master acknowledged may now exist only in its replicas' memory. So the master serves no client and
-// starts no sync until its replicas have reported their status. A replica is "in sync" if it still has every
-// write that it has acknowledged. A redis-server replica never reports and is never in sync, so the master
-// does not wait for it.
+// Recovery of a master that uses cluster-write-acks and restarts before any replica has replaced it. Writes that the
+// master acknowledged may now exist only on other nodes. So the master serves no client and starts no sync until it
+// has compared their statuses with its own files. A redis-server never reports, so the master does not wait for it.
 //
-// 1. If any replica is still in sync, the master asks the in-sync replica with the most data to take over.
-//    Data from a later configEpoch counts as more data, whatever the offset. If all replicas have replied,
-//    the request lists the in-sync replicas. Before its election, the chosen replica then needs replies only
-//    from the listed replicas (see eligibility.ts).
-// 2. If no replica is in sync, all replicas have restarted too. The master resumes with the data from its own
-//    disk.
-import { isMaster, type ClusterNode } from "../../node.ts";
+// 1. If the master is complete (see eligibility.ts), it may resume whatever the others have. It still prefers a
+//    replica that has kept running and is not behind, because the other replicas need no full sync from that one.
+// 2. Otherwise the node with the latest data continues, once all nodes have replied. Until then, the master asks the
+//    best complete replica to take over, which succeeds only if that replica finds a quorum.
+//
+// A master that resumes may have forgotten the last lists that it announced. It therefore acknowledges no write until
+// every replica that may have such a list has received a new one. If one of them stays away, unblocking.ts applies.
+import type { NodeId } from "../../bus/message.ts";
+import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isRedisServer } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
-import { requestStatus, sendToPeer, sendStatus } from "./messages.ts";
+import { startForced } from "../manual-failover.ts";
+import { hasNeverSynced } from "../validity.ts";
+import { isAhead, membersOf } from "./members.ts";
+import { NO_POSITION, positionOf, requestStatus, sendToPeer, sendStatus } from "./messages.ts";
 import type { ReplicaStatus } from "../../state/failover.ts";
 
 /** Returns true if this node, at startup, may have lost writes that it acknowledged. */
@@ -21,54 +24,87 @@ export function mustRecover(state: ClusterState): boolean {
   const { myself, options } = state;
   if (!isMaster(myself) || myself.slotCount === 0) return false;
   // Without cluster-write-acks, a replica can attach before nodes.conf lists it as one (see ../restart.ts).
-  return options.writeAcks > 0 ? possibleCandidates(state).length > 0 : state.nodes.size > 1;
+  return options.writeAcks > 0 ? peersToCompare(state).length > 0 : state.nodes.size > 1;
 }
 
-const possibleCandidates = (state: ClusterState): ClusterNode[] =>
-  [...state.nodes.values()].filter((node) => state.isPossibleCandidate(node));
+function peersToCompare(state: ClusterState): ClusterNode[] {
+  const members = membersOf(state, state.myself, state.replication.acked?.epoch ?? 0);
+  return state
+    .peers()
+    .filter((node) => members.includes(node) || state.isPossibleCandidate(node))
+    .filter((node) => !isRedisServer(state, node));
+}
 
 /** Advances the recovery. Called at every tick. */
 export function recover(step: StepContext): void {
   const { state } = step;
   const { recovery } = state;
   if (recovery === undefined || state.options.writeAcks === 0) return;
-  const replicas = possibleCandidates(state);
-  for (const replica of replicas) requestStatus(step, replica); // ask every replica again, because a replica may have restarted since its reply
-  const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isRedisServer(state, replica));
-  const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
-  if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(step) : undefined;
-  if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
-  const [best] = inSyncReplicas.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
-  const replica = state.nodes.get(best);
-  const ids = silent.length === 0 ? inSyncReplicas.map(([id]) => id) : [];
-  if (replica !== undefined) sendToPeer(step, replica, "takeOver", ids.join(" "));
+  const peers = peersToCompare(state);
+  for (const node of peers) {
+    requestStatus(step, node); // again, because the node may have restarted since its reply
+    if (isSuspectedOrFailed(node)) recovery.delete(node.id);
+  }
+  // A replaced master whose process has ended has nothing that its successor did not have too.
+  const silent = peers.filter((node) => !recovery.has(node.id) && !(isMaster(node) && node.wasLinkRefused));
+  const mayReply = silent.filter((node) => !isSuspectedOrFailed(node));
+  if (mayReply.some(({ linkUp }) => linkUp)) return;
+
+  const statuses = peers.flatMap((node) => {
+    const status = recovery.get(node.id);
+    return status === undefined || status.epoch < 0 || isBarredFromFailover(node) ? [] : [{ node, status }];
+  });
+  const successor = chooseSuccessor(step, statuses, silent.length === 0);
+  if (successor !== undefined) {
+    const toFence = statuses.filter(({ node, status }) => status.isComplete || node === successor);
+    const ids = silent.length === 0 ? toFence.map(({ node }) => node.id) : [];
+    return sendToPeer(step, successor, "takeOver", ids.join(" "));
+  }
+  const isComplete = state.replication.acked?.isComplete === true;
+  if (silent.length > 0 && !(isComplete && mayReply.every((node) => node.wasLinkRefused))) return;
+  const mayHaveList = ({ id }: ClusterNode): boolean => (recovery.get(id)?.epoch ?? 0) >= 0;
+  const awaited = peers.filter((node) => mayHaveList(node) && !isBarredFromFailover(node));
+  step.do({ type: "awaitListReceipt", nodes: awaited.map(({ id }): NodeId => id) });
+  endRecovery(step);
 }
 
-const hasMore = (a: ReplicaStatus, b: ReplicaStatus): boolean =>
-  a.epoch === b.epoch ? a.offset > b.offset : a.epoch > b.epoch;
+function chooseSuccessor(
+  step: StepContext,
+  statuses: readonly { readonly node: ClusterNode; readonly status: ReplicaStatus }[],
+  haveAllReplied: boolean,
+): ClusterNode | undefined {
+  const own = positionOf(step);
+  const isComplete = step.state.replication.acked?.isComplete === true;
+  const [best] = statuses
+    .filter(({ status }) => haveAllReplied || status.isComplete)
+    .toSorted((a, b) => Number(isAhead(b.status, a.status)) - Number(isAhead(a.status, b.status)));
+  if (best === undefined || (isComplete && !best.status.isInSync)) return undefined;
+  if (haveAllReplied) return isAhead(best.status, own) ? best.node : undefined;
+  return isComplete && isAhead(own, best.status) ? undefined : best.node;
+}
 
-/**
- * Replica: replies to a recovering master's status request. Sends nothing if the status is not known yet,
- * because the master retries.
- */
-export function answerMaster(step: StepContext, sender: ClusterNode, requestToken: string): void {
+/** Replies to a master's status request. Sends nothing if the status is not known yet, because the master retries. */
+export function answerMaster(step: StepContext, sender: ClusterNode, token: string): void {
   const { state } = step;
-  const { acked, isLoadingFullSync, masterLinkUp } = state.replication;
-  const master = state.masterOf(state.myself);
-  if (master === undefined || isLoadingFullSync === true) return;
-  if (master === sender) return sendStatus(step, sender, requestToken, acked);
-  // The sender is not this replica's master. It asks anyway if this replica's master has no slots, because
-  // the sender may have replaced that master before restarting. If that master is in fact just a new, empty
-  // master, reply that this replica has no data from the sender.
-  const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
+  const { myself, replication } = state;
+  const master = state.shardMasterOf(myself);
+  if (master === undefined || replication.isLoadingFullSync === true) return;
+  if (master === sender) return sendStatus(step, sender, token);
+  // The sender asks the nodes of a master without slots too, because it may have replaced that master before its
+  // restart. If that master is in fact just an empty master, this node has no data from the sender.
+  const mayBeReplaced =
+    state.shardChange !== undefined ||
+    (!replication.masterLinkUp && replication.acked?.inSyncReplicas.includes(sender.id) === true);
   if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced)
-    sendStatus(step, sender, requestToken, undefined);
+    sendStatus(step, sender, token, NO_POSITION);
 }
 
-export function recordRecoveryStatus(step: StepContext, sender: ClusterNode, status: ReplicaStatus): void {
-  const { recovery } = step.state;
-  if (recovery === undefined) return;
-  recovery.set(sender.id, status);
+/** Replica: handles a restarted master's request to take over. ../restart.ts sends it too. */
+export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
+  const { state } = step;
+  if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
+  if (state.replication.acked === undefined && hasNeverSynced(state)) return;
+  startForced(step, text === "" ? undefined : text.split(" "));
 }
 
 export function endRecovery(step: StepContext): void {

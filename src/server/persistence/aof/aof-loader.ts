@@ -3,6 +3,7 @@
 import { sizeWithoutZeroTail } from "../../../io/append-file/repair.ts";
 import { steadyMs } from "../../../io/clock.ts";
 import { DiskError, InputFile, truncate } from "../../../io/disk.ts";
+import type { AckState } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError } from "../../../log/aof-scanner.ts";
 import { partsOf } from "../../../log/aof-manifest.ts";
@@ -63,6 +64,10 @@ export class AofLoad implements DataLoad {
   /** The replication position of the loaded data, according to the annotations. */
   get position(): StreamPosition | undefined {
     return this.#files.findLast(({ position }) => position !== undefined)?.position;
+  }
+
+  get ackState(): AckState | undefined {
+    return this.#files.findLast(({ ackState }) => ackState !== undefined)?.ackState;
   }
 
   step(budgetUs?: number): boolean {

@@ -2,6 +2,7 @@
 // run like those of a master's stream.
 import { EXPIRED_ALIVE } from "../../../../assembly/abi.ts";
 import { unconnected } from "../../../io/sockets.ts";
+import type { AckState } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
 import type { Changes } from "../../writes/changes.ts";
@@ -67,6 +68,10 @@ export abstract class AofReplay implements DataReader {
 
   get position(): StreamPosition | undefined {
     return this.#scanner?.position;
+  }
+
+  get ackState(): AckState | undefined {
+    return this.#scanner?.ackState.last;
   }
 
   expect(bytes: number): void {

@@ -80,14 +80,19 @@ export class AofRotation {
   /**
    * Turns the AOF on and appends to the manifest's last increment, or to a new one. Writes nothing if an
    * increment exists, so a node with a full disk can start and serve reads. Throws DiskError.
+   * @param annotations must be on disk before the manifest lists a new increment
    */
-  openIncrement(manifest: AofManifest): void {
+  openIncrement(manifest: AofManifest, annotations?: Uint8Array): void {
     const { files } = this;
     const isNew = manifest.increments.length === 0;
     const increment = manifest.increments.at(-1) ?? nextIncrement(manifest, files.name);
     this.parts.log.notice(`${isNew ? "Creating" : "Opening"} AOF incr file ${toUnicode(increment.name)}`);
     const file = new AppendFile(files.pathOf(increment), isNew, files.isDurable);
     try {
+      if (annotations !== undefined) {
+        file.append([annotations]);
+        file.syncNow();
+      }
       if (isNew) files.save(withIncrement(manifest, increment));
       this.closedFilesBytes = files.sizeBytes() - file.sizeBytes;
       this.baseBytes = manifest.base === undefined ? 0 : sizeOf(files.pathOf(manifest.base));
@@ -125,7 +130,11 @@ export class AofRotation {
 
   /** Commits a rewrite by saving a manifest that lists its base. Throws DiskError. */
   replaceBase(base: AofPart, increment: AofPart | undefined): void {
+    const { config } = this.parts;
     const { files, writer } = this;
+    // The annotations of the new increment must be on disk before the old increments are dropped.
+    const hasAckState = this.state === "on" && config.number("cluster-write-acks") > 0;
+    if (hasAckState && config.value("appendfsync") === "always") writer.finish();
     try {
       files.save(withBase(files.manifest, base, increment));
     } catch (error) {

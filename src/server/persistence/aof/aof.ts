@@ -10,6 +10,7 @@ import { DiskError, problemOf } from "../../../io/disk.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
 import { nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
+import { type AckState, ackStateLines } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
@@ -56,6 +57,8 @@ export class NodeAof implements AppendOnly {
   onSynced!: () => void;
   /** Upward link. See AofStream. */
   currentPosition!: () => StreamPosition | undefined;
+  /** Upward link. See AofStream. */
+  currentAckState!: () => AckState | undefined;
   /** Upward link to the cluster bus. Undefined if cluster mode is off. */
   bus: { readonly connectionCount: number } | undefined;
   readonly files: AofFiles;
@@ -76,6 +79,7 @@ export class NodeAof implements AppendOnly {
     const hasPeers = (): boolean => (this.bus?.connectionCount ?? 0) > 0;
     this.#stream = new AofStream(() => memory.nowMs);
     this.#stream.currentPosition = () => this.currentPosition();
+    this.#stream.currentAckState = () => this.currentAckState();
     this.#barrier = new WriteBarrier(parts);
     this.#positionFile = new PositionFile(files, log);
     this.writer = new AofWriter(this.#stream, {
@@ -180,6 +184,11 @@ export class NodeAof implements AppendOnly {
     return this.state === "on" ? undefined : this.files.fingerprint;
   }
 
+  /** Logs the node's position for `cluster-write-acks` (see log/aof-ack-state.ts). */
+  annotateAckState(): void {
+    this.#stream.annotateAckState();
+  }
+
   /** CONFIG RESETSTAT. */
   resetStatistics(): void {
     this.rewriter.count = this.writer.delayedSyncs = 0;
@@ -201,10 +210,12 @@ export class NodeAof implements AppendOnly {
 
   /**
    * After loading, appends to the existing files or writes a first base. Throws StartError.
+   * @param ackState the last state in the loaded files
    * @returns the replication position of the loaded files, if a clean shutdown has saved it
    */
-  begin(): ReplicationPosition | undefined {
+  begin(ackState = this.#stream.ackState): ReplicationPosition | undefined {
     const { files, rotation } = this;
+    this.#stream.ackState = ackState;
     try {
       files.loadManifest();
       files.removeTemporaryFiles();
@@ -376,7 +387,10 @@ export class NodeAof implements AppendOnly {
       files.prepare(false);
       const base = nextBase(files.manifest, files.name, true);
       received.moveTo(files.pathOf(base));
-      rotation.openIncrement(withBase(files.manifest, base, undefined));
+      const ackState = this.currentAckState();
+      const lines =
+        ackState === undefined || ackState.text === "" ? undefined : ackStateLines(ackState, undefined);
+      rotation.openIncrement(withBase(files.manifest, base, undefined), lines);
       log.notice(`Using the RDB received from the master as the AOF base file ${toUnicode(base.name)}`);
     });
     if (problem !== undefined)

@@ -118,7 +118,7 @@ describe("a candidate that crashes before it wins", () => {
   bedScenario("no longer fences its sibling once cluster-write-acks is 0", TWO_REPLICAS, async (bed) => {
     await crashCandidate(bed);
     await bed.must("r0b", "CONFIG SET cluster-write-acks 0");
-    await bed.until(() => bed.state("r0b").replication.acked?.isFenced === false, 1000);
+    await bed.until(() => bed.state("r0b").replication.isFenced === undefined, 1000);
   });
 
   bedScenario("no longer fences its sibling after CLUSTER FORGET", TWO_REPLICAS, async (bed) => {

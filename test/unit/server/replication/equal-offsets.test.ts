@@ -19,7 +19,7 @@ test("a master that never had a replica does not pause for a manual failover at 
   const { routing, state } = node.cluster!;
   const reportReplication = (): void => void offsets.push(node.replication.offset);
   effects.execute(
-    { type: "pauseWrites", untilMs: Date.now() + 60_000 },
+    { type: "pauseWrites" },
     { isMaster: true, reportReplication, routing, state, syncToDisk: () => true },
   );
   expect(offsets).toEqual(["*1\r\n$4\r\nPING\r\n".length]);

@@ -1,0 +1,78 @@
+// Ends the election of a replica that its master has agreed to, but that has not taken over in time. The replica
+// may have won and then stalled before its announcement. Its claim would discard every write that the master
+// accepts from now on, so no timeout lets the master resume. Writes stay paused until one of these happens:
+//
+// 1. The replica announces its promotion.
+// 2. The replica confirms that it is still a replica, after it has received the master's request to give up.
+// 3. A majority of the masters votes for a new configEpoch of the master, which beats any claim of the replica.
+//
+// A master with in-sync replicas resumes immediately, because fences protect its writes (write-acks/fencing.ts).
+import type { NodeId } from "../bus/message.ts";
+import { slotRanges, slotsIn } from "../bus/slot-bitmap.ts";
+import { ping } from "../gossip/heartbeats.ts";
+import { type ClusterNode, hasFailed } from "../node.ts";
+import { canBeElected, reserveEpoch, useEpoch } from "../requests/reservations.ts";
+import type { StepContext } from "../step-context.ts";
+import { candidatesOf, endManual } from "./manual-failover.ts";
+import { ASK_EVERY_MS, requestStatus, sendToPeer } from "./write-acks/messages.ts";
+
+/** Master: pauses writes until the given replicas, and those of a manual failover, can no longer replace it. */
+export function abortElections(step: StepContext, candidates: readonly NodeId[] = []): void {
+  const { state, nowMs } = step;
+  if (state.manual.phase === "idle") step.do({ type: "pauseWrites" });
+  const all = [...new Set([...candidatesOf(state), ...candidates])];
+  state.manual = { phase: "aborting", candidates: all, sinceMs: nowMs };
+  step.saveSoon();
+}
+
+/** Master: advances the abort. Call at every tick, and when a reply or a vote may complete it. */
+export function driveAbort(step: StepContext): void {
+  const { state, nowMs } = step;
+  const { manual, myself } = state;
+  if (manual.phase !== "aborting" || state.isLoading) return;
+  const pending = state
+    .replicasOf(myself)
+    .filter((node) => manual.candidates.includes(node.id) && !hasTimedOut(node, manual.sinceMs));
+  if (pending.length === 0 || state.replication.acked !== undefined) return resume(step);
+  for (const node of pending) {
+    // The link keeps the order, so the status shows the replica's role after it has given up.
+    sendToPeer(step, node, "abortFailover");
+    requestStatus(step, node);
+    if (node.dialect !== "slotmesh") ping(step, node);
+  }
+  if (nowMs - manual.sinceMs < ASK_EVERY_MS || !state.isCurrent) return;
+  // Without a vote, only the replica's failure shows that it is not serving clients.
+  if (!canBeElected(step) && !pending.every(hasFailed)) return;
+  const reserved = reserveEpoch(step, slotsIn(slotRanges(myself.slots)), myself.id);
+  if ("error" in reserved) return;
+  step.beginDurableChange();
+  useEpoch(step, Number(reserved.status));
+  resume(step);
+}
+
+/** Redis and Valkey report no status. Their own timeout starts before the master's, so a later packet suffices. */
+const hasTimedOut = ({ dialect, replicationOffsetAtMs }: ClusterNode, sinceMs: number): boolean =>
+  dialect !== "slotmesh" && replicationOffsetAtMs > sinceMs + ASK_EVERY_MS;
+
+/** Master: handles the status of a replica, which was requested at `askedAtMs`. */
+export function confirmAbort(step: StepContext, replica: ClusterNode, askedAtMs: number): void {
+  const { state } = step;
+  const { manual } = state;
+  if (manual.phase !== "aborting" || !(askedAtMs >= manual.sinceMs)) return;
+  const candidates = manual.candidates.filter((id) => id !== replica.id);
+  state.manual = { ...manual, candidates };
+  if (candidates.length === 0) resume(step);
+}
+
+function resume(step: StepContext): void {
+  step.state.handovers.outgoing.clear(); // a later transfer of the pinned databases is not the prepared one
+  endManual(step);
+}
+
+/** Replica: gives up a failover that the master has agreed to. A request that is still unanswered stays valid. */
+export function handleAbort(step: StepContext, sender: ClusterNode): void {
+  const { manual, myself } = step.state;
+  if (myself.masterId !== sender.id || (manual.phase !== "catchingUp" && manual.phase !== "ready")) return;
+  step.log("warning", "Manual failover timed out.");
+  endManual(step);
+}

@@ -1,0 +1,39 @@
+// The AOF annotations with which a node that uses cluster-write-acks can take part in elections after a restart:
+//
+//   #ACKS:text      the last list of in-sync replicas (see server/replication/saved-ack-state.ts); empty if none
+//   #ACKED:offset   the replication offset that the preceding commands reach
+//
+// Both are in the same file as the commands, so they never describe data that a crash has lost. Unlike the count of
+// aof-position.ts, the offset is exact or too low. A node acknowledges a write only after the offset that follows it.
+import { bytesOf } from "../resp/byte-text.ts";
+
+export interface AckState {
+  readonly text: string;
+  readonly offset: number;
+}
+
+/** Redis and earlier releases reject an annotation of more than 1024 bytes. */
+export const MAX_ACK_TEXT_BYTES = 1000;
+
+/** @param previous the last state in the same file, whose lines are not repeated */
+export function ackStateLines({ text, offset }: AckState, previous: AckState | undefined): Uint8Array {
+  if (text !== previous?.text) return bytesOf(`#ACKS:${text}\r\n#ACKED:${offset}\r\n`);
+  return bytesOf(offset === previous.offset ? "" : `#ACKED:${offset}\r\n`);
+}
+
+/** Finds the last state in one file. */
+export class AckStateReader {
+  last: AckState | undefined;
+  #text: string | undefined;
+
+  /**
+   * @param annotation the text between `#` and the line feed
+   * @param isInTransaction true if the preceding commands are dropped unless their EXEC follows
+   */
+  read(annotation: string, isInTransaction: boolean): void {
+    const [, text, offset] = /^ACK(?:S:(.*)|ED:(\d{1,15}))\r$/.exec(annotation) ?? [];
+    this.#text = text ?? this.#text;
+    if (offset !== undefined && this.#text !== undefined && !isInTransaction)
+      this.last = { text: this.#text, offset: Number(offset) };
+  }
+}

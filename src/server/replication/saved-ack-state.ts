@@ -1,0 +1,59 @@
+// Carries a node's list of in-sync replicas and its offset across a crash, in the AOF (log/aof-ack-state.ts). The
+// text of the annotation is:
+//
+//   shardId durabilityId|- control record
+//
+// The shard ID voids the files of a node that has moved to another shard. The node is complete after a restart only if
+// nodes.conf still has the durability ID, because a run with other settings may have acknowledged unsynced writes.
+import { type AckState, MAX_ACK_TEXT_BYTES } from "../../log/aof-ack-state.ts";
+import type { StreamPosition } from "../../log/aof-position.ts";
+import type { Backlog } from "../../replication/backlog.ts";
+import { NO_ID } from "../../replication/history.ts";
+import { formatInSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import type { MasterStream } from "./master-stream.ts";
+import type { ReplicationState } from "./state.ts";
+
+interface SavedAckStateParts {
+  readonly backlog: Backlog;
+  readonly state: ReplicationState;
+  readonly stream: MasterStream;
+}
+
+const NO_STATE: AckState = { text: "", offset: 0 };
+
+export class SavedAckState {
+  /** True once the offset belongs to the loaded data. */
+  isRestored = false;
+  /** The last text and the values that it depends on. It is needed for every write to the AOF. */
+  #cached: { readonly inputs: readonly unknown[]; readonly text: string } | undefined;
+
+  constructor(private readonly parts: SavedAckStateParts) {}
+
+  /** Returns undefined while the offset does not match the data. */
+  current(): AckState | undefined {
+    const { backlog, state, stream } = this.parts;
+    const { cluster, inSyncReplicas, isComplete } = state;
+    if (!this.isRestored || stream.isApplying) return undefined;
+    if (cluster === undefined || inSyncReplicas === undefined || !state.hasHistory) return NO_STATE;
+    const view = cluster.state;
+    const durabilityId = (isComplete ? view.durabilityId : undefined) ?? "-";
+    const inputs = [inSyncReplicas, durabilityId, view.shardMasterOf(view.myself)?.shardId];
+    if (this.#cached?.inputs.every((input, i) => input === inputs[i]) !== true) {
+      const text = `${view.shardIdOf(view.myself)} ${durabilityId} ${formatInSyncReplicas(inSyncReplicas)}`;
+      this.#cached = { inputs, text: text.length <= MAX_ACK_TEXT_BYTES ? text : "" };
+    }
+    return { text: this.#cached.text, offset: backlog.end };
+  }
+
+  /** Adopts the list of the loaded AOF. Returns the position of that data, or undefined if the list does not apply. */
+  restore(saved: AckState | undefined): StreamPosition | undefined {
+    const { state } = this.parts;
+    const view = state.cluster?.state;
+    if (saved === undefined || view === undefined || view.options.writeAcks === 0) return undefined;
+    const [shardId, durabilityId, ...record] = saved.text.split(" ");
+    const inSyncReplicas = parseInSyncReplicas(record.join(" "));
+    if (inSyncReplicas === undefined || shardId !== view.shardIdOf(view.myself)) return undefined;
+    state.adoptSet(inSyncReplicas, durabilityId === view.durabilityId);
+    return { replId: NO_ID, offset: saved.offset };
+  }
+}
