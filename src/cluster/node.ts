@@ -120,8 +120,8 @@ export interface ClusterNode {
   /** With cluster-write-acks: what the node has last declared as a failover candidate. */
   declaration: QuorumDeclaration | undefined;
   /**
-   * The epoch in which the local node last voted for a replica of this master that had no list quorum. The master's
-   * lists of in-sync replicas are revoked until its configEpoch reaches this one.
+   * The epoch in which the local node last revoked this master's lists of in-sync replicas with a vote. The
+   * revocation lasts until the master's configEpoch reaches this epoch.
    */
   listsRevokedAtEpoch: number;
   replicationOffset: number;

@@ -13,7 +13,8 @@
 //    A replica that has not received the record still uses the previous set. Later writes are therefore
 //    committed only after `requiredAcks` members of the previous set have the record too. From then on, a
 //    replica without the record cannot have the highest offset in a group that satisfies rule 1.
-//    A promoted or restarted master may wait for other nodes instead (see `awaitReceipt`).
+//    A promoted or restarted master may wait for other nodes instead (see `awaitReceipt`). A record either adds or
+//    removes members, so that candidates with the old and the new set cannot both be elected without meeting.
 // 3. A restarted process may have lost data, so each process picks a random session ID at startup.
 //    A replica is in sync once it has received a record that lists its current session. By then, the
 //    replica has all the data that the master had when the replica connected.
@@ -179,9 +180,10 @@ export class CommitTracker {
     const present = replicas.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
     const old = this.#inSyncReplicas;
-    // Later commits depend on the members of each set, so a set of replicas that cannot commit must not be smaller.
-    if (sessions.size < requiredAcks || !mayShrink || this.#previousSets.length > 0)
-      for (const [id, session] of old.sessions) if (!sessions.has(id)) sessions.set(id, session);
+    const isGrowing = [...sessions.keys()].some((id) => !old.sessions.has(id));
+    if (sessions.size < requiredAcks || !mayShrink || isGrowing || this.#previousSets.length > 0)
+      for (const [id, session] of old.sessions)
+        if (!sessions.has(id) && id !== this.ownId()) sessions.set(id, session);
     const isSame =
       old.epoch >= this.epoch() && // an election treats a set with an older epoch as outdated
       requiredAcks === old.requiredAcks &&

@@ -46,7 +46,9 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   const master = state.masterOf(sender);
   if (master !== undefined) {
     master.votedAtMs = step.nowMs;
-    if (sender.declaration?.hasListQuorum === false) master.listsRevokedAtEpoch = state.currentEpoch;
+    // With several required acknowledgements, two list quorums may have no node in common.
+    const revokes = sender.declaration?.hasListQuorum === false || state.options.writeAcks > 1;
+    if (revokes) master.listsRevokedAtEpoch = state.currentEpoch;
     if (preferredCandidate(step, master) === undefined)
       master.votedFor = { id: sender.id, sinceMs: step.nowMs };
   }

@@ -116,9 +116,10 @@ describe("a write", () => {
     master.updateSet(1, [a]);
     master.committedOffset([a]);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
-    expect(master.updateSet(1, [b])).toBe("b");
+    expect(master.updateSet(1, [b])).toBe("ba"); // b alone must not form a quorum
     expect(master.committedOffset([b])).toBe(10);
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(false);
+    master.updateSet(1, [a, b]);
     expect(master.writes.hasEnoughReplicas(1, [a, b])).toBe(true); // replica a will receive the announcement that lists replica b
     master.gone.add(idOf("a"));
     expect(master.writes.hasEnoughReplicas(1, [b])).toBe(true);
@@ -130,7 +131,7 @@ describe("a write", () => {
     const [a, b] = [replica("a", 10), replica("b", 100)];
     master.updateSet(1, [a]);
     master.updateSet(0, [b]);
-    expect(master.updateSet(1, [b])).toBe("b");
+    expect(master.updateSet(1, [b])).toBe("ba");
     expect(master.committedOffset([b])).toBe(0); // replica a still considers itself in sync
     a.ackOffset = 20;
     expect(master.committedOffset([a, b])).toBe(100);
@@ -151,10 +152,44 @@ describe("a write", () => {
     master.writes.onPromoted({ requiredAcks: 2, epoch: 7, sessions: new Map(names) }, 100);
     master.end = 100;
     const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master and a new node
-    expect(master.updateSet(2, [d, e])).toBe("de");
+    expect(master.updateSet(2, [d, e])).toBe("debc");
     expect(master.committedOffset([d, e])).toBe(0); // replicas b and c may not know about the promotion
     const b = replica("b", 110);
     expect(master.committedOffset([d, e, b])).toBe(200);
+  });
+});
+
+describe("the set of in-sync replicas", () => {
+  test("loses a member only after the last change has settled, and while the others are known to be alive", () => {
+    const master = new Master();
+    const [a, b] = [replica("a", 10), replica("b")];
+    master.updateSet(1, [a]);
+    master.committedOffset([a]);
+    expect(master.updateSet(1, [b])).toBe("ba");
+    expect(master.updateSet(1, [b])).toBeUndefined();
+    a.ackOffset = 20;
+    master.committedOffset([a, b]);
+    expect(master.writes.nextSet(1, [b], false)).toBeUndefined();
+    expect(master.updateSet(1, [b])).toBe("b");
+  });
+
+  test("must reach every awaited node before a restarted master commits", () => {
+    const master = new Master();
+    const [a, b] = [replica("a", 50), replica("b")];
+    master.writes.awaitReceipt([idOf("a"), idOf("b")]);
+    master.updateSet(1, [a, b]);
+    expect(master.committedOffset([a, b])).toBe(0);
+    b.ackOffset = 10;
+    expect(master.committedOffset([a, b])).toBe(50);
+  });
+
+  test("must reach a replica before that replica's acknowledgements count", () => {
+    const master = new Master();
+    const a = replica("a", 9);
+    master.updateSet(1, [a]);
+    expect(master.committedOffset([a])).toBe(0);
+    a.ackOffset = 10;
+    expect(master.committedOffset([a])).toBe(10);
   });
 });
 

@@ -116,7 +116,8 @@ function countReplies(step: StepContext, master: ClusterNode, acked: AckedWrites
     competingCandidatesOf(state).every(isCleared) &&
     inSyncReplicas.filter(isCovered).length >= Math.max(1, inSyncReplicas.length - requiredAcks + 1);
   const members = [myself, ...peersToAsk(state, acked)].map(({ id }) => id);
-  const uncovered = members.filter((id) => !isCovered(id));
+  // A listed node that was forgotten still counts among the N + 1 nodes of its writes.
+  const uncovered = [...new Set([...members, ...inSyncReplicas])].filter((id) => !isCovered(id));
   const isTotal = members.every(isCleared);
   if (!isTotal && uncovered.length > requiredAcks) return { hasListQuorum };
   const missing = isTotal ? [] : uncovered.filter((id) => id !== master.id);

@@ -29,10 +29,7 @@ export function mustRecover(state: ClusterState): boolean {
 
 function peersToCompare(state: ClusterState): ClusterNode[] {
   const members = membersOf(state, state.myself, state.replication.acked?.epoch ?? 0);
-  return state
-    .peers()
-    .filter((node) => members.includes(node) || state.isPossibleCandidate(node))
-    .filter((node) => !isRedisServer(state, node));
+  return state.peers().filter((node) => members.includes(node) || state.isPossibleCandidate(node));
 }
 
 /** Advances the recovery. Called at every tick. */
@@ -46,7 +43,9 @@ export function recover(step: StepContext): void {
     if (isSuspectedOrFailed(node)) recovery.delete(node.id);
   }
   // A replaced master whose process has ended has nothing that its successor did not have too.
-  const silent = peers.filter((node) => !recovery.has(node.id) && !(isMaster(node) && node.wasLinkRefused));
+  const isExempt = (node: ClusterNode): boolean =>
+    (isMaster(node) && node.wasLinkRefused) || isRedisServer(state, node);
+  const silent = peers.filter((node) => !recovery.has(node.id) && !isExempt(node));
   const mayReply = silent.filter((node) => !isSuspectedOrFailed(node));
   if (mayReply.some(({ linkUp }) => linkUp)) return;
 
@@ -63,7 +62,7 @@ export function recover(step: StepContext): void {
   const isComplete = state.replication.acked?.isComplete === true;
   if (silent.length > 0 && !(isComplete && mayReply.every((node) => node.wasLinkRefused))) return;
   const mayHaveList = ({ id }: ClusterNode): boolean => (recovery.get(id)?.epoch ?? 0) >= 0;
-  const awaited = peers.filter((node) => mayHaveList(node) && !isBarredFromFailover(node));
+  const awaited = peers.filter((node) => mayHaveList(node) && !isBarredFromFailover(node) && !isExempt(node));
   step.do({ type: "awaitListReceipt", nodes: awaited.map(({ id }): NodeId => id) });
   endRecovery(step);
 }

@@ -13,9 +13,11 @@ import { membersOf } from "./members.ts";
 export function unblockShard(step: StepContext): void {
   const { state } = step;
   const { fence, myself, nodes, replication } = state;
-  const lost = [...(fence?.candidates ?? [])].filter(([id]) => hasFailed(nodes.get(id) ?? myself));
-  for (const [, { untilEpoch }] of lost)
-    if (untilEpoch !== Infinity) state.currentEpoch = Math.max(state.currentEpoch, untilEpoch);
+  // No epoch ends the fence of a candidate that runs an earlier release.
+  const lost = [...(fence?.candidates ?? [])].filter(
+    ([id, { untilEpoch }]) => untilEpoch !== Infinity && hasFailed(nodes.get(id) ?? myself),
+  );
+  for (const [, { untilEpoch }] of lost) state.currentEpoch = Math.max(state.currentEpoch, untilEpoch);
 
   const { acked } = replication;
   if (acked === undefined || (lost.length === 0 && replication.isBlocked !== true)) return;

@@ -14,7 +14,6 @@ import {
   killAndRestart,
   scenario,
   startCluster,
-  untilLogged,
   untilPromoted,
   whilePaused,
 } from "../steps.ts";
@@ -35,9 +34,7 @@ async function setUp(sim: Simulation, files: Directives, restartsVoters = false)
   const heals = [cut(sim, [isolated], rest), cut(sim, rest, [isolated])];
   await master.must("CLIENT", "KILL", "TYPE", "replica");
   await cluster.retry(interim, "CLUSTER", "REPLICATE", master.id);
-  await sim.sleep(2500);
-  await interim.must("CLUSTER", "FAILOVER");
-  await untilPromoted(sim, interim);
+  await untilPromoted(sim, interim); // the master has lost its only in-sync replica
   await sim.sleep(2500);
   await cluster.retry(interim, "SET", "b", "new");
   await whilePaused(interim, async () => {
@@ -66,9 +63,12 @@ for (const [name, files] of Object.entries({ "with an AOF": WITH_AOF, "without a
       expect(await cluster.retry(interim, "GET", "b")).toBe("new");
     });
 
-  scenario(`the outdated replica warns if a master ${name} asks it to take over`, async (sim) => {
-    const { master, isolated } = await setUp(sim, files);
+  scenario(`the write survives the restart of the master ${name}`, async (sim) => {
+    const { master, isolated, interim } = await setUp(sim, files);
     master.start();
-    await untilLogged(sim, isolated, "this replica has missed a configEpoch");
+    await sim.until("the write is served", async () =>
+      (await Promise.all([master, interim].map((server) => server.call("GET", "b")))).includes("new"),
+    );
+    expect(isolated.isMaster).toBe(false);
   });
 }

@@ -1,10 +1,10 @@
 // Scenarios for `cluster-write-acks` with a replica that wins an election and is partitioned before any node
-// learns of the result. The winner takes the slots whenever it returns. Until then the old master must not
-// acknowledge writes through its other replicas, because those writes would be lost.
+// learns of the result. The old master must not acknowledge writes through its other replicas while the winner's
+// claim could still take the slots, because those writes would be lost.
 //
 // The protocol prevents this by fencing. Before an election, the candidate asks its siblings (the other
 // replicas of its master) for their offsets. A sibling that has replied is fenced: it stops acknowledging the
-// old master's writes until it knows the outcome of the election.
+// old master's writes until it knows the outcome of the election, or a later election has overruled it.
 import { describe, expect } from "bun:test";
 import { competingCandidatesOf } from "../../../../src/cluster/failover/write-acks/fencing.ts";
 import { variants } from "../../../support/repetitions.ts";
@@ -56,7 +56,7 @@ async function expectMaster(bed: Testbed, writer: SetWriter, name: string): Prom
 describe.each(["failed", "manual"] as const)("the isolated winner of a failover (%s)", (how) => {
   for (const isRestarted of variants([false, true], how === "failed" ? 1 : 0))
     bedScenario(
-      `has every acknowledged write when it returns (sibling restarted: ${isRestarted})`,
+      `is overruled by the other two nodes, and returns as a replica (sibling restarted: ${isRestarted})`,
       TWO_REPLICAS,
       async (bed) => {
         const { writer, candidate, siblings } = await untilVoted(bed, how);
@@ -66,9 +66,9 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
         expect(bed.isMaster(candidate)).toBe(true);
         if (isRestarted) bed.server(siblings[0]).losePower();
         bed.restart(siblings[0]);
-        await bed.sim.sleep(LONG_MS);
+        await writer.untilAcked(LONG_MS);
         bed.heal();
-        await expectMaster(bed, writer, candidate);
+        await expectMaster(bed, writer, siblings[0]);
       },
     );
 
@@ -98,14 +98,11 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
 });
 
 describe("a candidate that crashes before it wins", () => {
+  /** Returns before the candidate is flagged FAIL. */
   async function crashCandidate(bed: Testbed): Promise<SetWriter> {
     const { writer } = await untilVoted(bed, "manual");
     bed.kill("r0a");
-    await bed.sim.sleep(LONG_MS);
-    const ackCount = writer.acked.length;
-    await bed.sim.sleep(1000);
-    expect(writer.acked).toHaveLength(ackCount);
-    expect(bed.logged("r0b", "may have taken over")).toHaveLength(1);
+    expect(competingCandidatesOf(bed.state("r0b"))).toEqual([bed.server("r0a").id]);
     return writer;
   }
 
@@ -113,6 +110,12 @@ describe("a candidate that crashes before it wins", () => {
     const writer = await crashCandidate(bed);
     bed.restart("r0a");
     await expectMaster(bed, writer, "m0");
+  });
+
+  bedScenario("is overruled by its sibling if it stays down", TWO_REPLICAS, async (bed) => {
+    const writer = await crashCandidate(bed);
+    expect(await writer.untilAcked(LONG_MS)).toBe("r0b");
+    expect(["m0", "r0b"].map((name) => bed.state(name).fence)).toEqual([undefined, undefined]);
   });
 
   bedScenario("no longer fences its sibling once cluster-write-acks is 0", TWO_REPLICAS, async (bed) => {
@@ -128,17 +131,15 @@ describe("a candidate that crashes before it wins", () => {
   });
 });
 
-describe("a candidate that the master has removed from its in-sync replicas", () => {
+describe("a candidate that has failed", () => {
   bedScenario("lets its sibling take over after it restarts", TWO_REPLICAS, async (bed) => {
     const { writer } = await untilVoted(bed, "manual");
     bed.kill("r0a");
-    await bed.sim.sleep(11_000); // m0 resumes writes
     bed.kill("m0");
-    await bed.sim.sleep(4000);
-    expect(bed.state("r0b").replication.acked?.inSyncReplicas).toEqual([bed.server("r0b").id]);
+    await bed.sim.sleep(LONG_MS);
     expect(bed.state("r0b").election.phase).toBe("delayed");
-    bed.restart("r0a");
-    await bed.until(() => bed.isMaster("r0b"), 2000);
+    bed.restart("r0a", "m0");
+    await bed.until(() => bed.isMaster("r0b"), 4000);
     await writer.verify("r0b");
   });
 
@@ -160,7 +161,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
 });
 
 bedScenario(
-  "a replica that is not yet in sync cannot complete a manual failover without its sibling's reply",
+  "a replica that is not yet in sync needs the reply of its sibling or its master for a manual failover",
   TWO_REPLICAS,
   async (bed) => {
     await SetWriter.start(bed);
@@ -177,13 +178,16 @@ bedScenario(
     bed.cut("r0a", "r0b");
     await replica.must("CONFIG", "SET", "masteruser", "", "masterauth", "");
     await bed.until(() => bed.state("r0a").manual.phase === "ready", 4000);
+    bed.cut("r0a", "m0");
     await bed.sim.sleep(1000);
     expect(bed.isMaster("r0a")).toBe(false);
+    bed.heal();
+    await bed.until(() => bed.isMaster("r0a"), 1000);
   },
 );
 
 bedScenario(
-  "a sibling that replied to two isolated winners acknowledges no write of the earlier winner",
+  "no write is lost when the later of two isolated winners returns",
   withAcks(2, [3, 0, 0]),
   async (bed) => {
     const writer = await SetWriter.start(bed);
@@ -194,19 +198,20 @@ bedScenario(
       await bed.until(() => bed.isMaster(name), 100);
       return name;
     };
-    const [earlier, later] = [await winInIsolation(), await winInIsolation()];
+    await winInIsolation();
+    const later = await winInIsolation();
     bed.server(later).losePower(); // its unsent messages are lost too
-    const ackCount = writer.acked.length;
     bed.heal();
     bed.restart("m0");
-    await bed.sim.sleep(LONG_MS);
-    expect(bed.masterOf("m0")).toBe(earlier);
-    expect(writer.acked).toHaveLength(ackCount);
+    await writer.untilAcked(LONG_MS);
+    bed.restart(later);
+    await bed.untilAgreed(LONG_MS);
+    await writer.untilAcked(LONG_MS);
   },
 );
 
 bedScenario(
-  "a sibling that wins a later election has every write that the isolated first winner acknowledged",
+  "a sibling does not win a later election while the isolated first winner may acknowledge writes",
   TWO_REPLICAS,
   async (bed) => {
     const { writer, candidate, siblings } = await untilVoted(bed, "failed");
@@ -217,9 +222,10 @@ bedScenario(
     // A newer epoch makes the sibling restart its election, so that it is still a candidate when the masters
     // may vote again.
     await bed.must("m1", "CLUSTER BUMPEPOCH");
-    await bed.until(() => bed.isMaster(siblings[0]), LONG_MS);
+    await bed.sim.sleep(LONG_MS);
+    expect(bed.isMaster(siblings[0])).toBe(false);
     bed.heal();
-    await expectMaster(bed, writer, siblings[0]);
+    await expectMaster(bed, writer, candidate);
   },
 );
 
@@ -266,7 +272,6 @@ bedScenario(
   async (bed) => {
     await untilVoted(bed, "manual");
     bed.kill("r0a");
-    await bed.sim.sleep(11_000);
     await bed.forceClaim("m1", 0, 5460); // all slots of m0
     await bed.until(() => bed.masterOf("r0b") === "m1", 5000);
     expect(competingCandidatesOf(bed.state("r0b"))).toEqual([bed.server("r0a").id]);

@@ -61,7 +61,8 @@ for (const [acks, variant] of [
     await cluster.retry(added, "CLUSTER", "REPLICATE", master.id);
     for (const next of [siblings[0]!, master]) {
       await sim.sleep(2500);
-      await next.must("CLUSTER", "FAILOVER");
+      // A shard that is blocked by the isolated replica fails over by itself.
+      if (!next.isMaster) await next.must("CLUSTER", "FAILOVER");
       await untilPromoted(sim, next);
     }
     await cluster.retry(master, "SET", "b", "new");
@@ -72,17 +73,21 @@ for (const [acks, variant] of [
     await sim.sleep(CONFIG_SAVED_MS);
     for (const voter of voters) await killAndRestart(sim, voter);
     for (const { process } of siblings) process!.isPaused = true;
-    // Without an unlisted replica, only the candidate's own check is left.
-    if (acks > 1) for (const voter of voters) await voter.must("CLUSTER", "FORGET", added.id);
     master.losePower();
     await sim.sleep(3000);
     for (const heal of heals) heal();
     await sim.sleep(4000);
     expect(isolated.isMaster).toBe(false);
-    siblings[0]!.process!.isPaused = false;
-    await untilPromoted(sim, siblings[0]!);
+    for (const { process } of siblings) process!.isPaused = false;
+    await sim.until("a sibling is promoted", () => siblings.some(({ isMaster }) => isMaster));
     await cluster.retry(master.start(), "PING");
-    expect(await cluster.retry(siblings[0]!, "GET", "b")).toBe("new");
+    expect(
+      await cluster.retry(
+        siblings.find(({ isMaster }) => isMaster)!,
+        "GET",
+        "b",
+      ),
+    ).toBe("new");
   });
 
 scenario(
@@ -152,7 +157,7 @@ for (const remedy of ["start", "forget"])
       const heal = await missEpoch(sim, master, replica, voters[0]);
       await sim.sleep(CONFIG_SAVED_MS);
       master.losePower();
-      await untilLogged(sim, voters[0], `node ${missing.name} may have later acknowledged writes`);
+      await untilLogged(sim, replica, "acknowledged writes may be only on replicas that do not reply");
       heal();
       await start(sim, master);
       if (remedy === "start") missing.start();

@@ -96,22 +96,19 @@ scenario(
   },
 );
 
-scenario(
-  "after a replica is replaced, writes fail with NOREPLICAS until the old replica is forgotten",
-  async (sim) => {
-    const { cluster, master, replica } = await setUp(sim);
-    replica.kill();
-    const successor = await cluster.startServer();
-    await successor.must("CLUSTER", "MEET", master.host, PORT);
-    await cluster.retry(successor, "CLUSTER", "REPLICATE", master.id);
-    await sim.until("the new replica is online", async () =>
-      String(await master.call("INFO", "replication")).includes("state=online"),
-    );
-    await sim.until("writes are rejected", async () => (await master.call("SET", "x", 2)) === NO_REPLICAS);
-    await master.must("CLUSTER", "FORGET", replica.id);
-    await cluster.retry(master, "SET", "x", 3);
-  },
-);
+scenario("a new replica takes over if the only in-sync replica is lost, and writes resume", async (sim) => {
+  const { cluster, master, replica } = await setUp(sim);
+  replica.kill();
+  const successor = await cluster.startServer();
+  await successor.must("CLUSTER", "MEET", master.host, PORT);
+  await cluster.retry(successor, "CLUSTER", "REPLICATE", master.id);
+  await sim.until("the new replica is online", async () =>
+    String(await master.call("INFO", "replication")).includes("state=online"),
+  );
+  await sim.until("writes are rejected", async () => (await master.call("SET", "x", 2)) === NO_REPLICAS);
+  await untilPromoted(sim, successor);
+  expect(await cluster.retry(successor, "INCR", "x")).toBe(2);
+});
 
 for (const [how, ms] of [
   ["briefly", 0],
