@@ -28,6 +28,10 @@ export class Route {
   #cuts = 0;
   #onHeal: (() => void)[] = [];
 
+  get isCut(): boolean {
+    return this.#cuts > 0;
+  }
+
   /** Blocks the route until the returned function is called. */
   cut(): () => void {
     this.#cuts++;
@@ -102,6 +106,11 @@ export class Socket implements RawSocket<unknown> {
 
   get hasBytesInTransit(): boolean {
     return this.#inTransit.length > 0;
+  }
+
+  /** True between `silence` and the end of that silence. */
+  get isSilenced(): boolean {
+    return this.#ownRoute.isCut;
   }
 
   get remotePort(): number {

@@ -30,6 +30,8 @@ export class Server {
   starts = 0;
   /** True while an injected disk fault may make the node exit or refuse to start. */
   mayFailOnDisk = false;
+  /** Called just before a process ends for any reason, while its node and its disk are still unchanged. */
+  readonly exitListeners = new Set<() => void>();
   readonly #connections: Connections;
   /** See `startEmptyNode`. */
   #emptyNode: Server | undefined;
@@ -160,6 +162,7 @@ export class Server {
   #exit(): void {
     const { process, node } = this;
     if (process?.isAlive !== true) return;
+    for (const listener of this.exitListeners) listener();
     process.isAlive = false;
     this.node = undefined;
     process.within(() => {
