@@ -39,6 +39,9 @@ export class SimulatedDisk implements FileSystem {
   readonly #handles = new Map<number, Handle>();
   #nextDescriptor = FIRST_DESCRIPTOR;
 
+  /** Called inside the calling process before each fsync. It may stall or kill that process. */
+  beforeSync: () => void = () => {};
+
   constructor(private readonly environment: DiskEnvironment) {}
 
   /**
@@ -62,6 +65,7 @@ export class SimulatedDisk implements FileSystem {
       return handle.holdsLock;
     },
     beginSync: (file: number): { wait(maxWaitMs: number): boolean } => {
+      this.beforeSync();
       const handle = this.#handle(file, "fdatasync");
       const finish = handle.volume.beginSync(handle, "fdatasync");
       const endsAtMs = this.environment.nowMs() + handle.volume.fsyncMs;
@@ -148,6 +152,7 @@ export class SimulatedDisk implements FileSystem {
   }
 
   fsyncSync(file: number, syscall = "fsync"): void {
+    this.beforeSync();
     const handle = this.#handle(file, syscall);
     const finish = handle.volume.beginSync(handle, syscall);
     this.#block(handle.volume.fsyncMs);
@@ -159,6 +164,7 @@ export class SimulatedDisk implements FileSystem {
   }
 
   fsync(file: number, done: Callback, syscall = "fsync"): void {
+    this.beforeSync();
     const handle = this.#handle(file, syscall);
     const finish = handle.volume.beginSync(handle, syscall);
     handle.volume.inBackground(handle.volume.fsyncMs, () => done(finish()));
@@ -267,6 +273,7 @@ export class SimulatedDisk implements FileSystem {
 
   /** Normalizes a path and finds its volume. A relative path starts at the root of the current machine. */
   #tryLocate(name: string): { readonly volume: Volume; readonly path: string } | undefined {
+    if (this.environment.isCallerKilled?.() === true) return undefined;
     const path = name.startsWith("/")
       ? posix.resolve(name)
       : posix.resolve(this.environment.currentRoot() ?? "/", name);

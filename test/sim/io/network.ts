@@ -118,6 +118,7 @@ export class Socket implements RawSocket<unknown> {
   }
 
   write(bytes: Uint8Array, from: number, length: number): number {
+    if (!this.isClosed && !this.#hasSentFin) this.network.beforeSend(this);
     if (this.isClosed || this.#hasSentFin) return -1;
     const { random } = this.network;
     const count = Math.max(0, Math.min(length, this.#route.bufferBytes - this.#bufferedBytes));
@@ -259,6 +260,8 @@ export class Network implements Transport {
   readonly sockets = new Set<Socket>();
   /** Called with every segment that arrives. */
   onBytes: (bytes: Uint8Array) => void = () => {};
+  /** Called inside the sending process before each write to a socket. It may stall or kill that process. */
+  beforeSend: (socket: Socket) => void = () => {};
   /**
    * The current address of each machine that has moved. Change it only while the machine runs no process.
    * Routes and disks still refer to the machine by its first address.

@@ -42,6 +42,8 @@ export class Scheduler {
 export class Process {
   localMs: number;
   isAlive = true;
+  /** True if the process was killed inside a system call. The rest of its callback still runs, without any effect. */
+  wasKilledInCall = false;
   /** Time that passes with each reading of the clock. A higher value simulates a slower CPU. */
   readingMs = READING_MS;
   /** Extra time that each event-loop iteration takes. */
@@ -145,7 +147,11 @@ export class Process {
   #runAll(callbacks: readonly (() => void)[]): void {
     for (const run of callbacks) {
       if (!this.isAlive) return;
-      run();
+      try {
+        run();
+      } catch (error) {
+        if (!this.wasKilledInCall) throw error;
+      }
       drainMicrotasks(); // promise callbacks belong to the process that resolved the promise
     }
   }

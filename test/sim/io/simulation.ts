@@ -87,6 +87,7 @@ export class Simulation {
       },
       block: (ms) => void scheduler.current!.spend(ms),
       currentRoot: () => rootOf(scheduler.current!.host),
+      isCallerKilled: () => scheduler.current?.wasKilledInCall === true,
     });
   }
 
@@ -213,7 +214,7 @@ export class Simulation {
     const realWrite = Log.prototype.write;
     Log.prototype.write = (level, text) => {
       const process = scheduler.current!;
-      if (level === "debug") return;
+      if (level === "debug" || process.wasKilledInCall) return;
       this.note(`${nameOf(process.host)} ${text}`);
       this.onLog(process.host, text);
       process.localMs += Number(COMPUTING.exec(text)?.[1] ?? 0);

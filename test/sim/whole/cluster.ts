@@ -54,7 +54,8 @@ export class Cluster {
   readonly shards: Shard[] = [];
   #lastNumber = 0;
 
-  private constructor(
+  /** Creates a cluster without servers, for a scenario that forms it by itself. */
+  constructor(
     readonly sim: Simulation,
     private readonly directives: Directives,
   ) {}

@@ -159,6 +159,12 @@ export class Server {
     this.volume.losePower();
   }
 
+  /** Like `kill` or `losePower`, for a hook that runs inside a system call of this server's process. */
+  endInCall(how: "kill" | "losePower"): void {
+    this[how]();
+    this.process!.wasKilledInCall = true;
+  }
+
   #exit(): void {
     const { process, node } = this;
     if (process?.isAlive !== true) return;

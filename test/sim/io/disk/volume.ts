@@ -19,6 +19,8 @@ export interface DiskEnvironment {
   block(ms: number): void;
   /** Returns the mount point of the machine whose code is running. */
   readonly currentRoot: () => string | undefined;
+  /** True if the running code belongs to a process that was killed inside a call. No path exists for such code. */
+  readonly isCallerKilled?: () => boolean;
 }
 
 /** An open file or directory. */

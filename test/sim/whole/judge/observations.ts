@@ -40,3 +40,7 @@ export function newestClaimant(cluster: Cluster, slot: number): Server | undefin
   const claimants = cluster.servers.filter((server) => claims(server, slot));
   return claimants.toSorted((a, b) => configEpochOf(b) - configEpochOf(a))[0];
 }
+
+/** Returns the ID of the slot's owner in the server's view. */
+export const ownerIdOf = ({ node }: Server, slot: number): string | undefined =>
+  node?.cluster?.state.slots.owner(slot)?.id;

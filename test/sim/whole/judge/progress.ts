@@ -59,15 +59,16 @@ export class Progress {
     const { cluster } = this;
     const owner = newestClaimant(cluster, this.probe.slot) ?? this.#owner;
     if (owner === undefined || !this.#mustServe(cluster.shardOf(owner), group)) return false;
-    // The cluster is down while any shard is, and an election needs the votes of most masters.
+    // An election needs the votes of most masters. By default, the cluster is also down while any shard is.
+    const needsAllShards = owner.directives["cluster-require-full-coverage"] !== "no";
     let [shardCount, voterCount] = [0, 0];
     for (const shard of cluster.shards) {
       const master = this.#workingMaster(shard, group);
       if (master !== undefined && !hasSlots(master)) continue;
       shardCount++;
-      if (master !== undefined) voterCount++;
+      if (master !== undefined || shard.every((server) => group.includes(server))) voterCount++;
       const hasHealthyMaster = master !== undefined && this.health.isHealthy(master);
-      if (!hasHealthyMaster && !this.#mustServe(shard, group)) return false;
+      if (needsAllShards && !hasHealthyMaster && !this.#mustServe(shard, group)) return false;
     }
     return voterCount > shardCount / 2;
   }

@@ -1,0 +1,68 @@
+// `bun run simulate exhaustive`: runs the sweeps, and prints each failure and a summary. options.ts has the usage.
+//
+// The first sweep runs every sequence of events on one shard (events.ts, pruning.ts). The second sweep injects a
+// fault before every step of an operation (operations.ts, step-run.ts).
+import { describeFailure, type Job, runJob } from "./jobs.ts";
+import { type Options, parseOptions, USAGE } from "./options.ts";
+import { type Part, planParts } from "./plan.ts";
+import { Pool } from "./pool.ts";
+
+/** A progress line follows each time that this many runs of a part have ended. */
+const PROGRESS_EVERY = 1000;
+
+/** Returns the number of failures. */
+function repeatRun(job: Job): number {
+  const outcome = runJob(job, (lines) => console.log(lines.join("\n")));
+  console.log(outcome.problems.length === 0 ? `passed ${outcome.words}` : describeFailure(outcome));
+  return Math.min(1, outcome.problems.length);
+}
+
+/** Returns the number of failures. */
+async function runPart(pool: Pool, part: Part): Promise<number> {
+  const startedAtMs = performance.now();
+  let [runCount, failureCount] = [0, 0];
+  const status = (): string =>
+    `${part.name}: ${runCount} runs in ${((performance.now() - startedAtMs) / 1000).toFixed(0)} s, ${failureCount} failed`;
+  await pool.run(part, (outcome, queuedCount) => {
+    if (outcome.problems.length > 0) {
+      failureCount++;
+      console.log(describeFailure(outcome));
+    }
+    if (++runCount % PROGRESS_EVERY === 0) console.log(`${status()} so far, ${queuedCount} queued`);
+  });
+  console.log(status());
+  return failureCount;
+}
+
+/** Returns the number of failures. */
+async function runSweeps({ selection, workerCount }: Options): Promise<number> {
+  const parts = planParts(selection);
+  if (parts.length === 0) exitWithUsage("no sweep matches these options");
+  console.log(`seed ${selection.seed}`);
+  const pool = new Pool(workerCount);
+  let failureCount = 0;
+  try {
+    for (const part of parts) failureCount += await runPart(pool, part);
+  } finally {
+    pool.stop();
+  }
+  console.log(failureCount === 0 ? "all runs passed" : `${failureCount} runs failed`);
+  return failureCount;
+}
+
+function exitWithUsage(problem: string): never {
+  console.error(`${problem}\n\n${USAGE}`);
+  process.exit(2);
+}
+
+function readOptions(): Options {
+  try {
+    return parseOptions(process.argv.slice(3));
+  } catch (error) {
+    return exitWithUsage((error as Error).message);
+  }
+}
+
+const options = readOptions();
+const failureCount = options.single === undefined ? await runSweeps(options) : repeatRun(options.single);
+process.exitCode = failureCount === 0 ? 0 : 1;

@@ -1,0 +1,92 @@
+// One run of the second sweep: an operation, with one fault before one of its steps.
+//
+// A step is an fsync, or a write to a socket that leads to another node. The steps are numbered from the start of the
+// operation until the new owner has acknowledged a write and all nodes follow it. A run without a fault lists them.
+// A run with the same seed is identical up to its fault, so a number means the same step in both.
+import { nameOf, type Simulation } from "../../io/simulation.ts";
+import { PORT } from "../connection.ts";
+import { newestClaimant } from "../judge/observations.ts";
+import type { Server } from "../server.ts";
+import type { Configuration } from "./configurations.ts";
+import { JudgedCluster, LONG_WAIT_MS, SLOT } from "./judged-cluster.ts";
+import { type Operation, OPERATIONS } from "./operations.ts";
+
+export const STEP_FAULTS = ["stall", "kill", "power"] as const;
+export type StepFault = (typeof STEP_FAULTS)[number];
+
+/** A stall lasts this much longer than the progress bound, and so longer than every timeout of an operation. */
+const STALL_MARGIN_MS = 1000;
+const OPERATION_MS = 30_000;
+
+export interface Step {
+  readonly words: string;
+  /** The faults that the sweep injects before this step. */
+  readonly faults: readonly StepFault[];
+}
+
+export interface StepRun {
+  readonly configuration: Configuration;
+  readonly operation: Operation;
+  /** Default: no fault. */
+  readonly fault?: { readonly kind: StepFault; readonly step: number };
+}
+
+/** @param steps receives the steps up to the fault */
+export async function runOperation(
+  sim: Simulation,
+  run: StepRun,
+  problems: string[],
+  steps: Step[],
+): Promise<void> {
+  const { configuration, fault } = run;
+  const operation = OPERATIONS[run.operation];
+  const judged = await JudgedCluster.start(sim, configuration, operation.shardSizes, problems);
+  const { cluster, judge } = judged;
+  const { probe } = judge;
+  const stallMs = judge.progress.boundMs + STALL_MARGIN_MS;
+  let isCounting = true;
+
+  const onStep = (what: string): void => {
+    const server = cluster.servers.find(({ process }) => process === sim.scheduler.current);
+    if (!isCounting || server?.isRunning !== true) return;
+    // Asynchronous replication may lose what a failing master has acknowledged.
+    const isExempt = configuration === "default" && probe.hasSentTo(server.process!);
+    // A power cut matters most where it discards unsynced data.
+    const faults = STEP_FAULTS.filter((kind) => !isExempt && (kind !== "power" || what === "an fsync"));
+    steps.push({ words: `${server.name} before ${what}`, faults });
+    if (steps.length - 1 !== fault?.step) return;
+    isCounting = false;
+    sim.note(`* fault: ${fault.kind} of ${server.name} before ${what}`);
+    inject(server, fault.kind, stallMs);
+  };
+  sim.disk.beforeSync = () => onStep("an fsync");
+  sim.network.beforeSend = ({ peer, localPort, remotePort }) => {
+    if (!isCounting || peer.process === sim.driver) return;
+    const kind =
+      localPort === PORT || remotePort === PORT ? "replication or migration data" : "a bus message";
+    onStep(`it sends ${kind} to ${nameOf(peer.process.host)}`);
+  };
+
+  sim.note(`* begin ${operation.words}`);
+  probe.send();
+  void operation.begin(cluster.shards);
+  const first = cluster.servers[0]!;
+  const hasMoved = (): boolean => (newestClaimant(cluster, SLOT) ?? first) !== first;
+  const hasConverged = (): boolean =>
+    probe.newestAcked!.server !== first && judged.convergenceProblem() === undefined;
+  await sim.until("the slot has a new owner", () => !isCounting || hasMoved(), OPERATION_MS, 5);
+  // The delay leaves time for the steps that follow a promotion, before the probe makes the new master exempt.
+  await sim.sleep(20);
+  probe.send();
+  await sim.until("all nodes follow the new owner", () => !isCounting || hasConverged(), OPERATION_MS, 5);
+  if (fault !== undefined && isCounting) throw new Error(`the operation has only ${steps.length} steps`);
+  isCounting = false;
+  if (fault !== undefined) await sim.sleep(fault.kind === "stall" ? stallMs : LONG_WAIT_MS);
+  await judged.finish();
+}
+
+/** Runs inside a system call of the server's process. */
+function inject(server: Server, kind: StepFault, stallMs: number): void {
+  if (kind === "stall") server.process!.spend(stallMs);
+  else server.endInCall(kind === "kill" ? "kill" : "losePower");
+}
