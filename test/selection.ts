@@ -12,6 +12,7 @@ export const SELECTED: readonly string[] = [
   "sim/failover.test.ts",
   "sim/sentinel/",
   "sim/solo.test.ts",
+  "sim/whole/judge/",
   "sim/whole/scenarios/aof-recovery.test.ts",
   "sim/whole/scenarios/atomic-migration.test.ts",
   "sim/whole/scenarios/replica-promotion.test.ts",

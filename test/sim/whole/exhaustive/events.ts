@@ -27,8 +27,7 @@ export const nodeOf = (event: Event) => event.split(":")[1] as NodeName | undefi
 export const isFault = (event: Event): boolean => FAULTS.some((action) => action === actionOf(event));
 export const isRepair = (event: Event): boolean => REPAIRS.some((action) => action === actionOf(event));
 
-export const serverOf = ({ cluster }: JudgedCluster, node: NodeName): Server =>
-  cluster.shards[0]![NODES.indexOf(node)]!;
+export const serverOf = ({ nodes }: JudgedCluster, node: NodeName): Server => nodes[NODES.indexOf(node)]!;
 
 export const isAwake = ({ isRunning, process }: Server): boolean => isRunning && !process!.isPaused;
 

@@ -28,6 +28,8 @@ const DIRECTIVES = {
 };
 
 export class JudgedCluster {
+  /** The nodes of the judged shard, in the order of their names in events. The first was the master at the start. */
+  nodes: readonly Server[];
   /** The function that reconnects each server that is cut off. */
   readonly #heals = new Map<Server, () => void>();
 
@@ -35,7 +37,9 @@ export class JudgedCluster {
     readonly cluster: Cluster,
     readonly judge: Judge,
     private readonly problems: string[],
-  ) {}
+  ) {
+    this.nodes = cluster.shards[0]!;
+  }
 
   /**
    * @param shardSizes the number of nodes in each shard
@@ -57,6 +61,21 @@ export class JudgedCluster {
     const judged = new JudgedCluster(cluster, judge, problems);
     await untilSolved(sim, RECOVERY_MS, async () => judged.convergenceProblem());
     return judged;
+  }
+
+  /** Call after `finish`. Waits for a steady state, and renames the nodes so that the current master is the first. */
+  async prepareReuse(): Promise<void> {
+    const { sim, shards } = this.cluster;
+    // Failure reports and votes expire after twice the node timeout.
+    await sim.sleep(2 * NODE_TIMEOUT_MS);
+    const shard = shards[0]!;
+    const master = newestClaimant(this.cluster, SLOT)!;
+    const [a, b] = shard.filter((server) => server !== master) as [Server, Server];
+    // Node IDs break ties between candidates, so keep their order.
+    this.nodes = a.id < b.id === shard[1]!.id < shard[2]!.id ? [master, a, b] : [master, b, a];
+    sim.note(
+      `* the next sequence begins; its n1, n2 and n3 are ${this.nodes.map(({ name }) => name).join(", ")}`,
+    );
   }
 
   isCutOff(server: Server): boolean {
@@ -111,7 +130,7 @@ export class JudgedCluster {
       RECOVERY_MS,
       async () => this.convergenceProblem() ?? (await cluster.healthProblem()),
     ).catch((error: Error) => this.problems.push(`no recovery: ${error.message}`));
-    await judge.finish();
+    await judge.verify();
   }
 }
 

@@ -2,19 +2,20 @@
 //
 // The first sweep runs every sequence of events on one shard (events.ts, pruning.ts). The second sweep injects a
 // fault before every step of an operation (operations.ts, step-run.ts).
-import { describeFailure, type Job, runJob } from "./jobs.ts";
+import type { Job } from "./jobs.ts";
 import { type Options, parseOptions, USAGE } from "./options.ts";
 import { type Part, planParts } from "./plan.ts";
 import { Pool } from "./pool.ts";
+import { runJob } from "./run-job.ts";
 
 /** A progress line follows each time that this many runs of a part have ended. */
 const PROGRESS_EVERY = 1000;
 
 /** Returns the number of failures. */
 function repeatRun(job: Job): number {
-  const outcome = runJob(job, (lines) => console.log(lines.join("\n")));
-  console.log(outcome.problems.length === 0 ? `passed ${outcome.words}` : describeFailure(outcome));
-  return Math.min(1, outcome.problems.length);
+  const { failures } = runJob(job, (lines) => console.log(lines.join("\n")));
+  console.log(failures[0] ?? "the run passed");
+  return failures.length;
 }
 
 /** Returns the number of failures. */
@@ -24,11 +25,11 @@ async function runPart(pool: Pool, part: Part): Promise<number> {
   const status = (): string =>
     `${part.name}: ${runCount} runs in ${((performance.now() - startedAtMs) / 1000).toFixed(0)} s, ${failureCount} failed`;
   await pool.run(part, (outcome, queuedCount) => {
-    if (outcome.problems.length > 0) {
-      failureCount++;
-      console.log(describeFailure(outcome));
-    }
-    if (++runCount % PROGRESS_EVERY === 0) console.log(`${status()} so far, ${queuedCount} queued`);
+    for (const failure of outcome.failures) console.log(failure);
+    failureCount += outcome.failures.length;
+    runCount += outcome.runCount;
+    if (runCount % PROGRESS_EVERY < outcome.runCount)
+      console.log(`${status()} so far, ${queuedCount} jobs queued`);
   });
   console.log(status());
   return failureCount;

@@ -16,12 +16,13 @@ export const USAGE = `usage: bun run simulate exhaustive [options]
   --prefix EVENTS       only the sequences that begin with these events, such as freeze:n2,long
   --operation NAME      only the steps of this operation: ${Object.keys(OPERATIONS).join(", ")}
   --sample N            only N random runs of each sweep, configuration and operation
+  --isolate             form a new cluster for every sequence, which takes about twice as long
   --seed N              default: a fresh seed
   --workers N           default: 2
 
 These options repeat one run, and print its whole log:
 
-  --sequence EVENTS
+  --sequence EVENTS                    a slash separates sequences that run on the same cluster
   --operation NAME --fault KIND:STEP   KIND is ${STEP_FAULTS.join(", ")}; or --fault none`;
 
 export interface Options {
@@ -64,7 +65,8 @@ export function parseOptions(args: string[]): Options {
     "fault",
   ];
   const options = Object.fromEntries(names.map((name) => [name, { type: "string" } as const]));
-  const { values } = parseArgs({ args, options });
+  const parsed = parseArgs({ args, options: { ...options, isolate: { type: "boolean" } } }).values;
+  const values = parsed as Readonly<Record<string, string | undefined>>;
   const operation = optional(values["operation"], (text) =>
     oneOf(Object.keys(OPERATIONS) as Operation[], text),
   );
@@ -80,22 +82,32 @@ export function parseOptions(args: string[]): Options {
     sample: optional(values["sample"], (text) => integer(text, 1)),
     operation,
     prefix,
+    isolates: parsed.isolate,
   };
-  const single = singleJob(selection, optional(values["sequence"], eventsOf), values["fault"]);
+  const single = singleJob(selection, values["sequence"]?.split("/").map(eventsOf), values["fault"]);
   return { selection, workerCount: integer(values["workers"] ?? "2", 1), single };
 }
 
 function singleJob(
   selection: Selection,
-  events: Event[] | undefined,
+  sequences: Event[][] | undefined,
   fault: string | undefined,
 ): Job | undefined {
   const { seed, configuration = "always", operation, depth } = selection;
-  if (events !== undefined)
-    return { sweep: "sequences", seed, configuration, depth: depth ?? events.length, events };
+  if (sequences !== undefined) {
+    const events = sequences.at(-1)!;
+    return {
+      kind: "sequence",
+      seed,
+      configuration,
+      depth: depth ?? events.length,
+      events,
+      earlier: sequences.slice(0, -1),
+    };
+  }
   if (fault === undefined) return undefined;
   if (operation === undefined) throw new Error("--fault needs --operation");
-  const job = { sweep: "steps", seed, configuration, operation } as const;
+  const job = { kind: "step", seed, configuration, operation } as const;
   const [kind = "", step = ""] = fault.split(":");
   return fault === "none" ? job : { ...job, fault: { kind: oneOf(STEP_FAULTS, kind), step: integer(step) } };
 }

@@ -11,7 +11,7 @@ const DEPTHS: Partial<Record<Configuration, number>> = { always: 4, everysec: 3,
 /** Narrows the sweeps. By default, everything runs. */
 export interface Selection {
   readonly seed: number;
-  readonly sweep?: Job["sweep"] | undefined;
+  readonly sweep?: "sequences" | "steps" | undefined;
   readonly configuration?: Configuration | undefined;
   readonly operation?: Operation | undefined;
   readonly depth?: number | undefined;
@@ -19,6 +19,8 @@ export interface Selection {
   readonly prefix?: readonly Event[] | undefined;
   /** The number of random runs in each part. */
   readonly sample?: number | undefined;
+  /** True to form a new cluster for every sequence. */
+  readonly isolates?: boolean | undefined;
 }
 
 /** One sweep in one configuration, and for the second sweep with one operation. */
@@ -37,13 +39,13 @@ export function planParts(selection: Selection): Part[] {
 }
 
 function sequenceParts(selection: Selection): Part[] {
-  const { seed, sample, prefix: events = [] } = selection;
+  const { seed, sample, isolates = false, prefix: events = [] } = selection;
   const configurations = (Object.keys(DEPTHS) as Configuration[]).filter(
     (name) => name === (selection.configuration ?? name),
   );
   return configurations.map((configuration) => {
     const depth = selection.depth ?? DEPTHS[configuration]!;
-    const root: SequenceJob = { sweep: "sequences", seed, configuration, depth, events };
+    const root: SequenceJob = { kind: "sequence", seed, configuration, depth, events, isolates };
     const randomJob = (_: unknown, index: number): Job => ({ ...root, seed: seed + index, isRandom: true });
     return {
       name: `sequences of up to ${depth} events, ${configuration}`,
@@ -63,7 +65,7 @@ function stepParts(selection: Selection): Part[] {
       .filter((name) => name === (selection.configuration ?? name))
       .map((configuration) => ({
         name: `steps of the ${operation}, ${configuration}`,
-        jobs: [{ sweep: "steps", seed, configuration, operation } satisfies StepJob],
+        jobs: [{ kind: "step", seed, configuration, operation } satisfies StepJob],
         follow: ({ next }) => (sample === undefined ? next : new Random(seed).shuffle(next).slice(0, sample)),
       })),
   );

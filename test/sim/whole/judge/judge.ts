@@ -115,12 +115,17 @@ export class Judge {
     return true;
   }
 
-  /** Checks progress once more, stops the probe, and checks that the slot's master has every required write. */
-  async finish(): Promise<void> {
+  /** Checks progress once more, and that the slot's master has every required write. The probe continues. */
+  async verify(): Promise<void> {
     await this.awaitProgress();
-    this.stop();
     const loss = this.durability.problem();
     if (loss !== undefined) this.#report(loss);
+  }
+
+  /** Verifies, and then stops. */
+  async finish(): Promise<void> {
+    await this.verify();
+    this.stop();
   }
 
   /** Stops the probe and all checks. */
