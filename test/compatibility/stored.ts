@@ -17,6 +17,13 @@ import type { Release } from "./subject.ts";
  */
 const COMPRESS_ABOVE_BYTES = 100_000;
 
+/**
+ * The AOF's journal is a companion file with the most recent writes, from which slotmesh recovers after a
+ * machine crash. It starts with the kernel's boot ID. This ID replaces the real one, so that every machine
+ * treats the journal as written before a reboot.
+ */
+export const OTHER_BOOT_ID = "00000000-0000-4000-8000-000000000000";
+
 export const storedPath = (release: Release, name: string): string =>
   join(import.meta.dir, release, "data", name);
 
@@ -30,7 +37,8 @@ function put(path: string, data: string | Uint8Array): void {
   writeFileSync(path, data);
 }
 
-const isConfiguration = (file: string): boolean => /\.(conf|profile|env|flags)$/.test(file);
+const isConfiguration = (file: string): boolean =>
+  /(\.(conf|profile|env|flags)|open-server\.json)$/.test(file);
 
 const isSettings = (file: string): boolean => file.endsWith(".settings");
 

@@ -11,7 +11,7 @@ import { type Child, run, spawn, type SpawnOptions } from "../support/process.ts
 import { type Flags, MAIN, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
-export const RELEASES = ["6c12dee", "b2bb7648", "e0e89448", "d4308903", "c039e5f9"] as const;
+export const RELEASES = ["6c12dee", "b2bb7648", "e0e89448", "d4308903", "c039e5f9", "027e3374"] as const;
 export type Release = (typeof RELEASES)[number];
 
 export const CHECKOUT = resolve(process.env["SLOTMESH_CHECKOUT"] ?? ROOT);

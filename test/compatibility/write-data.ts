@@ -10,11 +10,12 @@ import { eventually } from "../support/eventually.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { tempDir } from "../support/temp.ts";
 import { apply, INCREMENT_COMMANDS, JOURNAL_COMMANDS, keyCommands, serverCommands } from "./dataset.ts";
+import { writeAckedShard, writeOpenedDirectories } from "./027e3374/writers.ts";
 import { writeDeployment, writeFlushedAof, writeSettings } from "./c039e5f9/writers.ts";
 import { writeHost, writeSoloNode } from "./d4308903/writers.ts";
 import { writeDeclarations } from "./declarations.ts";
 import { writeDialects, writeTlsCluster, writeUsers } from "./e0e89448/writers.ts";
-import { store, storedPath } from "./stored.ts";
+import { OTHER_BOOT_ID, store, storedPath } from "./stored.ts";
 import {
   consecutivePorts,
   type Release,
@@ -26,12 +27,6 @@ import {
 } from "./subject.ts";
 
 const STANDALONE = { "cluster-enabled": "no" };
-/**
- * The AOF's journal is a companion file with the most recent writes, from which slotmesh recovers after a
- * machine crash. It starts with the kernel's boot ID. This ID replaces the real one, so that every machine
- * treats the journal as written before a reboot.
- */
-const OTHER_BOOT_ID = "00000000-0000-4000-8000-000000000000";
 
 const scope = new Scope();
 
@@ -192,6 +187,7 @@ if (release !== "6c12dee")
 if (release === "e0e89448") writers.push(writeDialects, writeUsers, writeTlsCluster);
 if (release === "d4308903") writers.push(writeSoloNode, writeHost);
 if (release === "c039e5f9") writers.push(writeSettings, writeDeployment, writeFlushedAof);
+if (release === "027e3374") writers.push(writeSettings, writeAckedShard, writeOpenedDirectories);
 try {
   for (const write of writers) await write(release, scope);
 } finally {

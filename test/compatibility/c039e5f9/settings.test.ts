@@ -1,9 +1,11 @@
-// Checks that the cluster's users and settings that c039e5f9 stored keep their meaning. writers.ts describes the states.
+// Checks that the cluster's users and settings that c039e5f9 and 027e3374 stored keep their meaning.
+// writers.ts describes the states.
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
+import { variants } from "../../support/repetitions.ts";
 import { restore } from "../stored.ts";
 import { commandRunner, START_MS } from "../subject.ts";
 import { PASSWORD, USER_FILES } from "./dataset.ts";
@@ -38,10 +40,14 @@ async function expectAtStart({ dir, port }: StoredNode, { hz, appPassword }: typ
   }
 }
 
-describe.each([...USER_FILES])("with the users in %s", (userFile) => {
+const CASES = (["c039e5f9", "027e3374"] as const).flatMap((release) =>
+  USER_FILES.map((userFile) => [release, userFile] as const),
+);
+
+describe.each(variants(CASES, 0, 1, 3))("%s with the users in %s", (release, userFile) => {
   async function stored(state: "saved" | "redeployed" | "edited"): Promise<StoredNode> {
     const port = await freePort();
-    return { dir: restore(scope, "c039e5f9", `settings/${userFile}/${state}`, [port]), port };
+    return { dir: restore(scope, release, `settings/${userFile}/${state}`, [port]), port };
   }
 
   test.each(["saved", "redeployed"] as const)("the cluster's changes apply to %s files", async (state) => {
