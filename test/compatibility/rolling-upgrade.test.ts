@@ -1,0 +1,91 @@
+// Upgrades a cluster with `cluster-write-acks` from an earlier release, node by node and under a write load. On the
+// way, the shard with nodes of both releases fails over in both directions, and loses a master of each release.
+import { test } from "bun:test";
+import { fileScope } from "../support/cleanup.ts";
+import { must } from "../support/client.ts";
+import { ListWriter } from "../support/clusters/list-writer.ts";
+import { isMasterAt, LIST, Shard } from "../support/clusters/shard.ts";
+import { eventually } from "../support/eventually.ts";
+import { buildRelease, hasCommit, UPGRADED_RELEASE } from "../support/install/earlier-release.ts";
+import { INSTALL_MS } from "../support/install/installs.ts";
+import { TEST_TIMEOUT_MS } from "../support/timeouts.ts";
+
+const scope = fileScope();
+
+const FLAGS = {
+  "cluster-write-acks": 1,
+  appendonly: "yes",
+  appendfsync: "always",
+  "cluster-node-timeout": 2000,
+};
+/** Longer than the default of `cluster-manual-failover-timeout`. */
+const FAILOVER_ATTEMPT_MS = 12_000;
+const WRITES_PER_STEP = 20;
+
+test.skipIf(!hasCommit(UPGRADED_RELEASE))(
+  `a rolling upgrade from ${UPGRADED_RELEASE} loses no acknowledged write`,
+  async () => {
+    const startEarlier = await buildRelease(scope, UPGRADED_RELEASE);
+    const shard = await Shard.start(scope, {
+      replicas: 2,
+      voters: 2,
+      flags: FLAGS,
+      starterOf: () => startEarlier,
+    });
+    const [a, b, c, firstVoter, secondVoter] = shard.ports as [number, number, number, number, number];
+    const writer = new ListWriter(scope, LIST, shard.members);
+
+    async function upgrade(port: number): Promise<void> {
+      await shard.serverAt(port).stop();
+      await shard.restart(port);
+    }
+
+    async function failOverTo(port: number): Promise<void> {
+      // On a busy machine, an attempt can time out.
+      const attempt = async (): Promise<boolean> => {
+        if (!(await isMasterAt(port))) await must({ port }, "CLUSTER", "FAILOVER");
+        return eventually(() => isMasterAt(port), FAILOVER_ATTEMPT_MS);
+      };
+      await eventually(attempt, `${port} is promoted`);
+    }
+
+    /** Kills a master, and restarts it with the current release once the other two nodes accept writes. */
+    async function crash(port: number): Promise<void> {
+      await shard.serverAt(port).stop("SIGKILL");
+      await shard.untilWritable(shard.members.filter((other) => other !== port));
+      await writer.untilWritten(WRITES_PER_STEP);
+      await shard.restart(port);
+    }
+
+    const steps: readonly (readonly [name: string, run: () => Promise<void>])[] = [
+      ["upgrade of the first replica", () => upgrade(b)],
+      ["planned failover from an old master to a new replica", () => failOverTo(b)],
+      ["upgrade of the first voter", () => upgrade(firstVoter)],
+      ["crash of a new master with two old replicas", () => crash(b)],
+      ["planned failover back to the new replica", () => failOverTo(b)],
+      ["planned failover from a new master to an old replica", () => failOverTo(c)],
+      ["crash of an old master with an old and a new replica", () => crash(c)],
+      ["upgrade of the second voter", () => upgrade(secondVoter)],
+      ["planned failover away from the last old node", () => failOverTo(b)],
+      ["upgrade of the last old node", () => upgrade(a)],
+      ["crash of the master after the upgrade", () => crash(b)],
+    ];
+    await shard.withLogs(async () => {
+      await writer.untilWritten(WRITES_PER_STEP);
+      for (const [name, run] of steps) {
+        try {
+          await run();
+          const master = await shard.untilHealthy();
+          await writer.untilWritten(WRITES_PER_STEP);
+          await shard.expectElements(master, [...writer.acknowledged]);
+        } catch (error) {
+          throw new Error(`${name}: ${String(error)}`, { cause: error });
+        }
+      }
+      await writer.stop();
+      await shard.untilHealthy();
+      for (const port of shard.members) await shard.expectElements(port, writer.acknowledged);
+    });
+  },
+  TEST_TIMEOUT_MS + INSTALL_MS, // the build may have to compile the release's engine
+);

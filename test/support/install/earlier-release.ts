@@ -1,0 +1,36 @@
+// Builds an earlier release from the git history, for tests that run its nodes beside current ones.
+import { spawnSync } from "node:child_process";
+import { readFileSync, symlinkSync } from "node:fs";
+import type { Scope } from "../cleanup.ts";
+import { ROOT, start, type startSlotmesh } from "../servers.ts";
+import { tempDir } from "../temp.ts";
+import { succeeds } from "./installs.ts";
+import { copyFromCheckout, SOURCES } from "./repository.ts";
+
+/** The commit of the release from which the rolling upgrade starts. */
+export const UPGRADED_RELEASE = "027e3374";
+
+/** False in a shallow clone, and in a source archive. */
+export const hasCommit = (commit: string): boolean =>
+  spawnSync("git", ["cat-file", "-e", `${commit}^{commit}`], { cwd: ROOT }).status === 0;
+
+const isCompiled = (part: string): boolean => part.startsWith("build/");
+
+/**
+ * Returns a function like `startSlotmesh` that starts the release. The build reuses this checkout's packages and
+ * WebAssembly if their sources are unchanged. Otherwise the release's setup script installs or compiles its own.
+ */
+export async function buildRelease(scope: Scope, commit: string): Promise<typeof startSlotmesh> {
+  const dir = tempDir(scope);
+  const sources = SOURCES.filter((part) => !isCompiled(part));
+  await succeeds(["git", "archive", "--output", `${dir}/sources.tar`, commit, ...sources], ROOT);
+  await succeeds(["tar", "-xf", "sources.tar"], dir);
+  copyFromCheckout(SOURCES.filter(isCompiled), dir);
+  if (readFileSync(`${dir}/bun.lock`).equals(readFileSync(`${ROOT}bun.lock`)))
+    symlinkSync(`${ROOT}node_modules`, `${dir}/node_modules`);
+  await succeeds([process.execPath, "src/tooling/setup.ts"], dir);
+  const command = [process.execPath, `${dir}/src/main.ts`, "server"];
+  const base = { bind: "127.0.0.1", save: "", "warm-up": "no" };
+  return (serverScope, flags = {}, options = {}) =>
+    start(serverScope, `slotmesh ${commit}`, command, { ...base, ...flags }, options);
+}
