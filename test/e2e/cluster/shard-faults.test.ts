@@ -116,10 +116,10 @@ describe("the winner of a planned failover stalls in the fsync before its announ
   /** Longer than the failover's timeout, and than the master's write pause of twice that timeout. */
   const STALL_MS = 3 * FAILOVER_TIMEOUT_MS;
   const FLAGS: Flags = { "cluster-manual-failover-timeout": FAILOVER_TIMEOUT_MS, "shutdown-timeout": 0 };
+  const starterOf = (index: number) => (index === 1 ? startStallable : startSlotmesh);
 
   // Without voters, the old master's vote decides. With voters, the replica can win without that vote.
   test.each([0, 2])("no acknowledged write is lost with %d other masters", async (voters) => {
-    const starterOf = (index: number) => (index === 1 ? startStallable : startSlotmesh);
     const shard = await Shard.start(scope, { replicas: 1, voters, flags: FLAGS, starterOf });
     const winner = shard.serverAt(shard.members[1]!);
     await shard.withLogs(async () => {
@@ -142,6 +142,28 @@ describe("the winner of a planned failover stalls in the fsync before its announ
       await writer.untilWritten(20);
       await writer.stop();
       await shard.expectElements(await shard.untilHealthy(), writer.acknowledged);
+    });
+  });
+
+  test("no acknowledged write is lost if the master is shutting down", async () => {
+    const flags = { ...FLAGS, "auto-failover-on-shutdown": "yes", "shutdown-timeout": 10 };
+    const shard = await Shard.start(scope, { replicas: 1, voters: 2, flags, starterOf });
+    const [master, winner] = [shard.serverAt(shard.members[0]!), shard.serverAt(shard.members[1]!)];
+    await shard.withLogs(async () => {
+      const writer = new ListWriter(scope, LIST, shard.members);
+      await writer.untilWritten(20);
+      const stall = stallFsync(winner, /myself,master/);
+      try {
+        master.child.kill("SIGTERM");
+        await eventually(stall.hasBegun, "the replica wins and stalls");
+        await Bun.sleep(STALL_MS);
+      } finally {
+        stall.end();
+      }
+      await master.child.exited;
+      await writer.untilWritten(20);
+      await writer.stop();
+      await shard.expectElements(winner.port, writer.acknowledged);
     });
   });
 });
