@@ -19,12 +19,12 @@ import { intern } from "./interning.ts";
 import { emptyBitmap } from "./bus/slot-bitmap.ts";
 
 /**
- * The replica of a failed master that the local node voted for. For two node timeouts, the local node denies
+ * The replica of a failed master that the local node voted for. For the duration of an election, the local node denies
  * its vote to that master's other replicas.
  */
 export interface PreferredCandidate {
   readonly id: NodeId;
-  /** When the local node first voted for a replica of that master. */
+  /** When the local node began to prefer this replica. */
   readonly sinceMs: number;
   /**
    * Another replica of that master, which was denied a vote although it is a better candidate (it has a

@@ -15,6 +15,7 @@ import {
   type PreferredCandidate,
   type PendingTransfer,
 } from "../node.ts";
+import { electionMs } from "../options.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
 import { correctStaleEpoch } from "../claims.ts";
 import type { ClusterState } from "../state.ts";
@@ -152,13 +153,14 @@ function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
 
 /**
  * Returns the replica of the given master that this node voted for recently, if any. That replica may get
- * another vote in a later epoch. Its siblings must wait for two node timeouts.
+ * another vote in a later epoch. Its siblings must wait for the duration of an election, which leaves
+ * time for `updatePreference` even with a short node timeout.
  */
 function preferredCandidate(
   { state, nowMs }: StepContext,
   { votedFor }: ClusterNode,
 ): PreferredCandidate | undefined {
-  const isRecent = votedFor !== undefined && nowMs - votedFor.sinceMs < state.options.nodeTimeoutMs * 2;
+  const isRecent = votedFor !== undefined && nowMs - votedFor.sinceMs < electionMs(state.options);
   return isRecent ? votedFor : undefined;
 }
 
@@ -175,7 +177,7 @@ function updatePreference(
   candidate: ClusterNode,
 ): PreferredCandidate {
   const { id, sinceMs, nextCandidate = id } = chosen;
-  if (id === candidate.id) return { id: nextCandidate, sinceMs };
+  if (id === candidate.id) return { id: nextCandidate, sinceMs: nextCandidate === id ? sinceMs : step.nowMs };
   const first = step.state.nodes.get(nextCandidate);
   const isFirst = first === undefined || ranksBefore(candidate, first);
   return isFirst ? { ...chosen, nextCandidate: candidate.id } : chosen;
