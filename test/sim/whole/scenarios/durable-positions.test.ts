@@ -1,0 +1,158 @@
+// With cluster-write-acks, the nodes of a shard compare the positions in their files after a restart. A node with
+// older data never replaces one with newer data, and two nodes of three are enough to continue.
+import { describe, expect } from "bun:test";
+import { rootOf } from "../../io/simulation.ts";
+import { SetWriter, withAcks } from "./support/set-writer.ts";
+import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
+
+/** The bound of docs/operators/acknowledged-writes.md. */
+const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
+
+function layoutWith(files: Layout["directives"]): Layout {
+  const layout = withAcks(1, [2, 0, 0]);
+  return { ...layout, directives: { ...layout.directives, "repl-diskless-sync-delay": 0, ...files } };
+}
+
+const ALWAYS = layoutWith(DURABLE);
+
+const listOf = (bed: Testbed, name: string) =>
+  bed.state(name).replication.acked?.inSyncReplicas.map((id) => bed.nameOf(id));
+
+/** Leaves r0b paused and without the latest writes, and r0a as the only in-sync replica. */
+async function outdateReplica(bed: Testbed): Promise<SetWriter> {
+  const writer = await SetWriter.start(bed, 0, 500);
+  bed.pause("r0b");
+  await bed.until(() => listOf(bed, "r0a")?.length === 1, NODE_TIMEOUT_MS + 200);
+  await bed.must("m0", "CLIENT KILL TYPE replica");
+  for (const socket of bed.sim.network.sockets)
+    if (socket.process === bed.server("r0b").process) socket.reset();
+  await writer.untilAcked(1000);
+  return writer;
+}
+
+describe("an outdated replica does not replace two restarted nodes", () => {
+  const files = { "appendfsync always": DURABLE, "appendfsync everysec": { appendonly: "yes" } };
+  for (const [name, directives] of Object.entries(files))
+    bedScenario(`with ${name}`, layoutWith(directives), async (bed) => {
+      const writer = await outdateReplica(bed);
+      bed.kill("m0", "r0a");
+      bed.restart("m0", "r0a");
+      bed.resume("r0b");
+      await writer.untilAcked(PROGRESS_MS);
+    });
+
+  bedScenario("with a snapshot that is newer", layoutWith({}), async (bed) => {
+    const writer = await outdateReplica(bed);
+    writer.stop();
+    await bed.sim.sleep(200);
+    await bed.must("m0", "SAVE");
+    bed.kill("m0", "r0a");
+    bed.restart("m0", "r0a");
+    bed.resume("r0b");
+    await bed.cluster.untilHealthy();
+    await writer.verify(bed.ownerOf(0)!);
+  });
+});
+
+describe("two nodes of three accept writes", () => {
+  bedScenario(
+    "if the link of the working replica drops just after the other went silent",
+    ALWAYS,
+    async (bed) => {
+      const writer = await SetWriter.start(bed, 0, 500);
+      bed.pause("r0b");
+      await bed.must("r0a", "CLIENT KILL TYPE master");
+      expect(await writer.untilAcked(1000)).toBe("m0");
+    },
+  );
+
+  bedScenario("after the only in-sync replica has replaced its master alone", ALWAYS, async (bed) => {
+    const writer = await outdateReplica(bed);
+    bed.kill("m0");
+    await bed.until(() => bed.isMaster("r0a"), 2 * NODE_TIMEOUT_MS);
+    bed.restart("m0");
+    expect(await writer.untilAcked(3000)).toBe("r0a");
+  });
+
+  for (const lost of ["m0", "r0a", "r0b"])
+    bedScenario(
+      `after a power failure of the shard, from which ${lost} does not return`,
+      ALWAYS,
+      async (bed) => {
+        const writer = await outdateReplica(bed);
+        const shard = ["m0", "r0a", "r0b"];
+        for (const name of shard) bed.server(name).losePower();
+        bed.restart(...shard.filter((name) => name !== lost));
+        await writer.untilAcked(PROGRESS_MS);
+        bed.restart(lost);
+        await bed.cluster.untilHealthy();
+        await writer.untilAcked(PROGRESS_MS);
+      },
+    );
+
+  bedScenario("after an AOF rewrite and a restart of both replicas", ALWAYS, async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 500);
+    bed.server("m0").losePower();
+    for (const name of ["r0a", "r0b"]) await bed.must(name, "BGREWRITEAOF");
+    await bed.until(
+      () => ["r0a", "r0b"].every((name) => bed.logged(name, "rewrite finished").length > 0),
+      1000,
+    );
+    for (const name of ["r0a", "r0b"]) bed.server(name).losePower();
+    bed.restart("r0a", "r0b");
+    await writer.untilAcked(PROGRESS_MS);
+  });
+});
+
+bedScenario("a revoked list does not elect the replica that it names", ALWAYS, async (bed) => {
+  const writer = await outdateReplica(bed);
+  bed.kill("r0a");
+  bed.resume("r0b");
+  await bed.until(() => bed.state("r0b").election.phase === "voting", PROGRESS_MS);
+  await bed.until(() => ["m1", "m2"].every((name) => bed.logged(name, "auth granted").length > 0), 1000);
+  // The voters never learn who has won, and then forget everything that they have not saved.
+  for (const from of ["m0", "r0b"]) for (const to of ["m1", "m2"]) bed.cut(from, to);
+  expect(await writer.untilAcked(1000)).toBe("r0b");
+  for (const name of ["m0", "r0b", "m1", "m2"]) bed.server(name).losePower();
+  bed.heal();
+  bed.restart("m1", "m2", "r0a");
+  await bed.sim.sleep(PROGRESS_MS);
+  expect(bed.logged("m1", "was revoked").length).toBeGreaterThan(0);
+  expect(bed.isMaster("r0a")).toBe(false);
+  bed.restart("r0b");
+  await writer.untilAcked(PROGRESS_MS);
+});
+
+describe("a restarted replica does not vouch for its files", () => {
+  const causes: Record<string, (bed: Testbed) => Promise<unknown>> = {
+    "after a period without fsync": (bed) => bed.must("r0a", "CONFIG SET appendfsync no"),
+    "after a period without an AOF": (bed) => bed.must("r0a", "CONFIG SET appendonly no"),
+    "if its AOF is gone": async () => {},
+  };
+  for (const [name, cause] of Object.entries(causes))
+    bedScenario(name, ALWAYS, async (bed) => {
+      const writer = await outdateReplica(bed);
+      await cause(bed);
+      await writer.untilAcked(1000);
+      const { host } = bed.server("r0a");
+      for (const each of ["m0", "r0a"]) bed.server(each).losePower();
+      if (name.endsWith("gone")) bed.sim.disk.rmSync(`${rootOf(host)}/appendonlydir`, { recursive: true });
+      bed.restart("r0a");
+      bed.resume("r0b");
+      await bed.sim.sleep(PROGRESS_MS);
+      expect(["r0a", "r0b"].filter((each) => bed.isMaster(each))).toEqual([]);
+      bed.restart("m0");
+      await writer.untilAcked(PROGRESS_MS);
+    });
+});
+
+bedScenario("forgetting the only in-sync replica does not let an outdated one win", ALWAYS, async (bed) => {
+  const writer = await outdateReplica(bed);
+  bed.kill("m0", "r0a");
+  bed.resume("r0b");
+  for (const name of bed.running) await bed.must(name, "CLUSTER FORGET $r0a");
+  await bed.sim.sleep(PROGRESS_MS);
+  expect(bed.isMaster("r0b")).toBe(false);
+  bed.restart("m0");
+  await writer.untilAcked(PROGRESS_MS);
+});

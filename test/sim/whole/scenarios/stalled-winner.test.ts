@@ -1,0 +1,98 @@
+// With the default settings, a master that has agreed to its replacement resumes writes only once the replica can no
+// longer win. The replica stalls or dies at the moment of its victory.
+import { expect } from "bun:test";
+import { PORT } from "../connection.ts";
+import { FSYNC_MS } from "../server.ts";
+import { attachReplica, scenario, shutDown, startStandalone, untilInfo } from "../steps.ts";
+import { SetWriter } from "./support/set-writer.ts";
+import { bedScenario, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
+
+/** Longer than cluster-manual-failover-timeout. */
+const STALL_MS = 8000;
+
+const layoutWith = (directives: Layout["directives"]): Layout => ({ replicas: [1, 0, 0], directives });
+
+/** Makes r0a spend `stallMs` in the fsync between its victory and its announcement. */
+async function stallWinner(bed: Testbed, stallMs: number): Promise<void> {
+  const { volume } = bed.server("r0a");
+  await bed.until(() => bed.state("r0a").election.phase === "voting", 1000);
+  volume.fsyncMs = stallMs / 2; // the file and its directory
+  await bed.until(() => bed.isMaster("r0a"), 1000);
+  volume.fsyncMs = FSYNC_MS;
+}
+
+for (const [nodeTimeoutMs, master] of [
+  [15_000, "r0a"],
+  [NODE_TIMEOUT_MS, "m0"],
+] as const)
+  bedScenario(
+    `a winner that stalls loses no write, with a node timeout of ${nodeTimeoutMs} ms`,
+    layoutWith({ "cluster-node-timeout": nodeTimeoutMs }),
+    async (bed) => {
+      const writer = await SetWriter.start(bed, 0, 200);
+      await bed.must("r0a", "CLUSTER FAILOVER");
+      await stallWinner(bed, STALL_MS);
+      await bed.sim.sleep(STALL_MS + 1000);
+      await bed.cluster.untilHealthy();
+      expect(await writer.untilAcked(1000)).toBe(master);
+    },
+  );
+
+bedScenario("a master overrules a winner that has died", layoutWith({}), async (bed) => {
+  const writer = await SetWriter.start(bed, 0, 200);
+  await bed.must("r0a", "CLUSTER FAILOVER");
+  await stallWinner(bed, 100);
+  bed.server("r0a").losePower();
+  expect(await writer.untilAcked(STALL_MS)).toBe("m0");
+  bed.restart("r0a");
+  await bed.cluster.untilHealthy();
+  expect(await writer.untilAcked(1000)).toBe("m0");
+});
+
+bedScenario(
+  "a master resumes in the same epoch once its replica has given up",
+  layoutWith({}),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 200);
+    const { configEpoch } = bed.state("m0").myself;
+    for (const voter of ["m1", "m2"]) bed.cut("r0a", voter);
+    await bed.sim.sleep(100);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.state("m0").replication.writesPaused, 1000);
+    expect(await writer.untilAcked(5400)).toBe("m0");
+    expect(bed.state("m0").myself.configEpoch).toBe(configEpoch);
+  },
+);
+
+bedScenario(
+  "a master that restarts after a failed handover at shutdown still overrules the winner",
+  layoutWith({ "auto-failover-on-shutdown": "yes", appendonly: "yes" }),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 200);
+    // The master stops before the manual failover times out.
+    await bed.must("m0", "CONFIG SET shutdown-timeout 1");
+    const stopping = shutDown(bed.sim, bed.server("m0"));
+    await stallWinner(bed, 3 * STALL_MS);
+    await stopping;
+    bed.restart("m0");
+    expect(await writer.untilAcked(2 * STALL_MS)).toBe("m0");
+    await bed.sim.sleep(3 * STALL_MS);
+    await bed.cluster.untilHealthy();
+    await writer.untilAcked(1000);
+  },
+);
+
+scenario("FAILOVER leaves one master if the target's reply is lost", async (sim) => {
+  const master = await startStandalone(sim, 1);
+  const target = await attachReplica(sim, await startStandalone(sim, 2), master);
+  await master.must("SET", "key", 1);
+  sim.onLog = (host, text) => {
+    if (host !== target.host || !text.includes("MASTER MODE enabled")) return;
+    for (const socket of sim.network.sockets)
+      if (socket.process === master.process && socket.remotePort === PORT) socket.reset();
+  };
+  await master.must("FAILOVER");
+  await untilInfo(sim, master, "replication", "master_link_status", "up");
+  expect([master.isMaster, target.isMaster]).toEqual([false, true]);
+  expect((await master.info("replication"))["master_failover_state"]).toBe("no-failover");
+});
