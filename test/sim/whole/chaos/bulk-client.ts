@@ -6,6 +6,7 @@ import type { Cluster } from "../cluster.ts";
 import { Connection } from "../connection.ts";
 import { Router } from "../router.ts";
 import type { TagHistory } from "./history.ts";
+import type { Pace } from "./pace.ts";
 
 const TIMEOUT_MS = 1200;
 /** Keys per MSET. The flushed slot always has a multiple of this number. */
@@ -28,12 +29,13 @@ export class BulkClient {
   }
 
   /** Resolves after `stop`. Requests may fail: a fault can reject any of them, or lose the group. */
-  async run(): Promise<void> {
+  async run(pace: Pace): Promise<void> {
     const { sim } = this.cluster;
     const router = new Router(this.cluster, TIMEOUT_MS);
     while (!this.#isStopped) {
       await (sim.random.chance(0.4) ? this.#fillOrFlush(router) : this.#useStream(router));
       await sim.sleep(sim.random.below(200));
+      await pace.throttle();
     }
     router.close();
   }

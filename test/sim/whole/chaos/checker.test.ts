@@ -8,10 +8,18 @@ const write = (id: number, outcome: Outcome): Write => ({ id, sentAtMs: id, outc
 const acknowledged = (id: number, result = 0): Write => ({ ...write(id, "acknowledged"), result });
 const keys = (...ids: number[]) => new Map(ids.map((id) => [id, { value: valueOf(id), ttlMs: -1 }]));
 
+const problemsOf = (history: TagHistory, final: FinalState, isDurable: boolean): string[] =>
+  check(Object.assign(history, { mayLoseFromMs: isDurable ? Infinity : 0 }), final);
+
 function sampleHistory(database = 0): TagHistory {
   const history = new TagHistory("t", 1, database);
   history.appends.push(acknowledged(1, 1), write(2, "unknown"), write(3, "rejected"));
-  history.reads.push({ ids: [1, 2], acknowledgedLength: 1, isFromReplacedMaster: false });
+  history.reads.push({
+    ids: [1, 2],
+    acknowledgedLength: 1,
+    isFromReplacedMaster: false,
+    isFromNewMaster: false,
+  });
   history.increments.push(acknowledged(4, 1), write(5, "unknown"));
   history.keys.set(6, { set: acknowledged(6), ttlMs: undefined });
   history.keys.set(7, { set: acknowledged(7), ttlMs: undefined, deletion: acknowledged(8, 1) });
@@ -23,7 +31,12 @@ function sampleHistory(database = 0): TagHistory {
   history.fields.set(21, { set: acknowledged(21), ttlMs: 100 });
   history.jobs.push(acknowledged(22));
   history.entries.push(acknowledged(30, 1), write(31, "unknown"), write(32, "rejected"));
-  history.entryReads.push({ ids: [30, 31], acknowledgedLength: 1, isFromReplacedMaster: false });
+  history.entryReads.push({
+    ids: [30, 31],
+    acknowledgedLength: 1,
+    isFromReplacedMaster: false,
+    isFromNewMaster: false,
+  });
   history.members.set(33, { set: acknowledged(33), ttlMs: undefined });
   history.members.set(34, { set: acknowledged(34), ttlMs: undefined, deletion: acknowledged(35, 1) });
   history.additions.push(acknowledged(40, 1), acknowledged(41, 0), write(42, "rejected"));
@@ -84,81 +97,94 @@ const LOSSES: [Partial<FinalState>, string][] = [
 ];
 
 test("a correct history has no problems", () => {
-  expect(check(sampleHistory(), CORRECT, true)).toEqual([]);
+  expect(problemsOf(sampleHistory(), CORRECT, true)).toEqual([]);
 });
 
 test.each(ALWAYS_WRONG)("%j is wrong in every configuration", (change, problem) => {
-  expect(check(sampleHistory(), { ...CORRECT, ...change }, false).join("\n")).toContain(problem);
+  expect(problemsOf(sampleHistory(), { ...CORRECT, ...change }, false).join("\n")).toContain(problem);
 });
 
 test.each(LOSSES)("%j is wrong only where writes are durable", (change, problem) => {
-  expect(check(sampleHistory(), { ...CORRECT, ...change }, true).join("\n")).toContain(problem);
-  expect(check(sampleHistory(), { ...CORRECT, ...change }, false)).toEqual([]);
+  expect(problemsOf(sampleHistory(), { ...CORRECT, ...change }, true).join("\n")).toContain(problem);
+  expect(problemsOf(sampleHistory(), { ...CORRECT, ...change }, false)).toEqual([]);
 });
 
 test("a DEL that found no key does not excuse the loss of the key", () => {
   const history = sampleHistory();
   history.keys.get(7)!.deletion = acknowledged(8, 0);
-  expect(check(history, CORRECT, true).join()).toContain("key 7 is lost");
+  expect(problemsOf(history, CORRECT, true).join()).toContain("key 7 is lost");
   history.keys.get(7)!.deletion = write(8, "unknown");
-  expect(check(history, CORRECT, true)).toEqual([]);
+  expect(problemsOf(history, CORRECT, true)).toEqual([]);
 });
 
 test("each unanswered pop excuses one missing element", () => {
   const history = sampleHistory();
   history.pops.push({ ...write(14, "unknown"), connection: { closeSeenAtMs: 16 } });
-  expect(check(history, { ...CORRECT, queue: [] }, true)).toEqual([]);
+  expect(problemsOf(history, { ...CORRECT, queue: [] }, true)).toEqual([]);
   history.pushes.push(acknowledged(15));
-  expect(check(history, { ...CORRECT, queue: [] }, true).join()).toContain("pushed elements are lost: 12,15");
+  expect(problemsOf(history, { ...CORRECT, queue: [] }, true).join()).toContain(
+    "pushed elements are lost: 12,15",
+  );
 });
 
 test("an unanswered pop excuses no element that was pushed after the server saw the close", () => {
   const history = sampleHistory();
   history.pops.push({ ...write(10, "unknown"), connection: { closeSeenAtMs: 11 } });
-  expect(check(history, { ...CORRECT, queue: [] }, true).join()).toContain("pushed elements are lost: 12");
+  expect(problemsOf(history, { ...CORRECT, queue: [] }, true).join()).toContain(
+    "pushed elements are lost: 12",
+  );
 });
 
 test("only a replaced master may miss an acknowledged append", () => {
   const history = sampleHistory();
-  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: true });
-  expect(check(history, CORRECT, true)).toEqual([]);
-  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false });
-  expect(check(history, CORRECT, true).join()).toContain("a read returned 0 of 1 acknowledged elements");
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: true, isFromNewMaster: false });
+  expect(problemsOf(history, CORRECT, true)).toEqual([]);
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false, isFromNewMaster: false });
+  expect(problemsOf(history, CORRECT, true).join()).toContain("a read returned 0 of 1 acknowledged elements");
 });
 
 test("only a replaced master may miss an entry of the JSON document or an item of the Bloom filter", () => {
   for (const isFromReplacedMaster of [true, false]) {
     const history = sampleHistory();
-    history.entryReads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster });
+    history.entryReads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster, isFromNewMaster: false });
     history.filterReads.push({ missingIds: [40], isFromReplacedMaster });
-    expect(check(history, CORRECT, true)).toHaveLength(isFromReplacedMaster ? 0 : 2);
+    expect(problemsOf(history, CORRECT, true)).toHaveLength(isFromReplacedMaster ? 0 : 2);
   }
 });
 
 test("an interrupted migration excuses losses and partial transfers, but no invented data", () => {
   const history = Object.assign(sampleHistory(), { wasInterrupted: true });
   for (const [change] of LOSSES)
-    expect(check(history, { ...CORRECT, ...change, from: -5 }, true)).toEqual([]);
-  expect(check(history, { ...CORRECT, list: [1, 2, 2] }, true).join()).toContain("is duplicated");
+    expect(problemsOf(history, { ...CORRECT, ...change, from: -5 }, true)).toEqual([]);
+  expect(problemsOf(history, { ...CORRECT, list: [1, 2, 2] }, true).join()).toContain("is duplicated");
 });
 
 test("an interrupted migration excuses no partial transfer in a pinned database", () => {
   const history = Object.assign(sampleHistory(3), { wasInterrupted: true });
-  expect(check(history, { ...CORRECT, from: -5 }, false).join()).toContain("a transfer is partial");
+  expect(problemsOf(history, { ...CORRECT, from: -5 }, false).join()).toContain("a transfer is partial");
 });
 
 test("a transfer under WATCH must directly follow the entries that its client read", () => {
   const history = sampleHistory(3);
   history.watchedLengths.set(acknowledged(10, 1), 0).set(write(50, "rejected"), 0);
-  expect(check(history, CORRECT, false)).toEqual([]);
+  expect(problemsOf(history, CORRECT, false)).toEqual([]);
   history.watchedLengths.set(acknowledged(51, 2), 0);
-  expect(check(history, CORRECT, false).join()).toContain("transfer 51 watched a ledger of 0 entries");
+  expect(problemsOf(history, CORRECT, false).join()).toContain("transfer 51 watched a ledger of 0 entries");
 });
 
 test("a restart after a key-by-key migration excuses no partial transfer that was read before it", () => {
   const history = Object.assign(sampleHistory(), { mayLackMovedKeys: true });
   const final = { ...CORRECT, ledger: [] };
-  expect(check(history, final, false)).toEqual([]);
+  expect(problemsOf(history, final, false)).toEqual([]);
   history.balances.push({ from: -1, to: 0, ledgerLength: 0 });
-  expect(check(history, final, false).join()).toContain("a transfer is partial");
+  expect(problemsOf(history, final, false).join()).toContain("a transfer is partial");
+});
+
+test("only an unacknowledged element that a new master has served may disappear", () => {
+  const history = sampleHistory();
+  history.reads[0] = { ...history.reads[0]!, isFromNewMaster: true };
+  expect(problemsOf(history, { ...CORRECT, list: [1] }, true)).toEqual([]);
+  expect(problemsOf(history, { ...CORRECT, list: [] }, true).join()).toContain("append 1 was acknowledged");
+  history.reads.push({ ids: [], acknowledgedLength: 1, isFromReplacedMaster: false, isFromNewMaster: true });
+  expect(problemsOf(history, CORRECT, true).join()).toContain("a read returned 0 of 1");
 });

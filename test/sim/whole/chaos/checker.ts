@@ -11,17 +11,14 @@ import {
   type Write,
 } from "./history.ts";
 
-/**
- * Returns the violated promises for one hash tag.
- * @param isDurable true if the configuration and the faults of the run allow no acknowledged write to be lost
- */
-export function check(history: TagHistory, final: FinalState, isDurable: boolean): string[] {
+/** Returns the violated promises for one hash tag. */
+export function check(history: TagHistory, final: FinalState): string[] {
   const problems = [...inventedData(history, final)];
   // An interrupted key-by-key migration can leave each key of the slot at a different point in its history.
   // The keys of a pinned database never move one by one.
   if (!history.wasInterrupted || history.isPinned)
     problems.push(...partialTransfers(history, final), ...missedConflicts(history));
-  if (!history.wasInterrupted && isDurable)
+  if (!history.wasInterrupted && history.isDurable)
     problems.push(
       ...lostWrites(history, final),
       ...lostElements(history, final),
@@ -128,8 +125,9 @@ function* lostAppends(
 ): Generator<string> {
   for (const { id, result } of acknowledged(appends))
     if (list[result! - 1] !== id) yield `${noun} ${id} was acknowledged at position ${result} and is lost`;
-  for (const { ids: read } of reads)
-    if (read.some((id, at) => list[at] !== id))
+  // A new master may serve elements that were never acknowledged. The loop above covers all others.
+  for (const { ids: read, isFromNewMaster } of reads)
+    if (!isFromNewMaster && read.some((id, at) => list[at] !== id))
       yield `a read of ${read.length} elements is lost, up to ${noun} ${read.at(-1)}`;
 }
 

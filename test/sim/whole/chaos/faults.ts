@@ -1,4 +1,4 @@
-// Injects random faults into the network, the disks and the nodes. Each fault except a clock step ends by itself.
+// Injects random faults into the network, the disks and the nodes. Only a clock step and a permanent outage never end.
 import type { Random } from "../../../support/random.ts";
 import { DEFAULT_BUFFER_BYTES, type Route } from "../../io/network.ts";
 import { READING_MS } from "../../io/scheduler.ts";
@@ -9,6 +9,10 @@ import type { ProxyServer } from "../proxy.ts";
 import { FSYNC_MS, type Server } from "../server.ts";
 import { silenceConnection } from "../silence.ts";
 import { runEmptyNode } from "./empty-node.ts";
+import type { Judges } from "./judges.ts";
+import type { Losses } from "./losses.ts";
+import { Outage, type OutageKind } from "./outage.ts";
+import { CHAOS_MS, type Pace } from "./pace.ts";
 import type { Profile } from "./profiles.ts";
 import type { SyncMonitor } from "./sync-monitor.ts";
 
@@ -26,6 +30,12 @@ const AFTERMATH_MS = 50;
 /** Log lines at which a node is in the middle of something. */
 const CRITICAL_MOMENT = /^computing|election|resync|sync:|rewrit|migration/i;
 
+/** An outage lasts at least this long: longer than the short `repl-timeout`, and than every timeout of a failover. */
+const MIN_OUTAGE_MS = 11_000;
+
+/** The share of crashes that are skipped because they would excuse a history from the durability checks. */
+const CAUTION = 0.9;
+
 type Choice = readonly [weight: number, inject: () => Promise<void>];
 
 export class Faults {
@@ -36,44 +46,119 @@ export class Faults {
   readonly #badDisks = new Set<Server>();
   /** The members of the shards whose master is rebooting. */
   readonly #rebooting = new Set<Server>();
-  readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0 };
+  readonly counts = { clockSteps: 0, emptyNodes: 0, quickReboots: 0, outages: 0, outagesWithProgress: 0 };
   /** The servers of each current fault of the network, a process or a disk. */
   readonly #affected = new Set<readonly Server[]>();
   proxies: readonly ProxyServer[] = [];
-  #endAtMs = 0;
+  #outage: Outage | undefined;
+  /** While set, the next candidate of an election starts the outage. */
+  #onElection: ((candidate: Server) => void) | undefined;
+  /** The servers whose shard has lost a node, and its disk, to the operator. */
+  readonly #depleted = new Set<Server>();
+  /** Returns true if the absent node's shard was in sync when the outage began, and has lost no process since. */
+  wasSparedByOtherFaults: () => boolean = () => false;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly profile: Profile,
     private readonly monitor: SyncMonitor,
+    private readonly losses: Losses,
+    private readonly judges: Judges,
+    private readonly pace: Pace,
   ) {
     this.#sim = cluster.sim;
     this.#random = cluster.sim.random;
   }
 
-  /** Injects faults for `durationMs`. Resolves when all have ended and every node is running again. */
-  async run(durationMs: number): Promise<void> {
+  /** The server that has an outage. */
+  get absent(): Server | undefined {
+    return this.#outage?.server;
+  }
+
+  /** Injects faults until their period is over. Resolves when all have ended, except a permanent outage. */
+  async run(): Promise<void> {
     const [sim, random] = [this.#sim, this.#random];
-    this.#endAtMs = sim.nowMs + durationMs;
     // Each run leaves out some kinds, so that the remaining ones meet more often.
     const choices = this.#choices().filter((_, index) => index === 0 || random.chance(0.7));
     sim.onLog = (host, text) => {
       const server = this.cluster.servers.find((one) => one.host === host);
-      if (server !== undefined && CRITICAL_MOMENT.test(text) && random.chance(0.15))
-        sim.driver.post(() => this.strikeSoon(server));
+      if (server === undefined || !CRITICAL_MOMENT.test(text)) return;
+      if (!server.isMaster && /election/i.test(text)) sim.driver.post(() => this.#onElection?.(server));
+      if (random.chance(0.15)) sim.driver.post(() => this.strikeSoon(server));
     };
     if (random.chance(0.3))
-      this.#begin(this.cutOffProxies([random.pick(this.cluster.servers)], random.pick([1000, durationMs])));
-    while (sim.nowMs < this.#endAtMs) {
+      this.#begin(this.cutOffProxies([random.pick(this.cluster.servers)], random.pick([1000, CHAOS_MS])));
+    const outage = this.profile.outage === "none" ? undefined : sim.spawn(this.#runOutage());
+    while (!this.pace.isOver) {
       this.#begin(random.weighted(choices));
-      await sim.sleep(this.#someTimeUpTo(1200));
+      await this.pace.sleep(this.#someTimeUpTo(1200));
     }
+    await outage;
+    await this.#untilOthersHaveEnded();
+  }
+
+  async #untilOthersHaveEnded(): Promise<void> {
     while (this.#active.length > 0) await this.#active.shift();
+  }
+
+  /** Other faults begin before the outage and after its quiet phase, so they also meet a shard that has adapted to it. */
+  async #runOutage(): Promise<void> {
+    const [sim, random] = [this.#sim, this.#random];
+    await sim.sleep(random.below(CHAOS_MS / 4));
+    this.#onElection = (candidate) => void (random.chance(0.7) && this.#tryToBeginOutage(candidate));
+    await sim.poll(() => this.#outage !== undefined, random.below(CHAOS_MS / 2));
+    await sim.poll(() => this.#tryToBeginOutage(random.pick(this.cluster.servers)), CHAOS_MS / 8);
+    this.#onElection = undefined;
+    if (this.#outage === undefined) return;
+    const minimum = sim.sleep(MIN_OUTAGE_MS);
+    await sim.sleep(this.#someTimeUpTo(1000));
+    await this.pace.keepQuiet(async () => {
+      await this.#untilOthersHaveEnded();
+      await minimum;
+      if (await this.judges.awaitProgress()) this.counts.outagesWithProgress++;
+    });
+    if (this.profile.outage === "permanent") return;
+    await sim.poll(() => this.pace.isOver, random.below(CHAOS_MS / 2), 100);
+    this.endOutage();
+  }
+
+  /** Returns true if an outage has begun, now or earlier. */
+  #tryToBeginOutage(server: Server): boolean {
+    if (this.#outage !== undefined) return true;
+    const { crashes, losesPower, outage } = this.profile;
+    // A node reports the failure of an fsync only when it runs again.
+    if (!server.isRunning || this.#badDisks.has(server) || this.#rebooting.has(server)) return false;
+    if (crashes === "none" && server.isMaster) return false;
+    // The absent node could have the only disk with a write.
+    if (outage === "permanent" && this.#depleted.has(server)) return false;
+    const kinds: OutageKind[] = [
+      "frozen",
+      "cut off",
+      losesPower && this.#random.chance(0.5) ? "powered off" : "killed",
+    ];
+    const kind = crashes === "none" ? "frozen" : this.#random.pick(kinds);
+    if (kind !== "frozen" && kind !== "cut off" && this.#isSpared(server)) return false;
+    const shard = this.cluster.shardOf(server);
+    const others = shard.filter((one) => one !== server).map(({ process }) => process!);
+    const wasInSync = this.monitor.isInSync(shard);
+    this.wasSparedByOtherFaults = () => wasInSync && others.every(({ isAlive }) => isAlive);
+    this.counts.outages++;
+    this.#outage = new Outage(this.cluster, this.proxies, server, kind);
+    return true;
+  }
+
+  endOutage(): void {
+    const outage = this.#outage!;
+    this.#sim.note(`* the outage of ${outage.server.name} ends`);
+    this.#outage = undefined;
+    outage.end();
+    void this.#affect([outage.server]);
+    this.#restart(outage.server);
   }
 
   /** Strikes a server shortly after an operator's action or a critical log line, when a fault is most likely to matter. */
   strikeSoon(server: Server): void {
-    if (this.#sim.nowMs >= this.#endAtMs || !this.#random.chance(0.5)) return;
+    if (!this.pace.isActive || !this.#random.chance(0.5)) return;
     const strike = async (): Promise<void> => {
       await this.#sim.sleep(this.#someTimeUpTo(300));
       await this.#random.weighted([
@@ -89,7 +174,7 @@ export class Faults {
 
   /** Returns true if the server, or a path to it, has an injected fault other than a crash. */
   affects(server: Server): boolean {
-    return this.#affected.values().some((servers) => servers.includes(server));
+    return server === this.absent || this.#affected.values().some((servers) => servers.includes(server));
   }
 
   async #affect(servers: readonly Server[], fault?: Promise<void>): Promise<void> {
@@ -129,7 +214,10 @@ export class Faults {
         [3, () => this.#restartCleanly(any())],
         ...mild,
       ];
-    const group = (): Server[] => (this.#random.chance(0.6) ? cluster.shardOf(any()) : cluster.servers);
+    // Where only processes keep the writes, a blackout of the whole cluster would leave nothing to verify.
+    const shardShare = profile.guarantee === "lastProcess" ? 1 : 0.6;
+    const group = (): Server[] =>
+      this.#random.chance(shardShare) ? cluster.shardOf(any()) : cluster.servers;
     if (profile.crashes === "wholeShards")
       return [
         [2, () => this.#blackout(group())],
@@ -226,7 +314,7 @@ export class Faults {
     const { process, name } = server;
     process!.isPaused = true;
     await this.#lasts([server], `pause ${name}`, 2000);
-    process!.isPaused = false;
+    if (!this.#outage?.keepsDown(server)) process!.isPaused = false;
   }
 
   async #slowDown(server: Server): Promise<void> {
@@ -254,17 +342,14 @@ export class Faults {
     volume.fsyncMs = FSYNC_MS;
   }
 
-  #mayLose(server: Server): boolean {
-    const shard = this.cluster.shardOf(server);
-    if (this.profile.crashes === "idleDisk")
-      return server.process!.pendingDiskOperations === 0 && !this.#badDisks.has(server);
-    if (this.profile.crashes !== "onePerShard") return this.profile.crashes === "any";
-    return this.monitor.isInSync(shard) && !shard.some((member) => this.#badDisks.has(member));
+  /** Only a bias, so that most runs verify most histories. losses.ts decides what a crash excuses. */
+  #isSpared(server: Server): boolean {
+    return this.losses.hasLastCopy(server) && this.#random.chance(CAUTION);
   }
 
   /** Fills a disk or makes fsync fail. A node with `appendfsync always` then exits, which is a crash. */
   async #breakDisk(server: Server): Promise<void> {
-    if (!this.#mayLose(server) || this.#badDisks.has(server)) return;
+    if (this.#badDisks.has(server) || this.#outage?.keepsDown(server)) return;
     const { volume } = server;
     const isFull = this.#random.chance(0.6);
     this.#badDisks.add(server);
@@ -281,7 +366,7 @@ export class Faults {
   }
 
   async #crash(server: Server): Promise<void> {
-    if (!server.isRunning || !this.#mayLose(server)) return;
+    if (!server.isRunning || this.profile.crashes !== "any" || this.#isSpared(server)) return;
     if (this.profile.losesPower && this.#random.chance(0.5)) server.losePower();
     else server.kill();
     if (this.#random.chance(0.25)) {
@@ -303,7 +388,7 @@ export class Faults {
     if (master === undefined) return;
     // The operator may remove the former master as soon as the shard is in sync.
     const members = this.cluster.shardOf(master);
-    const isInSync = (): boolean => this.monitor.isInSync(members);
+    const isInSync = (): boolean => this.monitor.isInSync(members) && !this.#hasOutage(members);
     const hasAllWrites = (server: Server): boolean =>
       server !== master && server.node!.replication.offset === master.node!.replication.offset;
     const isDue = (): boolean =>
@@ -323,9 +408,10 @@ export class Faults {
   async #restartCleanly(server: Server): Promise<void> {
     const { crashes, directives } = this.profile;
     const mayStop =
-      crashes === "none" ? !server.isMaster && "appendonly" in directives : this.#mayLose(server);
+      crashes === "none"
+        ? !server.isMaster && "appendonly" in directives
+        : crashes === "any" && !this.#isSpared(server);
     if (!server.isRunning || !mayStop || this.#rebooting.has(server)) return;
-    // An orderly shutdown takes time, in which a shard can lose its ability to afford the loss.
     if (crashes === "any" && this.#random.chance(0.5)) await this.#requestShutdown(server);
     else server.shutDownNow();
     await this.#restartLater(server);
@@ -345,6 +431,7 @@ export class Faults {
     const isSettled = (server: Server): boolean =>
       server.isRunning && this.cluster.shardOf(server).filter(({ isMaster }) => isMaster).length === 1;
     if (this.profile.crashes === "wholeShards" && !servers.every(isSettled)) return;
+    if (this.profile.guarantee === "lastProcess" && this.#random.chance(CAUTION)) return;
     const late = new Set(servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1)));
     for (const server of servers)
       if (isClean) server.shutDownNow();
@@ -369,18 +456,23 @@ export class Faults {
   }
 
   #restart(server: Server): void {
-    if (server.isRunning || !this.cluster.servers.includes(server)) return;
+    if (server.isRunning || !this.cluster.servers.includes(server) || this.#outage?.keepsDown(server)) return;
     server.start();
     this.onRestart(server);
   }
 
   onRestart: (server: Server) => void = () => {};
 
-  /** Stops a server for good if its shard can afford the loss. */
+  #hasOutage(shard: readonly Server[]): boolean {
+    return shard.some((server) => server === this.absent);
+  }
+
+  /** Stops a replica for good if its shard is complete and has been in sync. */
   tryToRetire(server: Server): boolean {
     const shard = this.cluster.shardOf(server);
-    if (server.isMaster || !this.monitor.isInSync(shard) || shard.some((one) => this.#badDisks.has(one)))
-      return false;
+    if (server.isMaster || !this.monitor.isInSync(shard) || this.#hasOutage(shard)) return false;
+    if (shard.some((one) => this.#badDisks.has(one))) return false;
+    for (const member of shard) this.#depleted.add(member);
     server.kill();
     shard.splice(shard.indexOf(server), 1);
     return true;

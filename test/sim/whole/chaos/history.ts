@@ -32,6 +32,8 @@ export interface ListRead {
   readonly acknowledgedLength: number;
   /** True if a replica had been elected in place of that master when the read was sent. */
   readonly isFromReplacedMaster: boolean;
+  /** True if that master had been promoted or restarted, and had not acknowledged a write since. */
+  readonly isFromNewMaster: boolean;
 }
 
 /** A read of all acknowledged items of the Bloom filter from a master. */
@@ -79,6 +81,8 @@ export class TagHistory {
   readonly filterReads: FilterRead[] = [];
   /** The documents of the search indexes, by the ID of the write that created them. */
   readonly indexed = new Map<number, KeyHistory>();
+  /** From this time on, acknowledged writes may be lost (see losses.ts). */
+  mayLoseFromMs = Infinity;
   /** True if a fault interrupted a key-by-key migration of the slot. */
   wasInterrupted = false;
   /** When all replicas had the result of the slot's last key-by-key migration. Infinity while one is running. */
@@ -98,6 +102,11 @@ export class TagHistory {
 
   get isPinned(): boolean {
     return this.database !== 0;
+  }
+
+  /** True if no acknowledged write may be lost. */
+  get isDurable(): boolean {
+    return this.mayLoseFromMs === Infinity;
   }
 
   key(name: string | number): string {

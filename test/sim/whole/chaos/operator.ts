@@ -7,9 +7,12 @@ import { isFinished, migrateKeyByKey, migrationStates } from "../migrations.ts";
 import type { Server } from "../server.ts";
 import type { Faults } from "./faults.ts";
 import type { TagHistory } from "./history.ts";
+import type { Losses } from "./losses.ts";
 import { MovedKeys } from "./moved-keys.ts";
+import type { Pace } from "./pace.ts";
 import { keyCountOf } from "./placement.ts";
 import type { Profile } from "./profiles.ts";
+import type { Survivors } from "./survivors.ts";
 import { stateOf } from "./sync-monitor.ts";
 import type { Workload } from "./workload.ts";
 
@@ -46,7 +49,6 @@ export class Operator {
   readonly #movedKeys: MovedKeys;
   /** The server through which a new node is joining. It must not be removed meanwhile. */
   #joinEntry: Server | undefined;
-  #endAtMs = 0;
 
   constructor(
     private readonly cluster: Cluster,
@@ -54,6 +56,8 @@ export class Operator {
     private readonly faults: Faults,
     private readonly histories: readonly TagHistory[],
     private readonly workload: Workload,
+    private readonly losses: Losses,
+    private readonly pace: Pace,
   ) {
     this.#sim = cluster.sim;
     this.#random = cluster.sim.random;
@@ -64,14 +68,13 @@ export class Operator {
     };
   }
 
-  /** Starts actions for `durationMs`, and resolves when all have ended. */
-  async run(durationMs: number): Promise<void> {
-    const [sim, random] = [this.#sim, this.#random];
+  /** Starts actions until the period of faults is over, and resolves when all have ended. */
+  async run(): Promise<void> {
+    const random = this.#random;
     const { migrationShare, replicas } = this.profile;
     const any = (): Server => random.pick(this.cluster.servers);
-    this.#endAtMs = sim.nowMs + durationMs;
-    while (sim.nowMs < this.#endAtMs) {
-      await sim.sleep(random.below(900));
+    while (!this.pace.isOver) {
+      await this.pace.sleep(random.below(900));
       if (random.chance(migrationShare)) await this.#migrate(random.pick(this.histories));
       else
         await random.weighted<Promise<void> | void>([
@@ -97,7 +100,7 @@ export class Operator {
   /** @param patienceMs how long to repeat the command while the server refuses it */
   async #failOver(server: Server, patienceMs: number): Promise<void> {
     const request = async (): Promise<boolean> =>
-      this.#sim.nowMs < this.#endAtMs && (await server.call("CLUSTER", "FAILOVER")) === "OK";
+      this.pace.isActive && (await server.call("CLUSTER", "FAILOVER")) === "OK";
     if (!(await this.#sim.poll(request, patienceMs, 10))) return;
     this.#sim.note(`* manual failover to ${server.name}`);
     this.counts.failovers++;
@@ -135,8 +138,7 @@ export class Operator {
     );
     await this.#migrateAtomically(source, target, [...new Set([history, ...others].map(({ slot }) => slot))]);
     // The database may return to a shard that is still deleting its old keys.
-    if (history.isPinned && this.#sim.nowMs < this.#endAtMs && this.#random.chance(0.5))
-      await this.#migrate(history);
+    if (history.isPinned && this.pace.isActive && this.#random.chance(0.5)) await this.#migrate(history);
   }
 
   /** Returns true if the slot has no pinned database with keys. Otherwise verifies that the source refuses to open it. */
@@ -222,7 +224,8 @@ export class Operator {
     for (const history of moved) history.keyMigrationEndedAtMs = this.#sim.nowMs;
     if (wasInterrupted) this.#interruptedTargets.set(slot, target);
     else this.counts.keyMigrations++;
-    if (mayForget && !this.profile.isDurable && !wasInterrupted)
+    const mayTruncate = this.profile.crashes === "any" && this.profile.directives["appendfsync"] !== "always";
+    if (mayTruncate && !wasInterrupted)
       for (const history of moved) this.#movedKeys.onMigrated(history, cluster.shardOf(target));
   }
 
@@ -230,11 +233,11 @@ export class Operator {
    * A target that was replaced before its replica learned of SETSLOT NODE stays a master, with only the
    * imported slots. Moves those slots to the promoted replica, as docs/operators/moving-slots.md advises.
    */
-  async mergeSplitShards(): Promise<void> {
+  async mergeSplitShards(survivors: Survivors): Promise<void> {
     const { cluster } = this;
     for (const target of new Set(this.#interruptedTargets.values())) {
       const successor = cluster.shardOf(target).find((one) => one !== target && one.isMaster);
-      if (!target.isMaster || successor === undefined || (await cluster.agreementProblem()) !== undefined)
+      if (!target.isMaster || successor === undefined || (await survivors.agreementProblem()) !== undefined)
         continue;
       const ranges = (await viewOf(target)).find(({ id }) => id === target.id)?.ranges ?? [];
       const slots = ranges.flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => from + i));
@@ -255,7 +258,10 @@ export class Operator {
     const { cluster } = this;
     this.counts.joins++;
     const server = await cluster.startServer();
-    const entry = (this.#joinEntry = this.#random.pick(cluster.servers));
+    this.losses.watch(server);
+    const isPresent = (one: Server): boolean => one !== this.faults.absent;
+    const pickEntry = (): Server => (this.#joinEntry = this.#random.pick(cluster.servers.filter(isPresent)));
+    let entry = pickEntry();
     this.#sim.note(`* ${server.name} joins through ${entry.name}`);
     const knows = async (a: Server, b: Server): Promise<boolean> =>
       (await viewOf(a)).some(({ id }) => id === b.id);
@@ -264,6 +270,7 @@ export class Operator {
     // all other cases, the nodes must complete the join by themselves.
     let startsAtMeet = -1;
     const hasJoined = async (): Promise<boolean> => {
+      if (!isPresent(entry)) [entry, startsAtMeet] = [pickEntry(), -1];
       const { starts } = entry;
       if (await knows(entry, server))
         return (await entry.call("CLUSTER", "SAVECONFIG")) === "OK" && entry.starts === starts;
@@ -274,9 +281,11 @@ export class Operator {
     const recovery = this.#sim.sleep(3000).then(() => (server.process!.lagMs = 0));
     await this.#sim.until(`${entry.name} knows ${server.name}`, hasJoined, 60_000, 1500);
     await recovery;
-    const shard = this.profile.replicas === 0 ? [] : this.#random.pick(cluster.shards);
+    let shard = this.profile.replicas === 0 ? [] : this.#random.pick(cluster.shards);
     const joinShard = async (): Promise<boolean> => {
-      const master = shard.find(({ isMaster }) => isMaster);
+      const master = shard.find((one) => one.isMaster && isPresent(one));
+      // A shard may stay without a master until its absent node returns.
+      if (master === undefined && !shard.every(isPresent)) shard = this.#random.pick(cluster.shards);
       return master !== undefined && (await server.call("CLUSTER", "REPLICATE", master.id)) === "OK";
     };
     if (shard.length > 0) await this.#sim.until(`${server.name} is a replica`, joinShard, 60_000, 100);

@@ -3,19 +3,28 @@ import type { Random } from "../../../support/random.ts";
 import type { Directives } from "../server.ts";
 import type { KeyType } from "./search/indexes.ts";
 
+/**
+ * What keeps an acknowledged write (see losses.ts).
+ * - `everything`: no fault of the run may lose one.
+ * - `lastProcess`: it survives while a running process has it.
+ * - `idleDisk`: it survives unless its process ends while the disk is busy or failing.
+ * - `none`: an automatic failover may lose it at any time.
+ */
+export type Guarantee = "everything" | "lastProcess" | "idleDisk" | "none";
+
 export interface Profile {
   readonly name: string;
   readonly replicas: number;
   readonly directives: Directives;
-  /** True if no acknowledged write may be lost. */
-  readonly isDurable: boolean;
+  readonly guarantee: Guarantee;
   /**
-   * Which nodes may crash. `any`: any number at any time. `onePerShard`: one node of a shard, and only while
-   * the other nodes of that shard are in sync. `idleDisk`: a node whose disk is healthy and not syncing.
-   * `wholeShards`: all nodes of a shard at once. `wholeShards` and `none` also rule out every other fault that
-   * can cause an automatic failover. With `none`, a master may still reboot quickly when a replica has all its writes.
+   * Which nodes may crash. `any`: any number at any time. `wholeShards`: all nodes of a shard at once. `wholeShards`
+   * and `none` rule out every fault that can cause an automatic failover. With `none`, a master may still reboot
+   * quickly when a replica has all its writes.
    */
-  readonly crashes: "any" | "onePerShard" | "idleDisk" | "wholeShards" | "none";
+  readonly crashes: "any" | "wholeShards" | "none";
+  /** Whether one node is dead, frozen or cut off for longer than every timeout, or for ever. */
+  readonly outage: "none" | "long" | "permanent";
   /** True if a crash may take the machine with it, and not only the process. */
   readonly losesPower: boolean;
   /** True if all machines of a shard, or of the cluster, may lose power at once. */
@@ -37,12 +46,15 @@ function anyPersistence(random: Random): Directives {
   return random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }, ALWAYS]);
 }
 
-type Variant = Omit<Profile, "name" | "migrationShare" | "fillsMemory" | "pinsDatabases" | "keyType">;
+type Variant = Omit<
+  Profile,
+  "name" | "outage" | "migrationShare" | "fillsMemory" | "pinsDatabases" | "keyType"
+>;
 
 const asynchronous = (random: Random): Variant => ({
   replicas: random.between(1, 2),
   directives: anyPersistence(random),
-  isDurable: false,
+  guarantee: "none",
   crashes: "any",
   losesPower: true,
   hasBlackouts: true,
@@ -51,31 +63,31 @@ const asynchronous = (random: Random): Variant => ({
 const planned = (random: Random): Variant => ({
   replicas: 1,
   directives: anyPersistence(random),
-  isDurable: true,
+  guarantee: "everything",
   crashes: "none",
   losesPower: true,
   hasBlackouts: false,
 });
 
 const writeAcks = (random: Random): Variant => ({
-  replicas: random.between(1, 2),
-  directives: { ...anyPersistence(random), ...ACKS },
-  isDurable: true,
-  crashes: "onePerShard",
+  replicas: random.pick([1, 2, 2]),
+  directives: { ...random.pick<Directives>([{}, { save: "2 1" }, { appendonly: "yes" }]), ...ACKS },
+  guarantee: "lastProcess",
+  crashes: "any",
   losesPower: true,
-  hasBlackouts: false,
+  hasBlackouts: true,
 });
 
 const writeAcksAndAlways = (random: Random): Variant => ({
   ...writeAcks(random),
   directives: { ...ALWAYS, ...ACKS },
-  hasBlackouts: true,
+  guarantee: "everything",
 });
 
 const always = (): Variant => ({
   replicas: 0,
   directives: ALWAYS,
-  isDurable: true,
+  guarantee: "everything",
   crashes: "any",
   losesPower: true,
   hasBlackouts: true,
@@ -84,7 +96,7 @@ const always = (): Variant => ({
 const everysec = (): Variant => ({
   ...always(),
   directives: { appendonly: "yes", appendfsync: "everysec" },
-  crashes: "idleDisk",
+  guarantee: "idleDisk",
   losesPower: false,
   hasBlackouts: false,
 });
@@ -108,6 +120,28 @@ export const isRollingRestart = (seed: number): boolean => seed % PROFILE_COUNT 
 /** One seed in this many fills memory. It is coprime with PROFILE_COUNT, so every profile gets such seeds. */
 const SEEDS_PER_FILL = 5;
 
+export const hasWriteAcks = ({ directives }: Pick<Profile, "directives">): boolean =>
+  "cluster-write-acks" in directives;
+
+function outageOf(variant: Variant, random: Random): Profile["outage"] {
+  const { crashes, replicas } = variant;
+  const spareReplicas = replicas - (hasWriteAcks(variant) ? 1 : 0);
+  if (crashes === "wholeShards") return "none";
+  if (crashes === "any" && spareReplicas > 0) return random.pick(["none", "long", "permanent"] as const);
+  return random.chance(replicas === 0 ? 0.15 : 0.4) ? "long" : "none";
+}
+
+function timeoutsFor(variant: Variant, outage: Profile["outage"], random: Random): Directives {
+  if (outage === "none") return {};
+  // The longer timeout shows a shard that waits for `repl-timeout` before it gives up on a silent replica.
+  const isShort = outage === "long" || !hasWriteAcks(variant) || random.chance(0.5);
+  return {
+    ...(isShort ? { "repl-timeout": 5, "repl-ping-replica-period": 1 } : { "repl-timeout": 40 }),
+    // With the default, a replica gives up its candidacy if other faults delay the election.
+    ...(!hasWriteAcks(variant) && { "cluster-replica-validity-factor": 0 }),
+  };
+}
+
 /** Consecutive seeds get consecutive profiles. The seed must not be that of a rolling restart. */
 export function profileOf(seed: number, random: Random): Profile {
   const index = seed % PROFILE_COUNT;
@@ -115,7 +149,9 @@ export function profileOf(seed: number, random: Random): Profile {
   const variant = create(random);
   const fillsMemory = seed % SEEDS_PER_FILL === 0;
   const pinsDatabases = random.chance(0.8);
+  const outage = outageOf(variant, random);
   const tuning: Directives = {
+    ...timeoutsFor(variant, outage, random),
     ...(pinsDatabases && { "cluster-pinned-databases": "yes" }),
     ...(fillsMemory && { "memory-ceiling": "16mb" }),
     "busy-reply-threshold": 50,
@@ -134,6 +170,7 @@ export function profileOf(seed: number, random: Random): Profile {
     ...variant,
     name: index % 2 === 0 ? name : `${name}+migration`,
     directives: { ...tuning, ...variant.directives },
+    outage,
     migrationShare: index % 2 === 0 ? 0.15 : 0.8,
     fillsMemory,
     pinsDatabases,

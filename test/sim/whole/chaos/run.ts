@@ -13,18 +13,22 @@ import { Faults, MAX_CLOCK_OFFSET_MS } from "./faults.ts";
 import { readFinalState } from "./final-state.ts";
 import { Ballast, exerciseFullNode } from "./full-memory.ts";
 import { acknowledged, SHORT_TTL_MS, TagHistory } from "./history.ts";
+import { Judges } from "./judges.ts";
+import { Losses } from "./losses.ts";
 import { Operator } from "./operator.ts";
+import { Pace } from "./pace.ts";
 import { chooseHistories, placementProblem } from "./placement.ts";
-import { isRollingRestart, profileOf } from "./profiles.ts";
+import { hasWriteAcks, isRollingRestart, profileOf } from "./profiles.ts";
 import { ProxyLoad } from "./proxy/load.ts";
 import { checkSearches } from "./search/checker.ts";
 import { Indexes } from "./search/indexes.ts";
 import { Searchers } from "./search/searchers.ts";
+import { Survivors } from "./survivors.ts";
 import { SyncMonitor } from "./sync-monitor.ts";
 import { Workload } from "./workload.ts";
 
-/** Virtual time during which faults begin. */
-const CHAOS_MS = 8000;
+/** Virtual time that a shard gets to show that it can serve without a node that never returns. */
+const TAKEOVER_MS = 10_000;
 /** Virtual time that the cluster gets for each step of its recovery. */
 const RECOVERY_MS = 40_000;
 
@@ -43,13 +47,16 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   const histories = chooseHistories(sim, profile.pinsDatabases);
   // An index covers only database 0, so no search may show a document of a pinned database.
   const searched = histories.filter(({ isPinned }) => !isPinned);
-  const workload = new Workload(cluster, histories, profile.fillsMemory, profile.keyType);
-  const indexes = new Indexes(cluster, profile);
+  const pace = new Pace(sim);
+  const losses = new Losses(cluster, profile.guarantee, histories);
+  const workload = new Workload(cluster, histories, profile.fillsMemory, profile.keyType, pace);
+  const indexes = new Indexes(cluster, profile, losses);
   await indexes.createPermanent();
   await workload.addInitialDocuments();
   const monitor = new SyncMonitor(cluster);
-  const faults = new Faults(cluster, profile, monitor);
-  const proxyLoad = new ProxyLoad(cluster, faults);
+  const judges = new Judges(cluster);
+  const faults = new Faults(cluster, profile, monitor, losses, judges, pace);
+  const proxyLoad = new ProxyLoad(cluster, faults, pace);
   const calmFromMs = sim.nowMs;
   await proxyLoad.start(histories);
   await proxyLoad.runCalmPhase();
@@ -57,27 +64,39 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   for (const history of histories) history.usedFromMs += sim.nowMs - calmFromMs;
   const unusedTags = unusedTagPerShard(histories);
   const ballast = profile.fillsMemory ? new Ballast(cluster, sim.random.pick(unusedTags)) : undefined;
+  if (hasWriteAcks(profile)) await judges.start(unusedTags);
+  judges.hasOtherFault = (slot) => slot === ballast?.slot;
   // Leave a little room, so that the clients reach the ceiling during the faults.
   await ballast?.removeLast(await ballast.fill(), sim.random.between(1, 10));
+  pace.start();
   workload.start();
   const bulk = new BulkClient(cluster, histories, unusedTags);
-  const sendingBulk = sim.spawn(bulk.run());
+  const sendingBulk = sim.spawn(bulk.run(pace));
 
-  const operator = new Operator(cluster, profile, faults, histories, workload);
+  const operator = new Operator(cluster, profile, faults, histories, workload, losses, pace);
   operator.onMigration = (slots) => proxyLoad.onMigration(slots);
-  const searchers = new Searchers(cluster, profile, searched, operator.periods);
+  const searchers = new Searchers(cluster, profile, searched, operator.periods, losses, pace);
   void sim.spawn(monitor.run());
   searchers.start();
-  const changingIndexes = sim.spawn(indexes.changeTransient(CHAOS_MS));
-  const operating = sim.spawn(operator.run(CHAOS_MS));
-  await faults.run(CHAOS_MS);
+  const changingIndexes = sim.spawn(indexes.changeTransient(pace));
+  const operating = sim.spawn(operator.run());
+  await faults.run();
   sim.note("* the faults have ended");
   bulk.stop();
   const stoppingProxies = sim.spawn(proxyLoad.stop());
-  await Promise.all([workload.stop(), sendingBulk, operating, changingIndexes]);
+  await Promise.all([workload.stop(), sendingBulk, changingIndexes]);
   await searchers.stop();
+  const { absent } = faults;
+  const hasSuccessor = (): boolean => cluster.shardOf(absent!).some((one) => one !== absent && one.isMaster);
+  const mustServe = (): boolean =>
+    hasWriteAcks(profile) ? judges.isProgressDue : hasSuccessor() || faults.wasSparedByOtherFaults();
+  // If the shard's other nodes have lost their data, only the absent node can have the acknowledged writes.
+  if (absent !== undefined && !(await sim.poll(mustServe, TAKEOVER_MS, 250))) faults.endOutage();
+  await Promise.all([operating, judges.awaitProgress(), stoppingProxies]);
   monitor.stop();
-  await stoppingProxies;
+  judges.stop();
+  const survivors = new Survivors(cluster);
+  if (faults.absent !== undefined) survivors.giveUp(faults.absent);
 
   // Until it is repaired, an open slot may redirect in a circle.
   const intact = histories.filter(({ wasInterrupted }) => !wasInterrupted);
@@ -85,8 +104,8 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   await untilSolved(sim, RECOVERY_MS, async () => {
     await operator.forgetRemovedNodes();
     const memoryProblem = await ballast?.remove();
-    await operator.mergeSplitShards();
-    return memoryProblem ?? (await cluster.healthProblem()) ?? (await writeProblem(cluster, probed));
+    await operator.mergeSplitShards(survivors);
+    return memoryProblem ?? (await survivors.healthProblem()) ?? (await writeProblem(cluster, probed));
   });
   for (const { slot, wasInterrupted } of histories) if (wasInterrupted) await repairSlot(cluster, slot);
   await untilSolved(sim, RECOVERY_MS, () => writeProblem(cluster, histories));
@@ -102,29 +121,32 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
     sim,
     RECOVERY_MS,
     async () =>
-      (await cluster.healthProblem()) ??
+      (await survivors.healthProblem()) ??
       (await copyProblem(cluster, histories)) ??
       placementProblem(cluster, histories),
   );
   await untilSolved(sim, RECOVERY_MS, () => indexes.agreementProblem());
   await untilSolved(sim, RECOVERY_MS, () => searchers.finalProblem(indexes.names));
 
-  const problems = checkSearches(searchers.searches, searched, profile.isDurable);
+  const problems = checkSearches(searchers.searches, searched);
+  problems.unshift(...judges.problems());
   problems.push(...(await bulk.problems()));
-  for (const history of histories)
-    problems.push(...check(history, await readFinalState(cluster, history), profile.isDurable));
-  const shown = [...problems.slice(0, 8), ...(await proxyLoad.problems(profile.isDurable))];
+  for (const history of histories) problems.push(...check(history, await readFinalState(cluster, history)));
+  const shown = [...problems.slice(0, 8), ...(await proxyLoad.problems())];
   if (shown.length > 0) throw new Error(`${shown.join("\n")}\nprofile ${profile.name}`);
-  if (ballast !== undefined) await exerciseFullNode(cluster, ballast);
+  if (ballast !== undefined && survivors.isComplete) await exerciseFullNode(cluster, ballast);
 
   const add = (name: string, count: number): void => void (counts[name] = (counts[name] ?? 0) + count);
   for (const part of [faults.counts, operator.counts, indexes.counts, searchers.counts(), proxyLoad.counts()])
     for (const [name, count] of Object.entries(part)) add(name, count);
-  for (const { writes, wasInterrupted, isPinned } of histories) {
+  for (const { writes, wasInterrupted, isPinned, isDurable } of histories) {
     if (isPinned) add("pinnedWrites", acknowledged(writes).length);
     for (const { outcome } of writes) add(outcome, 1);
-    add(wasInterrupted ? "interruptedSlots" : "checkedSlots", 1);
+    if (wasInterrupted) add("interruptedSlots", 1);
+    else if (profile.guarantee === "none") add("asynchronousSlots", 1);
+    else add(isDurable ? "verifiedSlots" : "excusedSlots", 1);
   }
+  if (!survivors.isComplete) add("missingNodes", 1);
   for (const { starts } of cluster.servers) add("restarts", starts - 1);
   add(
     "resumedFromAof",

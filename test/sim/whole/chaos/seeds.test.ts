@@ -30,6 +30,13 @@ testSeeds("the cluster keeps its guarantees under random faults", PROFILE_COUNT,
       expect(counts[name], name).toBeGreaterThan(0);
   for (const name of ["proxyRepliesWithoutFault", "proxyMessages", "proxyTakeovers"])
     expect(counts[name], name).toBeGreaterThan(0);
-  for (const name of ["pinnedWrites", "pinnedMoves", "clockSteps", "emptyNodes", "quickReboots"])
+  for (const name of [
+    "pinnedWrites",
+    "pinnedMoves",
+    "clockSteps",
+    "emptyNodes",
+    "quickReboots",
+    "verifiedSlots",
+  ])
     expect(counts[name], name).toBeGreaterThan(0);
 });

@@ -1,4 +1,4 @@
-// The faults of a random run stay within the guarantee only if the monitor notices every failover.
+// A quick reboot and a key-by-key migration are judged correctly only if the monitor notices every failover.
 import { expect } from "bun:test";
 import { scenario, startCluster, untilPromoted } from "../steps.ts";
 import { stateOf } from "./sync-monitor.ts";

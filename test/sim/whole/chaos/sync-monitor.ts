@@ -1,6 +1,5 @@
-// Tracks which shards are in sync. `cluster-write-acks 1` covers the loss of one process per shard, and a
-// failover counts as such a loss. A shard can afford the next loss once all its replicas have caught up
-// and its master has announced them.
+// Tracks which shards have been in sync since their last restart, failover or membership change: all replicas have
+// caught up, and the master has announced them.
 import type { Cluster, Shard } from "../cluster.ts";
 import type { Server } from "../server.ts";
 
@@ -14,13 +13,13 @@ const roleOf = ({ isMaster, node }: Server) =>
 export const stateOf = (shard: Shard): string =>
   shard.map((server) => [server.name, server.starts, server.isRunning, roleOf(server)].join(" ")).join();
 
-/** Returns the nodes that still act as masters, although their shard knows of a master with a later epoch. */
+/** Returns the nodes that still act as masters, although some node knows of a successor with a later epoch. */
 export function replacedMasters(cluster: Cluster): Server[] {
   return cluster.servers.filter((server) => {
     if (!server.isMaster) return false;
     const ownEpoch = server.node!.cluster!.state.myself.configEpoch;
     const others = cluster.shardOf(server).filter((other) => other !== server);
-    const known = others.flatMap(({ node }) =>
+    const known = cluster.servers.flatMap(({ node }) =>
       others.flatMap(({ id }) => node?.cluster!.state.nodes.get(id) ?? []),
     );
     return known.some(({ slotCount, configEpoch }) => slotCount > 0 && configEpoch >= ownEpoch);

@@ -13,8 +13,10 @@ import {
   valueOf,
   type Write,
 } from "./history.ts";
+import type { Pace } from "./pace.ts";
 import { documentKey, documentWrite, type KeyType } from "./search/indexes.ts";
 import { replacedMasters } from "./sync-monitor.ts";
+import { Terms } from "./terms.ts";
 
 const CLIENT_COUNT = 6;
 const CLIENT_TIMEOUT_MS = 1200;
@@ -64,13 +66,17 @@ export class Workload {
   #lastId = 0;
   #isStopped = false;
   #clients: Promise<void>[] = [];
+  readonly #terms: Terms;
 
   constructor(
     private readonly cluster: Cluster,
     private readonly histories: readonly TagHistory[],
     private readonly mayLackMemory: boolean,
     private readonly keyType: KeyType,
-  ) {}
+    private readonly pace: Pace,
+  ) {
+    this.#terms = new Terms(cluster);
+  }
 
   #historiesInUse(): TagHistory[] {
     return this.histories.filter(({ usedFromMs }) => usedFromMs <= this.cluster.sim.nowMs);
@@ -119,6 +125,7 @@ export class Workload {
       const history = random.pick(this.#historiesInUse());
       for (let left = random.between(1, 4); left > 0; left--) await this.#sendOne(router, history);
       await sim.sleep(random.below(170));
+      await this.pace.throttle();
     }
     router.close();
   }
@@ -196,8 +203,12 @@ export class Workload {
     write: Write,
     requests: Argument[][],
   ): Promise<void> {
+    const terms = this.#terms.current();
     const reply = await router.send(slot, requests, database);
     this.#record(write, requests, reply, router.lastConnection!);
+    // A reply of 0 or null means that the request has changed nothing.
+    if (write.outcome === "acknowledged" && write.result !== undefined && write.result !== 0)
+      this.#terms.onAcknowledged(terms, router.lastConnection!.host);
   }
 
   #record(write: Write, requests: Argument[][], reply: Plain, connection: Connection): void {
@@ -329,10 +340,10 @@ export class Workload {
       : [history.entries, history.entryReads];
     const acknowledgedLength = Math.max(0, ...appends.map(({ result }) => result ?? 0));
     const request = isList ? ["LRANGE", history.key(name), 0, -1] : ["JSON.GET", history.key(name)];
-    const { reply, isFromReplacedMaster } = await this.#read(router, history, request);
+    const { reply, ...source } = await this.#read(router, history, request);
     if (isError(reply)) return;
     const ids = isList ? numbersOf(reply) : documentOf(reply).entries;
-    reads.push({ ids, acknowledgedLength, isFromReplacedMaster });
+    reads.push({ ids, acknowledgedLength, ...source });
   }
 
   async #readFilter(router: Router, history: TagHistory): Promise<void> {
@@ -349,10 +360,16 @@ export class Workload {
     router: Router,
     { slot, database }: TagHistory,
     request: readonly Argument[],
-  ): Promise<{ reply: Plain; isFromReplacedMaster: boolean }> {
+  ): Promise<{ reply: Plain; isFromReplacedMaster: boolean; isFromNewMaster: boolean }> {
     const replaced = replacedMasters(this.cluster);
+    const established = this.#terms.established();
     const reply = await router.send(slot, [request], database);
-    return { reply, isFromReplacedMaster: replaced.some(({ host }) => host === router.lastConnection!.host) };
+    const { host } = router.lastConnection!;
+    return {
+      reply,
+      isFromReplacedMaster: replaced.some((master) => master.host === host),
+      isFromNewMaster: !this.#terms.isUnchanged(established, host),
+    };
   }
 
   /** Reads from any server, so replicas are checked too. Most servers reply with a redirect. */

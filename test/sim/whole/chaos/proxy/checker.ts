@@ -75,7 +75,7 @@ function* reorderedWrites({ operations }: ProxyHistory, { journal }: ProxyResult
   }
 }
 
-/** Returns true if asynchronous replication can have undone writes in the interval. */
+/** Returns true if a promotion or a restart can have undone writes in the interval. */
 const mayRollBack = (history: ProxyHistory, result: ProxyResult, fromMs: number, toMs = Infinity): boolean =>
   !result.isDurable && overlaps(history.takeovers, fromMs, toMs);
 

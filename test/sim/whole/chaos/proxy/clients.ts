@@ -6,6 +6,7 @@ import type { Cluster } from "../../cluster.ts";
 import type { ProxyServer } from "../../proxy.ts";
 import { numbersOf } from "../final-state.ts";
 import type { TagHistory } from "../history.ts";
+import type { Pace } from "../pace.ts";
 import { checkProxy } from "./checker.ts";
 import { POP_TIMEOUT_MS, ProxyHistory } from "./history.ts";
 import { type Plan, plainRequest, Session } from "./session.ts";
@@ -46,6 +47,7 @@ export class ProxyClients {
     private readonly proxies: readonly ProxyServer[],
     readonly place: TagHistory,
     private readonly nextId: () => number,
+    private readonly pace: Pace,
   ) {
     this.#sim = cluster.sim;
     this.#random = cluster.sim.random;
@@ -98,6 +100,7 @@ export class ProxyClients {
       await use(session);
       session.close();
       await this.#sim.sleep(this.#random.between(50, 900));
+      await this.pace.throttle();
     }
   }
 
@@ -140,6 +143,7 @@ export class ProxyClients {
       if (isPinned && random.chance(0.1)) await this.#appendUnderWatch(session);
       const pauseMs = sim.nowMs < this.#burstUntilMs ? 2 : isPinned ? 500 : 1000;
       await Promise.race([sim.sleep(pauseMs * random.unit()), this.#nextBurst.promise]);
+      await this.pace.throttle();
     }
   }
 
@@ -187,8 +191,8 @@ export class ProxyClients {
   }
 
   /** Reads the lists from the owner, and checks the history. The cluster must be healthy. */
-  async problems(isDurable: boolean): Promise<string[]> {
-    const { slot, database, isPinned, wasInterrupted } = this.place;
+  async problems(): Promise<string[]> {
+    const { slot, database, isPinned, isDurable, wasInterrupted } = this.place;
     const owner = (await this.cluster.ownerOf(slot))!.connect();
     await owner.must("SELECT", database);
     const journal = numbersOf(await owner.must("LRANGE", this.#journal, 0, -1));

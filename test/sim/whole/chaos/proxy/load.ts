@@ -4,6 +4,7 @@ import { beginAtomicMigration, isFinished, migrationStates } from "../../migrati
 import { ProxyServer } from "../../proxy.ts";
 import type { Faults } from "../faults.ts";
 import type { TagHistory } from "../history.ts";
+import type { Pace } from "../pace.ts";
 import { ProxyClients } from "./clients.ts";
 import { MAX_DELAY_MS, overlaps } from "./history.ts";
 import { OwnerMonitor } from "./owner-monitor.ts";
@@ -20,6 +21,7 @@ export class ProxyLoad {
   constructor(
     private readonly cluster: Cluster,
     private readonly faults: Faults,
+    private readonly pace: Pace,
   ) {}
 
   /** Starts clients on the first pinned database, if there is one, and on a hash tag of database 0. */
@@ -34,7 +36,7 @@ export class ProxyLoad {
     const pinned = histories.slice(0, 1).filter(({ isPinned }) => isPinned);
     for (const place of [...pinned, sim.random.pick(histories.slice(1, 3))]) {
       sim.note(`* the proxy's clients use slot ${place.slot} in database ${place.database}`);
-      const clients = new ProxyClients(cluster, this.#proxies, place, () => ++this.#lastId);
+      const clients = new ProxyClients(cluster, this.#proxies, place, () => ++this.#lastId, this.pace);
       const monitor = new OwnerMonitor(cluster, place, clients.history, (server) => faults.affects(server));
       this.#clients.push(clients);
       this.#monitors.push(monitor);
@@ -83,12 +85,12 @@ export class ProxyLoad {
     for (const proxy of this.#proxies) proxy.stop();
   }
 
-  async problems(isDurable: boolean): Promise<string[]> {
+  async problems(): Promise<string[]> {
     for (const { place, history } of this.#clients) {
       const times = history.disturbances.map(({ fromMs, toMs }) => `${fromMs.toFixed(0)}-${toMs.toFixed(0)}`);
       this.cluster.sim.note(`* the owner of database ${place.database} had faults during ${times.join(" ")}`);
     }
-    return (await Promise.all(this.#clients.map((clients) => clients.problems(isDurable)))).flat();
+    return (await Promise.all(this.#clients.map((clients) => clients.problems()))).flat();
   }
 
   counts(): Record<string, number> {

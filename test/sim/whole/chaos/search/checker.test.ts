@@ -51,7 +51,8 @@ function problemOf(
     keys: ids.map((id) => documentKey(history, id)),
     ...change,
   };
-  return checkSearches([search], [history], isDurable).join();
+  if (!isDurable) history.mayLoseFromMs = 0;
+  return checkSearches([search], [history]).join();
 }
 
 const CORRECT: [number[], Partial<Search>][] = [
@@ -107,4 +108,11 @@ test("a replaced master excuses only the writes that another master acknowledged
   expect(problemOf([1, 2, 3, 7], { replacedOwners })).toBe("");
   expect(problemOf([2, 3, 9], { replacedOwners })).toContain("misses doc:{t}:1");
   expect(problemOf([1, 2, 3], { replacedOwners: new Map([[2, ["master"]]]) })).toContain("misses doc:{t}:9");
+});
+
+test("a loss excuses no search that was answered before it", () => {
+  const afterLossAt = (mayLoseFromMs: number): string =>
+    problemOf([1, 2, 3], {}, true, Object.assign(sampleHistory(), { mayLoseFromMs }));
+  expect(afterLossAt(201)).toContain("misses");
+  expect(afterLossAt(199)).toBe("");
 });

@@ -32,17 +32,10 @@ interface Candidate {
   readonly isRequired: boolean;
 }
 
-/**
- * Returns the violated promises.
- * @param isDurable true if the configuration and the faults of the run allow no acknowledged write to be lost
- */
-export function checkSearches(
-  searches: readonly Search[],
-  histories: readonly TagHistory[],
-  isDurable: boolean,
-): string[] {
+/** Returns the violated promises. */
+export function checkSearches(searches: readonly Search[], histories: readonly TagHistory[]): string[] {
   return searches.flatMap((search) => {
-    const candidates = histories.flatMap((history) => candidatesOf(search, history, isDurable));
+    const candidates = histories.flatMap((history) => candidatesOf(search, history));
     const problem = problemOf(
       search,
       candidates.toSorted((a, b) => a.distance - b.distance),
@@ -53,14 +46,14 @@ export function checkSearches(
   });
 }
 
-function candidatesOf(search: Search, history: TagHistory, isDurable: boolean): Candidate[] {
+function candidatesOf(search: Search, history: TagHistory): Candidate[] {
   const replacedOwners = search.replacedOwners.get(history.slot) ?? [];
   const mayHaveRun = (write: Write | undefined): boolean =>
     write !== undefined && write.outcome !== "rejected" && write.sentAtMs <= search.repliedAtMs;
   // A replaced master lacks the writes that its successor has acknowledged.
   const mustBeVisible = (write: Write | undefined): boolean => {
     const { host, atMs } = write?.acknowledgement ?? { atMs: Infinity };
-    const isKept = isDurable && !history.wasInterrupted;
+    const isKept = search.repliedAtMs < history.mayLoseFromMs && !history.wasInterrupted;
     return isKept && atMs <= search.sentAtMs && replacedOwners.every((owner) => owner === host);
   };
   const isCandidate = ({ set, deletion }: KeyHistory): boolean =>

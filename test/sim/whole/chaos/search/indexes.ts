@@ -5,6 +5,8 @@ import { type Cluster, untilSolved } from "../../cluster.ts";
 import { NO_REPLY } from "../../connection.ts";
 import type { Server } from "../../server.ts";
 import type { TagHistory } from "../history.ts";
+import type { Losses } from "../losses.ts";
+import type { Pace } from "../pace.ts";
 
 export type KeyType = "HASH" | "JSON";
 
@@ -32,7 +34,6 @@ export function documentWrite(keyType: KeyType, history: TagHistory, id: number)
 
 interface Options {
   readonly keyType: KeyType;
-  readonly isDurable: boolean;
   readonly fillsMemory: boolean;
 }
 
@@ -48,6 +49,7 @@ export class Indexes {
   constructor(
     private readonly cluster: Cluster,
     private readonly options: Options,
+    private readonly losses: Losses,
   ) {}
 
   /** Resolves when all nodes have the index. The cluster must be healthy. */
@@ -57,11 +59,10 @@ export class Indexes {
     await untilSolved(cluster.sim, 10_000, () => this.agreementProblem());
   }
 
-  /** Creates and drops the transient index on random nodes, for `durationMs`. */
-  async changeTransient(durationMs: number): Promise<void> {
+  /** Creates and drops the transient index on random nodes, until the period of faults is over. */
+  async changeTransient(pace: Pace): Promise<void> {
     const { sim } = this.cluster;
-    const endAtMs = sim.nowMs + durationMs;
-    for (let creates = true; sim.nowMs < endAtMs; await sim.sleep(sim.random.below(2000))) {
+    for (let creates = true; !pace.isOver; await pace.sleep(sim.random.below(2000))) {
       const server = sim.random.pick(this.cluster.servers);
       if (!server.isRunning) continue;
       const reply = await server.call(...(creates ? this.#creation(TRANSIENT) : ["FT.DROPINDEX", TRANSIENT]));
@@ -112,7 +113,7 @@ export class Indexes {
     const marks = all[0]!;
     this.names = [...marks.keys()];
     if ([...marks.values()].some(Number.isNaN)) return `FT.INFO fails for one of ${texts[0]}`;
-    if (!this.options.isDurable) return undefined;
+    if (!this.losses.isDurable) return undefined;
     if (!marks.has(PERMANENT)) return "the permanent index is lost";
     // A request without a reply can run after a later one.
     if (this.#expectedMark === undefined || this.#hasUnansweredChange) return undefined;

@@ -3,7 +3,9 @@ import type { Argument, Plain } from "../../../../support/resp.ts";
 import type { Cluster } from "../../cluster.ts";
 import { Connections } from "../../connection.ts";
 import type { TagHistory } from "../history.ts";
+import type { Losses } from "../losses.ts";
 import type { Period } from "../operator.ts";
+import type { Pace } from "../pace.ts";
 import type { Profile } from "../profiles.ts";
 import { replacedMasters } from "../sync-monitor.ts";
 import {
@@ -71,6 +73,8 @@ export class Searchers {
     private readonly profile: Profile,
     private readonly histories: readonly TagHistory[],
     private readonly periods: readonly Period[],
+    private readonly losses: Losses,
+    private readonly pace: Pace,
   ) {}
 
   start(): void {
@@ -155,6 +159,7 @@ export class Searchers {
       await ask(connections);
       await sim.sleep(sim.random.below(30));
       await sim.poll(isHurried, sim.random.below(600), 10);
+      await this.pace.throttle();
     }
     connections.close();
   }
@@ -229,7 +234,7 @@ export class Searchers {
         reply: reply!,
         facts: { sentAtMs, repliedAtMs: sim.nowMs, description, replacedOwners },
       };
-    if (NO_SUCH_INDEX.test(reply) && (name === TRANSIENT || !this.profile.isDurable)) return undefined;
+    if (NO_SUCH_INDEX.test(reply) && (name === TRANSIENT || !this.losses.isDurable)) return undefined;
     if (!FAULT_ERRORS.test(reply) && !(this.profile.fillsMemory && reply.startsWith("-OOM")))
       throw new Error(`unexpected reply to ${description}: ${reply}`);
     this.#count(`failed${kind}`, sentAtMs);
