@@ -33,8 +33,8 @@ const CRITICAL_MOMENT = /^computing|election|resync|sync:|rewrit|migration/i;
 /** An outage lasts at least this long: longer than the short `repl-timeout`, and than every timeout of a failover. */
 const MIN_OUTAGE_MS = 11_000;
 
-/** The share of crashes that are skipped because they would excuse a history from the durability checks. */
-const CAUTION = 0.9;
+/** The probability of a crash that would excuse histories from the durability checks: the first one, and later ones. */
+const [FIRST_LOSS_CHANCE, LATER_LOSS_CHANCE] = [0.07, 0.01];
 
 type Choice = readonly [weight: number, inject: () => Promise<void>];
 
@@ -344,7 +344,11 @@ export class Faults {
 
   /** Only a bias, so that most runs verify most histories. losses.ts decides what a crash excuses. */
   #isSpared(server: Server): boolean {
-    return this.losses.hasLastCopy(server) && this.#random.chance(CAUTION);
+    return this.losses.hasLastCopy(server) && this.#avoidsLoss();
+  }
+
+  #avoidsLoss(): boolean {
+    return !this.#random.chance(this.losses.isDurable ? FIRST_LOSS_CHANCE : LATER_LOSS_CHANCE);
   }
 
   /** Fills a disk or makes fsync fail. A node with `appendfsync always` then exits, which is a crash. */
@@ -431,7 +435,7 @@ export class Faults {
     const isSettled = (server: Server): boolean =>
       server.isRunning && this.cluster.shardOf(server).filter(({ isMaster }) => isMaster).length === 1;
     if (this.profile.crashes === "wholeShards" && !servers.every(isSettled)) return;
-    if (this.profile.guarantee === "lastProcess" && this.#random.chance(CAUTION)) return;
+    if (this.profile.guarantee === "lastProcess" && this.#avoidsLoss()) return;
     const late = new Set(servers.filter(({ isMaster }) => this.#random.chance(isMaster ? 0.4 : 0.1)));
     for (const server of servers)
       if (isClean) server.shutDownNow();
