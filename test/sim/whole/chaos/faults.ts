@@ -342,9 +342,18 @@ export class Faults {
     volume.fsyncMs = FSYNC_MS;
   }
 
-  /** Only a bias, so that most runs verify most histories. losses.ts decides what a crash excuses. */
+  /**
+   * Only a bias, so that most runs verify most histories, and most shards must serve without a node that never
+   * returns. losses.ts decides what a crash excuses.
+   */
   #isSpared(server: Server): boolean {
-    return this.losses.hasLastCopy(server) && this.#avoidsLoss();
+    const { guarantee, outage } = this.profile;
+    const replacesAbsentNode =
+      guarantee === "lastProcess" &&
+      outage === "permanent" &&
+      server !== this.absent &&
+      this.#hasOutage(this.cluster.shardOf(server));
+    return (replacesAbsentNode || this.losses.hasLastCopy(server)) && this.#avoidsLoss();
   }
 
   #avoidsLoss(): boolean {
