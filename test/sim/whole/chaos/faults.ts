@@ -125,7 +125,7 @@ export class Faults {
   /** Returns true if an outage has begun, now or earlier. */
   #tryToBeginOutage(server: Server): boolean {
     if (this.#outage !== undefined) return true;
-    const { crashes, losesPower, outage } = this.profile;
+    const { crashes, guarantee, losesPower, outage } = this.profile;
     // A node reports the failure of an fsync only when it runs again.
     if (!server.isRunning || this.#badDisks.has(server) || this.#rebooting.has(server)) return false;
     if (crashes === "none" && server.isMaster) return false;
@@ -141,6 +141,8 @@ export class Faults {
     const shard = this.cluster.shardOf(server);
     const others = shard.filter((one) => one !== server).map(({ process }) => process!);
     const wasInSync = this.monitor.isInSync(shard);
+    // Without durable disks, no progress is due while a second node has not caught up since its restart.
+    if (guarantee === "lastProcess" && !wasInSync && this.#random.chance(0.8)) return false;
     this.wasSparedByOtherFaults = () => wasInSync && others.every(({ isAlive }) => isAlive);
     this.counts.outages++;
     this.#outage = new Outage(this.cluster, this.proxies, server, kind);
