@@ -28,7 +28,12 @@ export class Losses {
   ) {
     if (guarantee === "none") for (const history of histories) history.mayLoseFromMs = 0;
     for (const server of cluster.servers) this.watch(server);
-    cluster.sim.cleanups.unshift(() => (this.#isStopped = true));
+    cluster.sim.cleanups.unshift(() => this.stop());
+  }
+
+  /** Later exits excuse nothing. */
+  stop(): void {
+    this.#isStopped = true;
   }
 
   /** True while no acknowledged write of any history may be lost. */

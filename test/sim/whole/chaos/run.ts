@@ -95,6 +95,7 @@ async function runCluster(sim: Simulation, counts: Counts): Promise<void> {
   await Promise.all([operating, judges.awaitProgress(), stoppingProxies]);
   monitor.stop();
   judges.stop();
+  losses.stop();
   const survivors = new Survivors(cluster);
   if (faults.absent !== undefined) survivors.giveUp(faults.absent);
 
