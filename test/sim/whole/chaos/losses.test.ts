@@ -89,6 +89,9 @@ scenario(
     await sim.until("the disk is idle", () => shard[0].process!.pendingDiskOperations === 0);
     shard[0].kill();
     expect(excused()).toEqual([]);
+    shard[2].process!.pendingDiskOperations++;
+    shard[2].shutDownNow();
+    expect(excused()).toEqual([]);
     shard[1].mayFailOnDisk = true;
     shard[1].kill();
     expect(excused()).toHaveLength(3);

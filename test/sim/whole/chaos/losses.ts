@@ -97,6 +97,9 @@ export class Losses {
   }
 }
 
-/** With `appendfsync everysec`, a node keeps acknowledged writes in its memory while its disk is busy or failing. */
-const hasUnwrittenData = ({ process, mayFailOnDisk }: Server): boolean =>
-  process!.pendingDiskOperations > 0 || mayFailOnDisk;
+/**
+ * With `appendfsync everysec`, a node keeps acknowledged writes in its memory while its disk is busy or failing. A
+ * clean shutdown writes them, although it leaves background operations pending.
+ */
+const hasUnwrittenData = ({ node, process, mayFailOnDisk }: Server): boolean =>
+  (process!.pendingDiskOperations > 0 && node?.isStopped === false) || mayFailOnDisk;
