@@ -266,15 +266,16 @@ export class Operator {
     const knows = async (a: Server, b: Server): Promise<boolean> =>
       (await viewOf(a)).some(({ id }) => id === b.id);
     if (this.#random.chance(0.5)) server.process!.lagMs = this.#random.between(100, 500);
-    // MEET is repeated only if neither side knows the other, or if a restart may have lost the new node. In
+    // MEET is repeated only if neither side knows the other, or if the entry has restarted or has an outage. In
     // all other cases, the nodes must complete the join by themselves.
     let startsAtMeet = -1;
     const hasJoined = async (): Promise<boolean> => {
       if (!isPresent(entry)) [entry, startsAtMeet] = [pickEntry(), -1];
       const { starts } = entry;
-      if (await knows(entry, server))
+      const sides = [await knows(entry, server), await knows(server, entry)];
+      if (sides.every(Boolean))
         return (await entry.call("CLUSTER", "SAVECONFIG")) === "OK" && entry.starts === starts;
-      if (starts === startsAtMeet && (await knows(server, entry))) return false;
+      if (starts === startsAtMeet && sides.includes(true)) return false;
       if ((await entry.call("CLUSTER", "MEET", server.host, PORT)) === "OK") startsAtMeet = starts;
       return false;
     };
