@@ -41,6 +41,9 @@ export const STAGING_STREAM_FIELD = "slotmesh-stream-database";
  */
 export const CONTROL_RECORD_FIELD = "slotmesh-remark";
 
+/** Name of the AUX field for `replication.ackText`. */
+export const ACK_STATE_FIELD = "slotmesh-acks";
+
 /** Updates the CRC-64 `crc` with `bytes`. Implemented by the engine. */
 export type Checksum = (crc: bigint, bytes: Uint8Array) => bigint;
 
@@ -51,7 +54,13 @@ export interface RdbOrigin {
   /** True if the RDB is the base file of an AOF. */
   readonly aofBase: boolean;
   /** Replication ID and offset of the data, which allow a partial resync after a restart. */
-  readonly replication?: { readonly database: number; readonly replId: string; readonly offset: number };
+  readonly replication?: {
+    readonly database: number;
+    readonly replId: string;
+    readonly offset: number;
+    /** With cluster-write-acks, the text of log/aof-ack-state.ts for that offset. */
+    readonly ackText?: string | undefined;
+  };
   /**
    * Called after the last key. Returns a replication ID that overrides the header's, to prevent a partial
    * resync. As in redis-server, the last AUX field of a name counts.
@@ -101,6 +110,7 @@ export class RdbWriter {
       const staging = stagingName(origin.replication.database);
       this.#aux("repl-stream-db", liveDatabase(origin.replication.database));
       if (staging !== undefined) this.#aux(STAGING_STREAM_FIELD, staging);
+      if (origin.replication.ackText) this.#aux(ACK_STATE_FIELD, origin.replication.ackText);
       this.#aux("repl-id", origin.replication.replId);
       this.#aux("repl-offset", origin.replication.offset);
       this.#finalReplId = origin.finalReplId;

@@ -1,5 +1,6 @@
 // Loads the data of the previous run from disk, and recovers the slot migrations that were in progress.
 import type { Config } from "../../config/config.ts";
+import { NO_ID } from "../../replication/history.ts";
 import type { Stats } from "../base/stats.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { SlotDeletions } from "../migration/atomic/slot-deletions.ts";
@@ -25,19 +26,24 @@ export function recoverStep(parts: RecoveryParts, budgetUs?: number): boolean {
   const { cluster, config, persistence, replication } = parts;
   const isMaster = cluster?.isMaster ?? config.value("replicaof") === undefined;
   if (!persistence.isLoading)
-    persistence.beginLoading(isMaster, (history) => replication.position.restoreFromRdb(history, isMaster));
+    persistence.beginLoading(isMaster, (history) => {
+      replication.ackState.restore(history.ackText, false);
+      replication.position.restoreFromRdb(history, isMaster);
+    });
   if (!persistence.continueLoading(budgetUs)) return false;
-  const ackedPosition = replication.ackState.restore(persistence.annotatedAckState);
+  const { annotatedAckState: ackState } = persistence;
+  const hasList = replication.ackState.restore(ackState?.text, true);
   if (config.flag("appendonly")) {
-    const position = parts.aof.begin(persistence.annotatedAckState);
+    const position = parts.aof.begin(ackState);
     if (position !== undefined) replication.position.restoreFromAof(position, isMaster);
     // Replayed commands do not count, except those that failed.
     const { replayErrors } = parts.stats.totals;
     parts.admin.resetStatistics();
     parts.stats.totals.replayErrors = replayErrors;
   }
-  const annotated = ackedPosition ?? (isMaster ? persistence.annotatedPosition : undefined);
-  if (cluster !== undefined) replication.position.continueFrom(annotated, isMaster);
+  if (hasList) replication.position.continueFrom({ replId: NO_ID, offset: ackState!.offset }, isMaster);
+  else if (cluster !== undefined && isMaster)
+    replication.position.continueFrom(persistence.annotatedPosition, true);
   replication.ackState.isRestored = true;
   if (!isMaster) return true;
   // Delete the keys that this node must not have before the cluster sees them.

@@ -16,7 +16,7 @@ import {
 import { stagingDatabase } from "../../rdb/staging-databases.ts";
 import { RdbError, SkippableDataError } from "../../rdb/errors.ts";
 import { RdbReader } from "../../rdb/reader.ts";
-import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
+import { ACK_STATE_FIELD, STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../../config/config.ts";
 import { cannotLoad, describeDataError, isDataError } from "./load-errors.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
@@ -141,7 +141,8 @@ class DumpLoad implements DataLoad, KeyspaceSinkOptions {
     if (!isOffset(offset) || !isDatabase(this.keyspace, database)) return;
     this.#reportedReplId = replId;
     const staging = stagingDatabase(this.#auxFields.get(STAGING_STREAM_FIELD), database);
-    this.options.onHistory({ replId, offset, database: staging ?? database });
+    const ackText = this.#auxFields.get(ACK_STATE_FIELD);
+    this.options.onHistory({ replId, offset, database: staging ?? database, ackText });
   }
 
   #logProgress(): void {

@@ -167,7 +167,10 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
   });
   links.connect(aof, "currentPosition", () => position.forAnnotation());
   links.connect(aof, "currentAckState", () => ackState.current());
-  links.connect(persistence, "currentHistory", () => position.forRdb());
+  links.connect(persistence, "currentHistory", () => {
+    const history = position.forRdb();
+    return history && { ...history, ackText: ackState.current()?.text };
+  });
   links.connect(pauses, "mayBeReplaced", () => position.mayBeReplaced);
   links.declare(state, "exports", "cluster", "indexes");
   return { replication };

@@ -1,14 +1,12 @@
-// Carries a node's list of in-sync replicas and its offset across a crash, in the AOF (log/aof-ack-state.ts). The
-// text of the annotation is:
+// Carries a node's list of in-sync replicas and its offset across a crash, in the AOF (log/aof-ack-state.ts) or
+// the RDB file. The text in both is:
 //
 //   shardId durabilityId|- control record
 //
 // The shard ID voids the files of a node that has moved to another shard. The node is complete after a restart only if
 // nodes.conf still has the durability ID, because a run with other settings may have acknowledged unsynced writes.
 import { type AckState, MAX_ACK_TEXT_BYTES } from "../../log/aof-ack-state.ts";
-import type { StreamPosition } from "../../log/aof-position.ts";
 import type { Backlog } from "../../replication/backlog.ts";
-import { NO_ID } from "../../replication/history.ts";
 import { formatInSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { MasterStream } from "./master-stream.ts";
 import type { ReplicationState } from "./state.ts";
@@ -33,7 +31,9 @@ export class SavedAckState {
   current(): AckState | undefined {
     const { backlog, state, stream } = this.parts;
     const { cluster, inSyncReplicas, isComplete } = state;
-    if (!this.isRestored || stream.isApplying) return undefined;
+    // A recovering master may log deletions. They must not make its files look as new as those of a replica.
+    const isRecovering = inSyncReplicas !== undefined && cluster?.state.recovery !== undefined;
+    if (!this.isRestored || stream.isApplying || isRecovering) return undefined;
     if (cluster === undefined || inSyncReplicas === undefined || !state.hasHistory) return NO_STATE;
     const view = cluster.state;
     const durabilityId = (isComplete ? view.durabilityId : undefined) ?? "-";
@@ -45,15 +45,18 @@ export class SavedAckState {
     return { text: this.#cached.text, offset: backlog.end };
   }
 
-  /** Adopts the list of the loaded AOF. Returns the position of that data, or undefined if the list does not apply. */
-  restore(saved: AckState | undefined): StreamPosition | undefined {
+  /**
+   * Adopts the list of the loaded files. Returns false if there is none, or if it does not apply.
+   * @param isFromAof false for a snapshot, which lacks the later writes
+   */
+  restore(text: string | undefined, isFromAof: boolean): boolean {
     const { state } = this.parts;
     const view = state.cluster?.state;
-    if (saved === undefined || view === undefined || view.options.writeAcks === 0) return undefined;
-    const [shardId, durabilityId, ...record] = saved.text.split(" ");
+    if (text === undefined || view === undefined || view.options.writeAcks === 0) return false;
+    const [shardId, durabilityId, ...record] = text.split(" ");
     const inSyncReplicas = parseInSyncReplicas(record.join(" "));
-    if (inSyncReplicas === undefined || shardId !== view.shardIdOf(view.myself)) return undefined;
-    state.adoptSet(inSyncReplicas, durabilityId === view.durabilityId);
-    return { replId: NO_ID, offset: saved.offset };
+    if (inSyncReplicas === undefined || shardId !== view.shardIdOf(view.myself)) return false;
+    state.adoptSet(inSyncReplicas, isFromAof && durabilityId === view.durabilityId);
+    return true;
   }
 }

@@ -10,7 +10,7 @@
 // - The handover of pinned databases (../../handover.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
-import { type ClusterNode, type InSyncList, isMaster } from "../../node.ts";
+import type { ClusterNode, InSyncList } from "../../node.ts";
 import type { StepContext } from "../../step-context.ts";
 import type { LogPosition, ReplicaStatus } from "../../state/failover.ts";
 import { hasNeverSynced, hasRecentData } from "../validity.ts";
@@ -113,11 +113,12 @@ export const NO_POSITION: LogPosition = { replId: "-", epoch: -1, offset: 0 };
  */
 const [INCOMPLETE, IN_SYNC, COMPLETE] = ["0", "1", "2"];
 
-/** Returns the position of this node's data. A master without a list has only the position of its files. */
+/** Returns the position of this node's data. A recovering master has that of its files, even without a list. */
 export function positionOf({ state, keyspace }: StepContext): LogPosition {
   const { acked, offset } = state.replication;
-  if (acked !== undefined) return { replId: acked.replId, epoch: acked.epoch, offset };
-  return { ...NO_POSITION, ...(isMaster(state.myself) && keyspace.dataPosition?.()) };
+  const loaded = state.recovery === undefined ? undefined : keyspace.dataPosition?.();
+  if (acked === undefined) return { ...NO_POSITION, ...loaded };
+  return { replId: acked.replId, epoch: acked.epoch, offset: loaded?.offset ?? offset };
 }
 
 /**

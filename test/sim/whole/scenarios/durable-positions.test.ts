@@ -54,6 +54,23 @@ describe("an outdated replica does not replace two restarted nodes", () => {
   });
 });
 
+bedScenario(
+  "the node with the newest snapshot continues when a whole shard restarts",
+  layoutWith({}),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 500);
+    await bed.must("m0", "SAVE");
+    await writer.untilAcked(1000);
+    writer.stop();
+    await bed.sim.sleep(200);
+    await bed.must("r0b", "SAVE");
+    bed.kill("m0", "r0a", "r0b");
+    bed.restart("m0", "r0a", "r0b");
+    await bed.cluster.untilHealthy();
+    await writer.verify("r0b");
+  },
+);
+
 describe("two nodes of three accept writes", () => {
   bedScenario(
     "if the link of the working replica drops just after the other went silent",

@@ -2,7 +2,7 @@
 // longer win. The replica stalls or dies at the moment of its victory.
 import { expect } from "bun:test";
 import { PORT } from "../connection.ts";
-import { FSYNC_MS } from "../server.ts";
+import { type Directives, FSYNC_MS } from "../server.ts";
 import { attachReplica, scenario, shutDown, startStandalone, untilInfo } from "../steps.ts";
 import { SetWriter } from "./support/set-writer.ts";
 import { bedScenario, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
@@ -10,7 +10,7 @@ import { bedScenario, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./suppo
 /** Longer than cluster-manual-failover-timeout. */
 const STALL_MS = 8000;
 
-const layoutWith = (directives: Layout["directives"]): Layout => ({ replicas: [1, 0, 0], directives });
+const layoutWith = (directives: Directives): Layout => ({ replicas: [1, 0, 0], directives });
 
 /** Makes r0a spend `stallMs` in the fsync between its victory and its announcement. */
 async function stallWinner(bed: Testbed, stallMs: number): Promise<void> {
