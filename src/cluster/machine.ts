@@ -36,7 +36,6 @@ import { checkInvariants } from "./invariants.ts";
 import { answerRequest } from "./requests/handlers.ts";
 import { RunningClock } from "./clock.ts";
 import { validatePacket } from "./packet-validation.ts";
-import { abortElections } from "./failover/abort.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { attributesForRemoved } from "./gossip/attributes.ts";
@@ -48,7 +47,7 @@ import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
 import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
 import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
 import { connectOrWait, onLinkUp, onLinkLost, openLink } from "./links.ts";
-import { ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
+import { abortElections, ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -186,7 +185,7 @@ class Machine implements ClusterMachine {
     if (this.state.solo && saved.conflictPort === options.port)
       this.state.addressCheck = { phase: "conflict" };
     if (mustRecover(this.state)) this.state.recovery = new Map();
-    if (options.writeAcks > 0) restoreFence(this.#step, saved);
+    if (options.writeAcks > 0) restoreFence(this.#step, saved.competingCandidates ?? [], saved.fenceEpochs);
     this.#savedCandidates = isMaster(this.state.myself) ? [...(saved.yieldedTo?.keys() ?? [])] : [];
     this.#updateDurabilityId();
     this.#routes.refresh(this.state);

@@ -23,11 +23,16 @@ import {
   handleStatusReply,
 } from "./failover/write-acks/eligibility.ts";
 import { handleTakeOver } from "./failover/write-acks/recovery.ts";
-import { driveAbort, handleAbort } from "./failover/abort.ts";
+import { driveAbort } from "./failover/abort.ts";
 import { handleInvitation } from "./failover/failover-invitation.ts";
 import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";
-import { driveManual, handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
+import {
+  driveManual,
+  handleAbort,
+  handleManualStart,
+  handlePausedMaster,
+} from "./failover/manual-failover.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
 import { type BusDialect, hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
 import { handleInterest } from "./bus/pubsub.ts";

@@ -1,6 +1,7 @@
 // The cluster's periodic work, like Redis's clusterCron. Each run is called a tick, and there are ten per
 // second. A tick reconnects links (cluster bus connections), sends PINGs and detects timeouts. `step` is the
 // context of the event being handled (see step-context.ts).
+import { driveAbort } from "./failover/abort.ts";
 import { needsFreshOffset } from "./failover/election-delay.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
@@ -38,6 +39,7 @@ export function tick(step: StepContext, tickNumber: number): void {
   if (step.state.isLoading) return;
   pingSuccessor(step);
   driveManual(step);
+  driveAbort(step);
   pollCandidates(step);
   recover(step);
   if (isReplica(step.state.myself)) {

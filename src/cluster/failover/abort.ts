@@ -7,23 +7,13 @@
 // 3. A majority of the masters votes for a new configEpoch of the master, which beats any claim of the replica.
 //
 // A master with in-sync replicas resumes immediately, because fences protect its writes (write-acks/fencing.ts).
-import type { NodeId } from "../bus/message.ts";
 import { slotRanges, slotsIn } from "../bus/slot-bitmap.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { type ClusterNode, hasFailed } from "../node.ts";
 import { canBeElected, reserveEpoch, useEpoch } from "../requests/reservations.ts";
 import type { StepContext } from "../step-context.ts";
-import { candidatesOf, endManual } from "./manual-failover.ts";
+import { resumeAfterAbort } from "./manual-failover.ts";
 import { ASK_EVERY_MS, requestStatus, sendToPeer } from "./write-acks/messages.ts";
-
-/** Master: pauses writes until the given replicas, and those of a manual failover, can no longer replace it. */
-export function abortElections(step: StepContext, candidates: readonly NodeId[] = []): void {
-  const { state, nowMs } = step;
-  if (state.manual.phase === "idle") step.do({ type: "pauseWrites" });
-  const all = [...new Set([...candidatesOf(state), ...candidates])];
-  state.manual = { phase: "aborting", candidates: all, sinceMs: nowMs };
-  step.saveSoon();
-}
 
 /** Master: advances the abort. Call at every tick, and when a reply or a vote may complete it. */
 export function driveAbort(step: StepContext): void {
@@ -33,7 +23,7 @@ export function driveAbort(step: StepContext): void {
   const pending = state
     .replicasOf(myself)
     .filter((node) => manual.candidates.includes(node.id) && !hasTimedOut(node, manual.sinceMs));
-  if (pending.length === 0 || state.replication.acked !== undefined) return resume(step);
+  if (pending.length === 0 || state.replication.acked !== undefined) return resumeAfterAbort(step);
   for (const node of pending) {
     // The link keeps the order, so the status shows the replica's role after it has given up.
     sendToPeer(step, node, "abortFailover");
@@ -47,32 +37,9 @@ export function driveAbort(step: StepContext): void {
   if ("error" in reserved) return;
   step.beginDurableChange();
   useEpoch(step, Number(reserved.status));
-  resume(step);
+  resumeAfterAbort(step);
 }
 
 /** Redis and Valkey report no status. Their own timeout starts before the master's, so a later packet suffices. */
 const hasTimedOut = ({ dialect, replicationOffsetAtMs }: ClusterNode, sinceMs: number): boolean =>
   dialect !== "slotmesh" && replicationOffsetAtMs > sinceMs + ASK_EVERY_MS;
-
-/** Master: handles the status of a replica, which was requested at `askedAtMs`. */
-export function confirmAbort(step: StepContext, replica: ClusterNode, askedAtMs: number): void {
-  const { state } = step;
-  const { manual } = state;
-  if (manual.phase !== "aborting" || !(askedAtMs >= manual.sinceMs)) return;
-  const candidates = manual.candidates.filter((id) => id !== replica.id);
-  state.manual = { ...manual, candidates };
-  if (candidates.length === 0) resume(step);
-}
-
-function resume(step: StepContext): void {
-  step.state.handovers.outgoing.clear(); // a later transfer of the pinned databases is not the prepared one
-  endManual(step);
-}
-
-/** Replica: gives up a failover that the master has agreed to. A request that is still unanswered stays valid. */
-export function handleAbort(step: StepContext, sender: ClusterNode): void {
-  const { manual, myself } = step.state;
-  if (myself.masterId !== sender.id || (manual.phase !== "catchingUp" && manual.phase !== "ready")) return;
-  step.log("warning", "Manual failover timed out.");
-  endManual(step);
-}

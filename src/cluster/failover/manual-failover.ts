@@ -11,7 +11,6 @@ import { type ClusterState, isOffsetFinal } from "../state.ts";
 import type { StepContext } from "../step-context.ts";
 import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import { endHandover, prepareHandover } from "../handover.ts";
-import { abortElections, driveAbort } from "./abort.ts";
 
 /**
  * Retry interval of MFSTART. The master ignores the request if it does not yet know the sender as its
@@ -138,7 +137,6 @@ export function checkCaughtUp(step: StepContext): void {
 /** Called at every tick, and when a handover advances. Times out the failover, or sends MFSTART. */
 export function driveManual(step: StepContext): void {
   expireManual(step);
-  driveAbort(step);
   const { manual } = step.state;
   if (manual.phase === "waiting" && step.nowMs - manual.askedAtMs >= ASK_EVERY_MS)
     askMaster(step, manual.endAtMs);
@@ -175,4 +173,38 @@ export function endManual(step: StepContext): void {
     step.pending.health = true; // a fenced master must stop serving now
   } else if (state.manual.phase !== "idle") endHandover(step, PINNED_SLOTS, false);
   state.manual = { phase: "idle" };
+}
+
+// --- Aborting (see abort.ts) ---
+
+/** Master: pauses writes until the given replicas, and those of a manual failover, can no longer replace it. */
+export function abortElections(step: StepContext, candidates: readonly NodeId[] = []): void {
+  const { state, nowMs } = step;
+  if (state.manual.phase === "idle") step.do({ type: "pauseWrites" });
+  const all = [...new Set([...candidatesOf(state), ...candidates])];
+  state.manual = { phase: "aborting", candidates: all, sinceMs: nowMs };
+  step.saveSoon();
+}
+
+/** Master: handles the status of a replica, which was requested at `askedAtMs`. */
+export function confirmAbort(step: StepContext, replica: ClusterNode, askedAtMs: number): void {
+  const { state } = step;
+  const { manual } = state;
+  if (manual.phase !== "aborting" || !(askedAtMs >= manual.sinceMs)) return;
+  const candidates = manual.candidates.filter((id) => id !== replica.id);
+  state.manual = { ...manual, candidates };
+  if (candidates.length === 0) resumeAfterAbort(step);
+}
+
+export function resumeAfterAbort(step: StepContext): void {
+  step.state.handovers.outgoing.clear(); // a later transfer of the pinned databases is not the prepared one
+  endManual(step);
+}
+
+/** Replica: gives up a failover that the master has agreed to. A request that is still unanswered stays valid. */
+export function handleAbort(step: StepContext, sender: ClusterNode): void {
+  const { manual, myself } = step.state;
+  if (myself.masterId !== sender.id || (manual.phase !== "catchingUp" && manual.phase !== "ready")) return;
+  step.log("warning", "Manual failover timed out.");
+  endManual(step);
 }

@@ -18,7 +18,7 @@ import { type ClusterNode, hasFailed, isSuspectedOrFailed } from "../node.ts";
 import { electionMs } from "../options.ts";
 import type { Reinstatement } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
-import { abortElections } from "./abort.ts";
+import { abortElections } from "./manual-failover.ts";
 import { isVoter } from "./majority.ts";
 import { sendToPeer } from "./write-acks/messages.ts";
 

@@ -13,7 +13,7 @@ import { type ClusterNode, hasNoAddress, isBarredFromFailover, isSuspectedOrFail
 import { isRedisServer } from "../state.ts";
 import type { DataPosition, ReplicaStatus } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
-import { abortElections } from "./abort.ts";
+import { abortElections } from "./manual-failover.ts";
 import { isVoter } from "./majority.ts";
 import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
 import { endRecovery } from "./write-acks/recovery.ts";

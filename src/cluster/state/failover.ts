@@ -2,7 +2,6 @@
 // replace its master. Its "siblings" are that master's other replicas.
 import type { StreamPosition } from "../../log/aof-position.ts";
 import type { NodeId, SlotBitmap } from "../bus/message.ts";
-import type { AckedWrites } from "../state.ts";
 
 /** State of this replica's attempt to replace its master. */
 export type Election =
@@ -109,7 +108,10 @@ export interface LogPosition extends StreamPosition {
 }
 
 /** A node's reply to a status request. */
-export interface ReplicaStatus extends LogPosition, Pick<AckedWrites, "isInSync" | "isComplete"> {
+export interface ReplicaStatus extends LogPosition {
+  /** See `AckedWrites` in ../state.ts. */
+  readonly isInSync: boolean;
+  readonly isComplete: boolean;
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
   /** The last epoch for which a candidate may use this status. */

@@ -9,6 +9,7 @@ import { Log } from "../../../src/io/serving/log.ts";
 import { openSockets, replaceTransport } from "../../../src/io/sockets.ts";
 import { replaceTime } from "../../../src/io/time/real-time.ts";
 import { replaceWriteBatch, writeBatch } from "../../../src/io/output/write-batch.ts";
+import { stepChecks } from "../../../src/resp/invariant.ts";
 import { Random } from "../../support/random.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { Dns } from "./dns.ts";
@@ -210,6 +211,8 @@ export class Simulation {
     const realUsage = { ...usageSources };
     Object.assign(usageSources, FIXED_USAGE);
     schedulingHints.areOn = false;
+    const hadStepChecks = stepChecks.areOn;
+    stepChecks.areOn = true;
     const realBatch = writeBatch;
     const realWrite = Log.prototype.write;
     Log.prototype.write = (level, text) => {
@@ -224,6 +227,7 @@ export class Simulation {
       replaceWriteBatch(realBatch);
       Object.assign(usageSources, realUsage);
       schedulingHints.areOn = true;
+      stepChecks.areOn = hadStepChecks;
       restoreDisk();
       replaceTransport(realTransport);
       replaceResolver(realResolver);

@@ -17,8 +17,7 @@
 //
 // If neither quorum is possible, the shard stays down until more nodes return or an operator recovers it.
 import type { Header, NodeId } from "../../bus/message.ts";
-import { confirmAbort } from "../abort.ts";
-import { hasAllData } from "../manual-failover.ts";
+import { confirmAbort, hasAllData } from "../manual-failover.ts";
 import { type ClusterNode, type InSyncList, isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import { maxAcceptedEpoch } from "../../packet-validation.ts";

@@ -10,7 +10,6 @@
 //   the reply for no later epoch, so its claim can no longer win.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
-import type { NodesConf } from "../../nodes-conf.ts";
 import { electionMs } from "../../options.ts";
 import type { ClusterState } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
@@ -64,9 +63,12 @@ export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[]
 }
 
 /** Restores the fence that was saved in nodes.conf. */
-export function restoreFence({ state }: StepContext, saved: NodesConf): void {
-  const boundOf = (id: NodeId): number => saved.fenceEpochs?.get(id) ?? Infinity;
-  const candidates = new Map(saved.competingCandidates?.map((id) => [id, { untilEpoch: boundOf(id) }]));
+export function restoreFence(
+  { state }: StepContext,
+  ids: readonly NodeId[],
+  epochs: ReadonlyMap<NodeId, number> | undefined,
+): void {
+  const candidates = new Map(ids.map((id) => [id, { untilEpoch: epochs?.get(id) ?? Infinity }]));
   if (candidates.size > 0) state.fence = { candidates, inquireAtMs: 0, isOverdue: false };
 }
 
