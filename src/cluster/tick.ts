@@ -27,6 +27,7 @@ import { advanceAddressCheck } from "./address-check.ts";
 const SILENCE_MIN_MS = 10_000;
 /** Work that scans all nodes and is not urgent runs once per second. */
 const TICKS_PER_SECOND = 10;
+const RECOVERY_LOG_TICKS = 100;
 /** Once per second, this many nodes are sampled and the one with the oldest PONG is pinged. */
 const PING_CANDIDATES = 5;
 
@@ -41,7 +42,7 @@ export function tick(step: StepContext, tickNumber: number): void {
   driveManual(step);
   driveAbort(step);
   pollCandidates(step);
-  recover(step);
+  recover(step, tickNumber % RECOVERY_LOG_TICKS === 0);
   if (isReplica(step.state.myself)) {
     replicateFromGrandmaster(step);
     replicateFromMaster(step);

@@ -10,7 +10,13 @@
 // A master that resumes may have forgotten the last lists that it announced. It therefore acknowledges no write until
 // every replica that may have such a list has received a new one. If one of them stays away, unblocking.ts applies.
 import type { NodeId } from "../../bus/message.ts";
-import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../node.ts";
+import {
+  isBarredFromFailover,
+  isMaster,
+  isReplica,
+  isSuspectedOrFailed,
+  type ClusterNode,
+} from "../../node.ts";
 import { type ClusterState, isRedisServer } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
 import { startForced } from "../manual-failover.ts";
@@ -28,12 +34,24 @@ export function mustRecover(state: ClusterState): boolean {
 }
 
 function peersToCompare(state: ClusterState): ClusterNode[] {
-  const members = membersOf(state, state.myself, state.replication.acked?.epoch ?? 0);
-  return state.peers().filter((node) => members.includes(node) || state.isPossibleCandidate(node));
+  const { myself, replication } = state;
+  const members = membersOf(state, myself, replication.acked?.epoch ?? 0);
+  const mayReplicateMe = (node: ClusterNode): boolean =>
+    isReplica(node) && (state.masterOf(node) ?? myself) === myself;
+  const isListed = ({ id }: ClusterNode): boolean => replication.acked?.inSyncReplicas.includes(id) === true;
+  return state
+    .peers()
+    .filter(
+      (node) =>
+        members.includes(node) || mayReplicateMe(node) || (isListed(node) && state.isPossibleCandidate(node)),
+    );
 }
 
-/** Advances the recovery. Called at every tick. */
-export function recover(step: StepContext): void {
+/**
+ * Advances the recovery. Called at every tick.
+ * @param mayLog true at the ticks at which a wait is logged
+ */
+export function recover(step: StepContext, mayLog: boolean): void {
   const { state } = step;
   const { recovery } = state;
   if (recovery === undefined || state.options.writeAcks === 0) return;
@@ -46,6 +64,11 @@ export function recover(step: StepContext): void {
   const isExempt = (node: ClusterNode): boolean =>
     (isMaster(node) && node.wasLinkRefused) || isRedisServer(state, node);
   const silent = peers.filter((node) => !recovery.has(node.id) && !isExempt(node));
+  if (mayLog && silent.length > 0)
+    step.log(
+      "warning",
+      `Still waiting for ${silent.map(({ id }) => id).join(" and ")}, which may have acknowledged writes that this master lost in its restart. If such a node is lost, CLUSTER FORGET it on all nodes.`,
+    );
   const mayReply = silent.filter((node) => !isSuspectedOrFailed(node));
   if (mayReply.some(({ linkUp }) => linkUp)) return;
 

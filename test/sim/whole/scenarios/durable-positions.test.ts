@@ -71,6 +71,23 @@ bedScenario(
   },
 );
 
+bedScenario(
+  "a restarted master does not wait for a lost replica of another shard",
+  withAcks(1, [1, 2, 0]),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 500);
+    bed.kill("r1b");
+    await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+    // r1b now appears as the replica of a node without slots.
+    await bed.must("r1a", "CLUSTER FAILOVER");
+    await bed.sim.sleep(NODE_TIMEOUT_MS);
+    expect(bed.isMaster("r1a")).toBe(true);
+    bed.kill("m0", "r0a");
+    bed.restart("m0", "r0a");
+    expect(await writer.isAckedWithin(PROGRESS_MS)).toBe(true);
+  },
+);
+
 describe("two nodes of three accept writes", () => {
   bedScenario(
     "if the link of the working replica drops just after the other went silent",
