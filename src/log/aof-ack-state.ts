@@ -6,19 +6,28 @@
 // Both are in the same file as the commands, so they never describe data that a crash has lost. Unlike the count of
 // aof-position.ts, the offset is exact or too low. A node acknowledges a write only after the offset that follows it.
 import { bytesOf } from "../resp/byte-text.ts";
+import { joinBytes } from "../resp/copies.ts";
+import { encodeRequest } from "../resp/encode.ts";
 
 export interface AckState {
   readonly text: string;
   readonly offset: number;
+  /** The control records of unfinished slot exports. A new file repeats them, because a promoted node needs them. */
+  readonly exports?: { readonly controlRecords: readonly string[] };
 }
 
 /** Redis and earlier releases reject an annotation of more than 1024 bytes. */
 export const MAX_ACK_TEXT_BYTES = 1000;
 
 /** @param previous the last state in the same file, whose lines are not repeated */
-export function ackStateLines({ text, offset }: AckState, previous: AckState | undefined): Uint8Array {
-  if (text !== previous?.text) return bytesOf(`#ACKS:${text}\r\n#ACKED:${offset}\r\n`);
-  return bytesOf(offset === previous.offset ? "" : `#ACKED:${offset}\r\n`);
+export function ackStateLines(
+  { text, offset, exports }: AckState,
+  previous: AckState | undefined,
+): Uint8Array {
+  if (text === previous?.text) return bytesOf(offset === previous.offset ? "" : `#ACKED:${offset}\r\n`);
+  const records = previous === undefined ? (exports?.controlRecords ?? []) : [];
+  const lines = bytesOf(`#ACKS:${text}\r\n#ACKED:${offset}\r\n`);
+  return joinBytes([...records.map((record) => encodeRequest(["ECHO", record])), lines]);
 }
 
 /** Finds the last state in one file. */

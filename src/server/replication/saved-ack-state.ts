@@ -42,7 +42,7 @@ export class SavedAckState {
       const text = `${view.shardIdOf(view.myself)} ${durabilityId} ${formatInSyncReplicas(inSyncReplicas)}`;
       this.#cached = { inputs, text: text.length <= MAX_ACK_TEXT_BYTES ? text : "" };
     }
-    return { text: this.#cached.text, offset: backlog.end };
+    return { text: this.#cached.text, offset: backlog.end, exports: state.exports };
   }
 
   /**

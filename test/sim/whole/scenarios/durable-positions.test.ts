@@ -157,6 +157,24 @@ bedScenario("a revoked list does not elect the replica that it names", ALWAYS, a
   await writer.untilAcked(PROGRESS_MS);
 });
 
+bedScenario(
+  "a replica remembers an unfinished export across an AOF rewrite and a restart",
+  { ...ALWAYS, replicas: [2, 1, 0] },
+  async (bed) => {
+    const recordsOf = (name: string) => bed.server(name).node!.replication.state.exports.controlRecords;
+    await SetWriter.start(bed, 0, 500);
+    bed.pause("r1a"); // the target waits for its replica
+    await bed.must("m0", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE $m1");
+    await bed.until(() => recordsOf("r0a").length > 0, 1000);
+    await bed.must("r0a", "BGREWRITEAOF");
+    await bed.until(() => bed.logged("r0a", "rewrite finished").length > 0, 1000);
+    bed.kill("m0", "r0a");
+    bed.restart("r0a");
+    await bed.sim.sleep(100);
+    expect(recordsOf("r0a")).toEqual([`slotmesh:leaving ${bed.server("m1").id} 0`]);
+  },
+);
+
 describe("a restarted replica does not vouch for its files", () => {
   const causes: Record<string, (bed: Testbed) => Promise<unknown>> = {
     "after a period without fsync": (bed) => bed.must("r0a", "CONFIG SET appendfsync no"),
