@@ -76,11 +76,6 @@ export class RunningClock {
     return steadyMs - this.#skippedMs;
   }
 
-  /** Converts a deadline. */
-  toSteady(atMs: number): number {
-    return atMs + this.#skippedMs;
-  }
-
   /** 0 means "never" in both kinds of time. */
   fromWall(wallMs: number): number {
     return wallMs === 0 ? 0 : this.fromSteady(wallMs - this.#wallOffsetMs);

@@ -45,6 +45,8 @@ export interface QuorumDeclaration {
   readonly epoch: number;
   readonly hasListQuorum: boolean;
   readonly shard: InSyncList | undefined;
+  /** The number of nodes that the shard quorum does without. */
+  readonly missingCount?: number;
 }
 
 /** The bus extensions that a peer knows. `redis` is Redis 7.2 and later, or Valkey 7.2. */
@@ -124,6 +126,8 @@ export interface ClusterNode {
    * revocation lasts until the master's configEpoch reaches this epoch.
    */
   listsRevokedAtEpoch: number;
+  /** The candidate for which the lists are revoked, if it is known to be the only one. */
+  listsRevokedBy: NodeId | undefined;
   replicationOffset: number;
   replicationOffsetAtMs: number;
   /** Failure reports: the masters that report the node as failing, with the time of their last report. */
@@ -223,6 +227,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     pendingTransfers: NO_TRANSFERS,
     declaration: undefined,
     listsRevokedAtEpoch: 0,
+    listsRevokedBy: undefined,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
     reports: undefined,

@@ -4,7 +4,7 @@
 import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleElectionDenied } from "./failover/election.ts";
 import { handleReinstate, handleVoteNotice, noteOwnFlags } from "./failover/reinstatement.ts";
-import { handleAuthRequest } from "./failover/voting.ts";
+import { handleAuthRequest, handleConcession } from "./failover/voting.ts";
 import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress, updateOtherPort } from "./claims.ts";
 import { broadcastPong, recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
@@ -16,6 +16,7 @@ import {
   KINDS,
   type ModuleMessage,
   parseInSyncList,
+  parseShardQuorum,
 } from "./failover/write-acks/messages.ts";
 import {
   handleStatusRequest,
@@ -190,8 +191,10 @@ function handleModuleMessage(
       };
       return;
     case KINDS.shardQuorum:
-      sender.declaration &&= { ...sender.declaration, shard: parseInSyncList(text, step.state.nodes.size) };
+      sender.declaration &&= { ...sender.declaration, ...parseShardQuorum(text, step.state.nodes.size) };
       return;
+    case KINDS.concede:
+      return handleConcession(step, sender, text);
     case KINDS.abortFailover:
       return handleAbort(step, sender);
     case KINDS.takeOver:

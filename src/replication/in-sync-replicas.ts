@@ -180,8 +180,9 @@ export class CommitTracker {
     const present = replicas.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
     const old = this.#inSyncReplicas;
+    const isUnsettled = this.#previousSets.length > 0 || (this.#awaitedIds?.length ?? 0) > 0;
     const isGrowing = [...sessions.keys()].some((id) => !old.sessions.has(id));
-    if (sessions.size < requiredAcks || !mayShrink || isGrowing || this.#previousSets.length > 0)
+    if (sessions.size < requiredAcks || !mayShrink || isGrowing || isUnsettled)
       for (const [id, session] of old.sessions)
         if (!sessions.has(id) && id !== this.ownId()) sessions.set(id, session);
     const isSame =

@@ -219,7 +219,7 @@ function askVoters(step: StepContext, master: ClusterNode, voters: readonly Clus
   const { state } = step;
   const quorums = findQuorums(step, master);
   if (quorums === undefined || state.election.phase !== "voting") return;
-  const { hasListQuorum, shard, cleared, needsRevocation } = quorums;
+  const { hasListQuorum, shard, missingCount, cleared, needsRevocation } = quorums;
   if (hasListQuorum) state.election = { ...state.election, usesListQuorum: true };
   for (const voter of voters) {
     const { link } = voter;
@@ -229,7 +229,8 @@ function askVoters(step: StepContext, master: ClusterNode, voters: readonly Clus
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
     if (state.options.writeAcks > 0 || state.replication.acked !== undefined)
       sendToPeer(step, voter, "inSync", formatInSyncList(hasListQuorum ? undefined : cleared));
-    if (shard !== undefined) sendToPeer(step, voter, "shardQuorum", formatInSyncList(shard));
+    if (shard !== undefined)
+      sendToPeer(step, voter, "shardQuorum", `${missingCount} ${formatInSyncList(shard)}`);
     step.send(link, { type: "authRequest" }, { forceAck: mayElectManually(state) });
   }
 }

@@ -48,8 +48,10 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   if (master !== undefined) {
     master.votedAtMs = step.nowMs;
     // With several required acknowledgements, two list quorums may have no node in common.
-    const revokes = sender.declaration?.hasListQuorum === false || state.options.writeAcks > 1;
-    if (revokes) master.listsRevokedAtEpoch = state.currentEpoch;
+    if (sender.declaration?.hasListQuorum === false || state.options.writeAcks > 1) {
+      master.listsRevokedBy = isListRevoked(master, sender) ? undefined : sender.id;
+      master.listsRevokedAtEpoch = state.currentEpoch;
+    }
     if (preferredCandidate(step, master) === undefined)
       master.votedFor = { id: sender.id, sinceMs: step.nowMs };
   }
@@ -95,20 +97,34 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
     : "can't vote about this master again so soon";
 }
 
+/** Returns true if another candidate may have won, and acknowledged writes that no listed replica has. */
+const isListRevoked = (master: ClusterNode, candidate: ClusterNode): boolean =>
+  master.listsRevokedAtEpoch > master.configEpoch && master.listsRevokedBy !== candidate.id;
+
+/** Lifts a revocation whose candidate has given up. */
+export function handleConcession(step: StepContext, candidate: ClusterNode, masterId: NodeId): void {
+  const master = step.state.nodes.get(masterId);
+  if (master?.listsRevokedBy !== candidate.id) return;
+  master.listsRevokedAtEpoch = 0;
+  step.saveSoon();
+}
+
 /** Checks the quorum that a candidate has declared for this epoch (see write-acks/eligibility.ts). */
 function missingWritesRisk(
   state: ClusterState,
-  { declaration }: ClusterNode,
+  candidate: ClusterNode,
   master: ClusterNode,
   epoch: number,
 ): string | undefined {
+  const { declaration } = candidate;
   if (declaration?.epoch !== epoch)
     return state.options.writeAcks > 0
       ? "it has not confirmed that it has every acknowledged write (cluster-write-acks)"
       : undefined;
-  // The replica that has revoked the lists may have won, and acknowledged writes that no listed replica has.
-  if (declaration.hasListQuorum && master.listsRevokedAtEpoch <= master.configEpoch) return undefined;
-  const { shard } = declaration;
+  if (declaration.hasListQuorum && !isListRevoked(master, candidate)) return undefined;
+  const { shard, missingCount = 0 } = declaration;
+  if (missingCount > (state.options.writeAcks || Infinity))
+    return `it has not compared its data with ${missingCount} nodes of its shard (cluster-write-acks)`;
   if (shard === undefined) return "its list of in-sync replicas was revoked (cluster-write-acks)";
   const unasked = membersOf(state, master, shard.epoch).find(
     (node) => node !== master && !shard.inSyncReplicas.includes(node.id),

@@ -105,12 +105,13 @@ export interface Fence {
 export interface LogPosition extends StreamPosition {
   /** The epoch of the last list of in-sync replicas in the node's data; -1 if there is none. */
   readonly epoch: number;
+  /** See `AckedWrites` in ../state.ts. */
+  readonly isInSync: boolean;
 }
 
 /** A node's reply to a status request. */
 export interface ReplicaStatus extends LogPosition {
   /** See `AckedWrites` in ../state.ts. */
-  readonly isInSync: boolean;
   readonly isComplete: boolean;
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;

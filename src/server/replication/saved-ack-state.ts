@@ -9,10 +9,12 @@ import { type AckState, MAX_ACK_TEXT_BYTES } from "../../log/aof-ack-state.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { formatInSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { MasterStream } from "./master-stream.ts";
+import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
 
 interface SavedAckStateParts {
   readonly backlog: Backlog;
+  readonly position: SavedPosition;
   readonly state: ReplicationState;
   readonly stream: MasterStream;
 }
@@ -29,11 +31,9 @@ export class SavedAckState {
 
   /** Returns undefined while the offset does not match the data. */
   current(): AckState | undefined {
-    const { backlog, state, stream } = this.parts;
+    const { backlog, position, state, stream } = this.parts;
     const { cluster, inSyncReplicas, isComplete } = state;
-    // A recovering master may log deletions. They must not make its files look as new as those of a replica.
-    const isRecovering = inSyncReplicas !== undefined && cluster?.state.recovery !== undefined;
-    if (!this.isRestored || stream.isApplying || isRecovering) return undefined;
+    if (!this.isRestored || stream.isApplying) return undefined;
     if (cluster === undefined || inSyncReplicas === undefined || !state.hasHistory) return NO_STATE;
     const view = cluster.state;
     const durabilityId = (isComplete ? view.durabilityId : undefined) ?? "-";
@@ -42,7 +42,9 @@ export class SavedAckState {
       const text = `${view.shardIdOf(view.myself)} ${durabilityId} ${formatInSyncReplicas(inSyncReplicas)}`;
       this.#cached = { inputs, text: text.length <= MAX_ACK_TEXT_BYTES ? text : "" };
     }
-    return { text: this.#cached.text, offset: backlog.end, exports: state.exports };
+    // A recovering master may log deletions. They must not make its files look as new as those of a replica.
+    const offset = view.recovery === undefined ? backlog.end : position.forComparison().offset;
+    return { text: this.#cached.text, offset, exports: state.exports };
   }
 
   /**

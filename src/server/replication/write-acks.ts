@@ -176,6 +176,8 @@ export class WriteAcks implements ReplyCondition {
       this.#writes.onAnnounced(inSyncReplicas, active, backlog.end);
       state.adoptSet(inSyncReplicas, true);
       aof.annotateAckState();
+      // A complete master that restarts must know every set that a replica has.
+      if (state.cluster.state.options.syncsAckedWrites === true && aof.state === "on") aof.writer.finish();
       this.master.flush();
     }
     this.#countAcks();
@@ -199,7 +201,8 @@ export class WriteAcks implements ReplyCondition {
     if (this.#requiredAcks === 0 || this.#writes.hasEnoughReplicas(this.#requiredAcks, responsive))
       lacksAcksSinceMs.value = undefined;
     else lacksAcksSinceMs.value ??= steadyMs();
-    if (!this.#hasTooFewReplicas || responsive.length < this.#requiredAcks) this.#blockedSinceMs = undefined;
+    const announced = responsive.filter((link) => this.#writes.isAnnounced(link));
+    if (!this.#hasTooFewReplicas || announced.length < this.#requiredAcks) this.#blockedSinceMs = undefined;
     else this.#blockedSinceMs ??= steadyMs();
     const isOverdue = steadyMs() - (lacksAcksSinceMs.value ?? Infinity) > timeoutMs;
     const hadTimedOut = areKeysUnavailable.value;

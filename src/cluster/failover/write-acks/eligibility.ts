@@ -17,13 +17,21 @@
 //
 // If neither quorum is possible, the shard stays down until more nodes return or an operator recovers it.
 import type { Header, NodeId } from "../../bus/message.ts";
+import { votersOf } from "../majority.ts";
 import { confirmAbort, hasAllData } from "../manual-failover.ts";
 import { type ClusterNode, type InSyncList, isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import { maxAcceptedEpoch } from "../../packet-validation.ts";
 import { type AckedWrites, type ClusterState, isOffsetFinal } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
-import { requestStatus, ASK_EVERY_MS, parseReplicaStatus, parseToken, sendToPeer } from "./messages.ts";
+import {
+  requestStatus,
+  ASK_EVERY_MS,
+  parseReplicaStatus,
+  parseToken,
+  positionOf,
+  sendToPeer,
+} from "./messages.ts";
 import type { ReplicaStatus } from "../../state/failover.ts";
 import { answerMaster } from "./recovery.ts";
 import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
@@ -32,11 +40,18 @@ import { isAhead, membersOf } from "./members.ts";
 /** A retry skips up to two epochs per shard (see `distinctEpoch`). A fence covers this many retries. */
 const FENCED_RETRIES = 5;
 
+/** A candidate leaves a node with later data unfenced for this long, so that the node can win its own election. */
+const GIVE_WAY_MS = 4 * ASK_EVERY_MS;
+/** The `untilEpoch` of a status whose fence this candidate has released. */
+const RELEASED = -1;
+
 /** The quorums that a candidate has. */
 export interface Quorums {
   readonly hasListQuorum: boolean;
   /** Set if the candidate has a shard quorum: the nodes that it has taken into account. */
   readonly shard?: InSyncList | undefined;
+  /** The number of nodes that the shard quorum does without. */
+  readonly missingCount?: number;
   /** The nodes that need no further check by the voters. Earlier releases require this of every replica. */
   readonly cleared?: InSyncList;
   /** True if some replica could still be elected under a list, unless the voters revoke it. */
@@ -75,10 +90,15 @@ export function findQuorums(step: StepContext, master: ClusterNode): Quorums | u
     state.askedSiblingsAtMs = nowMs;
     addFence(step, state.myself.id, untilEpoch);
     for (const node of peersToAsk(state, acked))
-      if (node !== master || needsMaster) requestStatus(step, node, untilEpoch);
+      if ((node !== master || needsMaster) && !isGivenWay(step, node)) requestStatus(step, node, untilEpoch);
   }
   const hasQuorum = quorums.hasListQuorum || quorums.shard !== undefined;
   return hasQuorum && state.replication.isFenced === true ? quorums : undefined;
+}
+
+function isGivenWay({ state, nowMs }: StepContext, { id }: ClusterNode): boolean {
+  const status = state.siblingStatuses.get(id);
+  return status?.untilEpoch === RELEASED && nowMs - status.askedAtMs < GIVE_WAY_MS;
 }
 
 const epochAfterRetries = (state: ClusterState, count: number): number =>
@@ -97,7 +117,7 @@ function countReplies(step: StepContext, master: ClusterNode, acked: AckedWrites
   const { state, nowMs } = step;
   const { manual, myself, options } = state;
   const { epoch, inSyncReplicas, requiredAcks } = acked;
-  const own = { ...acked, offset: state.replication.offset };
+  const own = positionOf(step);
   const statusOf = (id: NodeId): ReplicaStatus | undefined => {
     const status = state.siblingStatuses.get(id);
     if (status === undefined || status.untilEpoch < epochAfterRetries(state, 1)) return undefined;
@@ -118,12 +138,15 @@ function countReplies(step: StepContext, master: ClusterNode, acked: AckedWrites
   // A listed node that was forgotten still counts among the N + 1 nodes of its writes.
   const uncovered = [...new Set([...members, ...inSyncReplicas])].filter((id) => !isCovered(id));
   const isTotal = members.every(isCleared);
-  if (!isTotal && uncovered.length > requiredAcks) return { hasListQuorum };
+  // The operator may have lowered the setting since this list.
+  if (!isTotal && uncovered.length > Math.min(requiredAcks, options.writeAcks || Infinity))
+    return { hasListQuorum };
   const missing = isTotal ? [] : uncovered.filter((id) => id !== master.id);
   const known = [...new Set([...members, ...state.replicasOf(master).map(({ id }) => id)])];
   return {
     hasListQuorum,
     shard: { epoch, inSyncReplicas: known },
+    missingCount: isTotal ? 0 : uncovered.length,
     cleared: { epoch, inSyncReplicas: known.filter((id) => !missing.includes(id)) },
     needsRevocation: !hasListQuorum && missing.length > 0,
   };
@@ -139,6 +162,7 @@ export function withdraw(step: StepContext): void {
   if (state.askedSiblingsAtMs === 0) return;
   clearSiblingStatuses(step);
   releaseFence(step, state.myself.id);
+  for (const voter of votersOf(step)) sendToPeer(step, voter, "concede", state.myself.masterId ?? "");
   for (const node of acked === undefined ? [] : peersToAsk(state, acked)) sendToPeer(step, node, "withdraw");
 }
 
@@ -183,8 +207,14 @@ export function handleStatusReply(
     return confirmAbort(step, sender, status.askedAtMs);
   }
   // An earlier release that takes this node for its master replies without a fence.
-  if (header.master !== myself.id && status.askedAtMs >= state.siblingStatusesSinceMs)
-    state.siblingStatuses.set(sender.id, status);
+  if (header.master === myself.id || status.askedAtMs < state.siblingStatusesSinceMs) return;
+  const previous = state.siblingStatuses.get(sender.id);
+  if (previous?.untilEpoch === RELEASED && status.askedAtMs <= previous.askedAtMs) return;
+  state.siblingStatuses.set(sender.id, status);
+  // Votes that are in flight may rely on an earlier reply of this node.
+  if (!isAhead(status, positionOf(step)) || state.election.phase === "voting") return;
+  state.siblingStatuses.set(sender.id, { ...status, askedAtMs: step.nowMs, untilEpoch: RELEASED });
+  sendToPeer(step, sender, "withdraw");
 }
 
 /**

@@ -25,7 +25,10 @@ export function membersOf(state: ClusterState, master: ClusterNode, sinceEpoch: 
  * Returns true if `a` has later data than `b`. A master is elected with every acknowledged write, and acknowledges
  * none until it has announced its epoch. So a later epoch means later data, whatever the offsets are.
  */
-export const isAhead = (a: LogPosition, b: LogPosition): boolean =>
-  a.epoch === b.epoch || (a.replId === b.replId && Math.min(a.epoch, b.epoch) < 0)
-    ? a.offset > b.offset
-    : a.epoch > b.epoch;
+export function isAhead(a: LogPosition, b: LogPosition): boolean {
+  // Files of an earlier release have only an offset. It may even be of another shard, so it does not outweigh a
+  // replica that has stayed in sync under another replication ID.
+  const comparesOffsets = a.replId === b.replId || !(a.isInSync || b.isInSync);
+  const isSameEpoch = a.epoch === b.epoch || (Math.min(a.epoch, b.epoch) < 0 && comparesOffsets);
+  return isSameEpoch ? a.offset > b.offset : a.epoch > b.epoch;
+}

@@ -10,7 +10,7 @@
 // - The handover of pinned databases (../../handover.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
-import type { ClusterNode, InSyncList } from "../../node.ts";
+import type { ClusterNode, InSyncList, QuorumDeclaration } from "../../node.ts";
 import type { StepContext } from "../../step-context.ts";
 import type { LogPosition, ReplicaStatus } from "../../state/failover.ts";
 import { hasNeverSynced, hasRecentData } from "../validity.ts";
@@ -36,7 +36,7 @@ export const KINDS = {
    * continue with the last write: `replId offset isRecent`.
    */
   statusReply: 2,
-  /** The sender is no longer a candidate. */
+  /** The sender no longer relies on the receiver's fence. */
   withdraw: 3,
   /**
    * Sent to a voter before a vote request: the candidate has every acknowledged write. Payload: empty if it has
@@ -76,10 +76,12 @@ export const KINDS = {
   markerSeen: 15,
   /** The source has issued its tickets. Payload: `handoverId database subscriberCount term...`. */
   handoverReport: 16,
-  /** Follows `inSync` if the candidate has a shard quorum. Payload: the epoch of its list and the ids of the nodes. */
+  /** Follows `inSync` if the candidate has a shard quorum. Payload: `missingCount epoch id...`. */
   shardQuorum: 17,
   /** A master asks its replica to give up a manual failover. */
   abortFailover: 18,
+  /** The sender has not won the elections for which it has requested votes. Payload: `masterId`. */
+  concede: 19,
 } as const;
 
 export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
@@ -105,7 +107,7 @@ export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typ
   step.send(node.link, body);
 }
 
-export const NO_POSITION: LogPosition = { replId: "-", epoch: -1, offset: 0 };
+export const NO_POSITION: LogPosition = { replId: "-", epoch: -1, offset: 0, isInSync: false };
 
 /**
  * The last number of a status. A restarted master of an earlier release yields to any replica that reports IN_SYNC,
@@ -118,7 +120,7 @@ export function positionOf({ state, keyspace }: StepContext): LogPosition {
   const { acked, offset } = state.replication;
   const loaded = state.recovery === undefined ? undefined : keyspace.dataPosition?.();
   if (acked === undefined) return { ...NO_POSITION, ...loaded };
-  return { replId: acked.replId, epoch: acked.epoch, offset: loaded?.offset ?? offset };
+  return { ...acked, offset: loaded?.offset ?? offset };
 }
 
 /**
@@ -150,6 +152,14 @@ export function parseInSyncList(text: string, maxReplicas: number): InSyncList |
   if (text === "") return undefined;
   const [epoch, ...inSyncReplicas] = text.split(" ", maxReplicas + 1);
   return { epoch: Number(epoch) || 0, inSyncReplicas };
+}
+
+export function parseShardQuorum(
+  text: string,
+  maxNodes: number,
+): Omit<QuorumDeclaration, "epoch" | "hasListQuorum"> {
+  const at = text.indexOf(" ");
+  return { missingCount: Number(text.slice(0, at)), shard: parseInSyncList(text.slice(at + 1), maxNodes) };
 }
 
 export function parseReplicaStatus(text: string): ReplicaStatus {

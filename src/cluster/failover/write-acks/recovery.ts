@@ -76,7 +76,7 @@ export function recover(step: StepContext, mayLog: boolean): void {
     const status = recovery.get(node.id);
     return status === undefined || status.epoch < 0 || isBarredFromFailover(node) ? [] : [{ node, status }];
   });
-  const successor = chooseSuccessor(step, statuses, silent.length === 0);
+  const successor = chooseSuccessor(step, statuses, silent.length);
   if (successor !== undefined) {
     const toFence = statuses.filter(({ node, status }) => status.isComplete || node === successor);
     const ids = silent.length === 0 ? toFence.map(({ node }) => node.id) : [];
@@ -93,16 +93,19 @@ export function recover(step: StepContext, mayLog: boolean): void {
 function chooseSuccessor(
   step: StepContext,
   statuses: readonly { readonly node: ClusterNode; readonly status: ReplicaStatus }[],
-  haveAllReplied: boolean,
+  silentCount: number,
 ): ClusterNode | undefined {
   const own = positionOf(step);
-  const isComplete = step.state.replication.acked?.isComplete === true;
+  const { acked } = step.state.replication;
+  const haveAllReplied = silentCount === 0;
+  // With more silent nodes, only a replica's list quorum can exclude them.
+  const mayResume = acked?.isComplete === true && silentCount <= acked.requiredAcks;
   const [best] = statuses
     .filter(({ status }) => haveAllReplied || status.isComplete)
     .toSorted((a, b) => Number(isAhead(b.status, a.status)) - Number(isAhead(a.status, b.status)));
-  if (best === undefined || (isComplete && !best.status.isInSync)) return undefined;
+  if (best === undefined || (mayResume && !best.status.isInSync)) return undefined;
   if (haveAllReplied) return isAhead(best.status, own) ? best.node : undefined;
-  return isComplete && isAhead(own, best.status) ? undefined : best.node;
+  return mayResume && isAhead(own, best.status) ? undefined : best.node;
 }
 
 /** Replies to a master's status request. Sends nothing if the status is not known yet, because the master retries. */

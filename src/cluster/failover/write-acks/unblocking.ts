@@ -24,7 +24,9 @@ export function unblockShard(step: StepContext): void {
   const master = state.shardMasterOf(myself);
   if (master === undefined || !isVoter(master) || isSuspectedOrFailed(master)) return;
   if (state.manual.phase !== "idle" || state.recovery !== undefined) return;
-  if (membersOf(state, master, acked.epoch).filter(isSuspectedOrFailed).length > acked.requiredAcks) return;
+  const missing = membersOf(state, master, acked.epoch).filter(isSuspectedOrFailed);
+  const lacksListQuorum = lost.length > 0 || missing.some(({ id }) => acked.inSyncReplicas.includes(id));
+  if (lacksListQuorum && missing.length > acked.requiredAcks) return;
   const [successor] = (master === myself ? state.replicasOf(myself) : [myself])
     .filter((node) => !isSuspectedOrFailed(node) && !isBarredFromFailover(node))
     .toSorted((a, b) => b.replicationOffset - a.replicationOffset);

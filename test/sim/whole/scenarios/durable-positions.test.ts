@@ -208,3 +208,100 @@ bedScenario("forgetting the only in-sync replica does not let an outdated one wi
   bed.restart("m0");
   await writer.untilAcked(PROGRESS_MS);
 });
+
+bedScenario(
+  "an outdated replica does not rely on a setting that was lowered since",
+  layoutWith({ ...DURABLE, "cluster-write-acks": 2 }),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 300);
+    bed.kill("r0b");
+    for (const name of bed.running)
+      await bed.server(name).connect().must("CONFIG", "SET", "cluster-write-acks", 1);
+    await writer.untilAcked(PROGRESS_MS);
+    bed.kill("m0", "r0a");
+    bed.restart("r0b");
+    await bed.sim.sleep(PROGRESS_MS);
+    expect(bed.isMaster("r0b")).toBe(false);
+  },
+);
+
+bedScenario(
+  "a master whose files are from 0.4.0 does not yield to an outdated replica",
+  ALWAYS,
+  async (bed) => {
+    const writer = await outdateReplica(bed);
+    bed.kill("m0", "r0a", "r0b");
+    for (const { volume } of ["m0", "r0a"].map((name) => bed.server(name)))
+      for (const path of volume.list().filter((each) => each.includes(".incr.")))
+        volume.write(
+          path,
+          Buffer.from(volume.read(path)!.toString("latin1").replaceAll("#ACK", "#OLD"), "latin1"),
+        );
+    bed.restart("m0", "r0a", "r0b");
+    expect(await writer.untilAcked(PROGRESS_MS)).toBe("m0");
+  },
+);
+
+bedScenario("a master keeps its position through an AOF rewrite during its recovery", ALWAYS, async (bed) => {
+  const writer = await outdateReplica(bed);
+  for (const name of ["m0", "r0a"]) bed.server(name).losePower();
+  bed.restart("m0");
+  await bed.sim.sleep(50);
+  await bed.server("m0").connect().must("BGREWRITEAOF");
+  await bed.until(() => bed.logged("m0", "rewrite finished").length > 0, 1000);
+  expect(bed.state("m0").recovery).toBeDefined();
+  bed.server("m0").losePower();
+  bed.restart("m0");
+  bed.resume("r0b");
+  await writer.untilAcked(PROGRESS_MS);
+});
+
+for (const restarted of [["m0"], ["m0", "r0a"]])
+  bedScenario(
+    `a shard with two lost replicas survives a power failure of ${restarted.join(" and ")}`,
+    { ...ALWAYS, replicas: [3, 0, 0] },
+    async (bed) => {
+      const writer = await SetWriter.start(bed, 0, 300);
+      bed.kill("r0b", "r0c");
+      await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+      bed.stallReplication("r0a"); // the master gets ahead
+      await bed.sim.sleep(150);
+      for (const name of restarted) bed.server(name).losePower();
+      bed.restart(...restarted);
+      await writer.untilAcked(PROGRESS_MS);
+    },
+  );
+
+bedScenario("replicas that reconnect during CLIENT PAUSE cause no failover", ALWAYS, async (bed) => {
+  await SetWriter.start(bed, 0, 300);
+  await bed.must("m0", "CLIENT PAUSE 60000 WRITE");
+  await bed.must("m0", "CLIENT KILL TYPE replica");
+  await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
+  expect(bed.ownerOf(0)).toBe("m0");
+});
+
+bedScenario(
+  "a candidate that gives up lifts its revocation",
+  layoutWith({ "cluster-write-acks": 2 }),
+  async (bed) => {
+    await SetWriter.start(bed, 0, 300);
+    const revokedAt = (): number => bed.state("m1").nodes.get(bed.server("m0").id)!.listsRevokedAtEpoch;
+    bed.cut("r0a", "m2");
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.state("r0a").election.phase === "voting", 1000);
+    bed.cut("r0a", "m0");
+    await bed.until(() => revokedAt() > 0, 1000);
+    await bed.until(() => revokedAt() === 0, 6000);
+    expect(bed.isMaster("r0a")).toBe(false);
+  },
+);
+
+bedScenario("an outdated candidate does not keep a node with later data fenced", ALWAYS, async (bed) => {
+  await outdateReplica(bed);
+  for (const voter of ["m1", "m2"]) bed.cut("r0a", voter);
+  bed.kill("m0");
+  bed.resume("r0b");
+  const isFenced = (): boolean => bed.state("r0a").fence?.candidates.has(bed.server("r0b").id) === true;
+  await bed.until(isFenced, PROGRESS_MS);
+  await bed.until(() => !isFenced(), 100);
+});
