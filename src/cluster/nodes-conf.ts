@@ -20,7 +20,7 @@
 // - `peer-<id>-<shard id> 1`: the shard of another master, which cannot announce it while it is down. Only
 //   cluster-write-acks needs it (see failover/write-acks/members.ts).
 // - `durable-<id> 1`: see `durabilityId` in state.ts.
-// - `yielded-<id> 1`: a replica for which this master has paused writes (see failover/abort.ts).
+// - `yielded-<id> 1`: a replica for which this master has paused writes (see failover-abort.ts).
 // - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
 //   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
 //   `rejoining 1` means that this node has yet to choose its new master. The id is part of the name because

@@ -24,7 +24,7 @@ import {
   handleStatusReply,
 } from "./failover/write-acks/eligibility.ts";
 import { handleTakeOver } from "./failover/write-acks/recovery.ts";
-import { driveAbort } from "./failover/abort.ts";
+import { driveAbort } from "./failover-abort.ts";
 import { handleInvitation } from "./failover/failover-invitation.ts";
 import { releaseFence } from "./failover/write-acks/fencing.ts";
 import { claimInbound } from "./links.ts";

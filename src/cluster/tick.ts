@@ -1,7 +1,7 @@
 // The cluster's periodic work, like Redis's clusterCron. Each run is called a tick, and there are ten per
 // second. A tick reconnects links (cluster bus connections), sends PINGs and detects timeouts. `step` is the
 // context of the event being handled (see step-context.ts).
-import { driveAbort } from "./failover/abort.ts";
+import { driveAbort } from "./failover-abort.ts";
 import { needsFreshOffset } from "./failover/election-delay.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";

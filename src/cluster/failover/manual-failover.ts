@@ -1,7 +1,8 @@
 // Implements manual failover (CLUSTER FAILOVER). The replica sends an MFSTART message to its master. The
 // master pauses writes and reports its final replication offset. Once the replica has reached that offset, it
 // has all the data. The replica then holds a normal election, with a flag that makes the masters vote
-// although the replica's master has not failed. If the replica does not take over in time, abort.ts applies.
+// although the replica's master has not failed. If the replica does not take over in time,
+// ../failover-abort.ts applies.
 //
 // A comment that starts with "Master:" or "Replica:" names the role in which the function runs.
 import type { Header, NodeId } from "../bus/message.ts";
@@ -175,7 +176,7 @@ export function endManual(step: StepContext): void {
   state.manual = { phase: "idle" };
 }
 
-// --- Aborting (see abort.ts) ---
+// --- Aborting (see ../failover-abort.ts) ---
 
 /** Master: pauses writes until the given replicas, and those of a manual failover, can no longer replace it. */
 export function abortElections(step: StepContext, candidates: readonly NodeId[] = []): void {

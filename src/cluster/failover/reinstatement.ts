@@ -7,7 +7,7 @@
 // 3. The master then asks its replicas, which ends their elections. The voters come first, because a master
 //    that only its replicas can reach must still be replaced.
 // 4. A voter reports a vote that is still valid. The master waits for that candidate. If the vote expires first,
-//    the candidate may have won, so abort.ts applies.
+//    the candidate may have won, so ../failover-abort.ts applies.
 //
 // The master asks nothing while a replica that flags it has more data, so that the replica can be elected.
 // redis-server and older releases report no flag, so their heartbeats count as confirmations.

@@ -14,7 +14,7 @@
 // in which it may use the epoch is the reservation's "lifetime".
 //
 // A source also reserves an epoch when it takes slots back from a target that has failed, and so does a master
-// that ends the election of a silent replica (../failover/abort.ts).
+// that ends the election of a silent replica (../failover-abort.ts).
 //
 // redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
 // without a vote, as in `SETSLOT NODE`.

@@ -54,7 +54,7 @@ export type ManualFailover =
       /** `replica`, and the replicas of earlier attempts that may still win. */
       readonly candidates: readonly NodeId[];
     }
-  /** Master: writes are paused until the candidates can no longer win (see ../failover/abort.ts). */
+  /** Master: writes are paused until the candidates can no longer win (see ../failover-abort.ts). */
   | { readonly phase: "aborting"; readonly candidates: readonly NodeId[]; readonly sinceMs: number }
   /** Replica: waiting for the paused master's final offset. */
   | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }

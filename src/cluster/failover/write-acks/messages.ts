@@ -6,7 +6,7 @@
 // - Atomic slot migration. Before a master takes slots from another master, it "reserves" a new epoch: it
 //   asks the masters to vote for that epoch, so that no election can use the same one.
 // - The return of a master that is flagged FAIL (../reinstatement.ts), has restarted (../restart.ts) or was not
-//   replaced in time (../abort.ts).
+//   replaced in time (../../failover-abort.ts).
 // - The handover of pinned databases (../../handover.ts).
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";

@@ -6,14 +6,15 @@
 // 2. The replica confirms that it is still a replica, after it has received the master's request to give up.
 // 3. A majority of the masters votes for a new configEpoch of the master, which beats any claim of the replica.
 //
-// A master with in-sync replicas resumes immediately, because fences protect its writes (write-acks/fencing.ts).
-import { slotRanges, slotsIn } from "../bus/slot-bitmap.ts";
-import { ping } from "../gossip/heartbeats.ts";
-import { type ClusterNode, hasFailed } from "../node.ts";
-import { canBeElected, reserveEpoch, useEpoch } from "../requests/reservations.ts";
-import type { StepContext } from "../step-context.ts";
-import { resumeAfterAbort } from "./manual-failover.ts";
-import { ASK_EVERY_MS, requestStatus, sendToPeer } from "./write-acks/messages.ts";
+// A master with in-sync replicas resumes immediately, because fences protect its writes
+// (failover/write-acks/fencing.ts).
+import { slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
+import { ping } from "./gossip/heartbeats.ts";
+import { type ClusterNode, hasFailed } from "./node.ts";
+import { canBeElected, reserveEpoch, useEpoch } from "./requests/reservations.ts";
+import type { StepContext } from "./step-context.ts";
+import { resumeAfterAbort } from "./failover/manual-failover.ts";
+import { ASK_EVERY_MS, requestStatus, sendToPeer } from "./failover/write-acks/messages.ts";
 
 /** Master: advances the abort. Call at every tick, and when a reply or a vote may complete it. */
 export function driveAbort(step: StepContext): void {
