@@ -10,7 +10,9 @@ import { pathsOfLostNodes } from "../../../src/copy/restore/fill.ts";
 import { NO_VALUES } from "../../../src/copy/sinks.ts";
 import type { StopPoint } from "../../../src/copy/source/stored/aof/cut.ts";
 import { openPaths } from "../../../src/copy/source/stored/open.ts";
+import { ackStateLines } from "../../../src/log/aof-ack-state.ts";
 import { positionLine } from "../../../src/log/aof-position.ts";
+import { formatInSyncReplicas } from "../../../src/replication/in-sync-replicas.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { decoder, failureOf, readStrings } from "../../support/copy/backups.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
@@ -228,6 +230,25 @@ test("the current master's AOF wins over those of its replica and its predecesso
     warnings: [expect.stringContaining("may lack the latest writes"), expect.stringContaining("8,192 slots")],
   });
   expect(await failureOf(read([other, nodeWith("", confOf("b", after))]))).toContain("from the same node");
+});
+
+test.each([
+  ["offset", { epoch: 1, offset: 100 }, { epoch: 1, offset: 200 }],
+  ["epoch", { epoch: 1, offset: 300 }, { epoch: 2, offset: 200 }],
+])("with cluster-write-acks, the replica with the later %s wins over a newer file", async (_, ...ends) => {
+  const roles = { a: "1 0-16383", c: "a", d: "a" };
+  const [outdated, current] = [
+    nodeWith("SET b old", confOf("c", roles)),
+    nodeWith(["SET b new", ""], confOf("d", roles)),
+  ];
+  for (const [i, dir] of [outdated, current].entries()) {
+    const { epoch, offset } = ends[i]!;
+    const list = formatInSyncReplicas({ requiredAcks: 1, epoch, sessions: new Map() });
+    appendFileSync(join(dir, INCREMENT), ackStateLines({ text: `shard - ${list}`, offset }, undefined));
+  }
+  const tomorrow = Date.now() / 1000 + 86_400;
+  utimesSync(join(outdated, INCREMENT), tomorrow, tomorrow);
+  expect((await read([outdated, current])).keys).toEqual({ b: "new" });
 });
 
 test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {

@@ -54,7 +54,7 @@ export function groupByShard(aofs: readonly OpenAof[]): AofCluster {
     const masterId = isReplaced ? owners[believedSlots[0]!] : believedId;
     return { aof, masterId, rank: masterId === id ? 0 : isReplaced ? 2 : 1 };
   });
-  // Among equals, the AOF that was written last has the most data.
+  // Among equals, the AOF that was written last usually has the most data (see latest-data.ts).
   const changedAt = ({ files }: OpenAof): number => files.at(-1)!.changedAtSecond;
   const shards = new Map<NodeId | OpenAof, AofShard>();
   ranked.sort((a, b) => a.rank - b.rank || changedAt(b.aof) - changedAt(a.aof));

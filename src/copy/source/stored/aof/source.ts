@@ -16,6 +16,7 @@ import { readRdbFile } from "../rdb-file.ts";
 import { chooseCuts, cutText, type StopPoint } from "./cut.ts";
 import { flushText, timeText } from "./flushes.ts";
 import { AofHistory } from "./history.ts";
+import { withLatestDataFirst } from "./latest-data.ts";
 import { OpenAof } from "./open-aof.ts";
 import { replay, type ReplayedShard } from "./replay.ts";
 import { type AofCluster, groupByShard } from "./shards.ts";
@@ -52,7 +53,8 @@ export async function openAofs(
     const warnings: string[] = [];
     const hash = new Sha256();
     const shards: ReplayedShard[] = [];
-    const { cuts, notes, doubt } = await chooseCuts(cluster.shards, stop, scan, warnings);
+    const ordered = await Promise.all(cluster.shards.map(withLatestDataFirst));
+    const { cuts, notes, doubt } = await chooseCuts(ordered, stop, scan, warnings);
     const hasFlush = cuts.some(({ flush }) => flush !== undefined);
     for (const cut of cuts) {
       const advance = progressOf("replaying", cut.history.aof);

@@ -1,0 +1,46 @@
+// Finds the AOF with the latest data in a shard that lacks its master's. The time of the last change can mislead,
+// because an outdated replica writes to its AOF when it starts or stops. With cluster-write-acks, each AOF has its
+// node's position in the replication stream, which decides as it does in an election.
+import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
+import { parseInSyncReplicas } from "../../../../replication/in-sync-replicas.ts";
+import type { OpenAof } from "./open-aof.ts";
+import type { AofShard } from "./shards.ts";
+
+interface Position {
+  readonly epoch: number;
+  readonly offset: number;
+}
+
+/** Rejects with an OperatorError or a DiskError. */
+export async function withLatestDataFirst(shard: AofShard): Promise<AofShard> {
+  if (shard.hasMaster || shard.aofs.length === 1) return shard;
+  let latest = shard.aofs[0]!;
+  let highest = await positionOf(latest);
+  if (highest === undefined) return shard;
+  for (const aof of shard.aofs.slice(1)) {
+    const position = await positionOf(aof);
+    if (position !== undefined && isLater(position, highest)) [latest, highest] = [aof, position];
+  }
+  return { ...shard, aofs: [latest, ...shard.aofs.filter((aof) => aof !== latest)] };
+}
+
+const isLater = (a: Position, b: Position): boolean => (a.epoch - b.epoch || a.offset - b.offset) > 0;
+
+/** Returns undefined if the node does not use cluster-write-acks. */
+async function positionOf({ files }: OpenAof): Promise<Position | undefined> {
+  for (const file of files.filter(({ isBase }) => !isBase).toReversed()) {
+    const scanner = new AofScanner(() => {});
+    try {
+      for await (const chunk of file.chunks()) scanner.feed(chunk);
+    } catch (error) {
+      // The damage is reported if this AOF is chosen.
+      if (!(error instanceof AofError)) throw error;
+    }
+    const { last } = scanner.ackState;
+    if (last === undefined) continue;
+    const [_shardId, _durabilityId, ...record] = last.text.split(" ");
+    const inSyncReplicas = parseInSyncReplicas(record.join(" "));
+    return inSyncReplicas && { epoch: inSyncReplicas.epoch, offset: last.offset };
+  }
+  return undefined;
+}
