@@ -209,7 +209,7 @@ class Machine implements ClusterMachine {
       if (this.state.recovery !== undefined && this.state.options.writeAcks > 0)
         this.#step.log(
           "notice",
-          "Replicas may have acknowledged writes that were lost in this restart. Waiting for every replica to reply before serving.",
+          "Replicas may have writes that were lost in this restart. Comparing data with them before serving.",
         );
       if (this.state.fence !== undefined) this.#step.do({ type: "fenceAcks", on: true });
       if (this.#savedCandidates.length > 0) abortElections(this.#step, this.#savedCandidates);

@@ -41,7 +41,7 @@ function* checkReachability(nodes: readonly NodeFacts[]): Iterable<Draft> {
       severity: hasSlots ? "serious" : "warning",
       message: `${what} cannot be queried: ${reasons}.`,
       remedy: hasSlots
-        ? "Wait for a replica to take over, then start the node. A master that returns earlier with older data can overwrite its replicas."
+        ? "Wait for a replica to take over, then start the node. Without cluster-write-acks, a master that returns earlier with older data can overwrite its replicas."
         : "Start the node. If it is gone for good, remove it with: slotmesh drain HOST:PORT",
       nodes: group,
     };
