@@ -235,14 +235,16 @@ test("the current master's AOF wins over those of its replica and its predecesso
 test.each([
   ["offset", { epoch: 1, offset: 100 }, { epoch: 1, offset: 200 }],
   ["epoch", { epoch: 1, offset: 300 }, { epoch: 2, offset: 200 }],
-])("with cluster-write-acks, the replica with the later %s wins over a newer file", async (_, ...ends) => {
+])("with cluster-write-acks, the replica with the later %s wins over a newer file", async (_, a, b) => {
   const roles = { a: "1 0-16383", c: "a", d: "a" };
   const [outdated, current] = [
     nodeWith("SET b old", confOf("c", roles)),
     nodeWith(["SET b new", ""], confOf("d", roles)),
   ];
-  for (const [i, dir] of [outdated, current].entries()) {
-    const { epoch, offset } = ends[i]!;
+  for (const { dir, epoch, offset } of [
+    { dir: outdated, ...a },
+    { dir: current, ...b },
+  ]) {
     const list = formatInSyncReplicas({ requiredAcks: 1, epoch, sessions: new Map() });
     appendFileSync(join(dir, INCREMENT), ackStateLines({ text: `shard - ${list}`, offset }, undefined));
   }
