@@ -344,7 +344,7 @@ export class ClusterState extends PersistedState {
    */
   shardIdOf(node: ClusterNode): string {
     const { shardId, id } = this.shardMasterOf(node) ?? node;
-    return shardId ?? id.split("").toReversed().join("");
+    return shardId ?? defaultShardId(id);
   }
 
   /**
@@ -545,3 +545,6 @@ export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<C
     isMaster(myself) && manual.phase === "yielding" && replication.writesPaused && slots.leaving.size === 0
   );
 }
+
+/** The ID of a shard whose first master has this ID. */
+export const defaultShardId = (id: NodeId): string => id.split("").toReversed().join("");

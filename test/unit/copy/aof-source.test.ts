@@ -232,22 +232,22 @@ test("the current master's AOF wins over those of its replica and its predecesso
   expect(await failureOf(read([other, nodeWith("", confOf("b", after))]))).toContain("from the same node");
 });
 
-test.each([
-  ["offset", { epoch: 1, offset: 100 }, { epoch: 1, offset: 200 }],
-  ["epoch", { epoch: 1, offset: 300 }, { epoch: 2, offset: 200 }],
-])("with cluster-write-acks, the replica with the later %s wins over a newer file", async (_, a, b) => {
+test.each<[string, { shard?: string; epoch: number; offset: number } | undefined]>([
+  ["a lower offset", { epoch: 2, offset: 100 }],
+  ["a lower epoch", { epoch: 1, offset: 300 }],
+  ["the data of another shard", { shard: "b", epoch: 7, offset: 300 }],
+  ["no sync yet", undefined],
+])("with cluster-write-acks, a replica with %s loses although its file is newer", async (_, position) => {
   const roles = { a: "1 0-16383", c: "a", d: "a" };
-  const [outdated, current] = [
-    nodeWith("SET b old", confOf("c", roles)),
-    nodeWith(["SET b new", ""], confOf("d", roles)),
-  ];
-  for (const { dir, epoch, offset } of [
-    { dir: outdated, ...a },
-    { dir: current, ...b },
-  ]) {
+  const annotate = (dir: string, { shard = "a", epoch, offset }: NonNullable<typeof position>): void => {
     const list = formatInSyncReplicas({ requiredAcks: 1, epoch, sessions: new Map() });
-    appendFileSync(join(dir, INCREMENT), ackStateLines({ text: `shard - ${list}`, offset }, undefined));
-  }
+    const state = { text: `${shard.repeat(40)} - ${list}`, offset };
+    appendFileSync(join(dir, INCREMENT), ackStateLines(state, undefined));
+  };
+  const outdated = nodeWith("SET b old", confOf("c", roles));
+  const current = nodeWith(["SET b new", ""], confOf("d", roles));
+  if (position !== undefined) annotate(outdated, position);
+  annotate(current, { epoch: 2, offset: 200 });
   const tomorrow = Date.now() / 1000 + 86_400;
   utimesSync(join(outdated, INCREMENT), tomorrow, tomorrow);
   expect((await read([outdated, current])).keys).toEqual({ b: "new" });

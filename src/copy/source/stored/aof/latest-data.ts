@@ -1,24 +1,29 @@
 // Finds the AOF with the latest data in a shard that lacks its master's. The time of the last change can mislead,
 // because an outdated replica writes to its AOF when it starts or stops. With cluster-write-acks, each AOF has its
 // node's position in the replication stream, which decides as it does in an election.
+import type { NodesConf } from "../../../../cluster/nodes-conf.ts";
+import { defaultShardId } from "../../../../cluster/state.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { parseInSyncReplicas } from "../../../../replication/in-sync-replicas.ts";
 import type { OpenAof } from "./open-aof.ts";
-import type { AofShard } from "./shards.ts";
+import { type AofShard, myselfIn } from "./shards.ts";
 
 interface Position {
   readonly epoch: number;
   readonly offset: number;
 }
 
+const NO_DATA: Position = { epoch: -1, offset: 0 };
+
 /** Rejects with an OperatorError or a DiskError. */
 export async function withLatestDataFirst(shard: AofShard): Promise<AofShard> {
   if (shard.hasMaster || shard.aofs.length === 1) return shard;
   let latest = shard.aofs[0]!;
-  let highest = await positionOf(latest);
-  if (highest === undefined) return shard;
-  for (const aof of shard.aofs.slice(1)) {
+  let highest = NO_DATA;
+  for (const aof of shard.aofs) {
     const position = await positionOf(aof);
+    // A sync rewrites the AOF. So this replica has data and does not use the directive, whatever older files say.
+    if (position === undefined && aof === shard.aofs[0] && aof.isRewritten) return shard;
     if (position !== undefined && isLater(position, highest)) [latest, highest] = [aof, position];
   }
   return { ...shard, aofs: [latest, ...shard.aofs.filter((aof) => aof !== latest)] };
@@ -26,8 +31,8 @@ export async function withLatestDataFirst(shard: AofShard): Promise<AofShard> {
 
 const isLater = (a: Position, b: Position): boolean => (a.epoch - b.epoch || a.offset - b.offset) > 0;
 
-/** Returns undefined if the node does not use cluster-write-acks. */
-async function positionOf({ files }: OpenAof): Promise<Position | undefined> {
+/** Returns undefined if the node has not synced, or does not use cluster-write-acks. */
+async function positionOf({ files, nodesConf }: OpenAof): Promise<Position | undefined> {
   for (const file of files.filter(({ isBase }) => !isBase).toReversed()) {
     const scanner = new AofScanner(() => {});
     try {
@@ -38,9 +43,16 @@ async function positionOf({ files }: OpenAof): Promise<Position | undefined> {
     }
     const { last } = scanner.ackState;
     if (last === undefined) continue;
-    const [_shardId, _durabilityId, ...record] = last.text.split(" ");
+    const [shardId, _durabilityId, ...record] = last.text.split(" ");
     const inSyncReplicas = parseInSyncReplicas(record.join(" "));
-    return inSyncReplicas && { epoch: inSyncReplicas.epoch, offset: last.offset };
+    if (inSyncReplicas === undefined) return undefined;
+    // A replica that has changed its shard keeps the old data until its next sync.
+    return shardId === shardIdIn(nodesConf!) ? { epoch: inSyncReplicas.epoch, offset: last.offset } : NO_DATA;
   }
   return undefined;
+}
+
+function shardIdIn(conf: NodesConf): string {
+  const { id, masterId } = myselfIn(conf);
+  return conf.shardId ?? defaultShardId(masterId ?? id);
 }

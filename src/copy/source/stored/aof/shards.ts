@@ -22,7 +22,7 @@ export interface AofCluster {
   readonly owners: readonly (NodeId | undefined)[];
 }
 
-const myselfIn = ({ nodes }: NodesConf): SavedNode => nodes.find(({ flags }) => flags & FLAG_MYSELF)!;
+export const myselfIn = ({ nodes }: NodesConf): SavedNode => nodes.find(({ flags }) => flags & FLAG_MYSELF)!;
 
 /** Throws an OperatorError if two AOFs are from one node. */
 export function groupByShard(aofs: readonly OpenAof[]): AofCluster {
