@@ -143,7 +143,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     state,
     stats,
   });
-  const ackState = new SavedAckState({ backlog, position, state, stream });
+  const ackState = new SavedAckState({ position, state, stream });
   const replication = new NodeReplication(
     { aof, backlog, conditions, config, cron, role },
     state,

@@ -6,14 +6,12 @@
 // The shard ID voids the files of a node that has moved to another shard. The node is complete after a restart only if
 // nodes.conf still has the durability ID, because a run with other settings may have acknowledged unsynced writes.
 import { type AckState, MAX_ACK_TEXT_BYTES } from "../../log/aof-ack-state.ts";
-import type { Backlog } from "../../replication/backlog.ts";
 import { formatInSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { MasterStream } from "./master-stream.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
 
 interface SavedAckStateParts {
-  readonly backlog: Backlog;
   readonly position: SavedPosition;
   readonly state: ReplicationState;
   readonly stream: MasterStream;
@@ -31,7 +29,7 @@ export class SavedAckState {
 
   /** Returns undefined while the offset does not match the data. */
   current(): AckState | undefined {
-    const { backlog, position, state, stream } = this.parts;
+    const { position, state, stream } = this.parts;
     const { cluster, inSyncReplicas, isComplete } = state;
     if (!this.isRestored || stream.isApplying) return undefined;
     if (cluster === undefined || inSyncReplicas === undefined || !state.hasHistory) return NO_STATE;
@@ -42,9 +40,7 @@ export class SavedAckState {
       const text = `${view.shardIdOf(view.myself)} ${durabilityId} ${formatInSyncReplicas(inSyncReplicas)}`;
       this.#cached = { inputs, text: text.length <= MAX_ACK_TEXT_BYTES ? text : "" };
     }
-    // A recovering master may log deletions. They must not make its files look as new as those of a replica.
-    const offset = view.recovery === undefined ? backlog.end : position.forComparison().offset;
-    return { text: this.#cached.text, offset, exports: state.exports };
+    return { text: this.#cached.text, offset: position.offset, exports: state.exports };
   }
 
   /**

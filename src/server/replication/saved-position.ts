@@ -49,7 +49,17 @@ export class SavedPosition {
     if (backlog.window === 0 || !hasHistory) return undefined;
     // A node that continues from the file does not know the selected database, so a master selects it again.
     if (!role.isReplica) backlog.forgetDatabase();
-    return { database: role.isReplica ? streamDatabase : 0, replId: history.replId, offset: backlog.end };
+    return { database: role.isReplica ? streamDatabase : 0, replId: history.replId, offset: this.offset };
+  }
+
+  /**
+   * The offset to save with the data. A recovering master may log the deletion of expired keys, which must not make
+   * its files look as new as those of a replica.
+   */
+  get offset(): number {
+    const { backlog, role, state } = this.parts;
+    const isRecovering = state.cluster?.state.recovery !== undefined && !role.isReplica;
+    return isRecovering ? (this.#loaded?.offset ?? 0) : backlog.end;
   }
 
   /** Returns the position for the AOF of a node that is stopping; undefined if it has none or is in doubt. */
@@ -91,7 +101,8 @@ export class SavedPosition {
 
   /** Returns why a replay of the AOF may not give the state that the stream has at the current offset. */
   #doubt(): string | undefined {
-    const { scripting, state, mutations } = this.parts;
+    const { backlog, scripting, state, mutations } = this.parts;
+    if (this.offset !== backlog.end) return "keys have expired during the comparison with the replicas";
     if (scripting.busy !== undefined) return "a script is still running";
     if (state.mayDifferFromStream)
       return "as a replica, this node has made its own write or skipped a command of its master";
