@@ -17,8 +17,8 @@
 //   "fenced": it acknowledges no writes until their elections have ended (see
 //   failover/write-acks/fencing.ts). `fenced-<id> <epoch>` is the last epoch in which such a replica may win.
 // - `revoked-<id> <epoch>`: this voter has revoked that master's lists of in-sync replicas (see failover/voting.ts).
-// - `peer-<id>-<shard id> 1`: the shard of another master, which cannot announce it while it is down. Only
-//   cluster-write-acks needs it (see failover/write-acks/members.ts).
+// - `peer-<id>-<shard id> 1`: the shard of another master, which cannot announce it while it is down. Without
+//   cluster-write-acks, only a master saves it, for its predecessors (see failover/write-acks/members.ts).
 // - `durable-<id> 1`: see `durabilityId` in state.ts.
 // - `yielded-<id> 1`: a replica for which this master has paused writes (see failover-abort.ts).
 // - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
@@ -147,12 +147,15 @@ function candidatesText(state: ClusterState): string {
   return text;
 }
 
-function writeAcksText({ durabilityId, myself, nodes, options }: ClusterState): string {
+function writeAcksText(state: ClusterState): string {
+  const { durabilityId, myself, nodes, options } = state;
   let text = durabilityId === undefined ? "" : ` ${DURABLE}${durabilityId} 1`;
   for (const node of nodes.values()) {
     const { id, configEpoch, listsRevokedAtEpoch, shardId } = node;
     if (listsRevokedAtEpoch > configEpoch) text += ` revoked-${id} ${listsRevokedAtEpoch}`;
-    if (options.writeAcks > 0 && node !== myself && isMaster(node) && shardId !== undefined)
+    // Without the directive, only a restarted master needs the ID, to find the replicas of its predecessor.
+    const isNeeded = options.writeAcks > 0 || (isMaster(myself) && shardId === state.shardIdOf(myself));
+    if (isNeeded && node !== myself && isMaster(node) && shardId !== undefined)
       text += ` ${PEER}${id}-${shardId} 1`;
   }
   return text;

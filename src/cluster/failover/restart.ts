@@ -9,12 +9,19 @@
 // The wait for a reply ends after the node timeout, so that the only survivor of a shard can serve and be backed up.
 // With cluster-write-acks, write-acks/recovery.ts applies instead.
 import type { NodeId } from "../bus/message.ts";
-import { type ClusterNode, hasNoAddress, isBarredFromFailover, isSuspectedOrFailed } from "../node.ts";
+import {
+  type ClusterNode,
+  hasNoAddress,
+  isBarredFromFailover,
+  isReplica,
+  isSuspectedOrFailed,
+} from "../node.ts";
 import { isRedisServer } from "../state.ts";
 import type { DataPosition, ReplicaStatus } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
 import { abortElections } from "./manual-failover.ts";
 import { isVoter } from "./majority.ts";
+import { membersOf } from "./write-acks/members.ts";
 import { requestStatus, sendToPeer } from "./write-acks/messages.ts";
 import { endRecovery } from "./write-acks/recovery.ts";
 
@@ -24,6 +31,8 @@ const CONNECT_MS = 300;
 export class RestartCheck {
   /** The replicas that were asked to take over. */
   readonly #asked = new Set<NodeId>();
+  /** The wait for the other peers can use up a short node timeout before the first status request. */
+  #firstRequestMs: number | undefined;
 
   /**
    * Advances the comparison. Call at every tick, once the peers have had time to reply.
@@ -38,13 +47,16 @@ export class RestartCheck {
 
     const mayBeAhead = (node: ClusterNode): boolean =>
       node.replicationOffset > loaded.offset || node.dataReceivedAtMs === 0;
-    const replicas = state.replicasOf(myself).filter(mayBeAhead);
+    // A master that has crashed just after its election may still see its siblings as replicas of its predecessor.
+    const siblings = membersOf(state, myself, 0).filter(isReplica);
+    const replicas = [...new Set([...state.replicasOf(myself), ...siblings])].filter(mayBeAhead);
     const candidates = replicas.filter((node) => !isBarredFromFailover(node) && !isRedisServer(state, node));
     // The requests are repeated, because a replica may have restarted since its reply.
     for (const node of candidates) requestStatus(step, node);
     const mayReply = (node: ClusterNode): boolean => waitedMs < CONNECT_MS || isWorthWaitingFor(step, node);
     const isReplyDue = candidates.some((node) => mayReply(node) && !recovery.has(node.id));
-    if (isReplyDue && waitedMs < options.nodeTimeoutMs) return;
+    this.#firstRequestMs ??= waitedMs;
+    if (isReplyDue && waitedMs < Math.max(options.nodeTimeoutMs, this.#firstRequestMs + CONNECT_MS)) return;
 
     const [best] = candidates
       .filter((node) => !isSuspectedOrFailed(node) && isAhead(recovery.get(node.id), loaded))
