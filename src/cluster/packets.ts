@@ -194,7 +194,7 @@ function handleModuleMessage(
       sender.declaration &&= { ...sender.declaration, ...parseShardQuorum(text, step.state.nodes.size) };
       return;
     case KINDS.concede:
-      return handleConcession(step, sender, text);
+      return handleConcession(step, sender, header, text);
     case KINDS.abortFailover:
       return handleAbort(step, sender);
     case KINDS.takeOver:

@@ -102,9 +102,16 @@ const isListRevoked = (master: ClusterNode, candidate: ClusterNode): boolean =>
   master.listsRevokedAtEpoch > master.configEpoch && master.listsRevokedBy !== candidate.id;
 
 /** Lifts a revocation whose candidate has given up. */
-export function handleConcession(step: StepContext, candidate: ClusterNode, masterId: NodeId): void {
+export function handleConcession(
+  step: StepContext,
+  candidate: ClusterNode,
+  header: Header,
+  masterId: NodeId,
+): void {
   const master = step.state.nodes.get(masterId);
   if (master?.listsRevokedBy !== candidate.id) return;
+  // A packet of an abandoned link can arrive after the candidate's next election.
+  if (header.currentEpoch < master.listsRevokedAtEpoch) return;
   master.listsRevokedAtEpoch = 0;
   step.saveSoon();
 }
