@@ -1,5 +1,6 @@
 // Runs the cluster state machine: connects it to the bus, saves nodes.conf, and passes requests to it.
 import type { NodeTls } from "../connections/tls.ts";
+import { isKnownReplica } from "../../cluster/failover/write-acks/recovery.ts";
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
@@ -223,7 +224,8 @@ export class Cluster implements ClusterApi {
   }
 
   isEligibleCandidate(id: NodeId): boolean {
-    return this.isPossibleCandidate(id) && !isBarredFromFailover(this.state.nodes.get(id)!);
+    const node = this.state.nodes.get(id);
+    return node !== undefined && isKnownReplica(this.state, node) && !isBarredFromFailover(node);
   }
 
   syncToDisk(): boolean {

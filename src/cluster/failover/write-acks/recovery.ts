@@ -36,16 +36,20 @@ export function mustRecover(state: ClusterState): boolean {
 function peersToCompare(state: ClusterState): ClusterNode[] {
   const { myself, replication } = state;
   const members = membersOf(state, myself, replication.acked?.epoch ?? 0);
-  const mayReplicateMe = (node: ClusterNode): boolean =>
-    isReplica(node) && (state.masterOf(node) ?? myself) === myself;
-  const isListed = ({ id }: ClusterNode): boolean => replication.acked?.inSyncReplicas.includes(id) === true;
   return state
     .peers()
-    .filter(
-      (node) =>
-        members.includes(node) || mayReplicateMe(node) || (isListed(node) && state.isPossibleCandidate(node)),
-    );
+    .filter((node) => members.includes(node) || mayReplicateMe(state, node) || isListed(state, node));
 }
+
+const mayReplicateMe = (state: ClusterState, node: ClusterNode): boolean =>
+  isReplica(node) && (state.masterOf(node) ?? state.myself) === state.myself;
+
+const isListed = (state: ClusterState, node: ClusterNode): boolean =>
+  state.replication.acked?.inSyncReplicas.includes(node.id) === true && state.isPossibleCandidate(node);
+
+/** True if this master would ask the replica after a restart without files. Only such a replica may count. */
+export const isKnownReplica = (state: ClusterState, node: ClusterNode): boolean =>
+  mayReplicateMe(state, node) || (isReplica(node) && membersOf(state, state.myself, 0).includes(node));
 
 /**
  * Advances the recovery. Called at every tick.
@@ -76,7 +80,7 @@ export function recover(step: StepContext, mayLog: boolean): void {
     const status = recovery.get(node.id);
     return status === undefined || status.epoch < 0 || isBarredFromFailover(node) ? [] : [{ node, status }];
   });
-  const successor = chooseSuccessor(step, statuses, silent.length);
+  const successor = chooseSuccessor(step, statuses, silent);
   if (successor !== undefined) {
     const toFence = statuses.filter(({ node, status }) => status.isComplete || node === successor);
     const ids = silent.length === 0 ? toFence.map(({ node }) => node.id) : [];
@@ -93,11 +97,15 @@ export function recover(step: StepContext, mayLog: boolean): void {
 function chooseSuccessor(
   step: StepContext,
   statuses: readonly { readonly node: ClusterNode; readonly status: ReplicaStatus }[],
-  silentCount: number,
+  silent: readonly ClusterNode[],
 ): ClusterNode | undefined {
   const own = positionOf(step);
-  const { acked } = step.state.replication;
-  const haveAllReplied = silentCount === 0;
+  const { state } = step;
+  const { acked } = state.replication;
+  const haveAllReplied = silent.length === 0;
+  // A complete master knows its lists, so an unlisted replica of an unknown master belongs to another shard.
+  const members = membersOf(state, state.myself, acked?.epoch ?? 0);
+  const silentCount = silent.filter((node) => members.includes(node) || isListed(state, node)).length;
   // With more silent nodes, only a replica's list quorum can exclude them.
   const mayResume = acked?.isComplete === true && silentCount <= acked.requiredAcks;
   const [best] = statuses

@@ -1,0 +1,82 @@
+// A master that restarts before it is replaced compares its files with the right nodes, and does not overrate them.
+import { expect } from "bun:test";
+import { SetWriter, withAcks } from "./support/set-writer.ts";
+import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS } from "./support/testbed.ts";
+
+/** The bound of docs/operators/acknowledged-writes.md. */
+const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
+
+function layoutWith(replicas: number[], directives: Layout["directives"]): Layout {
+  const layout = withAcks(1, replicas);
+  return { ...layout, directives: { ...layout.directives, "repl-diskless-sync-delay": 0, ...directives } };
+}
+
+bedScenario(
+  "keys that expire during a recovery do not make the next snapshot look newer",
+  layoutWith([2, 0, 0], {}),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 300);
+    const master = bed.server("m0").connect();
+    await Promise.all(Array.from({ length: 500 }, (_, i) => master.must("SET", `{b}${i}`, "v", "PX", 200)));
+    await master.must("SAVE");
+    await writer.untilAcked(100);
+    await writer.untilAcked(100);
+    writer.stop();
+    bed.kill("m0");
+    for (const name of ["r0a", "r0b"]) bed.pause(name);
+    await bed.sim.sleep(300);
+    bed.restart("m0");
+    await bed.sim.sleep(20);
+    await bed.must("m0", "SAVE");
+    expect(bed.state("m0").recovery).toBeDefined();
+    bed.kill("m0");
+    bed.restart("m0");
+    for (const name of ["r0a", "r0b"]) bed.resume(name);
+    await bed.sim.sleep(PROGRESS_MS);
+    await writer.verify(bed.ownerOf(0)!);
+  },
+);
+
+bedScenario(
+  "a lost replica of a forgotten master does not count as a second missing node",
+  layoutWith([2, 2, 0], DURABLE),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 300);
+    bed.kill("r1b");
+    await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+    await bed.must("r1a", "CLUSTER FAILOVER");
+    await bed.until(() => bed.isMaster("r1a"), NODE_TIMEOUT_MS);
+    bed.kill("m1");
+    await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+    for (const name of bed.running) await bed.must(name, `CLUSTER FORGET ${bed.server("m1").id}`);
+    bed.stallReplication("r0a"); // the master gets ahead
+    await bed.sim.sleep(150);
+    bed.kill("m0", "r0b");
+    bed.restart("m0");
+    await writer.untilAcked(PROGRESS_MS);
+  },
+);
+
+for (const [predecessor, sibling] of [
+  ["m0", "r0b"],
+  ["r0b", "m0"],
+] as const)
+  bedScenario(
+    `a master that crashes just after it has replaced ${predecessor} does not empty its sibling`,
+    { replicas: [2, 0, 0] },
+    async (bed) => {
+      await bed.fill("m0", 0, 10);
+      if (predecessor !== "m0") await bed.must(predecessor, "CLUSTER FAILOVER");
+      await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+      bed.pause(sibling);
+      await bed.must("r0a", "CLUSTER FAILOVER");
+      await bed.until(() => bed.isMaster("r0a"), NODE_TIMEOUT_MS);
+      bed.kill(predecessor, "r0a");
+      for (const socket of bed.sim.network.sockets)
+        if (socket.process === bed.server(sibling).process) socket.reset();
+      bed.restart("r0a");
+      bed.resume(sibling);
+      await bed.sim.sleep(PROGRESS_MS);
+      expect(bed.keyCount(bed.ownerOf(0)!, 0)).toBe(10);
+    },
+  );
