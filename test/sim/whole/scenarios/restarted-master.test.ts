@@ -1,7 +1,7 @@
 // A master that restarts before it is replaced compares its files with the right nodes, and does not overrate them.
 import { expect } from "bun:test";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
-import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS } from "./support/testbed.ts";
+import { bedScenario, DURABLE, keyIn, type Layout, NODE_TIMEOUT_MS } from "./support/testbed.ts";
 
 /** The bound of docs/operators/acknowledged-writes.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
@@ -80,3 +80,19 @@ for (const [predecessor, sibling] of [
       expect(bed.keyCount(bed.ownerOf(0)!, 0)).toBe(10);
     },
   );
+
+bedScenario(
+  "a replica does not count while its master knows it as part of another shard",
+  { ...layoutWith([0, 0, 0], {}), spares: 2 },
+  async (bed) => {
+    await bed.must("s1", "CLUSTER REPLICATE $s0");
+    await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+    bed.delayBus("s1", "m0", 900);
+    await bed.must("s1", "CLUSTER REPLICATE $m0");
+    await bed.untilSynced("s1", 500);
+    await bed.sim.sleep(200);
+    expect(String(await bed.call("m0", `SET ${keyIn(0, 0)} 1`))).toContain("NOREPLICAS");
+    await bed.sim.sleep(NODE_TIMEOUT_MS);
+    expect(await bed.call("m0", `SET ${keyIn(0, 0)} 1`)).toBe("OK");
+  },
+);
