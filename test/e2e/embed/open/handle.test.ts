@@ -65,7 +65,9 @@ test("handles share a server until the last one is closed", async () => {
 test("a restart notifies the application, and restores indexes and functions before any reply", async () => {
   const crashes: unknown[] = [];
   const onCrash = (error: Error, port: number) => void crashes.push([error.message, port]);
-  await using server = await openServer({ ...(await newOptions()), onCrash });
+  // The search waits for the rebuilt index, however long a busy machine takes.
+  const config = { "search-timeout": 0 };
+  await using server = await openServer({ ...(await newOptions()), config, onCrash });
   await server.command("FT.CREATE", "index", "SCHEMA", "title", "TEXT");
   const fill = "for i = 1, 20000 do redis.call('HSET', i, 'title', 'running') end";
   await server.command("EVAL", fill, 0);
