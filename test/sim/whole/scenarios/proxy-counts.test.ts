@@ -65,7 +65,7 @@ scenario("WAIT does not confirm a write that a failover has lost, even after a f
   expect(await run(client, "SET k 3, WAIT 1 0")).toEqual(["OK", 1]);
 });
 
-scenario("WAIT does not confirm a write that follows the pause of a manual failover", async (sim) => {
+scenario("a write that follows the pause of a manual failover waits for the new master", async (sim) => {
   const more = { "cluster-node-timeout": 15_000 };
   const { cluster, proxy, owner, replica } = await startBoth(sim, {}, 1, more);
   const others = cluster.servers.filter((server) => server !== owner);
@@ -80,13 +80,13 @@ scenario("WAIT does not confirm a write that follows the pause of a manual failo
     ...others.map(({ host }) => sim.network.route(host, proxy.host).cut()),
   ];
   await untilPromoted(sim, replica);
-  await client.must("SET", "k", 2);
-  const watcher = await proxy.connect(2);
-  expect(await run(watcher, "WATCH k, GET k")).toEqual(["OK", "2"]);
+  const write = client.call("SET", "k", 2);
+  // The old master's pause outlasts its timeout, because it cannot know whether the replica has won.
+  expect(await Promise.race([write, sim.sleep(6000).then(() => "paused")])).toBe("paused");
   for (const heal of heals) heal();
+  expect(await write).toBe("OK");
   await cluster.untilHealthy();
-  const executed = (await run(watcher, "MULTI, GET k, EXEC")).at(-1);
-  expect([...(await run(client, "GET k, WAIT 1 0")), executed]).toEqual(["1", 0, null]);
+  expect(await run(client, "GET k, WAIT 1 0")).toEqual(["2", 1]);
 });
 
 scenario("WAIT confirms a write before the source's report has arrived", async (sim) => {
