@@ -9,7 +9,7 @@
 // - The shard's master has a configEpoch above `untilEpoch`. The candidate names that bound in its request, and uses
 //   the reply for no later epoch, so its claim can no longer win.
 import type { NodeId } from "../../bus/message.ts";
-import { isMaster } from "../../node.ts";
+import { isMaster, isSuspectedOrFailed } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { ClusterState } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
@@ -88,7 +88,8 @@ export function pollCandidates(step: StepContext): void {
   const { state, nowMs } = step;
   releaseOutdatedFences(step);
   const { myself, nodes, fence } = state;
-  if (fence === undefined || nowMs <= fence.inquireAtMs) return;
+  if (fence === undefined) return;
+  if (nowMs <= fence.inquireAtMs) return inquireEarly(step);
   if (isMaster(myself) && myself.slotCount === 0) return unfence(step); // another candidate has taken the slots
   state.fence = { ...fence, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
   if (state.election.phase === "idle") releaseFence(step, myself.id);
@@ -112,6 +113,15 @@ export function pollCandidates(step: StepContext): void {
       );
     sendToPeer(step, node, "outcomeRequest", myself.masterId ?? myself.id);
   }
+}
+
+/** While its master is healthy, a replica asks immediately. A lost `withdraw` would otherwise cause a failover. */
+function inquireEarly(step: StepContext): void {
+  const { state } = step;
+  const master = state.masterOf(state.myself);
+  if (master === undefined || isSuspectedOrFailed(master) || !state.replication.masterLinkUp) return;
+  for (const node of competingCandidatesOf(state).flatMap((id) => state.nodes.get(id) ?? []))
+    sendToPeer(step, node, "outcomeRequest", master.id);
 }
 
 /**
