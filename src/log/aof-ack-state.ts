@@ -1,6 +1,6 @@
 // The AOF annotations with which a node that uses cluster-write-acks can take part in elections after a restart:
 //
-//   #ACKS:text      the last list of in-sync replicas (see server/replication/saved-ack-state.ts); empty if none
+//   #ACKS:text      the last list of in-sync replicas (see replication/ack-text.ts); empty if none
 //   #ACKED:offset   the replication offset that the preceding commands reach
 //
 // Both are in the same file as the commands, so they never describe data that a crash has lost. Unlike the count of

@@ -1,12 +1,7 @@
 // Carries a node's list of in-sync replicas and its offset across a crash, in the AOF (log/aof-ack-state.ts) or
-// the RDB file. The text in both is:
-//
-//   shardId durabilityId|- control record
-//
-// The shard ID voids the files of a node that has moved to another shard. The node is complete after a restart only if
-// nodes.conf still has the durability ID, because a run with other settings may have acknowledged unsynced writes.
+// the RDB file. replication/ack-text.ts has the format.
 import { type AckState, MAX_ACK_TEXT_BYTES } from "../../log/aof-ack-state.ts";
-import { formatInSyncReplicas, parseInSyncReplicas } from "../../replication/in-sync-replicas.ts";
+import { formatAckText, parseAckText } from "../../replication/ack-text.ts";
 import type { MasterStream } from "./master-stream.ts";
 import type { SavedPosition } from "./saved-position.ts";
 import type { ReplicationState } from "./state.ts";
@@ -37,7 +32,7 @@ export class SavedAckState {
     const durabilityId = (isComplete ? view.durabilityId : undefined) ?? "-";
     const inputs = [inSyncReplicas, durabilityId, view.shardMasterOf(view.myself)?.shardId];
     if (this.#cached?.inputs.every((input, i) => input === inputs[i]) !== true) {
-      const text = `${view.shardIdOf(view.myself)} ${durabilityId} ${formatInSyncReplicas(inSyncReplicas)}`;
+      const text = formatAckText({ shardId: view.shardIdOf(view.myself), durabilityId, inSyncReplicas });
       this.#cached = { inputs, text: text.length <= MAX_ACK_TEXT_BYTES ? text : "" };
     }
     return { text: this.#cached.text, offset: position.offset, exports: state.exports };
@@ -51,10 +46,9 @@ export class SavedAckState {
     const { state } = this.parts;
     const view = state.cluster?.state;
     if (text === undefined || view === undefined || view.options.writeAcks === 0) return false;
-    const [shardId, durabilityId, ...record] = text.split(" ");
-    const inSyncReplicas = parseInSyncReplicas(record.join(" "));
-    if (inSyncReplicas === undefined || shardId !== view.shardIdOf(view.myself)) return false;
-    state.adoptSet(inSyncReplicas, isFromAof && durabilityId === view.durabilityId);
+    const saved = parseAckText(text);
+    if (saved === undefined || saved.shardId !== view.shardIdOf(view.myself)) return false;
+    state.adoptSet(saved.inSyncReplicas, isFromAof && saved.durabilityId === view.durabilityId);
     return true;
   }
 }

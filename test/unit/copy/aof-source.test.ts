@@ -232,26 +232,49 @@ test("the current master's AOF wins over those of its replica and its predecesso
   expect(await failureOf(read([other, nodeWith("", confOf("b", after))]))).toContain("from the same node");
 });
 
-test.each<[string, { shard?: string; epoch: number; offset: number } | undefined]>([
+const TWO_REPLICAS = { a: "1 0-16383", c: "a", d: "a" };
+
+interface Position {
+  readonly shard?: string;
+  readonly epoch: number;
+  readonly offset: number;
+}
+
+function annotate(dir: string, { shard = "a", epoch, offset }: Position): void {
+  const list = formatInSyncReplicas({ requiredAcks: 1, epoch, sessions: new Map() });
+  const state = { text: `${shard.repeat(40)} - ${list}`, offset };
+  appendFileSync(join(dir, INCREMENT), ackStateLines(state, undefined));
+}
+
+test.each<[string, Position | undefined]>([
   ["a lower offset", { epoch: 2, offset: 100 }],
   ["a lower epoch", { epoch: 1, offset: 300 }],
   ["the data of another shard", { shard: "b", epoch: 7, offset: 300 }],
   ["no sync yet", undefined],
 ])("with cluster-write-acks, a replica with %s loses although its file is newer", async (_, position) => {
-  const roles = { a: "1 0-16383", c: "a", d: "a" };
-  const annotate = (dir: string, { shard = "a", epoch, offset }: NonNullable<typeof position>): void => {
-    const list = formatInSyncReplicas({ requiredAcks: 1, epoch, sessions: new Map() });
-    const state = { text: `${shard.repeat(40)} - ${list}`, offset };
-    appendFileSync(join(dir, INCREMENT), ackStateLines(state, undefined));
-  };
-  const outdated = nodeWith("SET b old", confOf("c", roles));
-  const current = nodeWith(["SET b new", ""], confOf("d", roles));
+  const outdated = nodeWith("SET b old", confOf("c", TWO_REPLICAS));
+  const current = nodeWith(["SET b new", ""], confOf("d", TWO_REPLICAS));
   if (position !== undefined) annotate(outdated, position);
   annotate(current, { epoch: 2, offset: 200 });
   const tomorrow = Date.now() / 1000 + 86_400;
   utimesSync(join(outdated, INCREMENT), tomorrow, tomorrow);
   expect((await read([outdated, current])).keys).toEqual({ b: "new" });
 });
+
+test.each([true, false])(
+  "a replica's damaged AOF is reported only if the shard uses cluster-write-acks (%p)",
+  async (hasPositions) => {
+    const intact = nodeWith("SET b old", confOf("c", TWO_REPLICAS));
+    const damaged = nodeWith("SET b older", confOf("d", TWO_REPLICAS));
+    if (hasPositions) annotate(intact, { epoch: 2, offset: 200 });
+    if (hasPositions) annotate(damaged, { epoch: 2, offset: 100 });
+    appendFileSync(join(damaged, INCREMENT), Buffer.concat([Buffer.from("?"), logOf("SET b new")]));
+    utimesSync(join(damaged, INCREMENT), 1000, 1000);
+    const reading = read([intact, damaged]);
+    if (hasPositions) expect(await failureOf(reading)).toContain("It may have acknowledged writes");
+    else expect((await reading).keys).toEqual({ b: "old" });
+  },
+);
 
 test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {
   const dir = tempDir(scope);
