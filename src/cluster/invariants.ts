@@ -1,12 +1,13 @@
 // The invariants of one node's cluster state machine, which tests check after every step.
 import { invariant } from "../resp/invariant.ts";
 import type { ClusterEffect } from "./events.ts";
+import { pausesWrites } from "./failover/manual-failover.ts";
 import { isMaster } from "./node.ts";
 import type { ClusterState } from "./state.ts";
 
 export function checkInvariants(state: ClusterState, effects: readonly ClusterEffect[]): void {
   const { currentEpoch, election, fence, manual, myself, recovery, replication } = state;
-  const isPaused = manual.phase === "yielding" || manual.phase === "aborting";
+  const isPaused = pausesWrites(manual);
   invariant(myself.configEpoch <= currentEpoch, "the configEpoch is at most the currentEpoch");
   if (isMaster(myself)) {
     invariant(manual.phase === "idle" || isPaused, "a master requests no manual failover");

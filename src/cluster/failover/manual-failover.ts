@@ -9,6 +9,7 @@ import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { type ClusterState, isOffsetFinal } from "../state.ts";
+import type { ManualFailover } from "../state/failover.ts";
 import type { StepContext } from "../step-context.ts";
 import { PINNED_SLOTS } from "../../engine/pinned-slots.ts";
 import { endHandover, prepareHandover } from "../handover.ts";
@@ -26,9 +27,15 @@ export function mayElectManually(state: ClusterState): boolean {
   );
 }
 
+/** Returns true for the phases of a master, in which its writes are paused. */
+export const pausesWrites = (
+  manual: ManualFailover,
+): manual is Extract<ManualFailover, { phase: "yielding" | "aborting" }> =>
+  manual.phase === "yielding" || manual.phase === "aborting";
+
 /** Master: returns the replicas for which writes are paused. */
 export const candidatesOf = ({ manual }: ClusterState): readonly NodeId[] =>
-  manual.phase === "yielding" || manual.phase === "aborting" ? manual.candidates : [];
+  pausesWrites(manual) ? manual.candidates : [];
 
 /**
  * Returns true if a manual failover has established that this replica has all the data, and no full sync is
@@ -159,7 +166,7 @@ function expireManual(step: StepContext): void {
 export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;
   const { manual } = state;
-  if (manual.phase === "idle" || manual.phase === "yielding" || manual.phase === "aborting") return;
+  if (manual.phase === "idle" || pausesWrites(manual)) return;
   state.manual = { ...manual, endAtMs: manual.endAtMs - stalledMs };
   expireManual(step);
   if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover
@@ -168,7 +175,7 @@ export function ageManual(step: StepContext, stalledMs: number): void {
 /** Ends the manual failover, whatever its outcome. A master resumes writes. */
 export function endManual(step: StepContext): void {
   const { state } = step;
-  if (state.manual.phase === "yielding" || state.manual.phase === "aborting") {
+  if (pausesWrites(state.manual)) {
     step.do({ type: "resumeWrites" });
     step.saveSoon();
     step.pending.health = true; // a fenced master must stop serving now
