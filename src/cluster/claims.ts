@@ -233,6 +233,7 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   // about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
+  if (isLast) warnOfDiscardedWrites(step, claimant);
   const isMigration = transferred.length === lost.length && !isPromotedReplica;
   if (isPromotedReplica || (wasAway(step) && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(step, claimant, lost.length);
@@ -255,6 +256,23 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
     step.do({ type: "disownSlotKeys", slots: transferred });
     step.do({ type: "deleteSlotKeys", slots: transferred }); // the claimant has all of their keys
   }
+}
+
+/**
+ * With cluster-write-acks, a master's successor is normally in sync or has fenced the master. Any other successor may
+ * have used CLUSTER FAILOVER TAKEOVER, or been elected by a second majority (docs/contributors/races.md).
+ */
+function warnOfDiscardedWrites(step: StepContext, claimant: ClusterNode): void {
+  const { state } = step;
+  const { myself, fence, recovery, replication } = state;
+  const { acked } = replication;
+  if (!isMaster(myself) || recovery !== undefined || acked?.epoch !== myself.configEpoch) return;
+  if (acked.inSyncReplicas.includes(claimant.id) || fence?.candidates.has(claimant.id) === true) return;
+  if (state.shardIdOf(claimant) !== state.shardIdOf(myself)) return;
+  step.log(
+    "warning",
+    `Node ${claimant.id} has taken over although it was not in sync with this master. Acknowledged writes may be lost, unless another node had become master meanwhile.`,
+  );
 }
 
 /**
