@@ -34,8 +34,10 @@ test("a partition during a promotion lets two replicas win one epoch, and the co
   const [r1, r2] = [selfOf(world, "r1"), selfOf(world, "r2")];
   expect([isMaster(r1), isMaster(r2), r1.configEpoch]).toEqual([true, true, r2.configEpoch]);
   expect(world.nodes.filter(({ machine }) => !machine.state.ok)).toEqual([]);
+  // r0 is silent on m0's side, so m0 has resumed only after its majority voted for a later epoch.
+  expect(selfOf(world, "m0").configEpoch).toBeGreaterThan(selfOf(world, "r0").configEpoch);
   world.heal();
   world.runUntil("agreed", 10_000);
   world.runUntil(() => r1.configEpoch !== r2.configEpoch, 2000);
-  expect([0, 8000, 16_000].map((slot) => world.ownerOf(slot))).toEqual(["r0", "r1", "r2"]);
+  expect([0, 8000, 16_000].map((slot) => world.ownerOf(slot))).toEqual(["m0", "r1", "r2"]);
 });
