@@ -54,6 +54,15 @@ const GROUPS: readonly Group[] = [
 ];
 const LANES = [0, 1];
 
+/**
+ * These files need a core for minutes, and time out beside the other groups on a slow machine. They run last, because
+ * they would also stall the nodes with short timeouts.
+ */
+const HEAVY_FILES = new Set([
+  "test/e2e/embed/open/workers.test.ts",
+  "test/e2e/install/package-managers.test.ts",
+]);
+
 /** The seed is fixed, so that the result depends only on the code. */
 const FIXED_SEED = { SLOTMESH_USUAL_SEED: "2026" };
 /** With this option, `bun test` loads the files and reports all their tests as skipped. */
@@ -102,15 +111,18 @@ interface Batch extends Pick<TestRun, "name" | "paths" | "workers"> {
   readonly group: Group;
 }
 
-/** Splits a group into the files that run beside other groups, and those with short timeouts. */
-function batchesOf(group: Group, suite: Suite): { shared: Batch; alone: Batch } {
+/** Splits a group into the files that run beside other groups, and those with short timeouts, and the heavy ones. */
+function batchesOf(group: Group, suite: Suite): { shared: Batch; alone: Batch; heavy: Batch } {
   const { name, workers, hasVirtualTime } = group;
-  const { shared = [], alone = [] } = Object.groupBy(filesOf(group, suite), (file) =>
-    hasVirtualTime !== true && hasShortTimeout(file) ? "alone" : "shared",
-  );
+  const files = Object.groupBy(filesOf(group, suite), (file) => {
+    if (HEAVY_FILES.has(file)) return "heavy";
+    return hasVirtualTime !== true && hasShortTimeout(file) ? "alone" : "shared";
+  });
+  const { shared = [], alone = [], heavy = [] } = files;
   return {
     shared: { group, name, workers, paths: shared },
     alone: { group, name: `${name} alone`, workers: WORKERS, paths: alone },
+    heavy: { group, name: `${name} heavy`, workers: WORKERS, paths: heavy },
   };
 }
 
@@ -155,7 +167,7 @@ async function runGroups(
   const batches = groups.map((group) => batchesOf(group, suite));
   const [shared, alone] = [batches.map((each) => each.shared), batches.map((each) => each.alone)];
   await Promise.all(LANES.map((lane) => runLane(shared, lane)));
-  await runLane(alone, 0);
+  await runLane([...alone, ...batches.map((each) => each.heavy)], 0);
   return outcomes;
 }
 
