@@ -261,20 +261,22 @@ test.each<[string, Position | undefined]>([
   expect((await read([outdated, current])).keys).toEqual({ b: "new" });
 });
 
-test.each([true, false])(
-  "a replica's damaged AOF is reported only if the shard uses cluster-write-acks (%p)",
-  async (hasPositions) => {
-    const intact = nodeWith("SET b old", confOf("c", TWO_REPLICAS));
-    const damaged = nodeWith("SET b older", confOf("d", TWO_REPLICAS));
-    if (hasPositions) annotate(intact, { epoch: 2, offset: 200 });
-    if (hasPositions) annotate(damaged, { epoch: 2, offset: 100 });
-    appendFileSync(join(damaged, INCREMENT), Buffer.concat([Buffer.from("?"), logOf("SET b new")]));
-    utimesSync(join(damaged, INCREMENT), 1000, 1000);
-    const reading = read([intact, damaged]);
-    if (hasPositions) expect(await failureOf(reading)).toContain("It may have acknowledged writes");
-    else expect((await reading).keys).toEqual({ b: "old" });
-  },
-);
+test.each<[string, Position | undefined, Position | undefined]>([
+  ["both have a position", { epoch: 2, offset: 200 }, { epoch: 2, offset: 100 }],
+  ["only the intact one has a position", { epoch: 2, offset: 200 }, undefined],
+  ["only the damaged one has a position", undefined, { epoch: 2, offset: 100 }],
+  ["neither has a position", undefined, undefined],
+])("two replicas' AOFs, of which the older is damaged, and %s", async (_, ofIntact, ofDamaged) => {
+  const intact = nodeWith("SET b old", confOf("c", TWO_REPLICAS));
+  const damaged = nodeWith("SET b older", confOf("d", TWO_REPLICAS));
+  if (ofIntact !== undefined) annotate(intact, ofIntact);
+  if (ofDamaged !== undefined) annotate(damaged, ofDamaged);
+  appendFileSync(join(damaged, INCREMENT), Buffer.concat([Buffer.from("?"), logOf("SET b new")]));
+  utimesSync(join(damaged, INCREMENT), 1000, 1000);
+  const reading = read([intact, damaged]);
+  if ((ofIntact ?? ofDamaged) === undefined) expect((await reading).keys).toEqual({ b: "old" });
+  else expect(await failureOf(reading)).toContain("It may have acknowledged writes");
+});
 
 test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {
   const dir = tempDir(scope);

@@ -4,6 +4,7 @@
 import { OperatorError } from "../../../../client/errors.ts";
 import type { NodesConf } from "../../../../cluster/nodes-conf.ts";
 import { defaultShardId } from "../../../../cluster/state.ts";
+import type { AckState } from "../../../../log/aof-ack-state.ts";
 import { AofError, AofScanner } from "../../../../log/aof-scanner.ts";
 import { parseAckText } from "../../../../replication/ack-text.ts";
 import type { OpenAof } from "./open-aof.ts";
@@ -22,44 +23,52 @@ export async function withLatestDataFirst(shard: AofShard): Promise<AofShard> {
   let latest = shard.aofs[0]!;
   let highest = NO_DATA;
   let damage: OperatorError | undefined;
+  let usesDirective = false;
   for (const aof of shard.aofs) {
-    const position = await positionOf(aof);
-    if (position instanceof OperatorError) {
-      damage = position;
-      continue;
-    }
+    const { position, error } = await scan(aof);
+    damage ??= error;
+    usesDirective ||= position !== undefined;
     // A sync rewrites the AOF. So this replica has data and does not use the directive, whatever older files say.
     if (position === undefined && aof === shard.aofs[0] && aof.isRewritten) return shard;
     if (position !== undefined && isLater(position, highest)) [latest, highest] = [aof, position];
   }
-  // Without any position, the shard may not use the directive. Then only damage in the chosen AOF matters.
-  if (damage !== undefined && highest !== NO_DATA) throw damage;
+  // Without the directive, only damage in the chosen AOF matters.
+  if (usesDirective && damage !== undefined) throw damage;
   return { ...shard, aofs: [latest, ...shard.aofs.filter((aof) => aof !== latest)] };
 }
 
 const isLater = (a: Position, b: Position): boolean => (a.epoch - b.epoch || a.offset - b.offset) > 0;
 
-/** Returns undefined if the node has not synced or does not use cluster-write-acks, and an error for a damaged AOF. */
-async function positionOf({ files, nodesConf }: OpenAof): Promise<Position | OperatorError | undefined> {
+interface ScanResult {
+  /** Undefined if the node has not synced, or does not use cluster-write-acks. */
+  readonly position?: Position | undefined;
+  /** Set if the AOF is damaged. The position is then the last one before the damage. */
+  readonly error?: OperatorError | undefined;
+}
+
+async function scan({ files, nodesConf }: OpenAof): Promise<ScanResult> {
+  let error: OperatorError | undefined;
   for (const file of files.filter(({ isBase }) => !isBase).toReversed()) {
     const scanner = new AofScanner(() => {});
     try {
       for await (const chunk of file.chunks()) scanner.feed(chunk);
-    } catch (error) {
-      if (!(error instanceof AofError)) throw error;
-      return new OperatorError(
-        `${file.path} is damaged at byte ${error.offset}: ${error.message}. It may have acknowledged writes that the other AOFs of its shard lack. Add the master's AOF, or leave this one out to accept that risk.`,
+    } catch (cause) {
+      if (!(cause instanceof AofError)) throw cause;
+      error = new OperatorError(
+        `${file.path} is damaged at byte ${cause.offset}: ${cause.message}. It may have acknowledged writes that the other AOFs of its shard lack. Add the master's AOF, or leave this one out to accept that risk.`,
       );
     }
     const { last } = scanner.ackState;
-    if (last === undefined) continue;
-    const saved = parseAckText(last.text);
-    if (saved === undefined) return undefined;
-    const { shardId, inSyncReplicas } = saved;
-    // A replica that has changed its shard keeps the old data until its next sync.
-    return shardId === shardIdIn(nodesConf!) ? { epoch: inSyncReplicas.epoch, offset: last.offset } : NO_DATA;
+    if (last !== undefined) return { position: positionOf(last, nodesConf!), error };
   }
-  return undefined;
+  return { error };
+}
+
+function positionOf({ text, offset }: AckState, conf: NodesConf): Position | undefined {
+  const saved = parseAckText(text);
+  if (saved === undefined) return undefined;
+  // A replica that has changed its shard keeps the old data until its next sync.
+  return saved.shardId === shardIdIn(conf) ? { epoch: saved.inSyncReplicas.epoch, offset } : NO_DATA;
 }
 
 function shardIdIn(conf: NodesConf): string {
