@@ -171,6 +171,7 @@ export function createReplication(lower: LowerLayers): ReplicationLayer {
     const history = position.forRdb();
     return history && { ...history, ackText: ackState.current()?.text };
   });
+  transitions.demoting.on(() => position.onDemoting());
   links.connect(pauses, "mayBeReplaced", () => position.mayBeReplaced);
   links.declare(state, "exports", "cluster", "indexes");
   return { replication };

@@ -12,6 +12,7 @@ import { stagingName } from "../../rdb/staging-databases.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { NO_ID } from "../../replication/history.ts";
+import type { InSyncReplicas } from "../../replication/in-sync-replicas.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { Stats } from "../base/stats.ts";
 import { MAX_SAVED_BACKLOG_BYTES, type ReplicationPosition } from "../persistence/aof/position-file.ts";
@@ -39,6 +40,8 @@ export class SavedPosition {
   #isRestoredAsReplica = false;
   /** The position of the files that this process has loaded. */
   #loaded: StreamPosition | undefined;
+  /** The list in the files of a node that has started as a master, until it is demoted. */
+  #loadedList: InSyncReplicas | undefined;
 
   constructor(private readonly parts: SavedPositionParts) {}
 
@@ -160,8 +163,23 @@ export class SavedPosition {
     state.streamDatabase = database;
     this.#isRestoredAsReplica = !isMaster;
     if (!isMaster) return;
+    this.#loadedList = state.inSyncReplicas;
     master.acks.onPromoted();
     state.history.shift(randomHex(20), offset);
+  }
+
+  /**
+   * Call before this node becomes a replica. A restarted master that has announced no list has acknowledged no write.
+   * It returns to the offset of its files, because the deletions that it has logged must not count in an election.
+   */
+  onDemoting(): void {
+    const { backlog, state } = this.parts;
+    const hasLoadedList = this.#loadedList !== undefined && this.#loadedList === state.inSyncReplicas;
+    this.#loadedList = undefined;
+    if (!hasLoadedList || backlog.end === this.#loaded!.offset) return;
+    backlog.restart(this.#loaded!.offset);
+    state.renewHistory();
+    state.restored = undefined;
   }
 
   /** Call once the role is set. A cluster replica that lacks its master's address acts as a master. */
