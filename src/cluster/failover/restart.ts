@@ -58,9 +58,11 @@ export class RestartCheck {
     this.#firstRequestMs ??= waitedMs;
     if (isReplyDue && waitedMs < Math.max(options.nodeTimeoutMs, this.#firstRequestMs + CONNECT_MS)) return;
 
+    // This master's predecessor may have a high offset from writes that it accepted after it was replaced.
+    const recency = ({ id }: ClusterNode): number => Number(recovery.get(id)?.lastWrite?.isRecent === true);
     const [best] = candidates
       .filter((node) => !isSuspectedOrFailed(node) && isAhead(recovery.get(node.id), loaded))
-      .toSorted((a, b) => b.replicationOffset - a.replicationOffset);
+      .toSorted((a, b) => recency(b) - recency(a) || b.replicationOffset - a.replicationOffset);
     if (best !== undefined) return this.#yieldTo(step, best);
     for (const node of replicas) warnOfLoss(step, node, loaded);
     if (this.#asked.size > 0) abortElections(step, [...this.#asked]);

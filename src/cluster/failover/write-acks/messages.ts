@@ -13,7 +13,7 @@ import type { Body } from "../../bus/message.ts";
 import type { ClusterNode, InSyncList, QuorumDeclaration } from "../../node.ts";
 import type { StepContext } from "../../step-context.ts";
 import type { LogPosition, ReplicaStatus } from "../../state/failover.ts";
-import { hasNeverSynced, hasRecentData } from "../validity.ts";
+import { hasRecentData, hasShardData } from "../validity.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 
@@ -138,11 +138,17 @@ export function sendStatus(
   if (position.epoch >= 0 && replication.acked?.isComplete === true)
     completeness = replication.acked.isInSync || myself.masterId !== node.id ? IN_SYNC : COMPLETE;
   const words = [token, position.replId, position.epoch, position.offset, completeness];
-  const hasItsData = step.state.myself.masterId === node.id && !hasNeverSynced(step.state);
+  const hasItsData = step.state.myself.masterId === node.id && hasShardData(step.state);
   const lastWrite = hasItsData ? step.keyspace.dataPosition?.() : undefined;
-  const isRecent = step.state.hasSyncedWithMaster && hasRecentData(step, RECENT_TIMEOUTS);
-  if (lastWrite !== undefined) words.push(lastWrite.replId, lastWrite.offset, isRecent ? 1 : 0);
+  if (lastWrite !== undefined)
+    words.push(lastWrite.replId, lastWrite.offset, wasRecentlyCurrent(step) ? 1 : 0);
   sendToPeer(step, node, "statusReply", words.join(" "));
+}
+
+function wasRecentlyCurrent(step: StepContext): boolean {
+  const { hasSyncedWithMaster, options, predecessor } = step.state;
+  if (hasSyncedWithMaster) return hasRecentData(step, RECENT_TIMEOUTS);
+  return step.nowMs - (predecessor?.yieldedAtMs ?? -Infinity) <= RECENT_TIMEOUTS * options.nodeTimeoutMs;
 }
 
 export const formatInSyncList = (list: InSyncList | undefined): string =>

@@ -20,7 +20,7 @@ import {
 import { type ClusterState, isRedisServer } from "../../state.ts";
 import type { StepContext } from "../../step-context.ts";
 import { startForced } from "../manual-failover.ts";
-import { hasNeverSynced } from "../validity.ts";
+import { hasShardData } from "../validity.ts";
 import { isAhead, membersOf } from "./members.ts";
 import { NO_POSITION, positionOf, requestStatus, sendToPeer, sendStatus } from "./messages.ts";
 import type { ReplicaStatus } from "../../state/failover.ts";
@@ -136,7 +136,7 @@ export function answerMaster(step: StepContext, sender: ClusterNode, token: stri
 export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
-  if (state.replication.acked === undefined && hasNeverSynced(state)) return;
+  if (state.replication.acked === undefined && !hasShardData(state)) return;
   startForced(step, text === "" ? undefined : text.split(" "));
 }
 

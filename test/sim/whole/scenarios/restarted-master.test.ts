@@ -1,7 +1,14 @@
 // A master that restarts before it is replaced compares its files with the right nodes, and does not overrate them.
 import { expect } from "bun:test";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
-import { bedScenario, DURABLE, keyIn, type Layout, NODE_TIMEOUT_MS } from "./support/testbed.ts";
+import {
+  bedScenario,
+  DURABLE,
+  keyIn,
+  type Layout,
+  NODE_TIMEOUT_MS,
+  type Testbed,
+} from "./support/testbed.ts";
 
 /** The bound of docs/operators/acknowledged-writes.md. */
 const PROGRESS_MS = 4 * NODE_TIMEOUT_MS + 10_000;
@@ -11,18 +18,41 @@ function layoutWith(replicas: number[], directives: Layout["directives"]): Layou
   return { ...layout, directives: { ...layout.directives, "repl-diskless-sync-delay": 0, ...directives } };
 }
 
+/** Crashes m0, whose snapshot lacks the last writes and has many keys that are about to expire. */
+async function crashAfterSnapshot(bed: Testbed): Promise<SetWriter> {
+  const writer = await SetWriter.start(bed, 0, 300);
+  const master = bed.server("m0").connect();
+  await Promise.all(Array.from({ length: 500 }, (_, i) => master.must("SET", `{b}${i}`, "v", "PX", 200)));
+  await master.must("SAVE");
+  await writer.untilAcked(100);
+  await writer.untilAcked(100);
+  writer.stop();
+  bed.kill("m0");
+  return writer;
+}
+
+bedScenario(
+  "keys that expire during a recovery do not make the demoted master look newer",
+  layoutWith([2, 0, 0], {}),
+  async (bed) => {
+    const writer = await crashAfterSnapshot(bed);
+    await bed.sim.sleep(300);
+    bed.restart("m0");
+    await bed.until(() => !bed.isMaster("m0"), PROGRESS_MS);
+    const winner = bed.masterOf("m0")!;
+    bed.kill(winner);
+    await bed.sim.sleep(100);
+    bed.restart(winner);
+    await bed.sim.sleep(PROGRESS_MS);
+    await writer.verify(bed.ownerOf(0)!);
+  },
+);
+
 bedScenario(
   "keys that expire during a recovery do not make the next snapshot look newer",
   layoutWith([2, 0, 0], {}),
   async (bed) => {
-    const writer = await SetWriter.start(bed, 0, 300);
-    const master = bed.server("m0").connect();
-    await Promise.all(Array.from({ length: 500 }, (_, i) => master.must("SET", `{b}${i}`, "v", "PX", 200)));
-    await master.must("SAVE");
-    await writer.untilAcked(100);
-    await writer.untilAcked(100);
-    writer.stop();
-    bed.kill("m0");
+    const writer = await crashAfterSnapshot(bed);
     for (const name of ["r0a", "r0b"]) bed.pause(name);
     await bed.sim.sleep(300);
     bed.restart("m0");
@@ -96,3 +126,21 @@ bedScenario(
     expect(await bed.call("m0", `SET ${keyIn(0, 0)} 1`)).toBe("OK");
   },
 );
+
+for (const isPlanned of [true, false])
+  bedScenario(
+    `a master that crashes just after ${isPlanned ? "a planned" : "an automatic"} failover does not empty its predecessor`,
+    { replicas: [1, 0, 0] },
+    async (bed) => {
+      await bed.fill("m0", 0, 10);
+      await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+      if (isPlanned) await bed.must("r0a", "CLUSTER FAILOVER");
+      else bed.pause("m0");
+      await bed.until(() => bed.isMaster("r0a"), 4 * NODE_TIMEOUT_MS);
+      if (!isPlanned) bed.resume("m0");
+      bed.kill("r0a");
+      bed.restart("r0a");
+      await bed.sim.sleep(PROGRESS_MS);
+      expect(bed.keyCount(bed.ownerOf(0)!, 0)).toBe(10);
+    },
+  );
