@@ -32,6 +32,8 @@ export function driveAbort(step: StepContext): void {
     if (node.dialect !== "slotmesh") ping(step, node);
   }
   if (nowMs - manual.sinceMs < ASK_EVERY_MS || !state.isCurrent) return;
+  // A master that is about to exit needs no epoch. It would only take the slots from a winner that can still serve.
+  if (step.keyspace.isShuttingDown?.() === true) return;
   // Without a vote, only the replica's failure shows that it is not serving clients.
   if (!canBeElected(step) && !pending.every(hasFailed)) return;
   const reserved = reserveEpoch(step, slotsIn(slotRanges(myself.slots)), myself.id);

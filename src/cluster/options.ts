@@ -125,6 +125,8 @@ export interface KeyspaceView {
   replicationOffset?(): number;
   /** Undefined makes a restarted master serve without a comparison (see failover/restart.ts). */
   dataPosition?(): DataPosition | undefined;
+  /** Returns true while a shutdown has paused writes. */
+  isShuttingDown?(): boolean;
   /**
    * Returns the local Pub/Sub subscriptions. The same object is returned until the subscriptions change.
    * Undefined means that this node wants every Pub/Sub message.

@@ -115,6 +115,7 @@ export class Cluster implements ClusterApi {
       isDurable: () => config.flag("appendonly"),
       replicationOffset: () => parts.backlog.end,
       dataPosition: () => (this.#emptiesShard ? undefined : parts.effects.dataPosition()),
+      isShuttingDown: () => parts.effects.isShuttingDown,
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();

@@ -109,6 +109,10 @@ export class ClusterEffects {
     return this.parts.replication.position.forComparison();
   }
 
+  get isShuttingDown(): boolean {
+    return this.parts.pauses.has("shutdown");
+  }
+
   replicationFacts(): ReplicationFacts {
     const { migration, pauses, role, scripting } = this.parts;
     const { master, replica, state } = this.parts.replication;

@@ -82,6 +82,18 @@ bedScenario(
   },
 );
 
+bedScenario(
+  "a master that is shutting down lets a stalled winner keep the shard",
+  layoutWith({ "auto-failover-on-shutdown": "yes" }),
+  async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 200);
+    const stopping = shutDown(bed.sim, bed.server("m0"));
+    await stallWinner(bed, STALL_MS);
+    await stopping;
+    expect(await writer.untilAcked(2 * STALL_MS)).toBe("r0a");
+  },
+);
+
 scenario("FAILOVER leaves one master if the target's reply is lost", async (sim) => {
   const master = await startStandalone(sim, 1);
   const target = await attachReplica(sim, await startStandalone(sim, 2), master);
