@@ -180,13 +180,19 @@ export class SlotImport {
       case "closed":
         return this.#drop(event.reason);
       case "tick":
-        if (nowMs - this.#receivedAtMs > TIMEOUT_MS) this.#drop("timed out waiting for data from the source");
+        if (nowMs - this.#receivedAtMs > TIMEOUT_MS) this.#timeOut();
         else if (this.#awaitingIndexes !== undefined) this.#effects.push({ type: "measureIndexing" });
         else if (this.#awaitingEpoch !== undefined) this.#effects.push({ type: "reserve" });
         return;
       default:
         event satisfies never;
     }
+  }
+
+  #timeOut(): void {
+    // The source sends nothing while it waits for the reply.
+    if (this.#awaitingReplicas === undefined) this.#drop("timed out waiting for data from the source");
+    else this.#refuse("NOREPLICAS too few replicas of the target have confirmed the imported keys");
   }
 
   #waitForReplicas(awaited: { readonly mark: number } | { readonly epoch: number }, withinMs: number): void {

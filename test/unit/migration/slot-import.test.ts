@@ -89,6 +89,16 @@ test("the import is discarded if the source times out", () => {
   expect(machine.step({ type: "tick" }, 20_001)).toContainEqual({ type: "discard" });
 });
 
+test("a target that times out while it waits for its replicas names them as the cause", () => {
+  const machine = new SlotImport(GRACE_MS, 0);
+  machine.step({ type: "copied" }, 0);
+  machine.step({ type: "marked", mark: 1 }, 0);
+  expect(machine.step({ type: "tick" }, 10_001)).toContainEqual({
+    type: "send",
+    line: expect.stringMatching(/^-NOREPLICAS too few replicas of the target/),
+  });
+});
+
 /** Returns the time at which a target stops waiting for its indexes, or Infinity if it waits for ten minutes. */
 function endOfIndexWait(workAt: (nowMs: number) => number): number {
   const machine = new SlotImport(GRACE_MS, 0);
