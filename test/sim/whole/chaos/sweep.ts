@@ -8,7 +8,12 @@ import { pickSeed } from "../../../support/random.ts";
 import { Simulation } from "../../io/simulation.ts";
 import { type Counts, runChaos } from "./run.ts";
 
-const [count = 100, first = pickSeed()] = process.argv.slice(2).map(Number);
+const args = process.argv.slice(2);
+const [count = 100, first = pickSeed()] = args.map(Number);
+if (args.length > 2 || !args.every((arg) => /^\d+$/.test(arg)) || count === 0) {
+  console.error("usage: bun run simulate [COUNT] [FIRST_SEED]\n       bun run simulate exhaustive [options]");
+  process.exit(2);
+}
 const counts: Counts = {};
 let [failed, virtualMs, digest] = [0, 0, 0];
 chooseEngine("debug");

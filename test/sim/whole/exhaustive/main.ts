@@ -57,6 +57,10 @@ function exitWithUsage(problem: string): never {
 }
 
 function readOptions(): Options {
+  if (process.argv.includes("--help")) {
+    console.log(USAGE);
+    process.exit(0);
+  }
   try {
     return parseOptions(process.argv.slice(3));
   } catch (error) {
