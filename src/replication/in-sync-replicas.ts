@@ -146,6 +146,7 @@ export class CommitTracker {
     this.#previousSets = [];
     this.#awaitedIds = undefined;
     this.#announcedAt = Infinity;
+    this.#idle = { from: 0, to: 0 }; // the offset may have decreased since this node was last a master
     // The old master and this node both have all writes up to `offset`. If `requiredAcks` is 1, those two
     // copies make the writes committed.
     this.committedOffset = this.#inSyncReplicas.requiredAcks > 1 ? 0 : offset;

@@ -205,3 +205,11 @@ test("PINGs in the stream need no acknowledgement", () => {
   master.writes.skipNonWrites(70, 80);
   expect(master.writes.committedOffset).toBe(80);
 });
+
+test("a promotion at a lower offset forgets the PINGs of an earlier stream", () => {
+  const master = new Master();
+  master.writes.skipNonWrites(60, 500);
+  master.writes.onPromoted(undefined, 60);
+  master.writes.skipNonWrites(60, 70);
+  expect(master.writes.committedOffset).toBe(70);
+});
