@@ -3,7 +3,7 @@ import { portOf } from "./options.ts";
 import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
 import { withdraw } from "./failover/write-acks/eligibility.ts";
 import { releaseFenceForWinner } from "./failover/write-acks/fencing.ts";
-import { endManual, pausesWrites } from "./failover/manual-failover.ts";
+import { endManual } from "./failover/manual-failover.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
 import { markDeparted, markMovedSlotsUnverified } from "./stale-keys.ts";
@@ -19,9 +19,7 @@ import type { StepContext } from "./step-context.ts";
  */
 export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromotedReplica = false): void {
   const { state } = step;
-  const isPredecessor = isPromotedReplica && isMaster(state.myself) && state.recovery === undefined;
-  const yieldedAtMs = pausesWrites(state.manual) ? step.nowMs : undefined;
-  state.predecessor = isPredecessor ? { yieldedAtMs } : undefined;
+  state.isPredecessor = isPromotedReplica && isMaster(state.myself) && state.recovery === undefined;
   endManual(step); // resumes writes if this master was paused for a manual failover
   withdraw(step);
   releaseFenceForWinner(step, master.id);

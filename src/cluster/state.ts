@@ -217,11 +217,8 @@ export class PersistedState {
   durabilityId: string | undefined = undefined;
   /** True once this replica's link to its current master has been up. Until then, it has no write of that master. */
   hasSyncedWithMaster = false;
-  /**
-   * Set while this replica has the data with which it was the predecessor of its master. `yieldedAtMs` is the time of a
-   * planned failover, after which both nodes had the same data.
-   */
-  predecessor: { readonly yieldedAtMs: number | undefined } | undefined = undefined;
+  /** True while this replica still has the data with which it was the predecessor of its master. */
+  isPredecessor = false;
 }
 
 /** Adds the volatile part, which a rollback leaves alone: observations, counters and timers. */

@@ -140,15 +140,9 @@ export function sendStatus(
   const words = [token, position.replId, position.epoch, position.offset, completeness];
   const hasItsData = step.state.myself.masterId === node.id && hasShardData(step.state);
   const lastWrite = hasItsData ? step.keyspace.dataPosition?.() : undefined;
-  if (lastWrite !== undefined)
-    words.push(lastWrite.replId, lastWrite.offset, wasRecentlyCurrent(step) ? 1 : 0);
+  const isRecent = step.state.hasSyncedWithMaster && hasRecentData(step, RECENT_TIMEOUTS);
+  if (lastWrite !== undefined) words.push(lastWrite.replId, lastWrite.offset, isRecent ? 1 : 0);
   sendToPeer(step, node, "statusReply", words.join(" "));
-}
-
-function wasRecentlyCurrent(step: StepContext): boolean {
-  const { hasSyncedWithMaster, options, predecessor } = step.state;
-  if (hasSyncedWithMaster) return hasRecentData(step, RECENT_TIMEOUTS);
-  return step.nowMs - (predecessor?.yieldedAtMs ?? -Infinity) <= RECENT_TIMEOUTS * options.nodeTimeoutMs;
 }
 
 export const formatInSyncList = (list: InSyncList | undefined): string =>

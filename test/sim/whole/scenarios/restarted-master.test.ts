@@ -144,3 +144,24 @@ for (const isPlanned of [true, false])
       expect(bed.keyCount(bed.ownerOf(0)!, 0)).toBe(10);
     },
   );
+
+bedScenario(
+  "a predecessor with a higher offset of its own does not replace a restarted master",
+  { replicas: [1, 0, 0], directives: { ...DURABLE, "repl-diskless-sync-delay": 5 } },
+  async (bed) => {
+    await bed.fill("m0", 0, 10);
+    await bed.untilSynced("r0a", PROGRESS_MS);
+    bed.stallReplication("r0a");
+    await bed.must("m0", `SET {b}lag ${"x".repeat(2000)}`);
+    await bed.must("r0a", "CLUSTER FAILOVER");
+    await bed.sim.sleep(200);
+    await bed.must("r0a", "CLUSTER FAILOVER FORCE");
+    await bed.until(() => bed.isMaster("r0a"), 4 * NODE_TIMEOUT_MS);
+    await bed.sim.sleep(500);
+    await bed.must("r0a", "SET {b}new 1");
+    bed.kill("r0a");
+    bed.restart("r0a");
+    await bed.sim.sleep(PROGRESS_MS);
+    expect(await bed.call(bed.ownerOf(0)!, "GET {b}new")).toBe("1");
+  },
+);
