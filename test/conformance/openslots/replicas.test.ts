@@ -2,7 +2,9 @@
 // replicas are `ra` and `rb`. The tests cover READONLY clients of the replicas, MONITOR on all four nodes,
 // CLUSTER FORGET of the target, and a cluster that is down. A slot is "open" while it is MIGRATING or
 // IMPORTING. The syntax of the test scripts is defined in ../harness/script-runner.ts.
+import { FORGET_PROPAGATION_MS } from "../../../src/cluster/gossip/gossip-section.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
 import { useMigrationScenarios, CLOSE, OPEN } from "../harness/open-slots.ts";
 
 const scenario = useMigrationScenarios(fileScope(), { replicas: true });
@@ -93,9 +95,17 @@ scenario("the source forgets the target while the slot is open", async (runner, 
   // CLUSTER FORGET bans a node for one minute. Only CLUSTER MEET adds the node back before the ban ends.
   await cluster.link("a").ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("b").port);
   // slotmesh propagates CLUSTER FORGET to other nodes, like Redis 7.2, so the other three nodes must all meet
-  // `rb` again.
-  for (const name of ["a", "ra", "b"] as const)
-    await cluster.link(name).ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("rb").port);
+  // `rb` again. A FORGET that arrives late still removes a node that was added within the propagation time.
+  await Bun.sleep(FORGET_PROPAGATION_MS);
+  const knowsRb = async (name: "a" | "ra" | "b"): Promise<boolean> => {
+    const link = cluster.link(name);
+    const isKnown = (await link.text("CLUSTER", "NODES")).includes(cluster.id("rb"));
+    if (!isKnown) await link.ok("CLUSTER", "MEET", "127.0.0.1", cluster.server("rb").port);
+    return isKnown;
+  };
+  const othersKnowRb = async (): Promise<boolean> =>
+    (await Promise.all((["a", "ra", "b"] as const).map(knowsRb))).every(Boolean);
+  await eventually(othersKnowRb, "all nodes know rb");
   await cluster.untilAgreed();
 });
 
