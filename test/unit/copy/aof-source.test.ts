@@ -278,6 +278,21 @@ test.each<[string, Position | undefined, Position | undefined]>([
   else expect(await failureOf(reading)).toContain("It may have acknowledged writes");
 });
 
+test.each<[string, string, string | undefined]>([
+  ["has never had a position", "", undefined],
+  ["has dropped its position", "#ACKS:\r\n", "cannot tell whether"],
+  ["is damaged", "?\r\n", "It may have acknowledged writes"],
+])("the newest of two replicas' AOFs is rewritten, and %s", async (_, tail, failure) => {
+  const newest = nodeWith("SET b newest", { rewrittenAt: 100, ...confOf("c", TWO_REPLICAS) });
+  const other = nodeWith("SET b other", confOf("d", TWO_REPLICAS));
+  annotate(other, { epoch: 2, offset: 100 });
+  utimesSync(join(other, INCREMENT), 1000, 1000);
+  appendFileSync(join(newest, INCREMENT), tail);
+  const reading = read([newest, other]);
+  if (failure === undefined) expect((await reading).keys).toMatchObject({ b: "newest" });
+  else expect(await failureOf(reading)).toContain(failure);
+});
+
 test("a recovery ignores the AOFs of the survivors, which may have taken the lost slots", async () => {
   const dir = tempDir(scope);
   cpSync(nodeWith("SET b kept", confOf("a", { a: "8 0-16383", b: "2 0-0" })), join(dir, "a"), {

@@ -20,20 +20,29 @@ const NO_DATA: Position = { epoch: -1, offset: 0 };
 /** Rejects with an OperatorError or a DiskError. */
 export async function withLatestDataFirst(shard: AofShard): Promise<AofShard> {
   if (shard.hasMaster || shard.aofs.length === 1) return shard;
-  let latest = shard.aofs[0]!;
+  const newest = shard.aofs[0]!;
+  let latest = newest;
   let highest = NO_DATA;
   let damage: OperatorError | undefined;
   let usesDirective = false;
+  let isNewestInDoubt = false;
   for (const aof of shard.aofs) {
-    const { position, error } = await scan(aof);
+    const { position, hasDroppedPosition = false, error } = await scan(aof);
     damage ??= error;
     usesDirective ||= position !== undefined;
-    // A sync rewrites the AOF. So this replica has data and does not use the directive, whatever older files say.
-    if (position === undefined && aof === shard.aofs[0] && aof.isRewritten) return shard;
+    if (aof === newest && position === undefined) {
+      isNewestInDoubt = hasDroppedPosition;
+      // A sync rewrites the AOF. So this replica has data and does not use the directive, whatever older files say.
+      if (aof.isRewritten && !hasDroppedPosition && error === undefined) return shard;
+    }
     if (position !== undefined && isLater(position, highest)) [latest, highest] = [aof, position];
   }
   // Without the directive, only damage in the chosen AOF matters.
   if (usesDirective && damage !== undefined) throw damage;
+  if (isNewestInDoubt && latest !== newest)
+    throw new OperatorError(
+      `cannot tell whether ${newest.path} or ${latest.path} has the later data of their shard: the first has changed last, but its node had left the shard's history or turned cluster-write-acks off. Add the master's AOF, or leave one of the two out.`,
+    );
   return { ...shard, aofs: [latest, ...shard.aofs.filter((aof) => aof !== latest)] };
 }
 
@@ -42,6 +51,8 @@ const isLater = (a: Position, b: Position): boolean => (a.epoch - b.epoch || a.o
 interface ScanResult {
   /** Undefined if the node has not synced, or does not use cluster-write-acks. */
   readonly position?: Position | undefined;
+  /** True if the node had a position earlier, and has none now. */
+  readonly hasDroppedPosition?: boolean;
   /** Set if the AOF is damaged. The position is then the last one before the damage. */
   readonly error?: OperatorError | undefined;
 }
@@ -59,7 +70,9 @@ async function scan({ files, nodesConf }: OpenAof): Promise<ScanResult> {
       );
     }
     const { last } = scanner.ackState;
-    if (last !== undefined) return { position: positionOf(last, nodesConf!), error };
+    if (last === undefined) continue;
+    const position = positionOf(last, nodesConf!);
+    return { position, hasDroppedPosition: position === undefined, error };
   }
   return { error };
 }
