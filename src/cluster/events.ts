@@ -6,6 +6,7 @@ import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
 import type { ImportProgress } from "./slot-table.ts";
+import type { KnownEpochs } from "./state/failover.ts";
 import type { Handover, HandoverReport, StreamPosition } from "./state/handovers.ts";
 
 export type ClusterEvent =
@@ -49,6 +50,8 @@ export type ClusterEvent =
   | { readonly type: "used" }
   /** A channel or pattern got its first local subscriber. */
   | { readonly type: "subscribed"; readonly key: SubscriptionKey }
+  /** A replica has requested a sync, and the server has not replied yet. */
+  | { readonly type: "syncRequested"; readonly node: NodeId; readonly epochs: KnownEpochs }
   /** The replication status changed. Changes to the offset alone are sent at most every 100 ms. */
   | { readonly type: "replication"; readonly facts: ReplicationFacts }
   /**

@@ -44,6 +44,7 @@ import { onResolved } from "./gossip/hostnames.ts";
 import { sendProbe } from "./gossip/probes.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/write-acks/recovery.ts";
+import { handleSyncRequest } from "./failover/write-acks/rivals.ts";
 import { clearSiblingStatuses } from "./failover/write-acks/eligibility.ts";
 import { answerCandidates, unfence, restoreFence } from "./failover/write-acks/fencing.ts";
 import { connectOrWait, onLinkUp, onLinkLost, openLink } from "./links.ts";
@@ -290,6 +291,8 @@ class Machine implements ClusterMachine {
         return addSubscription(step, event.key);
       case "replication":
         return this.#onReplication(event.facts);
+      case "syncRequested":
+        return handleSyncRequest(step, event.node, event.epochs);
       case "imported":
         this.#onReplication(event.facts);
         return noteReplicatedImports(step, event.slots);

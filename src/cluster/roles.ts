@@ -24,11 +24,15 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   withdraw(step);
   releaseFenceForWinner(step, master.id);
   state.recovery = undefined;
+  state.rivalReports = undefined;
   state.hasSyncedWithMaster = false;
   state.election = { phase: "idle" }; // any votes were for replacing the previous master
   state.askedSiblingsAtMs = 0;
   const shardMaster = state.shardMasterOf(state.myself);
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
+  // With cluster-write-acks, a node that has missed a failover keeps its position. It may have the latest writes.
+  const isSuccessor = formerSlots.length === 0 && state.shardIdOf(master) === state.shardIdOf(state.myself);
+  const sharesHistory = isPromotedReplica || (isSuccessor && state.replication.acked !== undefined);
   // Imported keys stay in this node's data until a full sync replaces them. The new master may never have owned them.
   const { importing, replicatedImports } = state.slots;
   for (const slot of [...importing.keys(), ...replicatedImports.keys()])
@@ -45,9 +49,9 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   markMovedSlotsUnverified(step);
   markDeparted(step, formerSlots);
   // Data of another shard must not let this replica start a failover before its first sync.
-  if (!isPromotedReplica) state.replication = NOTHING_REPLICATED;
+  if (!sharesHistory) state.replication = NOTHING_REPLICATED;
   step.replicationTarget = undefined;
-  replicateFromMaster(step, isPromotedReplica);
+  replicateFromMaster(step, sharesHistory);
   step.saveNow();
   step.markTopologyChanged();
   step.pending.announceLater = true;

@@ -43,6 +43,7 @@ import type {
   Election,
   ManualFailover,
   Fence,
+  KnownEpochs,
   Reinstatement,
   ReplicaStatuses,
   ShardChange,
@@ -210,6 +211,11 @@ export class PersistedState {
    * failover/restart.ts and failover/write-acks/recovery.ts).
    */
   recovery: ReplicaStatuses | undefined = undefined;
+  /**
+   * The reports of the replicas that have requested a sync. Set while this master cannot rule out that another node
+   * was elected without its knowledge (see failover/write-acks/rivals.ts).
+   */
+  rivalReports: Map<NodeId, KnownEpochs> | undefined = undefined;
   /**
    * Identifies the period since which the AOF has been synced for every write, across restarts. An AOF that names
    * this ID has every write that this node has acknowledged. Undefined unless `options.syncsAckedWrites` is set.

@@ -20,6 +20,7 @@
 //    replica has all the data that the master had when the replica connected.
 // 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
 //    full sync therefore stays in the set, even if its master fails in the meantime.
+import type { KnownEpochs } from "../cluster/state/failover.ts";
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 import { invariant, stepChecks } from "../resp/invariant.ts";
 
@@ -55,6 +56,17 @@ const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
  */
 export const MEMBER_CAPABILITY = "slotmesh:";
 export const MASTER_CAPABILITY = "slotmesh-master:";
+/** Followed by `listEpoch/masterEpoch` (see cluster/failover/write-acks/rivals.ts). */
+export const EPOCHS_CAPABILITY = "slotmesh-epochs:";
+
+export const formatEpochs = ({ listEpoch, masterEpoch }: KnownEpochs): string =>
+  `${listEpoch}/${masterEpoch}`;
+
+/** Returns undefined if the text is malformed. */
+export function parseEpochs(text: string): KnownEpochs | undefined {
+  const match = /^(\d{1,16})\/(\d{1,16})$/.exec(text);
+  return match === null ? undefined : { listEpoch: Number(match[1]), masterEpoch: Number(match[2]) };
+}
 
 /** Formats the `id/session` text that a replica sends to its master in the handshake. */
 export const formatReplicaIdentity = (id: string, session: string): string => `${id}/${session}`;

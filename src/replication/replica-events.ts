@@ -28,6 +28,8 @@ export interface ReplicaContext {
    * address. Undefined outside cluster mode.
    */
   readonly masterId: string | undefined;
+  /** With `cluster-write-acks`, the text of EPOCHS_CAPABILITY. */
+  readonly epochs?: string | undefined;
   /** True if this replica has data, and the cluster bus does not confirm that the master still has its address. */
   readonly isMasterUnidentified?: boolean;
   /** The highest pinned database, with `cluster-pinned-databases`. */

@@ -8,7 +8,7 @@ import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { PSYNC_FAILOVER_TO_MASTER } from "../resp/errors.ts";
 import { invariant, stepChecks } from "../resp/invariant.ts";
-import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
+import { EPOCHS_CAPABILITY, MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sync-replicas.ts";
 import { LinkSilence } from "./link-silence.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
@@ -328,7 +328,7 @@ export class ReplicaMachine {
     // A master whose disk fails still serves replicas, and needs one to take over.
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|MISCONF|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
-    const { user, password, port, announceIp, member, masterId, pinnedDatabases } = this.context;
+    const { user, password, port, announceIp, member, masterId, epochs, pinnedDatabases } = this.context;
     const pendingReplies: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
       pendingReplies.push(name);
@@ -340,6 +340,7 @@ export class ReplicaMachine {
     const own = [
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
+      ...(epochs === undefined ? [] : ["capa", EPOCHS_CAPABILITY + epochs]),
       ...(pinnedDatabases === undefined ? [] : ["capa", PINNED_CAPABILITY + pinnedDatabases]),
     ];
     ask("REPLCONF capa", "REPLCONF", ...CAPABILITY_ARGUMENTS, ...own);

@@ -192,6 +192,7 @@ function requestVotes(step: StepContext, master: ClusterNode): void {
     askedAtMs: nowMs,
     retryAtMs: Infinity,
     usesListQuorum: false,
+    witnesses: undefined,
   };
   step.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
   const isMasterLast = isPlanned(step, master) && votesNeeded(step) > 1;
@@ -219,8 +220,9 @@ function askVoters(step: StepContext, master: ClusterNode, voters: readonly Clus
   const { state } = step;
   const quorums = findQuorums(step, master);
   if (quorums === undefined || state.election.phase !== "voting") return;
-  const { hasListQuorum, shard, missingCount, cleared, needsRevocation } = quorums;
+  const { hasListQuorum, shard, missingCount, cleared, needsRevocation, witnesses } = quorums;
   if (hasListQuorum) state.election = { ...state.election, usesListQuorum: true };
+  if (witnesses !== undefined) state.election = { ...state.election, witnesses };
   for (const voter of voters) {
     const { link } = voter;
     // A redis-server would vote without revoking the list. An earlier release refuses, because of `cleared`.
@@ -261,7 +263,9 @@ export function handleAuthAck(step: StepContext, sender: ClusterNode, header: He
   step.log("notice", `Failover election won: I'm the new master.`);
   takeOver(step, election.epoch);
   // After a shard quorum, no replica can be elected under an earlier list.
-  if (!election.usesListQuorum) step.do({ type: "awaitListReceipt", nodes: [] });
+  if (!election.usesListQuorum) step.do({ type: "awaitListReceipt", nodes: election.witnesses ?? [] });
+  if (election.witnesses === undefined && step.state.replication.acked !== undefined)
+    step.state.rivalReports = new Map();
 }
 
 /**

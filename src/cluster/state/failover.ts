@@ -28,6 +28,8 @@ export type Election =
       readonly retryAtMs: number;
       /** True if any request has declared a list quorum (see ../failover/write-acks/eligibility.ts). */
       readonly usesListQuorum: boolean;
+      /** Set once the candidate has had a shard quorum (see `Quorums` in failover/write-acks/eligibility.ts). */
+      readonly witnesses: readonly NodeId[] | undefined;
     }
   /** The last attempt failed. The next attempt may start at `untilMs`. */
   | { readonly phase: "backoff"; readonly untilMs: number };
@@ -168,4 +170,12 @@ export interface Reservation {
   /** When to retry in a new epoch. */
   retryAtMs: number;
   isGranted: boolean;
+}
+
+/** What a replica knows of the earlier masters of its shard (see failover/write-acks/rivals.ts). */
+export interface KnownEpochs {
+  /** The epoch of the list in the replica's data; 0 if it has none. */
+  readonly listEpoch: number;
+  /** The configEpoch of the latest earlier master whose writes the replica may have acknowledged. */
+  readonly masterEpoch: number;
 }

@@ -1,6 +1,7 @@
 // Runs the cluster state machine: connects it to the bus, saves nodes.conf, and passes requests to it.
 import type { NodeTls } from "../connections/tls.ts";
 import { isKnownReplica } from "../../cluster/failover/write-acks/recovery.ts";
+import { mustPostponeSyncs } from "../../cluster/failover/write-acks/rivals.ts";
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
@@ -11,6 +12,7 @@ import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
 import { refuse, saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
+import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import type { ClusterApi } from "../../commands/context.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import { monotonicMs, soon, steadyMs, wallOffsetMs } from "../../io/clock.ts";
@@ -227,6 +229,11 @@ export class Cluster implements ClusterApi {
   isEligibleCandidate(id: NodeId): boolean {
     const node = this.state.nodes.get(id);
     return node !== undefined && isKnownReplica(this.state, node) && !isBarredFromFailover(node);
+  }
+
+  admitSync(node: NodeId, epochs: KnownEpochs): boolean {
+    if (this.state.rivalReports !== undefined) this.bus.feed({ type: "syncRequested", node, epochs });
+    return !mustPostponeSyncs(this.state);
   }
 
   syncToDisk(): boolean {

@@ -5,8 +5,10 @@ import type { Client, ReplicaSetting } from "../../commands/context.ts";
 import { soon, steadyMs } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import {
+  EPOCHS_CAPABILITY,
   MASTER_CAPABILITY,
   MEMBER_CAPABILITY,
+  parseEpochs,
   parseReplicaIdentity,
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
@@ -138,6 +140,8 @@ export class ReplicationMaster {
           link.member = parseReplicaIdentity(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
+        if (fact.name.startsWith(EPOCHS_CAPABILITY))
+          link.epochs = parseEpochs(fact.name.slice(EPOCHS_CAPABILITY.length)) ?? link.epochs;
         break;
       case "version":
         link.valkeyRelease = fact.major;
@@ -173,6 +177,13 @@ export class ReplicationMaster {
     const { history } = this.parts.state;
     const client = connectionOf(caller);
     const link = this.#linkOf(client);
+    if (
+      link.member !== undefined &&
+      this.parts.state.cluster?.admitSync(link.member.id, link.epochs) === false
+    )
+      throw new ReplyError(
+        "NOMASTERLINK Can't SYNC before more nodes of this shard have connected: one may have newer data",
+      );
     const cut = this.parts.writeHold.takeCut(caller);
     const hasUsedOthers = databaseScope.hasUsedOthers || keys.pinned.inUse().length > 0;
     const canReadBacklog = !cut && !(hasUsedOthers && lacksDatabases(keys.pinned, link));

@@ -2,6 +2,7 @@
 //
 //   handshake -> waiting -> transferring -> awaitingAck -> online
 //       '----------------- (partial resync) ----------------^
+import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
@@ -51,6 +52,8 @@ export class ReplicaLink implements ConnectedReplica {
   member: ReplicaIdentity | undefined;
   /** The node ID that the replica expects its master to have, if it sent one. */
   masterId: string | undefined;
+  /** Replicas of earlier releases report no epochs. */
+  epochs: KnownEpochs = { listEpoch: 0, masterEpoch: 0 };
   rdbOnly = false;
   withoutKeys = false;
   /** True if the link takes the snapshot at the end of a write hold. It shares no sync. */

@@ -1,5 +1,6 @@
 // The replica side: runs the state machine of src/replication/replica.ts on a socket to the master.
 import type { NodeTls } from "../connections/tls.ts";
+import { knownEpochs } from "../../cluster/failover/write-acks/rivals.ts";
 import { isIdentified } from "../../cluster/links.ts";
 import type { Client } from "../../commands/context.ts";
 import { monotonicUs, steadyMs } from "../../io/clock.ts";
@@ -8,7 +9,7 @@ import type { SocketSource } from "../../io/transport/transport.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
 import { CHUNK_BYTES, TIME_SLICE_US } from "../../io/transport/connection.ts";
-import { formatReplicaIdentity } from "../../replication/in-sync-replicas.ts";
+import { formatEpochs, formatReplicaIdentity } from "../../replication/in-sync-replicas.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -123,6 +124,10 @@ export class ReplicationReplica {
       },
       get masterId() {
         return state.masterId;
+      },
+      get epochs() {
+        const view = state.cluster?.state;
+        return view !== undefined && view.options.writeAcks > 0 ? formatEpochs(knownEpochs(view)) : undefined;
       },
       get isMasterUnidentified() {
         const node = state.cluster?.state.nodes.get(state.masterId ?? "");

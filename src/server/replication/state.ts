@@ -1,6 +1,7 @@
 // The state that the master side and the replica side share, and the interfaces to the higher layers.
 import type { IndexBuildState, NodeId } from "../../cluster/bus/message.ts";
 import type { ClusterState } from "../../cluster/state.ts";
+import type { KnownEpochs } from "../../cluster/state/failover.ts";
 import type { Client } from "../../commands/context.ts";
 import { randomHex } from "../../io/random.ts";
 import { History } from "../../replication/history.ts";
@@ -16,6 +17,8 @@ export interface ClusterMembership {
   isPossibleCandidate(id: NodeId): boolean;
   /** Returns true if the node is a possible candidate and is not barred from failover. */
   isEligibleCandidate(id: NodeId): boolean;
+  /** Records a replica's request for a sync. Returns false if the replica must try again later. */
+  admitSync(id: NodeId, epochs: KnownEpochs): boolean;
 }
 
 /** The progress of the search indexes. See IndexMaintenance. */

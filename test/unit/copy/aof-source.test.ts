@@ -280,7 +280,7 @@ test.each<[string, Position | undefined, Position | undefined]>([
 
 test.each<[string, string, string | undefined]>([
   ["has never had a position", "", undefined],
-  ["has dropped its position", "#ACKS:\r\n", "cannot tell whether"],
+  ["has dropped its position", "#ACKS:\r\n#ACKED:0\r\n", "cannot tell whether"],
   ["is damaged", "?\r\n", "It may have acknowledged writes"],
 ])("the newest of two replicas' AOFs is rewritten, and %s", async (_, tail, failure) => {
   const newest = nodeWith("SET b newest", { rewrittenAt: 100, ...confOf("c", TWO_REPLICAS) });

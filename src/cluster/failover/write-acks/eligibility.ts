@@ -10,6 +10,7 @@
 // - A *list quorum*: all but N - 1 of the in-sync replicas are covered. Any N of them then include a covered one.
 //   This quorum can be as small as the candidate, so it is valid only while the list is the shard's latest. The voters
 //   check that: the list must have the master's configEpoch, and must not have been revoked (../voting.ts).
+//   rivals.ts covers the case in which these voters have missed the revocation.
 // - A *shard quorum*: all but N of the shard's nodes are covered, the master included. Each acknowledged write is on
 //   N + 1 nodes, so this quorum needs no list. The voters check that the candidate knows all these nodes, and revoke
 //   the master's lists with their votes. If every node has replied and none has later data, the candidate has all
@@ -36,6 +37,7 @@ import type { ReplicaStatus } from "../../state/failover.ts";
 import { answerMaster } from "./recovery.ts";
 import { releaseFence, competingCandidatesOf, addFence } from "./fencing.ts";
 import { isAhead, membersOf } from "./members.ts";
+import { hasRival } from "./rivals.ts";
 
 /** A retry skips up to two epochs per shard (see `distinctEpoch`). A fence covers this many retries. */
 const FENCED_RETRIES = 5;
@@ -56,6 +58,11 @@ export interface Quorums {
   readonly cleared?: InSyncList;
   /** True if some replica could still be elected under a list, unless the voters revoke it. */
   readonly needsRevocation?: boolean;
+  /**
+   * The nodes that must receive the winner's list before it acknowledges a write, so that an excluded replica cannot
+   * find N nodes that know nothing of the winner (rivals.ts). Empty if the acknowledging replicas suffice for that.
+   */
+  readonly witnesses?: readonly NodeId[];
 }
 
 // --- The candidate ---
@@ -143,12 +150,15 @@ function countReplies(step: StepContext, master: ClusterNode, acked: AckedWrites
     return { hasListQuorum };
   const missing = isTotal ? [] : uncovered.filter((id) => id !== master.id);
   const known = [...new Set([...members, ...state.replicasOf(master).map(({ id }) => id)])];
+  const needsRevocation = !hasListQuorum && missing.length > 0;
+  const covered = members.filter(isCovered);
   return {
     hasListQuorum,
     shard: { epoch, inSyncReplicas: known },
     missingCount: isTotal ? 0 : uncovered.length,
     cleared: { epoch, inSyncReplicas: known.filter((id) => !missing.includes(id)) },
-    needsRevocation: !hasListQuorum && missing.length > 0,
+    needsRevocation,
+    witnesses: needsRevocation && covered.length > requiredAcks + 1 ? covered : [],
   };
 }
 
@@ -234,7 +244,7 @@ export function handleStatusRequest(
   if (header.master === null) return answerMaster(step, sender, token);
   if (header.master !== (myself.masterId ?? myself.id) || state.saveError !== undefined) return;
   // A master that accepts writes has no position to report.
-  if (isMaster(myself) && state.recovery === undefined && !isOffsetFinal(state)) return;
+  if (isMaster(myself) && state.recovery === undefined && !isOffsetFinal(state) && !hasRival(state)) return;
   const { untilEpoch } = parseToken(token);
   step.beginDurableChange(); // the fence must survive a restart
   addFence(step, sender.id, untilEpoch <= maxAcceptedEpoch(state) ? untilEpoch : Infinity, token);

@@ -44,7 +44,7 @@ export const KINDS = {
    */
   inSync: 4,
   /**
-   * A restarted master asks a replica to take over. Payload: the ids of that replica and of the complete
+   * A master that may lack writes asks a replica to take over. Payload: the ids of that replica and of the complete
    * replicas if all nodes have replied, otherwise empty.
    */
   takeOver: 5,

@@ -91,6 +91,7 @@ export function recover(step: StepContext, mayLog: boolean): void {
   const mayHaveList = ({ id }: ClusterNode): boolean => (recovery.get(id)?.epoch ?? 0) >= 0;
   const awaited = peers.filter((node) => mayHaveList(node) && !isBarredFromFailover(node) && !isExempt(node));
   step.do({ type: "awaitListReceipt", nodes: awaited.map(({ id }): NodeId => id) });
+  if (silent.length > 0) state.rivalReports = new Map(); // the master has forgotten how it was elected
   endRecovery(step);
 }
 
@@ -132,7 +133,7 @@ export function answerMaster(step: StepContext, sender: ClusterNode, token: stri
     sendStatus(step, sender, token, NO_POSITION);
 }
 
-/** Replica: handles a restarted master's request to take over. ../restart.ts sends it too. */
+/** Replica: handles a master's request to take over. ../restart.ts and rivals.ts send it too. */
 export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
