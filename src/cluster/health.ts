@@ -39,7 +39,6 @@ export class Health {
    */
   onResume(step: StepContext): void {
     const { state } = step;
-    state.resumedAtMs = step.nowMs;
     if (!isMaster(state.myself) || state.myself.slotCount === 0 || state.nodes.size === 1) return;
     this.startedAtMs = step.nowMs;
     this.#isWaitingForPeers = true;

@@ -412,7 +412,10 @@ class Machine implements ClusterMachine {
     step.nowMs = this.#clock.advance(steadyMs, this.state.options.nodeTimeoutMs);
     step.effects = [];
     step.rollback = undefined;
-    if (this.#clock.stalledMs > this.state.options.nodeTimeoutMs) this.#health.onResume(step);
+    if (this.#clock.stalledMs > this.state.options.nodeTimeoutMs) {
+      this.state.resumedAtMs = step.nowMs;
+      this.#health.onResume(step);
+    }
     if (this.#clock.stalledMs > 0) {
       clearSiblingStatuses(step);
       this.state.reservations.clear(); // the clock stopped while the process was not running, so epochs reserved for slot migrations may have expired unnoticed

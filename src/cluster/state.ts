@@ -255,10 +255,7 @@ export class ClusterState extends PersistedState {
    * changes because it cannot act on them. Later heartbeats report these changes again.
    */
   isLoading = false;
-  /**
-   * When this process last resumed after being suspended or blocked for longer than the node timeout, or when
-   * it finished a long load of its data.
-   */
+  /** When this process last resumed after being suspended or blocked for longer than the node timeout. */
   resumedAtMs = -Infinity;
   /** Set while this master must not serve, because a replica could still be elected in its place. */
   reinstatement: Reinstatement | undefined;

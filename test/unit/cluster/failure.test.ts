@@ -8,6 +8,18 @@ import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 const SUSPECTED = FLAG_MASTER | FLAG_PFAIL;
 
+test("a replica ignores a FAIL message about its master just after a stall, but not after a load", () => {
+  const loaded = new ScriptedNode(AS_REPLICA);
+  loaded.feed({ type: "loading" });
+  loaded.feed({ type: "loaded" });
+  loaded.receive(C, { type: "fail", node: B });
+  expect(loaded.healthOf(B)).toBe("fail");
+  const stalled = new ScriptedNode(AS_REPLICA);
+  stalled.nowMs += 60_000;
+  stalled.receive(C, { type: "fail", node: B });
+  expect(stalled.healthOf(B)).toBe("healthy");
+});
+
 test("a node is marked PFAIL after the node timeout, then FAIL with a majority, and the FAIL is broadcast", () => {
   const node = new ScriptedNode(THREE_MASTERS);
   node.runWithPongs(800, [C]);
