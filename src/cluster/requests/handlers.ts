@@ -361,6 +361,11 @@ function openSlot(
   if (isReplica(node)) return refuse("Target node is not a master");
   if (to === "migrating") slots.migrating.set(slot, id);
   else openImport(step, slot, id);
+  if (to === "importing" && myself.slotCount === 0 && step.state.options.writeAcks > 0)
+    step.log(
+      "warning",
+      `cluster-write-acks does not protect the keys of slot ${slot} until this master owns a slot, because a master without slots is never failed over. Use an atomic slot migration, such as slotmesh reshard, to avoid that risk.`,
+    );
   return undefined;
 }
 
