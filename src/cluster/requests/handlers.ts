@@ -364,7 +364,7 @@ function openSlot(
   if (to === "importing" && myself.slotCount === 0 && step.state.options.writeAcks > 0)
     step.log(
       "warning",
-      `cluster-write-acks does not protect the keys of slot ${slot} until this master owns a slot, because a master without slots is never failed over. Use an atomic slot migration, such as slotmesh reshard, to avoid that risk.`,
+      `cluster-write-acks does not protect the keys of slot ${slot} until this master owns a slot, because a master without slots is never failed over. An atomic slot migration, which slotmesh add-node uses, avoids that risk.`,
     );
   return undefined;
 }

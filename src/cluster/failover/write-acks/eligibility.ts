@@ -20,7 +20,7 @@
 import type { Header, NodeId } from "../../bus/message.ts";
 import { votersOf } from "../majority.ts";
 import { confirmAbort, hasAllData } from "../manual-failover.ts";
-import { type ClusterNode, type InSyncList, isMaster } from "../../node.ts";
+import { type ClusterNode, type InSyncList, isBarredFromFailover, isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import { maxAcceptedEpoch } from "../../packet-validation.ts";
 import { type AckedWrites, type ClusterState, isOffsetFinal } from "../../state.ts";
@@ -151,7 +151,7 @@ function countReplies(step: StepContext, master: ClusterNode, acked: AckedWrites
   const missing = isTotal ? [] : uncovered.filter((id) => id !== master.id);
   const known = [...new Set([...members, ...state.replicasOf(master).map(({ id }) => id)])];
   const needsRevocation = !hasListQuorum && missing.length > 0;
-  const covered = members.filter(isCovered);
+  const covered = members.filter((id) => isCovered(id) && !isBarredFromFailover(state.nodes.get(id)!));
   return {
     hasListQuorum,
     shard: { epoch, inSyncReplicas: known },

@@ -91,7 +91,8 @@ export function recover(step: StepContext, mayLog: boolean): void {
   const mayHaveList = ({ id }: ClusterNode): boolean => (recovery.get(id)?.epoch ?? 0) >= 0;
   const awaited = peers.filter((node) => mayHaveList(node) && !isBarredFromFailover(node) && !isExempt(node));
   step.do({ type: "awaitListReceipt", nodes: awaited.map(({ id }): NodeId => id) });
-  if (silent.length > 0) state.rivalReports = new Map(); // the master has forgotten how it was elected
+  // The master has forgotten how it was elected.
+  if (peers.some(({ id }) => !recovery.has(id))) state.rivalReports = new Map();
   endRecovery(step);
 }
 

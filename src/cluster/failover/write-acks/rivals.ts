@@ -7,9 +7,12 @@
 //
 // If a report shows a rival, the master syncs no replica, so it acknowledges no write. It asks each replica with later
 // data to take over, which requires a shard quorum.
+//
+// The report of a new replica counts too, although it proves nothing. Otherwise the last node of a shard could not be
+// given a replica until the operator has removed the lost nodes.
 import type { NodeId } from "../../bus/message.ts";
-import { isBarredFromFailover, isMaster } from "../../node.ts";
-import type { ClusterState } from "../../state.ts";
+import { type ClusterNode, isBarredFromFailover, isMaster } from "../../node.ts";
+import { type ClusterState, defaultShardId } from "../../state.ts";
 import type { KnownEpochs } from "../../state/failover.ts";
 import type { StepContext } from "../../step-context.ts";
 import { membersOf } from "./members.ts";
@@ -22,8 +25,11 @@ export function knownEpochs(state: Readonly<ClusterState>): KnownEpochs {
   // A complete replica has the list of every master whose writes it has acknowledged.
   if (replication.acked?.isComplete === true) return { listEpoch, masterEpoch: listEpoch };
   const currentEpoch = state.masterOf(myself)?.configEpoch ?? 0;
+  // A slotmesh replica keeps the configEpoch and the shard ID that it last had as a master, possibly of another shard.
+  const wasMasterOfShard = ({ id, shardId, dialect }: ClusterNode): boolean =>
+    dialect !== "redis" && (shardId ?? defaultShardId(id)) === state.shardIdOf(myself);
   const earlierEpochs = nodes.all
-    .filter((node) => node.configEpoch < currentEpoch && state.shardIdOf(node) === state.shardIdOf(myself))
+    .filter((node) => node.configEpoch < currentEpoch && wasMasterOfShard(node))
     .map(({ configEpoch }) => configEpoch);
   return { listEpoch, masterEpoch: Math.max(listEpoch, ...earlierEpochs) };
 }

@@ -1,7 +1,7 @@
 // A partition during a promotion leaves two majorities of the masters. One excludes r0a, the only in-sync replica of
 // m0. The other elects r0a under a later epoch. The writes that the first side has acknowledged must survive.
 import { expect } from "bun:test";
-import { SetWriter } from "./support/set-writer.ts";
+import { SetWriter, withAcks } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
 
 const BOUND_MS = 10 * NODE_TIMEOUT_MS + 10_000;
@@ -70,6 +70,49 @@ for (const restarted of [["r0a"], ["m0", "r0b"], ["m0", "r0a", "r0b"]])
     bed.heal();
     await expectRecovery(bed, writer);
   });
+
+bedScenario(
+  "a restarted master waits for a rival whose process has ended",
+  layout(2, DURABLE),
+  async (bed) => {
+    const { writer, rival } = await electTwice(bed);
+    bed.kill("m0");
+    bed.heal();
+    await bed.until(() => bed.state("r0a").nodes.get(bed.server(rival).id)!.masterId === null, BOUND_MS);
+    bed.kill(rival, "r0a");
+    bed.restart("r0a");
+    await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
+    bed.restart("m0", rival);
+    await expectRecovery(bed, writer);
+  },
+);
+
+bedScenario(
+  "a new replica's own epoch does not count as a rival's",
+  withAcks(1, [2, 0, 0], 2),
+  async (bed) => {
+    const writer = await SetWriter.start(bed);
+    const listEpoch = bed.state("m0").myself.configEpoch;
+    const spare = ["s0", "s1"].find((name) => bed.state(name).myself.configEpoch > listEpoch)!;
+    bed.kill("r0b");
+    await bed.sim.sleep(3 * NODE_TIMEOUT_MS);
+    bed.kill("m0");
+    await bed.until(() => bed.ownerOf(writer.slot) === "r0a", BOUND_MS);
+    await bed.must(spare, "CLUSTER REPLICATE $r0a");
+    expect(await writer.untilAcked(BOUND_MS)).toBe("r0a");
+  },
+);
+
+bedScenario("a winner does not wait for a node that cannot be promoted", layout(3), async (bed) => {
+  const writer = await SetWriter.start(bed);
+  await bed.must("m0", "CONFIG SET cluster-replica-no-failover yes");
+  bed.kill("r0b", "r0c");
+  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+  bed.kill("r0a");
+  bed.restart("r0b", "r0c");
+  await writer.untilAcked(BOUND_MS);
+  expect(["r0b", "r0c"].flatMap((name) => bed.logged(name, "election won"))).toHaveLength(1);
+});
 
 bedScenario("a replica that has lost its data makes the master wait for the rival", layout(), async (bed) => {
   const { writer } = await electTwice(bed);
