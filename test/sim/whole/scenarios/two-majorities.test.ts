@@ -13,8 +13,8 @@ const layout = (replicas = 2, directives = {}) => ({
 });
 
 /** Returns the writer and the master on the first side. The partition is still in force. */
-async function electTwice(bed: Testbed) {
-  const others = bed.names.filter((name) => name.startsWith("r0") && name !== "r0a");
+async function electTwice(bed: Testbed, inSync = ["r0a"]) {
+  const others = bed.names.filter((name) => name.startsWith("r0") && !inSync.includes(name));
   const writer = await SetWriter.start(bed);
   bed.kill(...others);
   await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
@@ -22,7 +22,7 @@ async function electTwice(bed: Testbed) {
   bed.pause("m1");
   await bed.until(() => ["m0", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 4 * NODE_TIMEOUT_MS);
   bed.partition("m0", "m1", ...others);
-  bed.pause("r0a");
+  for (const name of inSync) bed.pause(name);
   bed.resume("m1");
   bed.restart(...others);
   const rival = await writer.untilAcked(BOUND_MS);
@@ -36,6 +36,7 @@ async function electTwice(bed: Testbed) {
     }
   bed.resume("r0a");
   await bed.until(() => bed.isMaster("r0a"), 10 * NODE_TIMEOUT_MS);
+  for (const name of inSync.slice(1)) bed.resume(name);
   return { writer, rival };
 }
 
@@ -52,6 +53,18 @@ for (const replicas of [2, 3])
     await expectRecovery(bed, writer);
     await bed.untilAgreed(BOUND_MS);
   });
+
+bedScenario(
+  "one report is not enough with cluster-write-acks 2",
+  layout(4, { "cluster-write-acks": 2 }),
+  async (bed) => {
+    const { writer } = await electTwice(bed, ["r0a", "r0b"]);
+    await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
+    bed.heal();
+    await expectRecovery(bed, writer);
+    await bed.untilAgreed(BOUND_MS);
+  },
+);
 
 for (const lost of ["m0", "r0b"])
   bedScenario(`the writes survive although ${lost} never returns`, layout(), async (bed) => {

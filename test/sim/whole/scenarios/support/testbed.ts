@@ -21,7 +21,7 @@ export const DURABLE: Directives = { appendonly: "yes", appendfsync: "always" };
 const JITTER_MS = 0.5;
 
 export interface Layout {
-  /** The number of replicas of each master. */
+  /** The number of replicas of each master, at most four. */
   readonly replicas: readonly number[];
   /** The number of masters without slots. Default: 0. */
   readonly spares?: number;
@@ -64,7 +64,7 @@ export class Testbed {
     for (const [i, count] of replicas.entries()) {
       const shard = cluster.shards[i]!;
       bed.#add(`m${i}`, shard[0]!);
-      for (const letter of "abc".slice(0, count)) {
+      for (const letter of "abcd".slice(0, count)) {
         const replica = await bed.#join(`r${i}${letter}`);
         await cluster.retry(replica, "CLUSTER", "REPLICATE", shard[0]!.id);
         shard.push(replica);
