@@ -4,7 +4,7 @@ import { count } from "../../text/numbers.ts";
 import { groupBy } from "../../placement/model.ts";
 import { isRunning, type NodeFacts, type DoctorSurvey } from "../facts.ts";
 import { type Draft, subject } from "./draft.ts";
-import { lostMastersRemedy } from "./last-copies.ts";
+import { cannotJoinElection, lostMastersRemedy } from "./last-copies.ts";
 
 export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
   const masters = nodes.filter(({ hasSlots }) => hasSlots);
@@ -20,7 +20,8 @@ export function* checkElections({ nodes }: DoctorSurvey): Iterable<Draft> {
     if (2 * down.length >= masters.length) return "an election needs a majority of the masters";
     // Any `acks` replicas may be the only ones with a write, so an election must ask all but `acks - 1` of them.
     const acks = numberIn(running[0]!.settings, "cluster-write-acks");
-    if (acks === 0 || replicas.length - running.length < acks) return undefined;
+    const answering = running.filter((node) => !cannotJoinElection(node));
+    if (acks === 0 || replicas.length - answering.length < acks) return undefined;
     return `with cluster-write-acks ${acks}, an acknowledged write may be only on the master and ${count(acks, "missing replica")}`;
   };
   for (const [cause, group] of groupBy(down, causeOf)) {

@@ -43,6 +43,12 @@ export const hasKeys = ({ info }: NodeFacts): boolean => keyCountsIn(info).size 
 export const isFilling = ({ view }: NodeFacts): boolean =>
   view !== undefined && unfilledSlotsOf(view.myself).length > 0;
 
+/** With cluster-write-acks, a replica must save a fence before it answers a candidate. */
+export const cannotJoinElection = ({ info, settings }: NodeFacts): boolean =>
+  info?.get("cluster_config_last_write_status") === "err" &&
+  info.get("master_link_status") === "down" &&
+  numberIn(settings, "cluster-write-acks") > 0;
+
 /** The remedy for slots that have no running master, and that no election will give one. */
 export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
   const running = nodes.filter(isRunning);
@@ -56,7 +62,12 @@ export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
     replicas.length === 0
       ? ""
       : `A master without an AOF restarts with older data. If the masters have crashed, first run CLUSTER FAILOVER TAKEOVER on ${replicas.join(", ")}. `;
-  return `${promotion}Start the missing nodes with their data, or repair the network. If their disks are lost, give up the writes that only they had: ${recover}`;
+  const unsaved = nodes.filter(cannotJoinElection).map(({ address }) => address);
+  const repair =
+    unsaved.length === 0
+      ? ""
+      : `A replica that cannot save nodes.conf counts as missing, so first repair the disk of ${unsaved.join(", ")}. `;
+  return `${repair}${promotion}Start the missing nodes with their data, or repair the network. If their disks are lost, give up the writes that only they had: ${recover}`;
 }
 
 /**

@@ -21,6 +21,8 @@ const QUORUM_SETTINGS = ["cluster-write-acks", "min-replicas-to-write"] as const
 const RECONNECT =
   "The replica's log has the cause. Check masterauth, masteruser, tls-replication and protected-mode.";
 const RESTORE = `Start or reconnect the missing replicas, or add one in another domain: ${ADD_REPLICA}`;
+const READMIT =
+  "A connected replica does not count if it has been removed from the cluster. To readmit it, run CLUSTER MEET with its address on the master.";
 
 const mastersOf = (shards: readonly ShardFacts[]): NodeFacts[] => shards.map(({ master }) => master);
 
@@ -104,16 +106,21 @@ function* checkQuorum(
     if (needed === 0) continue;
     const refusing: NodeFacts[] = [];
     const atRisk: NodeFacts[] = [];
+    let hasUncountedReplica = false;
     for (const shard of group) {
       const replicas = shard.replicas.filter(counts);
-      if (replicas.length < needed) refusing.push(shard.master);
-      else if (replicas.length - largestLoss([shard.master, ...replicas]) < needed) atRisk.push(shard.master);
+      if (replicas.length < needed) {
+        refusing.push(shard.master);
+        hasUncountedReplica ||= numberIn(shard.master.info, "connected_slaves") > shard.replicas.length;
+      } else if (replicas.length - largestLoss([shard.master, ...replicas]) < needed) {
+        atRisk.push(shard.master);
+      }
     }
     yield {
       id: "writes-refused",
       severity: "serious",
       message: `${subject(refusing, "master", "refuses", "refuse")} writes, because ${setting} requires ${count(needed, "working replica")}.`,
-      remedy: RESTORE,
+      remedy: hasUncountedReplica && setting === "cluster-write-acks" ? `${READMIT} ${RESTORE}` : RESTORE,
       nodes: refusing,
     };
     yield {

@@ -98,7 +98,7 @@ export function pollCandidates(step: StepContext): void {
   if (isBlocked && !fence.isOverdue)
     step.log(
       "warning",
-      "Currently unable to failover: acknowledged writes may be only on replicas that do not reply; start them or the master, or accept losing those writes with slotmesh recover, which promotes the most current replica.",
+      "Currently unable to failover: acknowledged writes may be only on replicas that do not reply; start them or the master, repair the disk of a replica that cannot save nodes.conf, or accept losing those writes with slotmesh recover, which promotes the most current replica.",
     );
   for (const id of competingCandidatesOf(state)) {
     const node = nodes.get(id);
