@@ -547,6 +547,7 @@ function restoreState(
   }
   state.durabilityId = saved.durabilityId;
   state.lastVoteEpoch = saved.lastVoteEpoch;
+  state.formerMasterEpoch = saved.formerMasterEpoch ?? 0;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);
   return state;

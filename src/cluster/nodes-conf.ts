@@ -19,7 +19,7 @@
 // - `revoked-<id> <epoch>`: this voter has revoked that master's lists of in-sync replicas (see failover/voting.ts).
 // - `peer-<id>-<shard id> 1`: the shard of another master, which cannot announce it while it is down. Without
 //   cluster-write-acks, only a master saves it, for its predecessors (see failover/write-acks/members.ts).
-// - `durable-<id> 1`: see `durabilityId` in state.ts.
+// - `durable-<id> 1` and `formerMasterEpoch`: see `durabilityId` and `formerMasterEpoch` in state.ts.
 // - `yielded-<id> 1`: a replica for which this master has paused writes (see failover-abort.ts).
 // - `taker-<id> <count>`: a node that took slots while this shard's master was being replaced (see
 //   failover/successor.ts). `successor-<id> 1` marks the taker that was a replica in this shard, and
@@ -148,8 +148,9 @@ function candidatesText(state: ClusterState): string {
 }
 
 function writeAcksText(state: ClusterState): string {
-  const { durabilityId, myself, nodes, options } = state;
+  const { durabilityId, formerMasterEpoch, myself, nodes, options } = state;
   let text = durabilityId === undefined ? "" : ` ${DURABLE}${durabilityId} 1`;
+  if (options.writeAcks > 0 && formerMasterEpoch > 0) text += ` formerMasterEpoch ${formerMasterEpoch}`;
   for (const node of nodes.values()) {
     const { id, configEpoch, listsRevokedAtEpoch, shardId } = node;
     if (listsRevokedAtEpoch > configEpoch) text += ` revoked-${id} ${listsRevokedAtEpoch}`;
@@ -241,6 +242,7 @@ export interface NodesConf {
   readonly yieldedTo?: Map<NodeId, number>;
   readonly peerShardIds?: Map<NodeId, string>;
   readonly durabilityId?: string;
+  readonly formerMasterEpoch?: number;
   readonly shardChange?: SavedShardChange;
   /** The ID of this node's shard. */
   readonly shardId?: string;
@@ -293,6 +295,7 @@ function readVariable(vars: Variables, line: number, name: string, text: string)
   else {
     const value = readNumber(line, text, `variable ${name}`);
     if (name === "currentEpoch" || name === "lastVoteEpoch" || name === "conflictPort") vars[name] = value;
+    else if (name === "formerMasterEpoch") vars.formerMasterEpoch = value;
     else if (name === "unchecked") vars.isAddressUnchecked = true;
     else if (name === "rejoining") change().isRejoining = true;
     else if (name.startsWith(SHARD)) vars.shardId = readId(line, name.slice(SHARD.length));

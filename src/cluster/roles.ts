@@ -30,8 +30,12 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   state.askedSiblingsAtMs = 0;
   const shardMaster = state.shardMasterOf(state.myself);
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
+  const isSameShard = state.shardIdOf(master) === state.shardIdOf(state.myself);
+  if (!isSameShard && !isPromotedReplica) state.formerMasterEpoch = 0;
+  else if (shardMaster !== master)
+    state.formerMasterEpoch = Math.max(state.formerMasterEpoch, shardMaster?.configEpoch ?? 0);
   // With cluster-write-acks, a node that has missed a failover keeps its position. It may have the latest writes.
-  const isSuccessor = formerSlots.length === 0 && state.shardIdOf(master) === state.shardIdOf(state.myself);
+  const isSuccessor = formerSlots.length === 0 && isSameShard;
   const sharesHistory = isPromotedReplica || (isSuccessor && state.replication.acked !== undefined);
   // Imported keys stay in this node's data until a full sync replaces them. The new master may never have owned them.
   const { importing, replicatedImports } = state.slots;

@@ -216,6 +216,8 @@ export class PersistedState {
    * was elected without its knowledge (see failover/write-acks/rivals.ts).
    */
   rivalReports: Map<NodeId, KnownEpochs> | undefined = undefined;
+  /** The greatest configEpoch of the shard's earlier masters that this node has been or has replicated; 0 if none. */
+  formerMasterEpoch = 0;
   /**
    * Identifies the period since which the AOF has been synced for every write, across restarts. An AOF that names
    * this ID has every write that this node has acknowledged. Undefined unless `options.syncsAckedWrites` is set.

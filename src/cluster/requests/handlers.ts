@@ -230,6 +230,7 @@ function reset(step: StepContext, hard: boolean): Answer {
   state.lostSlots.clear();
   state.replacedTicks = 0;
   state.shardChange = undefined;
+  state.formerMasterEpoch = 0;
   if (hard) {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;

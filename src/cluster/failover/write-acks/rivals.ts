@@ -11,8 +11,8 @@
 // The report of a new replica counts too, although it proves nothing. Otherwise the last node of a shard could not be
 // given a replica until the operator has removed the lost nodes.
 import type { NodeId } from "../../bus/message.ts";
-import { type ClusterNode, isBarredFromFailover, isMaster } from "../../node.ts";
-import { type ClusterState, defaultShardId } from "../../state.ts";
+import { isBarredFromFailover, isMaster } from "../../node.ts";
+import type { ClusterState } from "../../state.ts";
 import type { KnownEpochs } from "../../state/failover.ts";
 import type { StepContext } from "../../step-context.ts";
 import { membersOf } from "./members.ts";
@@ -20,18 +20,11 @@ import { sendToPeer } from "./messages.ts";
 
 /** Replica: returns the report for its handshake. */
 export function knownEpochs(state: Readonly<ClusterState>): KnownEpochs {
-  const { myself, nodes, replication } = state;
+  const { formerMasterEpoch, replication } = state;
   const listEpoch = replication.acked?.epoch ?? 0;
   // A complete replica has the list of every master whose writes it has acknowledged.
   if (replication.acked?.isComplete === true) return { listEpoch, masterEpoch: listEpoch };
-  const currentEpoch = state.masterOf(myself)?.configEpoch ?? 0;
-  // A slotmesh replica keeps the configEpoch and the shard ID that it last had as a master, possibly of another shard.
-  const wasMasterOfShard = ({ id, shardId, dialect }: ClusterNode): boolean =>
-    dialect !== "redis" && (shardId ?? defaultShardId(id)) === state.shardIdOf(myself);
-  const earlierEpochs = nodes.all
-    .filter((node) => node.configEpoch < currentEpoch && wasMasterOfShard(node))
-    .map(({ configEpoch }) => configEpoch);
-  return { listEpoch, masterEpoch: Math.max(listEpoch, ...earlierEpochs) };
+  return { listEpoch, masterEpoch: Math.max(listEpoch, formerMasterEpoch) };
 }
 
 /** Master: handles a replica's handshake. */
@@ -76,5 +69,7 @@ export function mustPostponeSyncs(state: Readonly<ClusterState>): boolean {
   const others = membersOf(state, myself, acked.epoch).filter((node) => node !== myself);
   if (others.some(({ id }) => (reports.get(id)?.listEpoch ?? 0) > acked.epoch)) return true;
   if (others.every(({ id }) => reports.has(id))) return false;
-  return hasRival(state) || reports.size < Math.min(acked.requiredAcks, options.writeAcks);
+  // A rival does not inform the nodes that cannot be promoted.
+  const reportCount = others.filter((node) => reports.has(node.id) && !isBarredFromFailover(node)).length;
+  return hasRival(state) || reportCount < Math.min(acked.requiredAcks, options.writeAcks);
 }

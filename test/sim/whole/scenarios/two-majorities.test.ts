@@ -12,9 +12,12 @@ const layout = (replicas = 2, directives = {}) => ({
   directives: { "cluster-write-acks": 1, "cluster-require-full-coverage": "no", ...directives },
 });
 
-/** Returns the writer and the master on the first side. The partition is still in force. */
-async function electTwice(bed: Testbed, inSync = ["r0a"]) {
-  const others = bed.names.filter((name) => name.startsWith("r0") && !inSync.includes(name));
+/**
+ * Returns the writer and the master on the first side. The partition is still in force.
+ * @param secondSide the replicas that stay with r0a
+ */
+async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
+  const others = bed.names.filter((name) => name.startsWith("r0") && !secondSide.includes(name));
   const writer = await SetWriter.start(bed);
   bed.kill(...others);
   await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
@@ -22,7 +25,7 @@ async function electTwice(bed: Testbed, inSync = ["r0a"]) {
   bed.pause("m1");
   await bed.until(() => ["m0", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 4 * NODE_TIMEOUT_MS);
   bed.partition("m0", "m1", ...others);
-  for (const name of inSync) bed.pause(name);
+  for (const name of secondSide) bed.pause(name);
   bed.resume("m1");
   bed.restart(...others);
   const rival = await writer.untilAcked(BOUND_MS);
@@ -36,7 +39,7 @@ async function electTwice(bed: Testbed, inSync = ["r0a"]) {
     }
   bed.resume("r0a");
   await bed.until(() => bed.isMaster("r0a"), 10 * NODE_TIMEOUT_MS);
-  for (const name of inSync.slice(1)) bed.resume(name);
+  for (const name of secondSide.slice(1)) bed.resume(name);
   return { writer, rival };
 }
 
@@ -65,6 +68,31 @@ bedScenario(
     await bed.untilAgreed(BOUND_MS);
   },
 );
+
+bedScenario("the report of a replica that cannot be promoted does not count", layout(3), async (bed) => {
+  await bed.must("r0c", "CONFIG SET cluster-replica-no-failover yes");
+  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+  const { writer } = await electTwice(bed, ["r0a", "r0c"]);
+  await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
+  bed.heal();
+  await expectRecovery(bed, writer);
+});
+
+bedScenario("a restarted replica remembers a rival that has become a replica", layout(), async (bed) => {
+  const { writer } = await electTwice(bed);
+  bed.kill("m0");
+  bed.heal();
+  const [winner, rival] = [bed.server("r0a").host, bed.server("r0b").host];
+  const heals = [bed.sim.network.route(winner, rival).cut(), bed.sim.network.route(rival, winner).cut()];
+  bed.restart("m0");
+  await bed.until(() => ["m0", "r0b"].every((name) => bed.masterOf(name) === "r0a"), BOUND_MS);
+  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+  bed.kill("m0");
+  bed.restart("m0");
+  expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
+  for (const heal of heals) heal();
+  await expectRecovery(bed, writer);
+});
 
 for (const lost of ["m0", "r0b"])
   bedScenario(`the writes survive although ${lost} never returns`, layout(), async (bed) => {
