@@ -45,9 +45,7 @@ export const isFilling = ({ view }: NodeFacts): boolean =>
 
 /** With cluster-write-acks, a replica must save a fence before it answers a candidate. */
 export const cannotJoinElection = ({ info, settings }: NodeFacts): boolean =>
-  info?.get("cluster_config_last_write_status") === "err" &&
-  info.get("master_link_status") === "down" &&
-  numberIn(settings, "cluster-write-acks") > 0;
+  info?.get("cluster_config_last_write_status") === "err" && numberIn(settings, "cluster-write-acks") > 0;
 
 /** The remedy for slots that have no running master, and that no election will give one. */
 export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
@@ -62,11 +60,16 @@ export function lostMastersRemedy(nodes: readonly NodeFacts[]): string {
     replicas.length === 0
       ? ""
       : `A master without an AOF restarts with older data. If the masters have crashed, first run CLUSTER FAILOVER TAKEOVER on ${replicas.join(", ")}. `;
-  const unsaved = nodes.filter(cannotJoinElection).map(({ address }) => address);
+  const runningIds = new Set(running.map(({ id }) => id));
+  const unsaved = nodes
+    .filter(
+      (node) => node.masterId !== undefined && !runningIds.has(node.masterId) && cannotJoinElection(node),
+    )
+    .map(({ address }) => address);
   const repair =
     unsaved.length === 0
       ? ""
-      : `A replica that cannot save nodes.conf counts as missing, so first repair the disk of ${unsaved.join(", ")}. `;
+      : `A replica that cannot save nodes.conf cannot take part in an election, so first repair the disk of ${unsaved.join(", ")}. `;
   return `${repair}${promotion}Start the missing nodes with their data, or repair the network. If their disks are lost, give up the writes that only they had: ${recover}`;
 }
 

@@ -2,6 +2,7 @@
 import { numberIn } from "../../../resp/info-fields.ts";
 import { modulesText, typesText } from "../../../rdb/module-types.ts";
 import { count, sizeText } from "../../text/numbers.ts";
+import { countOnline } from "../../health/health.ts";
 import { MAX_LAG_MS } from "../../health/measure.ts";
 import { groupBy } from "../../placement/model.ts";
 import {
@@ -95,9 +96,10 @@ function* checkQuorum(
   setting: (typeof QUORUM_SETTINGS)[number],
   hasDomains: boolean,
 ): Iterable<Draft> {
-  // Only slotmesh replicas acknowledge writes for cluster-write-acks.
-  const counts = ({ info }: NodeFacts): boolean =>
-    setting !== "cluster-write-acks" || info === undefined || info.has("slotmesh_version");
+  // Only slotmesh replicas that can be promoted acknowledge writes for cluster-write-acks.
+  const counts = ({ info, flags }: NodeFacts): boolean =>
+    setting !== "cluster-write-acks" ||
+    (!flags.has("nofailover") && (info === undefined || info.has("slotmesh_version")));
   const largestLoss = (members: readonly NodeFacts[]): number =>
     hasDomains
       ? Math.max(...Array.from(groupBy(members, ({ domain }) => domain).values(), ({ length }) => length))
@@ -111,7 +113,7 @@ function* checkQuorum(
       const replicas = shard.replicas.filter(counts);
       if (replicas.length < needed) {
         refusing.push(shard.master);
-        hasUncountedReplica ||= numberIn(shard.master.info, "connected_slaves") > shard.replicas.length;
+        hasUncountedReplica ||= countOnline(shard.master.info) > shard.replicas.length;
       } else if (replicas.length - largestLoss([shard.master, ...replicas]) < needed) {
         atRisk.push(shard.master);
       }

@@ -9,17 +9,22 @@ const BOUND_MS = 4 * NODE_TIMEOUT_MS + 10_000;
 
 const remedies = (bed: Testbed) => remediesAt({ host: bed.server("m1").host, port: PORT });
 
-bedScenario("doctor names the full disk that blocks an election", withAcks(1, [2, 0, 0]), async (bed) => {
-  const writer = await SetWriter.start(bed);
-  bed.fillDisk("r0a");
-  bed.kill("m0");
-  expect(await writer.isAckedWithin(BOUND_MS)).toBe(false);
-  expect((await remedies(bed)).get("failover-blocked")).toContain(
-    `first repair the disk of ${bed.server("r0a").host}:${PORT}.`,
+for (const fault of ["kill", "pause"] as const)
+  bedScenario(
+    `doctor names the full disk that blocks an election after a ${fault}`,
+    withAcks(1, [2, 0, 0]),
+    async (bed) => {
+      const writer = await SetWriter.start(bed);
+      bed.fillDisk("r0a");
+      bed[fault]("m0");
+      expect(await writer.isAckedWithin(BOUND_MS)).toBe(false);
+      expect((await remedies(bed)).get("failover-blocked")).toContain(
+        `first repair the disk of ${bed.server("r0a").host}:${PORT}.`,
+      );
+      bed.freeDisk("r0a");
+      expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
+    },
   );
-  bed.freeDisk("r0a");
-  expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
-});
 
 bedScenario("doctor explains how to readmit a removed replica", withAcks(1, [1, 0, 0]), async (bed) => {
   const writer = await SetWriter.start(bed);
@@ -34,3 +39,28 @@ bedScenario("doctor explains how to readmit a removed replica", withAcks(1, [1, 
   await bed.must("m0", `CLUSTER MEET ${bed.server("r0a").host} ${PORT}`);
   expect(await writer.isAckedWithin(BOUND_MS)).toBe(true);
 });
+
+bedScenario(
+  "doctor does not take a syncing replica for a removed one",
+  withAcks(1, [1, 0, 0]),
+  async (bed) => {
+    await SetWriter.start(bed);
+    await bed.must("m0", "CONFIG SET repl-diskless-sync-delay 20");
+    await bed.forceFullSync("r0a");
+    await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+    expect((await remedies(bed)).get("writes-refused")).not.toContain("CLUSTER MEET");
+  },
+);
+
+bedScenario(
+  "doctor does not count a replica that cannot be promoted",
+  withAcks(1, [1, 1, 1]),
+  async (bed) => {
+    const writer = await SetWriter.start(bed);
+    expect((await remedies(bed)).has("writes-refused")).toBe(false);
+    await bed.must("r0a", "CONFIG SET cluster-replica-no-failover yes");
+    await bed.sim.sleep(4 * NODE_TIMEOUT_MS);
+    expect(await writer.isAckedWithin(NODE_TIMEOUT_MS)).toBe(false);
+    expect((await remedies(bed)).has("writes-refused")).toBe(true);
+  },
+);
