@@ -323,6 +323,7 @@ class Machine implements ClusterMachine {
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     state.hasSyncedWithMaster ||= facts.masterLinkUp;
+    if (facts.masterLinkUp) state.formerMasterEpoch = 0;
     if (facts.masterLinkUp || facts.isLoadingFullSync === true) state.isPredecessor = false;
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromSteady(facts.masterLastSeenAtMs);

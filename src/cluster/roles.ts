@@ -30,12 +30,11 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   state.askedSiblingsAtMs = 0;
   const shardMaster = state.shardMasterOf(state.myself);
   const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
-  const isSameShard = state.shardIdOf(master) === state.shardIdOf(state.myself);
-  if (!isSameShard && !isPromotedReplica) state.formerMasterEpoch = 0;
-  else if (shardMaster !== master)
+  // This does not compare shard IDs, because an UPDATE message names a master without its shard.
+  if (shardMaster !== master)
     state.formerMasterEpoch = Math.max(state.formerMasterEpoch, shardMaster?.configEpoch ?? 0);
   // With cluster-write-acks, a node that has missed a failover keeps its position. It may have the latest writes.
-  const isSuccessor = formerSlots.length === 0 && isSameShard;
+  const isSuccessor = formerSlots.length === 0 && state.shardIdOf(master) === state.shardIdOf(state.myself);
   const sharesHistory = isPromotedReplica || (isSuccessor && state.replication.acked !== undefined);
   // Imported keys stay in this node's data until a full sync replaces them. The new master may never have owned them.
   const { importing, replicatedImports } = state.slots;

@@ -216,7 +216,10 @@ export class PersistedState {
    * was elected without its knowledge (see failover/write-acks/rivals.ts).
    */
   rivalReports: Map<NodeId, KnownEpochs> | undefined = undefined;
-  /** The greatest configEpoch of the shard's earlier masters that this node has been or has replicated; 0 if none. */
+  /**
+   * The greatest configEpoch of the masters that this node has been or has replicated before its current master.
+   * It is 0 once this node has synced with that master (see failover/write-acks/rivals.ts).
+   */
   formerMasterEpoch = 0;
   /**
    * Identifies the period since which the AOF has been synced for every write, across restarts. An AOF that names

@@ -183,7 +183,9 @@ function replicate(step: StepContext, id: string): Answer {
   }
   endSolo(step);
   unfence(step);
+  const isOtherShard = state.shardIdOf(node) !== state.shardIdOf(myself);
   becomeReplicaOf(step, node);
+  if (isOtherShard) state.formerMasterEpoch = 0;
   // Announce the new role immediately. `becomeReplicaOf` normally delays the announcement, so that the peers
   // first learn who owns this node's former slots. Here this node had no slots.
   step.pending.announceLater = false;

@@ -1,7 +1,7 @@
 // Runs the cluster state machine: connects it to the bus, saves nodes.conf, and passes requests to it.
 import type { NodeTls } from "../connections/tls.ts";
 import { isKnownReplica } from "../../cluster/failover/write-acks/recovery.ts";
-import { mustPostponeSyncs } from "../../cluster/failover/write-acks/rivals.ts";
+import { maySync } from "../../cluster/failover/write-acks/rivals.ts";
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
@@ -233,7 +233,7 @@ export class Cluster implements ClusterApi {
 
   admitSync(node: NodeId, epochs: KnownEpochs): boolean {
     if (this.state.rivalReports !== undefined) this.bus.feed({ type: "syncRequested", node, epochs });
-    return !mustPostponeSyncs(this.state);
+    return maySync(this.state, node);
   }
 
   syncToDisk(): boolean {

@@ -58,8 +58,14 @@ export function hasRival(state: Readonly<ClusterState>): boolean {
   return [...reportsOf(state).values()].some(({ masterEpoch }) => masterEpoch > ownEpoch(state));
 }
 
+/** Returns true if the replica may sync. One that cannot be promoted acknowledges nothing, so only a rival stops it. */
+export function maySync(state: Readonly<ClusterState>, id: NodeId): boolean {
+  const node = state.nodes.get(id);
+  return !mustPostponeSyncs(state) || (node !== undefined && isBarredFromFailover(node) && !hasRival(state));
+}
+
 /** Returns true while a sync could overwrite the acknowledged writes of a rival. */
-export function mustPostponeSyncs(state: Readonly<ClusterState>): boolean {
+function mustPostponeSyncs(state: Readonly<ClusterState>): boolean {
   const { myself, options, replication, rivalReports } = state;
   const { acked } = replication;
   if (rivalReports === undefined || acked === undefined || options.writeAcks === 0) return false;

@@ -17,14 +17,19 @@ const layout = (replicas = 2, directives = {}) => ({
  * @param secondSide the replicas that stay with r0a
  */
 async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
-  const others = bed.names.filter((name) => name.startsWith("r0") && !secondSide.includes(name));
+  const master = bed.masterOf("r0a")!;
+  const others = bed.names.filter((name) => bed.masterOf(name) === master && !secondSide.includes(name));
   const writer = await SetWriter.start(bed);
   bed.kill(...others);
   await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
-  // m0 does not learn that r1a has replaced m1, so both count as voters.
+  const { currentEpoch } = bed.state(master);
+  // The master does not learn that r1a has replaced m1, so both count as voters.
   bed.pause("m1");
-  await bed.until(() => ["m0", "m2"].every((name) => bed.state(name).lastVoteEpoch > 0), 4 * NODE_TIMEOUT_MS);
-  bed.partition("m0", "m1", ...others);
+  await bed.until(
+    () => [master, "m2"].every((name) => bed.state(name).lastVoteEpoch > currentEpoch),
+    4 * NODE_TIMEOUT_MS,
+  );
+  bed.partition(master, "m1", ...others);
   for (const name of secondSide) bed.pause(name);
   bed.resume("m1");
   bed.restart(...others);
@@ -41,6 +46,13 @@ async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
   await bed.until(() => bed.isMaster("r0a"), 10 * NODE_TIMEOUT_MS);
   for (const name of secondSide.slice(1)) bed.resume(name);
   return { writer, rival };
+}
+
+/** Cuts both directions between two nodes at once. Returns a function that heals them. */
+function disconnect(bed: Testbed, one: string, other: string) {
+  const [a, b] = [bed.server(one).host, bed.server(other).host];
+  const heals = [bed.sim.network.route(a, b).cut(), bed.sim.network.route(b, a).cut()];
+  return () => heals.forEach((heal) => heal());
 }
 
 /** Waits until the first side has yielded to r0a, and then until the shard accepts writes and has all earlier ones. */
@@ -82,17 +94,54 @@ bedScenario("a restarted replica remembers a rival that has become a replica", l
   const { writer } = await electTwice(bed);
   bed.kill("m0");
   bed.heal();
-  const [winner, rival] = [bed.server("r0a").host, bed.server("r0b").host];
-  const heals = [bed.sim.network.route(winner, rival).cut(), bed.sim.network.route(rival, winner).cut()];
+  const reconnect = disconnect(bed, "r0a", "r0b");
   bed.restart("m0");
   await bed.until(() => ["m0", "r0b"].every((name) => bed.masterOf(name) === "r0a"), BOUND_MS);
   await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
   bed.kill("m0");
   bed.restart("m0");
   expect(await writer.isAckedWithin(4 * NODE_TIMEOUT_MS)).toBe(false);
-  for (const heal of heals) heal();
+  reconnect();
   await expectRecovery(bed, writer);
 });
+
+bedScenario(
+  "a replica that learns of the winner from a third node remembers the rival",
+  layout(3),
+  async (bed) => {
+    await bed.must("r0c", "CLUSTER FAILOVER");
+    await bed.until(() => bed.isMaster("r0c"), BOUND_MS);
+    await bed.untilAgreed(BOUND_MS);
+    const { writer, rival } = await electTwice(bed);
+    const reporter = rival === "m0" ? "r0b" : "m0";
+    bed.kill("r0c", reporter);
+    bed.pause(rival);
+    bed.heal();
+    const reconnect = disconnect(bed, "r0a", reporter);
+    bed.restart(reporter);
+    await bed.until(() => bed.masterOf(reporter) === "r0a", BOUND_MS);
+    reconnect();
+    expect(await writer.isAckedWithin(5 * NODE_TIMEOUT_MS)).toBe(false);
+    bed.resume(rival);
+    bed.restart("r0c");
+    await expectRecovery(bed, writer);
+  },
+);
+
+bedScenario(
+  "a replica that cannot be promoted syncs with a winner that has no report",
+  layout(3),
+  async (bed) => {
+    await bed.must("r0c", "CONFIG SET cluster-replica-no-failover yes");
+    const writer = await SetWriter.start(bed);
+    bed.kill("r0b");
+    await bed.sim.sleep(3 * NODE_TIMEOUT_MS);
+    bed.kill("m0");
+    await bed.until(() => bed.masterOf("r0c") === "r0a", BOUND_MS);
+    await bed.untilSynced("r0c", BOUND_MS);
+    expect(await writer.isAckedWithin(NODE_TIMEOUT_MS)).toBe(false);
+  },
+);
 
 for (const lost of ["m0", "r0b"])
   bedScenario(`the writes survive although ${lost} never returns`, layout(), async (bed) => {
