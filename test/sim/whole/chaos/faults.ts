@@ -388,7 +388,7 @@ export class Faults {
       await this.#sim.sleep(this.#someTimeUpTo(1500));
       if (server.isRunning) return;
       this.counts.emptyNodes++;
-      await runEmptyNode(this.#sim, server, this.#random.between(300, 3500));
+      await runEmptyNode(this.cluster, server, this.#random.between(300, 3500));
     }
     await this.#restartLater(server);
   }

@@ -70,6 +70,19 @@ test("no fault excuses NOSCRIPT, or a cluster's error on a pinned database", () 
   expect(violations([failure("-OOM command not allowed")])).toEqual([]);
 });
 
+test("a restart of the owner excuses the close of an earlier subscriber until the proxy's next PING", () => {
+  const closedAt = (atMs: number, fromMs: number, connection = 2) =>
+    violations([], {
+      ...receiving([], { fromMs, toMs: atMs }),
+      takeovers: around(1000),
+      closes: [{ connection, atMs }],
+    });
+  expect(closedAt(3000, 0)).toEqual([]);
+  expect(closedAt(4000, 0)).toEqual(["needless close"]);
+  expect(closedAt(3000, 1500)).toEqual(["needless close"]);
+  expect(closedAt(3000, 0, 1)).toEqual(["needless close"]);
+});
+
 test("an element is popped once", () => {
   const [push, pop] = [{ queue: "push" }, { queue: "pop", result: 1 }] as const;
   expect(violations([push, pop])).toEqual([]);

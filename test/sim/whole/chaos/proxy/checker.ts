@@ -2,6 +2,7 @@
 import {
   labelOf,
   MAX_DELAY_MS,
+  MAX_HALF_OPEN_MS,
   type Operation,
   overlaps,
   POP_TIMEOUT_MS,
@@ -135,9 +136,20 @@ function* droppedRequests(history: ProxyHistory, result: ProxyResult): Generator
   }
 }
 
-function* needlessCloses({ closes, disturbances }: ProxyHistory): Generator<string> {
-  for (const { connection, atMs } of closes)
-    if (!overlaps(disturbances, atMs, atMs))
+/** Returns true if the connection was subscribed during a recent restart or replacement of the owner. */
+function mayHaveLostSubscription(history: ProxyHistory, connection: number, atMs: number): boolean {
+  return history.subscriptions.some(
+    (each) =>
+      each.connection === connection &&
+      history.takeovers.some(
+        ({ fromMs, toMs }) => overlaps([each], fromMs, toMs) && atMs <= toMs + MAX_HALF_OPEN_MS,
+      ),
+  );
+}
+
+function* needlessCloses(history: ProxyHistory): Generator<string> {
+  for (const { connection, atMs } of history.closes)
+    if (!overlaps(history.disturbances, atMs, atMs) && !mayHaveLostSubscription(history, connection, atMs))
       yield `needless close: c${connection} was closed at ${atMs.toFixed(1)}, although its shard had no fault`;
 }
 

@@ -5,6 +5,8 @@ import type { Outcome } from "../history.ts";
 export const MAX_DELAY_MS = 500;
 /** On database 0, the proxy must replace a silent feed, or close its subscribers, within this time. */
 export const MAX_SILENT_FEED_MS = 5000;
+/** A rebooted machine resets an idle connection only at the proxy's next PING, which follows within 2 s. */
+export const MAX_HALF_OPEN_MS = 2000 + MAX_DELAY_MS;
 export const POP_TIMEOUT_MS = 200;
 
 export interface Interval {
