@@ -106,24 +106,22 @@ function* checkQuorum(
       : 1;
   for (const [needed, group] of groupBy(shards, ({ master }) => numberIn(master.settings, setting))) {
     if (needed === 0) continue;
-    const refusing: NodeFacts[] = [];
+    const refusing: ShardFacts[] = [];
     const atRisk: NodeFacts[] = [];
-    let hasUncountedReplica = false;
     for (const shard of group) {
       const replicas = shard.replicas.filter(counts);
-      if (replicas.length < needed) {
-        refusing.push(shard.master);
-        hasUncountedReplica ||= countOnline(shard.master.info) > shard.replicas.length;
-      } else if (replicas.length - largestLoss([shard.master, ...replicas]) < needed) {
-        atRisk.push(shard.master);
-      }
+      if (replicas.length < needed) refusing.push(shard);
+      else if (replicas.length - largestLoss([shard.master, ...replicas]) < needed) atRisk.push(shard.master);
     }
+    const hasUncountedReplica = refusing.some(
+      ({ master, replicas }) => countOnline(master.info) > replicas.length,
+    );
     yield {
       id: "writes-refused",
       severity: "serious",
       message: `${subject(refusing, "master", "refuses", "refuse")} writes, because ${setting} requires ${count(needed, "working replica")}.`,
       remedy: hasUncountedReplica && setting === "cluster-write-acks" ? `${READMIT} ${RESTORE}` : RESTORE,
-      nodes: refusing,
+      nodes: mastersOf(refusing),
     };
     yield {
       id: "writes-at-risk",

@@ -1,6 +1,7 @@
 // A partition during a promotion leaves two majorities of the masters. One excludes r0a, the only in-sync replica of
 // m0. The other elects r0a under a later epoch. The writes that the first side has acknowledged must survive.
 import { expect } from "bun:test";
+import { cut } from "../steps.ts";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
 
@@ -50,9 +51,8 @@ async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
 
 /** Cuts both directions between two nodes at once. Returns a function that heals them. */
 function disconnect(bed: Testbed, one: string, other: string) {
-  const [a, b] = [bed.server(one).host, bed.server(other).host];
-  const heals = [bed.sim.network.route(a, b).cut(), bed.sim.network.route(b, a).cut()];
-  return () => heals.forEach((heal) => heal());
+  const pair = [bed.server(one), bed.server(other)];
+  return cut(bed.sim, pair, pair);
 }
 
 /** Waits until the first side has yielded to r0a, and then until the shard accepts writes and has all earlier ones. */
