@@ -3,15 +3,15 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
-import { type Flags, REDIS_FLAGS, ROOT, type Server, start, type StartOptions } from "./servers.ts";
+import { PEERS_DIRECTORY } from "./install/runtime-versions.ts";
+import { type Flags, REDIS_FLAGS, type Server, start, type StartOptions } from "./servers.ts";
 
 export const PEERS = ["redis", "valkey"] as const;
 export type PeerName = (typeof PEERS)[number];
 /** `.ci/run` installs the same versions. */
 export const PEER_VERSIONS = { redis: "8.8.0", valkey: "9.1.0" } as const;
 
-/** Contains one installation prefix per peer, named like the peer. */
-export const PEERS_DIRECTORY = process.env["SLOTMESH_PEERS"] ?? join(ROOT, ".peers");
+export { PEERS_DIRECTORY };
 
 /** `.ci/run` installs the linter of the GitHub workflows beside the peers. */
 export const ACTIONLINT = join(PEERS_DIRECTORY, "actionlint/bin/actionlint");

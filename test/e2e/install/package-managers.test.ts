@@ -16,7 +16,8 @@ import {
 import { writeFiles } from "../../support/install/linked-project.ts";
 import { recipesOf, TESTING_PAGE } from "../../support/install/recipes.ts";
 import { commitAll, copyFromCheckout, MANIFESTS, SOURCES } from "../../support/install/repository.ts";
-import { provideDeno, provideNewestNode } from "../../support/install/runtimes.ts";
+import { hasRuntime, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { provideDeno } from "../../support/install/runtimes.ts";
 import { longTest, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -48,7 +49,7 @@ const NPM = { row: "npm 10 to 12", add: "npm install", exec: "npx", runtime: "no
 const PNPM = { add: "pnpm add", exec: "pnpm exec", runtime: "node" };
 
 const MANAGERS: readonly Manager[] = [
-  { name: "npm 12", tool: "npm@12.2.3", program: ["node", provideNewestNode], ...NPM },
+  { name: "npm 12", tool: "npm@12.2.3", program: ["node", () => provideRuntime("node", "newest")], ...NPM },
   { name: "pnpm 10", tool: "pnpm@10.34.10", ...PNPM },
   { name: "Yarn 4", tool: "@yarnpkg/cli-dist@4.19.0", add: "yarn add", exec: "yarn", runtime: "yarn node" },
   { name: "Yarn 1", tool: "yarn@1.22.22", add: "yarn add", exec: "yarn --silent", runtime: "node" },
@@ -144,7 +145,7 @@ test("the README has the documented command of npm", () => {
   expect(readFileSync(`${ROOT}README.md`, "utf8")).toContain(`\n${commandOf(MANAGERS[0]!)}\n`);
 });
 
-test(
+test.skipIf(!hasRuntime("node", "newest"))(
   "the README's command builds slotmesh under npm 12, and the README's examples run",
   async () => {
     const { project, shell } = await install(MANAGERS[0]!, (dir) => copyFromCheckout(SOURCES, dir));

@@ -17,13 +17,8 @@ import { manyClusters } from "../../support/embed/many-clusters.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { longTest, repetitions, variants } from "../../support/repetitions.ts";
-import {
-  downloadDeno,
-  OLDEST_DENO,
-  type Runtime,
-  RUNTIMES,
-  SOURCE_MAIN,
-} from "../../support/install/runtimes.ts";
+import { provideRuntime } from "../../support/install/runtime-versions.ts";
+import { type Runtime, RUNTIMES, SOURCE_MAIN } from "../../support/install/runtimes.ts";
 import { redisCli, ROOT, type Server, start, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -120,7 +115,7 @@ test.each(variants(RUNTIMES, 0))(
 longTest(
   "under the oldest supported Deno, a server starts and stores a key",
   async () => {
-    const command = [downloadDeno(OLDEST_DENO), "run", "-A", SOURCE_MAIN, "server"];
+    const command = [provideRuntime("deno", "oldest"), "run", "-A", SOURCE_MAIN, "server"];
     const server = await start(
       scope,
       "slotmesh",
@@ -147,7 +142,7 @@ longTest(
      locks[0].release();
      console.log(...[...locks, lockFile("${first}/lock")].map((lock) => lock?.isExclusive));`,
     );
-    const { output } = await run([downloadDeno(OLDEST_DENO), "run", "-A", path]);
+    const { output } = await run([provideRuntime("deno", "oldest"), "run", "-A", path]);
     expect(output.trim()).toBe("true true undefined true");
   },
   60_000,

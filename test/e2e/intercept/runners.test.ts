@@ -6,7 +6,8 @@ import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, succeeds } from "../../support/install/installs.ts";
 import { copyPackage, VITEST, writeFiles } from "../../support/install/linked-project.ts";
 import { dependenciesOf } from "../../support/install/projects.ts";
-import { provideDeno, provideNewestNode } from "../../support/install/runtimes.ts";
+import { hasRuntime, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { provideDeno } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -230,7 +231,9 @@ const setUpFiles = (flag: string, extension = "mjs") =>
 
 describe.each([
   ["the installed Node", () => "node"],
-  ["the newest Node", provideNewestNode],
+  ...(hasRuntime("node", "newest")
+    ? [["the newest Node", () => provideRuntime("node", "newest")] as const]
+    : []),
 ])("under %s", (_name, node) => {
   test.each([
     ["Jest", [...JEST, "/jest-"], "8 passed"],

@@ -2,7 +2,8 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS } from "../../support/install/installs.ts";
-import { commandOf, provideNewestNode, RUNTIMES } from "../../support/install/runtimes.ts";
+import { hasRuntime, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -11,12 +12,11 @@ const scope = fileScope();
 let witness: Awaited<ReturnType<typeof startWitness>>;
 beforeAll(async () => {
   witness = await startWitness(scope);
-  provideNewestNode();
 }, INSTALL_MS);
 
-const ALL_RUNTIMES = [...RUNTIMES, "the newest node"] as const;
+const ALL_RUNTIMES = [...RUNTIMES, ...(hasRuntime("node", "newest") ? ["the newest node" as const] : [])];
 const launcherOf = (runtime: (typeof ALL_RUNTIMES)[number]) =>
-  runtime === "the newest node" ? [provideNewestNode()] : commandOf(runtime, "").slice(0, -1);
+  runtime === "the newest node" ? [provideRuntime("node", "newest")] : commandOf(runtime, "").slice(0, -1);
 
 async function runProgram(command: readonly string[], variables = {}) {
   const env = { REDIS_URL: "", WITNESS_PORT: String(witness.port), NO_COLOR: "1", ...variables };

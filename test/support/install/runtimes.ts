@@ -1,7 +1,7 @@
 // Command lines for running slotmesh under Bun, Deno and Node. Node runs the bundle in dist/, as published.
 // Deno runs the sources. Bun runs the sources or their bytecode.
-import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { provideRuntime } from "./runtime-versions.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 
@@ -27,35 +27,8 @@ function runtimeOf(name: string): Runtime {
   return runtime;
 }
 
-const DENO = "2.9.6";
-/** The oldest Deno version that the package supports. */
-export const OLDEST_DENO = "2.0.0";
-let deno: string | undefined;
-
 /** Returns the path of the Deno executable. Downloads Deno from npm if it is not on PATH. */
-export function provideDeno(): string {
-  deno ??= Bun.which("deno") ?? downloadDeno(DENO);
-  return deno;
-}
-
-export const downloadDeno = (version: string): string =>
-  download(`deno@${version}`, "eval", "console.log(Deno.execPath())");
-
-const NEWEST_NODE = "26.15.1";
-let newestNode: string | undefined;
-
-/** Returns the path of the newest Node's executable, which it downloads from npm. */
-export const provideNewestNode = (): string =>
-  (newestNode ??= download(`node@${NEWEST_NODE}`, "-p", "process.execPath"));
-
-/** @param args make the package's program print its path */
-function download(name: string, ...args: string[]): string {
-  const { status, stdout, stderr } = spawnSync("npx", ["-y", name, ...args], {
-    encoding: "utf8",
-  });
-  if (status !== 0) throw new Error(`'npx ${name}' failed:\n${stderr}`);
-  return stdout.trim();
-}
+export const provideDeno = (): string => Bun.which("deno") ?? provideRuntime("deno", "newest");
 
 /**
  * Returns the command that runs a script under a runtime. Pass "gc" as `wants` to expose the global `gc()`

@@ -93,8 +93,12 @@ test.each([
       Bun.write(join(dir, program), `#!/bin/sh\n${script}\n`).then(() =>
         chmodSync(join(dir, program), 0o755),
       );
-    for (const program of ["apt-get", "sudo", "redis/bin/redis-server", "valkey/bin/valkey-server"])
-      await fake(program);
+    for (const program of ["apt-get", "sudo"]) await fake(program);
+    // The fifth argument is the prefix.
+    await fake(
+      "micromamba",
+      'for p in redis-server valkey-server actionlint node; do install -D "$0" "$5/bin/$p"; done',
+    );
     await fake(
       "npx",
       `case "$*" in *"run test") echo '3 passed, 0 failed, 1 skipped' ;; *"run test rest") ${rest} ;; esac`,

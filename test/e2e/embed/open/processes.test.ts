@@ -4,7 +4,8 @@ import { readdirSync } from "node:fs";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { commandOf, downloadDeno, OLDEST_DENO, RUNTIMES } from "../../../support/install/runtimes.ts";
+import { provideRuntime } from "../../../support/install/runtime-versions.ts";
+import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run } from "../../../support/process.ts";
 import { ROOT } from "../../../support/servers.ts";
@@ -206,7 +207,7 @@ test.each([...RUNTIMES])(
 );
 
 test("the oldest Deno serves, and exits by itself", async () => {
-  const command = [downloadDeno(OLDEST_DENO), "run", "-A", await scriptOf("await ping();")];
+  const command = [provideRuntime("deno", "oldest"), "run", "-A", await scriptOf("await ping();")];
   expect(await run(command, { cwd: tempDir(scope) })).toMatchObject({ code: 0, output: "PONG\n" });
 });
 
