@@ -229,12 +229,10 @@ const NO_SOCKETS = `--require=${cwd}/no-sockets.cjs`;
 const setUpFiles = (flag: string, extension = "mjs") =>
   ["configure", "flush"].map((name) => `${flag}=./${name}.${extension}`);
 
-describe.each([
-  ["the installed Node", () => "node"],
-  ...(hasRuntime("node", "newest")
-    ? [["the newest Node", () => provideRuntime("node", "newest")] as const]
-    : []),
-])("under %s", (_name, node) => {
+const NODES: [name: string, path: string][] = [["the installed Node", "node"]];
+if (hasRuntime("node", "newest")) NODES.push(["the newest Node", provideRuntime("node", "newest")]);
+
+describe.each(NODES)("under %s", (_name, node) => {
   test.each([
     ["Jest", [...JEST, "/jest-"], "8 passed"],
     ["Jest with --detectOpenHandles", [...JEST, "/handles-", "--detectOpenHandles"], "1 passed"],
@@ -251,18 +249,17 @@ describe.each([
       "# pass 5",
     ],
     ["Mocha", [...MOCHA, "--require=slotmesh/intercept", "mocha-clients.cjs"], "4 passing"],
-  ])("%s", (_, args, summary) => expectToPrint([node(), ...args], summary, NO_SOCKETS), INSTALL_MS);
+  ])("%s", (_, args, summary) => expectToPrint([node, ...args], summary, NO_SOCKETS), INSTALL_MS);
 
   test.each([
     ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
     ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "3 passed"],
     ["node:test", ["--require=./configure.cjs", ...NODE, "configured-node.mjs"], "# pass 2"],
     ["Mocha", [...MOCHA, ...setUpFiles("--require"), "configured-mocha.mjs"], "2 passing"],
-  ])("%s with a set-up file", (_, args, summary) => expectToPrint([node(), ...args], summary), INSTALL_MS);
+  ])("%s with a set-up file", (_, args, summary) => expectToPrint([node, ...args], summary), INSTALL_MS);
 
   // nock needs the real `connect` for its own sockets.
-  test("nock and MSW can start and stop in any order", () =>
-    expectToPrint([node(), "http-mocks.mjs"], "done"));
+  test("nock and MSW can start and stop in any order", () => expectToPrint([node, "http-mocks.mjs"], "done"));
 });
 
 test.each([
