@@ -148,6 +148,8 @@ export interface ShutdownRequest {
   readonly safe?: boolean;
   /** Fails over first, as with `auto-failover-on-shutdown`. */
   readonly failover?: boolean;
+  /** True for `stop()` of an embedded node. Its caller may have deleted the data directory already, on purpose. */
+  readonly isTeardown?: boolean;
 }
 
 export interface Persistence {

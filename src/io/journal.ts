@@ -13,6 +13,7 @@ import { constants } from "node:fs";
 import { attempt, exists, NO_FILE, refuseSpecialFile } from "./disk.ts";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncData } from "./files/fsync.ts";
+import { OpenFile } from "./files/tracked-file.ts";
 import { digest } from "./hash.ts";
 import { fs } from "./files/file-system.ts";
 
@@ -43,6 +44,7 @@ export function readJournal(path: string, text: string): string | undefined {
 export class Journal implements Resource {
   readonly #domain = FaultDomain.current;
   #file = NO_FILE;
+  #identity: OpenFile | undefined;
   /**
    * Cached content of the main file and its hash. Thousands of records may be written for the same content.
    */
@@ -97,6 +99,7 @@ export class Journal implements Resource {
     this.#isClear ??= !exists(journalOf(this.path));
     if (this.#isClear) return;
     try {
+      this.#open();
       this.#put(NOTHING, NOTHING.length);
       if (isDurable) syncData(this.#file);
     } catch {
@@ -123,16 +126,18 @@ export class Journal implements Resource {
     attempt(journal, () => fs.rmSync(journal, { force: true }));
   }
 
+  /** Opens the journal again if it was deleted or replaced. */
   #open(): void {
+    if (this.#identity?.findChange(this.#file) !== undefined) this.abort();
     if (this.#file !== NO_FILE) return;
     const journal = journalOf(this.path);
     // Do not truncate: the existing record stays valid until it is overwritten.
     this.#file = attempt(journal, () => fs.openSync(journal, constants.O_RDWR | constants.O_CREAT, 0o644));
+    this.#identity = new OpenFile(journal);
     this.#domain?.own(this);
   }
 
   #put(bytes: Uint8Array, length: number): void {
-    this.#open();
     attempt(journalOf(this.path), () => {
       for (let at = 0; at < length;) at += fs.writeSync(this.#file, bytes, at, length - at, at);
     });

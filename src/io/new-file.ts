@@ -5,6 +5,7 @@ import {
   asDiskError,
   attempt,
   type DiskError,
+  exists,
   NO_FILE,
   problemOf,
   replaceablePath,
@@ -12,7 +13,7 @@ import {
 } from "./disk.ts";
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncDirectoryInBackground, syncFile, syncFileInBackground } from "./files/fsync.ts";
-import { removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
+import { removeLargeFile, removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
 import { fs } from "./files/file-system.ts";
 
 /** Size of the write buffer, in bytes. */
@@ -42,10 +43,12 @@ export class NewFile implements Resource {
   /**
    * Creates the temporary file. Throws DiskError.
    * @param isDurable false to skip fsync, if the file need not survive a machine crash
+   * @param keepsExisting true to discard the new file if the target exists when it is complete
    */
   constructor(
     name: string,
     private readonly isDurable: boolean,
+    private readonly keepsExisting = false,
   ) {
     const path = (this.#path = replaceablePath(name));
     this.#temporary = temporaryOf(path);
@@ -150,7 +153,8 @@ export class NewFile implements Resource {
   }
 
   #replace(path = this.#path): void {
-    renameOverLarge(this.#temporary, path);
+    if (this.keepsExisting && exists(path)) removeLargeFile(this.#temporary);
+    else renameOverLarge(this.#temporary, path);
   }
 
   #close(): void {

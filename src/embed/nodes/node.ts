@@ -336,11 +336,14 @@ export class EmbeddedNode {
     const { node } = this;
     let problem: string | undefined;
     const requestShutdown = (): void =>
-      node.shutdown.request({ save: mustSave || undefined, now: false, force: false }, (error) => {
-        if (error === undefined) return;
-        problem = this.#saveFailureMessage;
-        if (!mustSave) node.stop();
-      });
+      node.shutdown.request(
+        { save: mustSave || undefined, now: false, force: false, isTeardown: true },
+        (error) => {
+          if (error === undefined) return;
+          problem = this.#saveFailureMessage;
+          if (!mustSave) node.stop();
+        },
+      );
     this.resume();
     if (this.#usesTcp) await this.#readPendingInput();
     if (this.isRunning) node.domain.run(requestShutdown, undefined, undefined);

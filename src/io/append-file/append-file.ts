@@ -5,6 +5,7 @@ import { truncateSync } from "node:fs";
 import { asDiskError, attempt, DiskError, NO_FILE, problemOf, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import { syncData, syncDataInBackground } from "../files/fsync.ts";
+import { OpenFile, type TrackedFile } from "../files/tracked-file.ts";
 import { journalOf } from "../journal.ts";
 import { runtimeName } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
@@ -20,7 +21,7 @@ const CAN_GATHER = runtimeName !== "Deno";
 /** `IOV_MAX` of Linux and macOS. */
 const MAX_GATHERED_PIECES = 1024;
 
-export class AppendFile implements Resource {
+export class AppendFile implements Resource, TrackedFile {
   /** Current size of the file. */
   sizeBytes: number;
   /** Bytes known to be durable, in this file or in the journal. */
@@ -29,6 +30,7 @@ export class AppendFile implements Resource {
   #mainSyncedBytes: number;
   readonly #domain = FaultDomain.current;
   #file: number;
+  readonly #identity: OpenFile;
   /** Number of fsyncs in progress on other threads. The file must stay open until they finish. */
   #syncCount = 0;
   /** Number of failed fsyncs of this file itself. */
@@ -57,7 +59,13 @@ export class AppendFile implements Resource {
       this.syncedBytes =
       this.#mainSyncedBytes =
         attempt(path, () => fs.fstatSync(this.#file).size);
+    this.#identity = new OpenFile(path);
     this.#domain?.own(this);
+  }
+
+  /** Also works after `close`. */
+  findChange(): string | undefined {
+    return this.#identity.findChange(this.#file, this.sizeBytes);
   }
 
   get isSyncing(): boolean {

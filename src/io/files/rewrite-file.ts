@@ -15,9 +15,10 @@ const CANNOT_REPLACE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS",
  * Replaces a text file atomically or, where the system forbids that, overwrites it in place. Throws
  * DiskError.
  * @param isDurable false to skip fsync
+ * @param newMode see `replaceFile`
  */
-export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true): void {
-  const problem = problemOf(() => replaceFile(path, bytes, isDurable));
+export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true, newMode?: number): void {
+  const problem = problemOf(() => replaceFile(path, bytes, isDurable, newMode));
   if (problem === undefined) return;
   if (!CANNOT_REPLACE.has(problem.code) || !exists(path)) throw problem;
   attempt(path, () => overwrite(path, bytes, isDurable));

@@ -19,6 +19,7 @@ import { monotonicMs, soon, steadyMs, wallOffsetMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { resolveInBackground } from "../../io/dns.ts";
 import { contained } from "../../io/fault-domain.ts";
+import { PathLock } from "../../io/files/path-lock.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
 import { findMemoryHost, LOOPBACK } from "../../io/intercept/routes.ts";
@@ -37,6 +38,7 @@ import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { Backlog } from "../../replication/backlog.ts";
+import type { NeededFiles } from "../persistence/file-check.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { NodeRole } from "../base/role.ts";
 import type { SlotEffects } from "./slot-effects.ts";
@@ -71,7 +73,7 @@ const LOCAL_ADDRESS_WAIT_MS = 500;
 /** A machine that is down refuses nothing, so its peers notice the new node only when they retransmit a SYN. */
 const REMOTE_ADDRESS_WAIT_MS = 2000;
 
-export class Cluster implements ClusterApi {
+export class Cluster implements ClusterApi, NeededFiles {
   readonly routing: SlotRouting;
   /** Emitted when a role, a slot's owner or migration state, or cluster_state may have changed. */
   readonly routesChanged = new Emitter();
@@ -82,7 +84,7 @@ export class Cluster implements ClusterApi {
   readonly #machine: ClusterMachine;
   readonly bus: ClusterBus;
   readonly #busPort: BusPort;
-  readonly #lock: FileLock | undefined;
+  readonly #lock: PathLock | undefined;
   readonly #file: NodesFile;
   readonly #path: string;
   /** Fixed at start, even if CONFIG SET changes `port`: peers know this port. */
@@ -101,10 +103,11 @@ export class Cluster implements ClusterApi {
   constructor(private readonly parts: ClusterParts) {
     const { directory, isDurable, config, keys } = parts;
     this.#path = absolute(config.path("cluster-config-file"), directory);
-    this.#lock = isDurable ? lockNodesFile(this.#path) : undefined; // a temporary directory is private
+    const lock = isDurable ? lockNodesFile(this.#path) : undefined; // a temporary directory is private
+    this.#lock = lock && new PathLock(`${this.#path}.lock`, lock);
     this.#file = new NodesFile(this.#path, isDurable);
     this.#busPortNumber = config.busPort;
-    if (this.#lock?.isExclusive === false)
+    if (lock?.isExclusive === false)
       parts.log.warn(
         `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`,
       );
@@ -265,6 +268,16 @@ export class Cluster implements ClusterApi {
     file.close();
   }
 
+  findChange(): string | undefined {
+    return this.#file.findChange() ?? this.#lock?.findChange();
+  }
+
+  restore(): void {
+    if (!this.#hasStarted || this.#saveError !== undefined) return; // the tick retries
+    const reason = this.#save();
+    if (reason !== undefined) this.bus.feed({ type: "saveFailed", reason, ofStep: false });
+  }
+
   stop(): void {
     this.#busPort.stop();
     const reason = this.#isSaveDue || this.#file.isBehind ? this.#save() : undefined;
@@ -413,6 +426,7 @@ export class Cluster implements ClusterApi {
   #save(isJournalOnly = false): string | undefined {
     this.#triedAtMs = monotonicMs();
     try {
+      if (this.#lock?.renew() === false) throw new DiskError(this.#path, "another node uses the file");
       const text = this.nodesConf;
       if (isJournalOnly) this.#file.writeJournal(text);
       else this.#file.replace(text);

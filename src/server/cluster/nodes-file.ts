@@ -4,6 +4,7 @@
 import { monotonicMs } from "../../io/clock.ts";
 import { directoryOf, DiskError, exists, readText, refuseSpecialFile, replaceFile } from "../../io/disk.ts";
 import { findOnDemandDirectory } from "../../io/files/on-demand-directory.ts";
+import { ClosedFile } from "../../io/files/tracked-file.ts";
 import { Journal, readJournal } from "../../io/journal.ts";
 
 /**
@@ -28,6 +29,7 @@ export class NodesFile {
   #changedAtMs = 0;
   /** The text saved last; undefined if a failed write may have corrupted it. */
   #newest: string | undefined;
+  #written: ClosedFile | undefined;
 
   /**
    * @param isDurable false if the file need not outlive the process
@@ -52,6 +54,11 @@ export class NodesFile {
     return this.clock() - this.#changedAtMs >= REPLACE_INTERVAL_MS;
   }
 
+  /** Compares the file with the last replacement. Reports nothing after a failed one, which must be retried anyway. */
+  findChange(): string | undefined {
+    return this.#written?.findChange();
+  }
+
   /** Returns the newest saved text, or "" if there is none. Throws DiskError. */
   read(): string {
     if (this.#memory) return this.#memory.nodesConf ?? "";
@@ -65,9 +72,10 @@ export class NodesFile {
 
   /** Throws DiskError, and the previously saved text then remains valid. */
   replace(text: string): void {
-    this.#newest = this.#text = undefined;
+    this.#newest = this.#text = this.#written = undefined;
     if (this.#memory) this.#memory.nodesConf = text;
     else replaceFile(this.path, text, this.isDurable);
+    if (this.isDurable) this.#written = new ClosedFile(this.path);
     this.#newest = this.#text = text;
     this.#isBehind = false;
     this.#changedAtMs = this.clock();

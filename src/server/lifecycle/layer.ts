@@ -52,7 +52,7 @@ export function createShutdown(lower: LowerLayers): Shutdown {
   const { tls } = lower.connections;
   const { changes, frame, pauses } = lower.writes;
   const { scripting } = lower.execution;
-  const { aof, persistence } = lower.persistence;
+  const { aof, fileCheck, persistence } = lower.persistence;
   const { replication } = lower.replication;
   const { migration, slotDeletions } = lower.migration;
   const { cluster } = lower.cluster;
@@ -63,6 +63,7 @@ export function createShutdown(lower: LowerLayers): Shutdown {
     cluster,
     conditions,
     config,
+    fileCheck,
     frame,
     keys,
     keysInFlight: migration.inFlight,
@@ -91,6 +92,7 @@ export function createLifecycle(
   const { sentinel } = lower;
 
   status.failed.on((cause) => logCrash({ clients, config, log, memory, table }, cause));
+  registerNeededFiles(lower);
   scheduleTasks(lower);
   releaseClosedClients(lower);
   const loadStep = (budgetUs?: number): boolean =>
@@ -143,19 +145,26 @@ export function createLifecycle(
   };
 }
 
+/** The AOF comes first, because it creates a missing data directory again. */
+function registerNeededFiles({ base, cluster, persistence: layer, sentinel, settings }: LowerLayers): void {
+  const { aof, fileCheck, persistence } = layer;
+  const others = base.isDurable ? [persistence, cluster.cluster, settings?.file, sentinel] : [];
+  for (const files of [aof, ...others]) if (files !== undefined) fileCheck.add(files);
+}
+
 /** Tasks run in the order of registration. */
 function scheduleTasks(lower: LowerLayers): void {
   const { config, keys, memory } = lower.base;
   const { clients, tls } = lower.connections;
   const { cron, defrag, eviction, expiry, idleMemory } = lower.writes;
   const { blocking, tracking } = lower.pubsub;
-  const { aof, persistence } = lower.persistence;
+  const { aof, fileCheck, persistence } = lower.persistence;
   const { importInvalidations, importStaging, slotDeletions } = lower.migration;
   const { disownedKeys, slotStats } = lower.cluster;
   const { clusterSearch, deletions, indexes, search } = lower.search;
 
   cron.addPeriodic(eviction, { tick: () => checkClients(clients, config, memory.steadyMs) }, tracking);
-  cron.addPeriodic(expiry, persistence, aof, idleMemory, defrag, tls, search, blocking);
+  cron.addPeriodic(expiry, fileCheck, persistence, aof, idleMemory, defrag, tls, search, blocking);
   if (clusterSearch !== undefined) cron.addPeriodic(clusterSearch);
   if (lower.settings !== undefined) cron.addPeriodic(lower.settings.hold);
   cron.addBackground(lazyFree(keys), expiry, eviction, slotDeletions, disownedKeys);

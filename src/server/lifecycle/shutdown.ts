@@ -10,6 +10,7 @@ import type { Keys } from "../../engine/keys.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
+import type { FileCheck } from "../persistence/file-check.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
@@ -58,6 +59,7 @@ interface ShutdownParts extends FailoverParts {
   readonly scripting: { readonly hasPartialWrites: boolean };
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;
+  readonly fileCheck: FileCheck;
   readonly keysInFlight: { readonly isEmpty: boolean };
   readonly slotDeletions: { finish(): void };
 }
@@ -154,7 +156,8 @@ export class Shutdown {
   #saveAndExit(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     // A script may have started to write during the wait for replicas.
     if (this.#awaitsScript(request, callbacks)) return;
-    const { changes, conditions, keys, log, pauses, persistence } = this.parts;
+    const { changes, conditions, fileCheck, keys, log, pauses, persistence } = this.parts;
+    if (request.isTeardown !== true) fileCheck.checkAll();
     if (!this.#mustSave(request) || conditions.isLoading || keys.databases.total() <= MAX_BLOCKING_SAVE_KEYS)
       return this.#exit(request, callbacks);
     const untilMs = steadyMs() + SAVE_PAUSE_MS;
@@ -202,6 +205,7 @@ export class Shutdown {
     const { parts } = this;
     parts.frame.run(() => parts.slotDeletions.finish());
     parts.frame.flushLog();
+    parts.fileCheck.finish();
     parts.persistence.abandon();
     const isSaved = parts.scripting.hasPartialWrites ? this.#saveDuringScript(request) : this.#save(request);
     if (!isSaved && !request.force) return SHUTDOWN_ERROR;

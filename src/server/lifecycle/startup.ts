@@ -67,6 +67,7 @@ async function run(parts: StartupParts, onServing: () => void): Promise<void> {
     conditions.isStarting.value = false;
     replication.loaded();
     cluster?.loaded();
+    parts.cron.run(); // a short run may end before the next tick, and its AOF may be due for a rewrite
   });
 }
 

@@ -1,11 +1,13 @@
 // Keeps other nodes from writing this node's data file, with a lock on `<path>.lock`.
 import { DiskError } from "../../io/disk.ts";
+import { PathLock } from "../../io/files/path-lock.ts";
 import { codeOf, reasonOf } from "../../io/reason.ts";
 import { type FileLock, lockFile } from "../../io/lock.ts";
 import type { DataDirectory } from "./data-directory.ts";
 
 export class DataFileLock {
-  #lock: { readonly path: string; release(): void } | undefined;
+  #lock: PathLock | undefined;
+  #path = "";
   readonly #inUse: string;
 
   constructor(
@@ -17,11 +19,22 @@ export class DataFileLock {
 
   /** Locks the file and releases the previous lock. Throws DiskError. */
   acquire(path: string): void {
-    if (!this.directory.isDurable || this.#lock?.path === path) return;
+    if (!this.directory.isDurable) return;
+    if (this.#lock !== undefined && this.#path === path) return this.renew();
     const lock = lockBeside(path);
     if (lock === undefined) throw new DiskError(path, this.#inUse);
     this.release();
-    this.#lock = { path, release: lock.release };
+    this.#lock = new PathLock(`${path}.lock`, lock);
+    this.#path = path;
+  }
+
+  findChange(): string | undefined {
+    return this.#lock?.findChange();
+  }
+
+  /** Takes the lock again if its file was deleted or replaced. Throws DiskError. */
+  renew(): void {
+    if (this.#lock?.renew() === false) throw new DiskError(this.#path, this.#inUse);
   }
 
   /** Throws only if another node holds the lock. Other errors surface when the file is written. */

@@ -11,6 +11,7 @@ import { NodeAof } from "./aof/aof.ts";
 import type { AofReplayParts } from "./aof/aof-replay.ts";
 import { DataDirectory } from "./data-directory.ts";
 import { NodeDatabases } from "./databases.ts";
+import { FileCheck } from "./file-check.ts";
 import { NodePersistence } from "./persistence.ts";
 import { SlotFlushes } from "./slot-flush/slot-flushes.ts";
 import { Snapshots } from "./snapshots.ts";
@@ -31,6 +32,7 @@ export interface PersistenceLayer {
   readonly snapshots: Snapshots;
   readonly storedCatalog: StoredCatalog;
   readonly dataDirectory: DataDirectory;
+  readonly fileCheck: FileCheck;
   readonly aof: NodeAof;
   /** What an `AofReplay` needs. */
   readonly replay: AofReplayParts;
@@ -61,6 +63,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
   const snapshots = new Snapshots({ blocking, frame, gates, keys, rdb, router });
   const storedCatalog = new StoredCatalog(catalog, changes, codecOf(rdb));
   const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
+  const fileCheck = new FileCheck(log, dataDirectory);
   const snapshotFile: SnapshotFileParts = {
     changes,
     config,
@@ -88,6 +91,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     conditions,
     config,
     dataDirectory,
+    fileCheck,
     latencyMonitor,
     log,
     pauses,
@@ -150,6 +154,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     snapshots,
     storedCatalog,
     dataDirectory,
+    fileCheck,
     aof,
     replay,
     persistence,

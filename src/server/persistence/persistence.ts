@@ -5,6 +5,7 @@ import type { Persistence } from "../../commands/administration.ts";
 import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError, exists, removeLarge } from "../../io/disk.ts";
+import { changeAt } from "../../io/files/tracked-file.ts";
 import { keyText, RdbError } from "../../rdb/errors.ts";
 import type { RdbKey } from "../../rdb/sink.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
@@ -21,6 +22,7 @@ import { AofLoad } from "./aof/aof-loader.ts";
 import { DataFileName } from "./data-file-name.ts";
 import { type LoadOptions, readAofFingerprint, openDump, verifiesRdb } from "./dump-loader.ts";
 import { DataFileLock } from "./data-file-lock.ts";
+import type { NeededFiles } from "./file-check.ts";
 import { cannotLoad } from "./load-errors.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
 import { dataErrorText, SnapshotFile, type SnapshotFileParts } from "./snapshot-file.ts";
@@ -40,7 +42,7 @@ interface PersistenceParts {
   readonly snapshotFile: SnapshotFileParts;
 }
 
-export class NodePersistence implements Persistence {
+export class NodePersistence implements Persistence, NeededFiles {
   /** Time of the last successful save, or of startup. */
   savedAtMs = nowMs();
   /** The same on the monotonic clock, which save points use. */
@@ -64,6 +66,8 @@ export class NodePersistence implements Persistence {
   #fullSyncSave: SnapshotFile | undefined;
   /** A flush aborted that save, so it must restart. */
   #isFullSyncSaveDue = false;
+  /** The RDB file that was loaded or saved last. */
+  #savedPath: string | undefined;
 
   readonly #fileLock: DataFileLock;
   readonly #name: DataFileName;
@@ -138,14 +142,15 @@ export class NodePersistence implements Persistence {
 
   /**
    * @param isFinal true for the save at shutdown. It is not counted, and its failure does not stop writes.
+   * @param keepsExisting true to keep a file that exists when the save ends
    */
-  saveInBackground(isFinal = false): boolean {
+  saveInBackground(isFinal = false, keepsExisting = false): boolean {
     if (this.#running !== undefined) return false;
     this.#triedAtMs = monotonicMs();
     this.#isScheduled = false;
     if (!isFinal) this.saves++;
     try {
-      const running = this.#startSnapshot();
+      const running = this.#startSnapshot(keepsExisting);
       this.#running = running;
       this.parts.log.notice("Background saving started");
       running.write((problem) => this.#onSaveEnded(running, problem, isFinal));
@@ -215,6 +220,7 @@ export class NodePersistence implements Persistence {
         if (problem === SNAPSHOT_ABORTED) this.#isFullSyncSaveDue = true;
         else if (problem !== undefined) fail(problem);
         else this.parts.changes.sinceSave -= file.changes;
+        if (problem === undefined) this.#savedPath = this.path;
       });
     } catch (error) {
       fail(error);
@@ -249,18 +255,43 @@ export class NodePersistence implements Persistence {
     if (this.hasSavePoints && this.save(false)) this.parts.changes.sinceSave -= changes;
   }
 
-  /** Starts a save that is due, but never with part of a script's writes. */
+  findChange(): string | undefined {
+    return this.#findDeletion() ?? this.#fileLock.findChange();
+  }
+
+  /** Only a missing file counts: an operator may put another one in place, for the next start or for DEBUG RELOAD. */
+  #findDeletion(): string | undefined {
+    const isNeeded = this.hasSavePoints && !this.parts.config.flag("appendonly");
+    return isNeeded && this.#savedPath === this.path ? changeAt(this.path) : undefined;
+  }
+
+  restore(): void {
+    const canSave = this.#canStartSave && !this.#isRetryDelayed && this.#fullSyncSave === undefined;
+    if (canSave && this.#findDeletion() !== undefined) this.saveInBackground(false, true);
+    this.#fileLock.renew();
+  }
+
+  /** A snapshot must not contain part of the dataset or part of a script's writes. */
+  get #canStartSave(): boolean {
+    const { conditions, scripting } = this.parts;
+    return this.#running === undefined && !conditions.isLoading && !scripting.hasPartialWrites;
+  }
+
+  get #isRetryDelayed(): boolean {
+    return !this.lastSucceeded && monotonicMs() - this.#triedAtMs <= RETRY_MS;
+  }
+
+  /** Starts a save that is due. */
   tick(): void {
-    const { config, changes, conditions, scripting } = this.parts;
-    if (this.#running !== undefined || conditions.isLoading || scripting.hasPartialWrites) return;
+    const { config, changes } = this.parts;
+    if (!this.#canStartSave) return;
     if (this.#isFullSyncSaveDue) this.#saveFullSync();
-    const now = monotonicMs();
-    if (!this.lastSucceeded && now - this.#triedAtMs <= RETRY_MS) return;
+    if (this.#isRetryDelayed) return;
     if (this.#isScheduled) {
       this.saveInBackground();
       return;
     }
-    const seconds = (now - this.savedAtClockMs) / 1000;
+    const seconds = (monotonicMs() - this.savedAtClockMs) / 1000;
     const due = config
       .value("save")
       .find((point) => changes.sinceSave >= point.changes && seconds > point.seconds);
@@ -315,6 +346,7 @@ export class NodePersistence implements Persistence {
     if (this.parts.snapshotFile.keyspace.keys.databases.total() !== this.#loaded.keys)
       throw cannotLoad(this.path, "the file contains a duplicated key");
     this.parts.changes.sinceSave = 0;
+    this.#savedPath = this.path;
     return true;
   }
 
@@ -383,13 +415,14 @@ export class NodePersistence implements Persistence {
   }
 
   /** Throws disk and memory errors. */
-  #startSnapshot(): SnapshotFile {
+  #startSnapshot(keepsExisting = false): SnapshotFile {
     this.filesStarted++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
     this.#lockFile();
     this.#abandonFullSyncSave();
     return new SnapshotFile(this.parts.snapshotFile, this.path, {
       isAofBase: false,
+      keepsExisting,
       history: this.currentHistory,
       newerThan: this.parts.aof.staleFingerprint,
       syncsIncrementally: this.parts.config.flag("rdb-save-incremental-fsync"),
@@ -412,6 +445,7 @@ export class NodePersistence implements Persistence {
   }
 
   #succeeded(): void {
+    this.#savedPath = this.path;
     this.savedAtMs = nowMs();
     this.savedAtClockMs = monotonicMs();
     this.parts.conditions.hasSaveFailed.value = false;

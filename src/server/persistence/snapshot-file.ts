@@ -43,6 +43,8 @@ interface SnapshotFileOptions {
   /** Returns the replication history to record. Called after all pending changes were logged. */
   history?(): RdbOrigin["replication"];
   readonly newerThan?: string | undefined;
+  /** Does not replace a file that exists when the snapshot is complete. */
+  readonly keepsExisting?: boolean;
   /** Starts syncing while the file is being written. */
   readonly syncsIncrementally: boolean;
 }
@@ -69,7 +71,7 @@ export class SnapshotFile {
     changes.flush();
     this.changes = changes.sinceSave;
     this.#keysTotal = keys.databases.total();
-    this.#file = new NewFile(path, parts.isDurable);
+    this.#file = new NewFile(path, parts.isDurable, options.keepsExisting);
     const hasChecksum = config.flag("rdbchecksum") && options.asRequests !== true;
     const writer = new RdbWriter(
       hasChecksum ? (crc, bytes) => rdb.crc64(crc, bytes) : undefined,

@@ -6,6 +6,7 @@ import { every, steadyMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
 import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
+import { changeAt } from "../../io/files/tracked-file.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { resolveHost } from "../../io/dns.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
@@ -83,6 +84,16 @@ export class Sentinel implements SentinelApi {
     this.#execute(this.#machine.start(steadyMs()));
     this.#feed({ type: "tick" });
     this.#timer = every(TICK_MS, () => this.#feed({ type: "tick" }));
+  }
+
+  /** Only a missing file counts, because an operator may edit the file for the next start. */
+  findChange(): string | undefined {
+    return changeAt(this.#file);
+  }
+
+  restore(): void {
+    const reason = this.#save();
+    if (reason !== undefined) throw new DiskError(this.#file, reason);
   }
 
   stop(): void {
@@ -176,7 +187,7 @@ export class Sentinel implements SentinelApi {
     try {
       const old = readBeforeRewrite(this.#file);
       const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state), users });
-      rewriteFile(this.#file, bytesOf(text), isDurable);
+      rewriteFile(this.#file, bytesOf(text), isDurable, 0o600); // the file may contain passwords
       return undefined;
     } catch (error) {
       if (error instanceof DiskError) return error.reason;

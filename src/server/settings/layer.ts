@@ -7,6 +7,7 @@ import type { BaseLayer } from "../base/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
 import type { ExecutionLayer } from "../execution/layer.ts";
+import type { NeededFiles } from "../persistence/file-check.ts";
 import type { ReplicationLayer } from "../replication/layer.ts";
 import type { ClusterLayer } from "../cluster/layer.ts";
 import { SettingsHold } from "./hold.ts";
@@ -25,6 +26,7 @@ interface LowerLayers {
 
 export interface SettingsLayer {
   readonly hold: SettingsHold;
+  readonly file: NeededFiles;
   readonly serve: NonNullable<Server["serveSettings"]>;
   stop(): void;
 }
@@ -69,6 +71,11 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   links.connect(admission, "settings", hold);
   return {
     hold,
+    file: {
+      findChange: () => settings.savedFile?.findChange(),
+      // The lock of nodes.conf protects this file too.
+      restore: () => void (cluster.isSaved && settings.save()),
+    },
     serve: (...request) => serveSettings({ cluster, config, nodeUser, settings, stored, table }, ...request),
     stop: () => {
       hold.stop();

@@ -19,6 +19,7 @@ import { incomingFileOf, type StoredSettings } from "../../config/shared/stored.
 import { tryRead } from "../../config/snapshot.ts";
 import { toWallMs } from "../../io/clock.ts";
 import { exists, problemOf, readByteText, remove } from "../../io/disk.ts";
+import { ClosedFile } from "../../io/files/tracked-file.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -63,6 +64,8 @@ export class NodeSettings {
   hasPending: boolean;
   /** The error of the last write of the settings file, if that write failed. */
   saveError: string | undefined;
+  /** Undefined without entries, because there is no file then. */
+  savedFile: ClosedFile | undefined;
   /** True if the node started from its snapshot, although a newer AOF may have more keys. */
   readonly #hasUnloadedAof: boolean;
 
@@ -167,6 +170,8 @@ export class NodeSettings {
     if (error !== undefined && this.saveError === undefined)
       log.warn(`Cannot write ${stored.path}: ${error}`);
     this.saveError = error;
+    if (error === undefined)
+      this.savedFile = stored.catalog.entries().length > 0 ? new ClosedFile(stored.path) : undefined;
   }
 
   #updateVersion(): void {

@@ -31,6 +31,8 @@ import {
 } from "../../../log/aof-manifest.ts";
 import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
 import { syncDirectory } from "../../../io/files/fsync.ts";
+import { ClosedFile, type TrackedFile } from "../../../io/files/tracked-file.ts";
+import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { journalOf } from "../../../io/journal.ts";
 import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
 import { DataFileName, type DataFileParts } from "../data-file-name.ts";
@@ -41,6 +43,10 @@ import { cannotLoad } from "../load-errors.ts";
 const TEMPORARY_FILE = /^\.(?:(?:\d+|received)\.base\.(?:aof|rdb)|position)\.tmp-\d+$/;
 
 export class AofFiles {
+  /** The files were deleted or changed while the AOF was on, and no new base has replaced them yet. */
+  isLost = false;
+  /** The manifest and the files that it lists, by path. Valid while the AOF is on. */
+  readonly #tracked = new Map<string, TrackedFile>();
   #manifest = NO_FILES;
   /** The directory from which `#manifest` was read. */
   #manifestDirectory: string | undefined;
@@ -138,8 +144,9 @@ export class AofFiles {
   prepare(isOn: boolean): void {
     this.#makeDirectory();
     this.loadManifest();
+    this.#fileLock.acquireForReading(this.#legacyPath); // another node may own the directory by now
     if (exists(this.#manifestPath)) return;
-    if (!isOn) {
+    if (!isOn && !this.isLost) {
       this.#rejectOrphanedFiles();
       this.#manifest = withoutFiles(this.#manifest);
     }
@@ -148,7 +155,12 @@ export class AofFiles {
 
   /** Throws DiskError; `manifest` is unchanged then. */
   save(manifest: AofManifest): void {
-    replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.isDurable);
+    const path = this.#manifestPath;
+    try {
+      replaceFile(path, bytesOf(formatManifest(manifest)), this.isDurable);
+    } finally {
+      this.#tracked.set(path, new ClosedFile(path)); // a failed save may have replaced the file too
+    }
     this.#manifest = manifest;
     this.#manifestDirectory = this.directory;
   }
@@ -175,14 +187,27 @@ export class AofFiles {
     return this.#manifestDirectory !== undefined && this.#manifestDirectory !== this.directory;
   }
 
-  /** True if the current increment was deleted. */
-  get isLastFileMissing(): boolean {
-    const last = this.#manifest.increments.at(-1);
-    try {
-      return last !== undefined && !exists(this.pathOf(last));
-    } catch {
-      return false; // the file is inaccessible but may exist
-    }
+  /** Records that the files on disk contain the dataset. `findChange` compares with this state. */
+  trackAll(increment: AppendFile): void {
+    this.isLost = false;
+    this.#tracked.clear();
+    for (const path of [this.#manifestPath, ...partsOf(this.#manifest).map((part) => this.pathOf(part))])
+      this.#tracked.set(path, path === increment.path ? increment : new ClosedFile(path));
+  }
+
+  trackIncrement(increment: AppendFile): void {
+    this.#tracked.set(increment.path, increment);
+  }
+
+  findChange(): string | undefined {
+    let change: string | undefined;
+    for (const file of this.#tracked.values()) change ??= file.findChange();
+    return change ?? this.#fileLock.findChange();
+  }
+
+  /** Returns true if only the lock file had changed, and this node has the lock again. */
+  tryRenewLock(): boolean {
+    return problemOf(() => this.#fileLock.renew()) === undefined && this.findChange() === undefined;
   }
 
   /** Deletes the files that a rewrite has replaced. */
@@ -205,6 +230,7 @@ export class AofFiles {
 
   /** Lets another node use the files. */
   release(): void {
+    this.isLost = false;
     this.#fileLock.release();
     this.#manifestDirectory = undefined;
   }

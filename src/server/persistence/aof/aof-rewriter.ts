@@ -106,14 +106,21 @@ export class AofRewriter {
       this.start();
       return;
     }
-    const { config, log } = this.parts;
+    const growth = this.dueGrowth;
+    if (growth === undefined) return;
+    this.parts.log.notice(`Starting automatic rewriting of AOF on ${growth}% growth`);
+    this.start();
+  }
+
+  /** The growth in percent since the last rewrite, if that calls for an automatic rewrite. */
+  get dueGrowth(): number | undefined {
+    const { config } = this.parts;
     const { state, sizeBytes, baseBytes } = this.rotation;
     const limit = config.number("auto-aof-rewrite-percentage");
-    if (state !== "on" || limit === 0 || sizeBytes <= config.number("auto-aof-rewrite-min-size")) return;
+    if (state !== "on" || limit === 0 || sizeBytes <= config.number("auto-aof-rewrite-min-size"))
+      return undefined;
     const growth = Math.floor((sizeBytes * 100) / Math.max(1, baseBytes)) - 100;
-    if (growth < limit) return;
-    log.notice(`Starting automatic rewriting of AOF on ${growth}% growth`);
-    this.start();
+    return growth < limit ? undefined : growth;
   }
 
   abandon(): void {

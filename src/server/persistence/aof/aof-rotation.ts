@@ -34,6 +34,8 @@ export class AofRotation {
   baseBytes = 0;
   /** Size of all files except the current increment. */
   closedFilesBytes = 0;
+  /** The file of the last `beginIncrement`. */
+  #increment: AppendFile | undefined;
 
   constructor(
     private readonly parts: AofRotationParts,
@@ -48,7 +50,8 @@ export class AofRotation {
 
   setState(state: AofState): void {
     this.#state = state;
-    this.barrier.set(state === "waiting" && this.parts.config.value("appendfsync") === "always");
+    const isAlways = this.parts.config.value("appendfsync") === "always";
+    this.barrier.set(state === "waiting" && (isAlways || this.files.isLost));
   }
 
   get sizeBytes(): number {
@@ -101,6 +104,7 @@ export class AofRotation {
       file.close();
       throw error;
     }
+    files.trackAll(file);
     this.setState("on");
     this.isInterrupted = false;
     files.removeHistory();
@@ -123,6 +127,7 @@ export class AofRotation {
       file.close();
       throw error;
     }
+    files.trackIncrement((this.#increment = file));
     this.closedFilesBytes = sizeBytes;
     this.parts.log.notice(`Creating AOF incr file ${toUnicode(part.name)} on background rewrite`);
     return part;
@@ -142,6 +147,7 @@ export class AofRotation {
       throw error;
     }
     if (this.state !== "off") {
+      files.trackAll(this.#increment!);
       this.setState("on");
       this.closedFilesBytes = files.sizeBytes() - writer.sizeBytes;
       this.baseBytes = this.sizeBytes;

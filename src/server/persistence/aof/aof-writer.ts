@@ -41,7 +41,7 @@ export interface AofWriterHost {
   readonly isSaving: boolean;
   /** `isSaving` and `no-appendfsync-on-rewrite`. */
   readonly skipsSync: boolean;
-  /** Called before replies are released under `always`. False = the node has stopped. */
+  /** Called before replies are released from the queue. False = the node has stopped. */
   beforeCommit?(): boolean;
   /** An fsync starts that covers everything written so far. */
   onSyncStart(): void;
@@ -104,6 +104,10 @@ export class AofWriter {
     if (this.stream.length > 0 || this.#previousFiles.size > 0 || this.host.writeError.value !== undefined)
       return true;
     return this.syncedTo < (this.#policy === "no" ? this.#requestedTo : this.stream.end);
+  }
+
+  get hasQueuedReplies(): boolean {
+    return !this.#replies.isEmpty;
   }
 
   get sizeBytes(): number {
@@ -229,7 +233,12 @@ export class AofWriter {
     if (!this.#isWriteRequired || stream.length === 0 || loggedWrites === this.#discardedWrites)
       return this.#replies.releaseAll();
     if (!isInsideUnit) this.#discardedWrites = loggedWrites; // a running script has not replied yet
-    host.closeClients(this.#replies.abandon(), `the AOF could not be written: ${host.writeError.value}`);
+    this.dropReplies(host.writeError.value);
+  }
+
+  /** Disconnects the clients that wait for a reply. Their commands have run, but are not in the AOF. */
+  dropReplies(reason: string | undefined): void {
+    this.host.closeClients(this.#replies.abandon(), `the AOF could not be written: ${reason}`);
   }
 
   /** Writes the pending records, unless the write must be delayed. */
@@ -349,6 +358,7 @@ export class AofWriter {
     soon(() => {
       this.#isScheduled = false;
       if (this.#policy === "always") return this.#commit();
+      if (this.#isWriteRequired) this.host.beforeCommit?.();
       this.write();
       if (this.#isWriteRequired) this.#releaseWritten();
     });

@@ -23,6 +23,7 @@ import type { ReplyBarrier } from "../../connections/reply-barrier.ts";
 import type { Changes } from "../../writes/changes.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { DataDirectory } from "../data-directory.ts";
+import type { FileCheck, NeededFiles } from "../file-check.ts";
 import { dataErrorText, type SnapshotFileParts } from "../snapshot-file.ts";
 import type { DataLoad } from "../stepped-load.ts";
 import { AofFiles } from "./aof-files.ts";
@@ -34,6 +35,12 @@ import { AofWriter } from "./aof-writer.ts";
 import { PositionFile, type ReplicationPosition } from "./position-file.ts";
 import { ReceivedBase } from "./received-base.ts";
 import { WriteBarrier } from "./write-barrier.ts";
+
+/** The files are checked before replies to writes at most this often, which costs about 1 % of the time. */
+const FILE_CHECK_INTERVAL_MS = 1;
+
+/** A base for more memory than this takes over a second to write. */
+const LARGE_DATASET_BYTES = 256 << 20;
 
 interface AofParts {
   readonly config: Config;
@@ -47,11 +54,12 @@ interface AofParts {
   readonly pauses: Pauses;
   readonly scripting: { readonly hasPartialWrites: boolean };
   readonly dataDirectory: DataDirectory;
+  readonly fileCheck: FileCheck;
   readonly snapshotFile: SnapshotFileParts;
   readonly replay: AofReplayParts;
 }
 
-export class NodeAof implements AppendOnly {
+export class NodeAof implements AppendOnly, NeededFiles {
   /** Upward links, called when an fsync starts, and when more of the log is durable. */
   onSyncStart!: () => void;
   onSynced!: () => void;
@@ -70,13 +78,17 @@ export class NodeAof implements AppendOnly {
   readonly #positionFile: PositionFile;
   /** The files are older than the RDB file that was loaded. */
   #isStale = false;
+  /** No tick has run since the files were loaded. */
+  #isJustLoaded = false;
+  #checkedAtMs = -Infinity;
+  #checkedTo = 0;
 
   constructor(private readonly parts: AofParts) {
     const files = (this.files = new AofFiles(parts));
     const { conditions, config, log, status } = parts;
     const { memory } = parts.snapshotFile.keyspace;
     const isSaving = (): boolean => this.isRewriting || this.rewriter.rdbSaves.isSaving;
-    const hasPeers = (): boolean => (this.bus?.connectionCount ?? 0) > 0;
+    const hasPeers = (): boolean => this.#hasPeers;
     this.#stream = new AofStream(() => memory.nowMs);
     this.#stream.currentPosition = () => this.currentPosition();
     this.#stream.currentAckState = () => this.currentAckState();
@@ -96,7 +108,10 @@ export class NodeAof implements AppendOnly {
       get skipsSync() {
         return config.flag("no-appendfsync-on-rewrite") && isSaving();
       },
-      beforeCommit: () => this.#persistBypassedWrites(),
+      beforeCommit: () => {
+        this.#checkFilesAfterWrites();
+        return this.#persistBypassedWrites();
+      },
       onSyncStart: () => this.onSyncStart(),
       synced: () => this.onSynced(),
       recordLatency: (event, ms) => parts.latencyMonitor.record(event, ms),
@@ -123,6 +138,7 @@ export class NodeAof implements AppendOnly {
       if (conditions.isLoading) throw LOADING; // a rewrite would replace the files with a partial dataset
       if (isOn) this.#turnOn();
       else this.#turnOff();
+      if (!isOn && files.isLost) files.release();
     });
     config.onChange("dir", () => {
       if (!files.hasDirectoryChanged) return;
@@ -143,7 +159,7 @@ export class NodeAof implements AppendOnly {
 
   /** True under `appendfsync always` while the first base is missing: nothing may be acknowledged. */
   get lacksBase(): boolean {
-    return this.#barrier.isRaised;
+    return this.#barrier.isRaised && this.parts.config.value("appendfsync") === "always";
   }
 
   /** True under `appendfsync always` while the files cannot reproduce everything that was logged. */
@@ -223,6 +239,7 @@ export class NodeAof implements AppendOnly {
       const position = this.#positionFile.take();
       rotation.openIncrement(isNew ? rotation.writeBase() : files.manifest);
       this.#isStale = false;
+      this.#isJustLoaded = !isNew;
       return isNew ? undefined : position;
     } catch (error) {
       const path = error instanceof DiskError ? error.path : files.directory;
@@ -272,18 +289,91 @@ export class NodeAof implements AppendOnly {
   }
 
   tick(): void {
-    const { conditions, log, scripting } = this.parts;
+    const { conditions, scripting } = this.parts;
     if (!this.#persistBypassedWrites()) return;
     this.writer.tick();
-    if (this.state === "on" && this.files.isLastFileMissing) {
-      // Writes to an unlinked file succeed, so the loss would only show at the next start.
-      log.warn("The AOF was deleted while in use: scheduling a rewrite to recreate it");
-      this.rewriter.abandon();
-      this.rotation.setState("waiting");
-      this.scheduleRewrite();
-    }
     // A base must not contain part of the dataset or part of a script's writes.
-    if (!conditions.isLoading && !scripting.hasPartialWrites) this.rewriter.startIfDue();
+    if (conditions.isLoading || scripting.hasPartialWrites) return;
+    if (this.#isJustLoaded) this.#rewriteLoadedFiles();
+    this.rewriter.startIfDue();
+  }
+
+  /**
+   * Runs a due rewrite synchronously: a process that exits soon, in whatever way, would never finish one in the
+   * background. This takes less time than the load did. The next increment is created only after the base, so a kill adds
+   * no file.
+   */
+  #rewriteLoadedFiles(): void {
+    const { log } = this.parts;
+    const { rewriter, rotation, writer } = this;
+    this.#isJustLoaded = false;
+    const growth = rewriter.dueGrowth;
+    if (growth === undefined || this.isRewriting || !this.#mayBlockForRewrite) return;
+    log.notice(`Rewriting the AOF at startup on ${growth}% growth`);
+    try {
+      rotation.openIncrement(rotation.writeBase(), this.#ackStateLines);
+      rewriter.count++;
+      writer.onRewritten();
+    } catch (error) {
+      log.warn(`Can't rewrite append only file: ${dataErrorText(error)}`);
+    }
+  }
+
+  /** Sentinels and cluster peers take a long stall for a failure, so the background gets two attempts first. */
+  get #mayBlockForRewrite(): boolean {
+    const isLarge = this.parts.snapshotFile.keyspace.memory.usedBytes > LARGE_DATASET_BYTES;
+    if (!isLarge && !this.#hasPeers) return true;
+    const unfinishedRewrites = this.files.manifest.increments.length - 1;
+    return unfinishedRewrites >= 2 && !(isLarge && this.#hasPeers);
+  }
+
+  get #hasPeers(): boolean {
+    return (this.bus?.connectionCount ?? 0) > 0;
+  }
+
+  /** The annotations with which an increment after a new base must begin. */
+  get #ackStateLines(): Uint8Array | undefined {
+    const ackState = this.currentAckState();
+    return ackState === undefined || ackState.text === "" ? undefined : ackStateLines(ackState, undefined);
+  }
+
+  /** Reports nothing while no base can be written. */
+  findChange(): string | undefined {
+    const { conditions, scripting } = this.parts;
+    if (this.state !== "on" || conditions.isLoading || scripting.hasPartialWrites) return undefined;
+    return this.files.findChange();
+  }
+
+  /** Gives up the files, and postpones writes until a new base is durable. */
+  restore(): void {
+    if (this.files.tryRenewLock()) return;
+    this.files.isLost = true;
+    this.rewriter.abandon();
+    this.rotation.setState("waiting");
+    this.scheduleRewrite();
+    if (!this.parts.role.isReplica) this.#restoreForQueuedReplies();
+    if (this.state === "on") return;
+    this.writer.stop();
+    this.rewriter.startIfDue();
+  }
+
+  #checkFilesAfterWrites(): void {
+    if (this.loggedTo === this.#checkedTo || monotonicMs() - this.#checkedAtMs < FILE_CHECK_INTERVAL_MS)
+      return;
+    this.#checkedTo = this.loggedTo;
+    this.#checkedAtMs = monotonicMs();
+    this.parts.fileCheck.check(this);
+  }
+
+  /** The node keeps running after a failure, because its memory has the only copy of the data. */
+  #restoreForQueuedReplies(): void {
+    this.#barrier.ignorePastWrites();
+    try {
+      if (this.writer.hasQueuedReplies) this.#writeFirstBase();
+    } catch (error) {
+      this.writer.dropReplies(dataErrorText(error));
+      this.rewriter.fail(dataErrorText(error));
+    }
   }
 
   /** Writes the first base if a reply is waiting for it. Returns false if a disk error stopped the node. */
@@ -291,7 +381,8 @@ export class NodeAof implements AppendOnly {
     const { role, scripting, status } = this.parts;
     if (!this.#barrier.wasBypassed || role.isReplica || scripting.hasPartialWrites) return true;
     try {
-      this.#writeFirstBase();
+      if (this.files.isLost) this.#restoreForQueuedReplies();
+      else this.#writeFirstBase();
       return true;
     } catch (error) {
       status.exitOnDiskError(
@@ -387,10 +478,7 @@ export class NodeAof implements AppendOnly {
       files.prepare(false);
       const base = nextBase(files.manifest, files.name, true);
       received.moveTo(files.pathOf(base));
-      const ackState = this.currentAckState();
-      const lines =
-        ackState === undefined || ackState.text === "" ? undefined : ackStateLines(ackState, undefined);
-      rotation.openIncrement(withBase(files.manifest, base, undefined), lines);
+      rotation.openIncrement(withBase(files.manifest, base, undefined), this.#ackStateLines);
       log.notice(`Using the RDB received from the master as the AOF base file ${toUnicode(base.name)}`);
     });
     if (problem !== undefined)

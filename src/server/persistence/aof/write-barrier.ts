@@ -1,5 +1,6 @@
 // With `appendfsync always`, an AOF without its first base cannot reproduce any write, so writes are
 // postponed until the base is durable. After a failed attempt they are refused, as the disk may stay bad.
+// The same applies under every policy while an AOF that was deleted or replaced is written again.
 import type { Conditions } from "../../base/conditions.ts";
 import type { Pauses } from "../../writes/pauses.ts";
 import type { Changes } from "../../writes/changes.ts";

@@ -252,14 +252,14 @@ test("an AOF that is deleted while the node runs is recreated", async () => {
   peer.submit("SET", "before", "1");
   rmSync(join(node.directory, "appendonlydir"), { recursive: true });
   peer.submit("SET", "behind", "1");
-  node.aof.tick();
+  node.layers.persistence.fileCheck.checkAll();
   expect(node.aof.state).toBe("waiting");
   await waitForRewrite(node);
   node.aof.tick();
   peer.submit("SET", "later", "1");
   expect([node.aof.state, startedNode({}, node).keys.databases.total()]).toEqual(["on", 3]);
   expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
-    "The AOF was deleted while in use",
+    "appendonly.aof.manifest was deleted while in use",
   );
 });
 
