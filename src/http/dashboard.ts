@@ -21,6 +21,7 @@ import { isCallName } from "./requests.ts";
 const HOST = "127.0.0.1";
 const TOKEN_BYTES = 16;
 const MAX_CONNECTIONS = 128;
+const MAX_PENDING_REQUESTS = 16;
 
 export interface DashboardOptions extends CallOptions {
   /** TCP port. Default: a free port. */
@@ -35,6 +36,7 @@ export class Dashboard {
   readonly #calls: Calls;
   readonly #streams: EventStreams;
   readonly #server: Server;
+  readonly #pending = new WeakMap<object, Set<ServerResponse>>();
 
   private constructor(deployment: MonitorTarget, options: CallOptions) {
     const { canChange, injectFault, excludedFaults } = options;
@@ -46,10 +48,16 @@ export class Dashboard {
     this.#server = builtin("node:http").createServer(
       { headersTimeout: READ_TIMEOUT_MS },
       (request, response) => {
+        if (!this.#admit(request, response)) return;
         for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value);
         this.#route(request, response).catch((error: unknown) => sendError(response, error));
       },
     );
+    // The runtime's own 417 would keep the connection of a client that has no token and does not read.
+    this.#server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {
+      if (this.#admit(request, response))
+        sendError(response, new HttpError(417, "the Expect header is not supported"));
+    });
     this.#server.maxConnections = MAX_CONNECTIONS;
   }
 
@@ -81,6 +89,18 @@ export class Dashboard {
     this.#calls.stop();
     await this.#actions.stop();
     await Promise.all([this.#monitor.stop(), closed]);
+  }
+
+  /** Closes a connection that sends too many requests ahead, because the runtime starts them all at once. */
+  #admit({ socket }: IncomingMessage, response: ServerResponse): boolean {
+    const pending = this.#pending.get(socket) ?? new Set();
+    if (pending.size >= MAX_PENDING_REQUESTS) {
+      socket.destroy();
+      return false;
+    }
+    this.#pending.set(socket, pending.add(response));
+    response.once("finish", () => pending.delete(response));
+    return true;
   }
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -28,6 +28,8 @@ const PING = encodeRequest(["PING"]);
 export class StatsServer {
   #listeners: readonly Listener[] = [];
   readonly #connections = new ConnectionLimit();
+  /** Concurrent requests share one check. Otherwise any peer could fill the queue of a silent shard with PINGs. */
+  #check: Promise<Record<string, boolean>> | undefined;
 
   /** @param workerCounters returns the pool's counters from the other worker processes */
   constructor(
@@ -66,19 +68,22 @@ export class StatsServer {
 
   /** Healthy means that any shard replies to PING. Otherwise another proxy may have better connectivity. */
   async #sendHealth(connection: Connection, request: HttpRequest): Promise<void> {
-    const { shards } = this.pool.set;
-    const reachable = await Promise.all(
-      shards.map((shard) => Promise.race([this.#ping(shard), pause(PING_TIMEOUT_MS)])),
-    );
-    const isHealthy = reachable.includes(true);
-    const health = {
-      status: isHealthy ? "ok" : "no shard is reached",
-      shards: Object.fromEntries(shards.map(({ name }, i) => [name, reachable[i] === true])),
-    };
+    const shards = await (this.#check ??= this.#pingAll().finally(() => (this.#check = undefined)));
+    const isHealthy = Object.values(shards).includes(true);
+    const health = { status: isHealthy ? "ok" : "no shard is reached", shards };
     sendAndClose(
       connection,
       formatHttpResponse(request, isHealthy ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
     );
+  }
+
+  /** Resolves to whether each shard has replied, by its name. */
+  async #pingAll(): Promise<Record<string, boolean>> {
+    const { shards } = this.pool.set;
+    const reachable = await Promise.all(
+      shards.map((shard) => Promise.race([this.#ping(shard), pause(PING_TIMEOUT_MS)])),
+    );
+    return Object.fromEntries(shards.map(({ name }, i) => [name, reachable[i] === true]));
   }
 
   async #ping(shard: ProxyShard): Promise<boolean> {

@@ -4,6 +4,8 @@
 import type { IncomingMessage, OutgoingHttpHeaders, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { processMs } from "../../io/clock.ts";
+import { type BudgetClient, chargeLoginBudget } from "../../io/transport/login-budget.ts";
+import { LOGIN_STALL_MS } from "../../io/transport/login-guard.ts";
 import { HttpError } from "../http-error.ts";
 import { collectBody } from "../messages.ts";
 import { errorResponse, type Response } from "./formats.ts";
@@ -14,8 +16,12 @@ const IDLE_TIMEOUT_MS = 120_000;
 const KEEP_ALIVE = "timeout=60";
 /** Limit on the requests that a client sends ahead, while an earlier request runs. */
 const MAX_WAITING_REQUESTS = 128;
+/** Memory of a request and its response, beyond their text. */
+const EXCHANGE_BYTES = 1024;
 
 export interface RequestHandler {
+  /** True until the client has presented a valid token. */
+  readonly isAnonymous: boolean;
   /** Resolves to undefined if the response is a stream. Rejects with an HttpError to refuse the request. */
   onRequest(request: IncomingMessage): Promise<Response | undefined>;
   onClosed(): void;
@@ -28,7 +34,7 @@ interface Exchange {
   readonly awaitsContinue: boolean;
 }
 
-export class HttpConnection {
+export class HttpConnection implements BudgetClient {
   /** More headers for the response to the current request. */
   extraHeaders: OutgoingHttpHeaders | undefined;
   isClosed = false;
@@ -51,8 +57,21 @@ export class HttpConnection {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
+    chargeLoginBudget(this, 0);
     this.socket.destroy();
     this.handler.onClosed();
+  }
+
+  onOverBudget(): void {
+    this.close();
+  }
+
+  #chargeWaitingRequests(): void {
+    const charged = this.handler.isAnonymous && !this.isClosed ? this.#exchanges : [];
+    chargeLoginBudget(
+      this,
+      charged.reduce((sum, { request }) => sum + sizeOf(request), 0),
+    );
   }
 
   receive(exchange: Exchange): void {
@@ -60,6 +79,7 @@ export class HttpConnection {
     const count = this.#exchanges.push(exchange);
     if (count === 1) this.#serve(exchange);
     else if (count > MAX_WAITING_REQUESTS) this.close();
+    this.#chargeWaitingRequests();
   }
 
   /** Resolves to the body of the current request, as a byte string. Rejects with an HttpError. */
@@ -115,8 +135,10 @@ export class HttpConnection {
 
   readonly #serveNext = (): void => {
     this.#exchanges.shift();
+    if (this.handler.isAnonymous) this.#deadlineAtMs = processMs() + IDLE_TIMEOUT_MS;
     const next = this.#exchanges[0];
     if (next !== undefined && !this.isClosed) this.#serve(next);
+    this.#chargeWaitingRequests();
   };
 
   #respond(response: ServerResponse, { status, headers, body }: Response): void {
@@ -148,9 +170,12 @@ export class HttpConnection {
   }
 
   #end(response: ServerResponse, body: string): void {
-    this.#deadlineAtMs = processMs() + IDLE_TIMEOUT_MS;
+    this.#deadlineAtMs = processMs() + (this.handler.isAnonymous ? LOGIN_STALL_MS : IDLE_TIMEOUT_MS);
     response.end(body, "latin1");
   }
 }
+
+const sizeOf = ({ url = "", rawHeaders }: IncomingMessage): number =>
+  rawHeaders.reduce((sum, { length }) => sum + length, EXCHANGE_BYTES + url.length);
 
 const timedOut = (): HttpError => new HttpError(408, "ERR the body of the request did not arrive in time");

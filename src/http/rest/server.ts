@@ -148,6 +148,7 @@ function createServer(context: SessionContext): Server {
   return builtin("node:http")
     .createServer(HTTP_OPTIONS, receiver(false))
     .on("checkContinue", receiver(true))
+    .on("checkExpectation", receiver(false)) // the runtime's own 417 would bypass the connection's limits
     .on("connection", (socket: Socket) => {
       const session = new Session(socket, context);
       sessions.set(socket, session);

@@ -53,6 +53,10 @@ export class Session implements RequestHandler {
     this.http = new HttpConnection(socket, context.limits, this);
   }
 
+  get isAnonymous(): boolean {
+    return this.#login === undefined;
+  }
+
   /** Closes the connection if its last request had this login. */
   closeIfUsing(login: Login): void {
     if (this.#login === login) this.http.close();

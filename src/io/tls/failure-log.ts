@@ -1,10 +1,8 @@
 // Logs failed handshakes at a limited rate, because any peer can cause them.
 import { monotonicMs } from "../clock.ts";
 import { formatAddress } from "../serving/addresses.ts";
+import { RareWarnings } from "../serving/rare-warnings.ts";
 import type { HandshakeFailure } from "./acceptor.ts";
-import type { TlsFailureKind } from "./errors.ts";
-
-const INTERVAL_MS = 10_000;
 
 /**
  * Returns a `failed` callback for TLS listeners. It logs each kind of failure at most once in 10 seconds, so a
@@ -14,18 +12,10 @@ export function handshakeFailureLogger(
   write: (level: "verbose" | "warning", text: string) => void,
   nowMs = monotonicMs,
 ): (failure: HandshakeFailure) => void {
-  const recent = new Map<TlsFailureKind, { readonly loggedAtMs: number; skipped: number }>();
+  const warnings = new RareWarnings(nowMs);
   return ({ kind, reason, remoteAddress, remotePort }) => {
-    const last = recent.get(kind);
-    if (last !== undefined && nowMs() - last.loggedAtMs < INTERVAL_MS) {
-      last.skipped++;
-      return;
-    }
-    recent.set(kind, { loggedAtMs: nowMs(), skipped: 0 });
-    const more = last?.skipped ? ` (${last.skipped} more since the last report)` : "";
-    write(
-      kind === "closed" ? "verbose" : "warning",
-      `TLS handshake with ${formatAddress(remoteAddress, remotePort)} failed: ${reason}${more}`,
-    );
+    const address = formatAddress(remoteAddress, remotePort);
+    const text = warnings.admit(kind, `TLS handshake with ${address} failed: ${reason}`);
+    if (text !== undefined) write(kind === "closed" ? "verbose" : "warning", text);
   };
 }

@@ -12,6 +12,7 @@ import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import type { PolledSocket, SocketReader } from "../poller/polled-socket.ts";
 import { poller } from "../poller/process-poller.ts";
 import { hasHungUp } from "./hang-up.ts";
+import { type ExceededBuffer, GUARDED_CHUNK_BYTES, LoginGuard } from "./login-guard.ts";
 import type { BorrowedInput, RawSocket, SocketEvents, SocketSource, UrlLogin } from "./transport.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "../time/real-time.ts";
 import { NO_RUN, type Outlet, type OutputBuffer } from "../output/gathered-output.ts";
@@ -51,6 +52,9 @@ export const openSockets = {
  */
 export const CHUNK_BYTES = 16_384;
 export const TIME_SLICE_US = 1000;
+
+const PAUSED_BY_HANDLER = 1;
+const PAUSED_BY_GUARD = 2;
 
 /** The address reported for both ends of a Unix socket, as in redis-server. */
 const UNIX_ADDRESS = "/unixsocket";
@@ -104,6 +108,8 @@ export interface ConnectionHandler {
    * to close.
    */
   finished?(): void;
+  /** Called before the connection of a client that has not logged in is closed for its buffers. */
+  exceededLoginLimit?(buffer: ExceededBuffer): void;
   /** Called exactly once, regardless of which side closed the connection. */
   closed(): void;
 }
@@ -155,7 +161,11 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
    */
   #unread: Uint8Array[] = [];
   #isPaused = false;
-  #isInputPaused = false;
+  /** The reasons for which input is not delivered, as PAUSED_BY bits. */
+  #inputPauses = 0;
+  /** Defined while `needsLogin` is set. */
+  #guard: LoginGuard | undefined;
+  #hasLoggedIn = false;
   #finishing = false;
   /** True once `finish` was called and `output` has released all data for this connection. */
   #hasWrittenAll = false;
@@ -229,6 +239,12 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     return this.#queue.byteCount;
   }
 
+  /** Input that waits for its time slice, or for the client to read. */
+  get backlogBytes(): number {
+    if ((this.#inputPauses & PAUSED_BY_HANDLER) !== 0) return 0;
+    return this.#unread.reduce((sum, { length }) => sum + length, 0);
+  }
+
   /** Number of blocks in the output queue. */
   get queuedBlocks(): number {
     return this.#queue.segmentCount;
@@ -252,6 +268,44 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     else if (this.#unread.length > 0) this.#deliverLater();
   }
 
+  /** While this is true, the limits of login-guard.ts apply. */
+  set needsLogin(needsLogin: boolean) {
+    if (!needsLogin) {
+      this.#hasLoggedIn = true;
+      this.#endGuard();
+    } else if (!this.#closed) this.#guard ??= this.#createGuard();
+  }
+
+  /** The memory that the handler has for this client's input. It counts only while `needsLogin` is set. */
+  set inputBytes(byteCount: number) {
+    if (this.#guard === undefined) return;
+    this.#guard.inputBytes = byteCount;
+    this.#guard.update();
+  }
+
+  #createGuard(): LoginGuard {
+    return new LoginGuard(
+      this,
+      {
+        run: (work) => handle(this, work, undefined),
+        throttle: (isOn) => (isOn ? this.pauseInput(PAUSED_BY_GUARD) : this.resumeInput(PAUSED_BY_GUARD)),
+        write: () => this.onDrain(),
+        close: (buffer) => {
+          this.#handler?.exceededLoginLimit?.(buffer);
+          this.close();
+          this.socket.terminate(); // the runtime would keep the socket while it has unsent output
+        },
+      },
+      !this.#hasLoggedIn,
+    );
+  }
+
+  #endGuard(): void {
+    const guard = this.#guard;
+    this.#guard = undefined;
+    guard?.end();
+  }
+
   /**
    * Sends the bytes in [from, to), at the latest at the end of this event-loop iteration. The caller may
    * reuse them after the call.
@@ -259,6 +313,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   send(bytes: Uint8Array, from = 0, to = bytes.length): void {
     if (this.#closed || this.#finishing || from === to) return;
     if (!this.output.take(this, bytes, from, to)) this.write(bytes, from, to);
+    else this.#guard?.update();
   }
 
   /** Writes after any queued bytes, bypassing `output`. Called by the output buffer when it flushes. */
@@ -267,6 +322,11 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   }
 
   writeNow(bytes: Uint8Array, from: number, to: number): void {
+    this.#writeOrQueue(bytes, from, to);
+    this.#guard?.update();
+  }
+
+  #writeOrQueue(bytes: Uint8Array, from: number, to: number): void {
     if (this.#closed) return;
     let written = 0;
     if (this.queuedBytes === 0 && !this.isPartitioned) {
@@ -393,7 +453,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   }
 
   static #read(connection: Connection, source: SocketSource): void {
-    if (connection.#handler?.readable?.(source) === true) return;
+    if (connection.#guard === undefined && connection.#handler?.readable?.(source) === true) return;
     const chunk = source.read();
     if (chunk.length > 0) connection.#receive(chunk);
   }
@@ -414,6 +474,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
 
   /** True if new input would go straight to the handler. */
   get #isReceiving(): boolean {
+    if (this.#guard !== undefined) return false;
     return !this.#closed && !this.#finishing && !this.#isInputPaused && this.#unread.length === 0;
   }
 
@@ -422,7 +483,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     if (
       handler !== undefined &&
       this.#unread.length === 0 &&
-      chunk.length <= CHUNK_BYTES &&
+      chunk.length <= (this.#guard === undefined ? CHUNK_BYTES : GUARDED_CHUNK_BYTES) &&
       !this.#isInputPaused
     )
       return handler.received(chunk);
@@ -435,7 +496,8 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     const endUs = monotonicUs() + TIME_SLICE_US;
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
       if (this.#isInputPaused) return;
-      const maxBytes = this.#handler?.chunkBytes ?? CHUNK_BYTES;
+      const maxBytes =
+        this.#guard === undefined ? (this.#handler?.chunkBytes ?? CHUNK_BYTES) : GUARDED_CHUNK_BYTES;
       if (chunk.length > maxBytes) this.#unread[0] = chunk.subarray(maxBytes);
       else this.#unread.shift();
       this.#handler?.received(chunk.subarray(0, maxBytes));
@@ -455,14 +517,19 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
    * Stops delivering input until `resumeInput`. Data from the peer, including its EOF, stays in the kernel's
    * buffer.
    */
-  pauseInput(): void {
-    this.#isInputPaused = true;
+  pauseInput(reason = PAUSED_BY_HANDLER): void {
+    this.#inputPauses |= reason;
     this.#pause();
   }
 
-  resumeInput(): void {
-    if (!this.#isInputPaused) return;
-    this.#isInputPaused = false;
+  get #isInputPaused(): boolean {
+    return this.#inputPauses !== 0;
+  }
+
+  resumeInput(reason = PAUSED_BY_HANDLER): void {
+    if ((this.#inputPauses & reason) === 0) return;
+    this.#inputPauses &= ~reason;
+    if (this.#isInputPaused || this.#closed) return;
     if (this.#unread.length > 0) this.#deliverLater();
     else this.#resume();
   }
@@ -492,6 +559,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     const before = queue.byteCount;
     if (before === 0 || connection.isPartitioned) return;
     const hasRoom = queue.write(maxBytes);
+    if (queue.byteCount < before) connection.#guard?.onProgress();
     if (queue.byteCount === 0) return connection.#onQueueEmpty();
     if (hasRoom) writeBatch.scheduler.add(connection);
     if (connection.#finishing && queue.byteCount < before) connection.#closeAfter(STALL_MS);
@@ -528,6 +596,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     poller?.release(this);
     openSockets.count--;
     lingering.delete(this);
+    this.#endGuard();
     this.#deadline?.cancel();
     this.#unread = [];
     this.unsentBytes = this.queuedBytes;

@@ -18,4 +18,5 @@ export type ClientSocket = Pick<
   | "finish"
   | "close"
   | "abort"
->;
+> &
+  Partial<Pick<Connection, "needsLogin" | "inputBytes">>;

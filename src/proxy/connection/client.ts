@@ -9,7 +9,9 @@ import type { Args } from "../../engine/args.ts";
 import { after, soon, steadyMs, type Timer } from "../../io/clock.ts";
 import { formatClientAddress, formatServerAddress } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { RareWarnings } from "../../io/serving/rare-warnings.ts";
 import type { ConnectionHandler } from "../../io/sockets.ts";
+import { type ExceededBuffer, LOGIN_LIMIT_REASONS } from "../../io/transport/login-guard.ts";
 import { abortedBy, NO_AUTH, ReplyError, subscribedModeError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { PoolSettings } from "../config/settings.ts";
@@ -32,6 +34,8 @@ import type { QueuedTransaction } from "./transaction.ts";
 const ENTRY_BYTES = 64;
 /** After a disconnection, the requests that the client has sent have this long to run. */
 const LINGER_MS = 10_000;
+/** For the clients that have not logged in. */
+const warnings = new RareWarnings();
 
 /** The pool, as its clients see it. */
 export interface ClientPool {
@@ -114,6 +118,7 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
 
   set isAuthenticated(value: boolean) {
     this.loop.decoder.trusted = value;
+    this.connection.needsLogin = !value;
   }
 
   get kind(): ClientKind {
@@ -144,6 +149,11 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
       return this.disconnect("its requests and subscriptions exceed client_input_limit");
     this.lastActiveAtMs = steadyMs();
     this.loop.receive(chunk);
+    if (!this.isAuthenticated) this.connection.inputBytes = this.inputBytes + this.name.length;
+  }
+
+  exceededLoginLimit(buffer: ExceededBuffer): void {
+    this.disconnect(LOGIN_LIMIT_REASONS[buffer]);
   }
 
   get inputBytes(): number {
@@ -303,7 +313,9 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
   /** Like `close`, but first sends the replies so far and logs the reason. */
   disconnect(reason: string): void {
     if (this.isDisconnected) return;
-    this.pool.log.warn(`Closing client ${this.id} at ${this.address}: ${reason}`);
+    const text = `Closing client ${this.id} at ${this.address}: ${reason}`;
+    const admitted = this.isAuthenticated ? text : warnings.admit(reason, text);
+    if (admitted !== undefined) this.pool.log.warn(admitted);
     this.#outbox.flush();
     this.close();
   }

@@ -146,6 +146,7 @@ export abstract class ClientSession {
     const isAuthenticated = this.#hasLoggedIn || !this.accounts.users.requiresAuthentication;
     this.setGate(NEEDS_AUTH, !isAuthenticated);
     this.decoder.trusted = isAuthenticated;
+    this.connection.needsLogin = !isAuthenticated;
   }
 
   setGate(gate: number, isClosed: boolean): void {

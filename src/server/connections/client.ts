@@ -4,8 +4,8 @@ import type { Client, ClientBuffers, ClientTraffic } from "../../commands/contex
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import type { Log } from "../../io/serving/log.ts";
 import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
+import type { ExceededBuffer } from "../../io/transport/login-guard.ts";
 import type { SocketSource } from "../../io/transport/transport.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import type { Slice } from "../../resp/reply.ts";
@@ -27,7 +27,6 @@ import { encodeInlineRequest } from "./request-queue.ts";
 
 export interface ClientHost extends Accounts {
   readonly requests: RequestArena;
-  readonly log: Log;
   readonly monitors: Set<ClientConnection>;
   /** Runs the complete requests of a chunk. */
   readonly dispatcher: {
@@ -41,6 +40,8 @@ export interface ClientHost extends Accounts {
   beforeRepliesSent(client: ClientConnection, byteCount: number): void;
   onRepliesSent(client: ClientConnection, byteCount: number): void;
   closeOverInputLimit(client: ClientConnection): void;
+  closeOverLoginLimit(client: ClientConnection, buffer: ExceededBuffer): void;
+  logClose(client: ClientConnection, reason: string): void;
   readonly clientFinishing: { emit(client: ClientConnection): void };
   detach(client: ClientConnection): void;
   remove(client: ClientConnection): void;
@@ -54,7 +55,7 @@ export function connectionOf(client: Client): ClientConnection {
 
 /** Process memory per idle connection, mostly JavaScript objects. */
 const CONNECTION_BYTES = 2048;
-/** Beyond this, the input of a deferred client stays in the socket, where it counts towards no limit. */
+/** Beyond this, the input of a deferred or unauthenticated client stays in the socket, where it counts towards no limit. */
 const MAX_DEFERRED_BYTES = 65_536;
 const CRLF = Uint8Array.of(13, 10);
 
@@ -96,6 +97,7 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   isPostponedByNode = false;
   /** The peer has closed or half-closed while its request had to outlive it. */
   #hasPeerLeft = false;
+  #hasPausedInput = false;
   /** Input that waits while the client is suspended. A postponed request comes first. */
   readonly #bufferedInput = new BufferedChunks();
 
@@ -166,12 +168,21 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   /** Closes immediately and logs the reason. */
   close(reason: string): void {
     this.finish();
-    this.host.log.warn(`Closing client ${this.address}: ${reason}`);
+    this.host.logClose(this, reason);
     this.connection.close();
   }
 
   closeOverInputLimit(): void {
     this.host.closeOverInputLimit(this);
+  }
+
+  exceededLoginLimit(buffer: ExceededBuffer): void {
+    this.host.closeOverLoginLimit(this, buffer);
+  }
+
+  /** Called when an unauthenticated client has sent input. */
+  chargeInput(): void {
+    this.connection.inputBytes = this.input.capacityBytes + this.name.length;
   }
 
   /** Closes after the replies of the current batch are sent. No more input runs. */
@@ -359,7 +370,6 @@ export class ClientConnection extends ClientSession implements Client, Connectio
     const { connection } = this;
     this.setGate(NEEDS_PEER, connection.probeEof());
     this.resume();
-    if (this.state !== DEFERRED && !this.isFinishing) connection.resumeInput();
     if (!this.#hasPeerLeft) return;
     if (connection.isClosed) this.closed();
     else this.ended();
@@ -416,17 +426,27 @@ export class ClientConnection extends ClientSession implements Client, Connectio
   #runBufferedInput(): void {
     while (this.state === READY) {
       const chunk = this.#bufferedInput.take();
-      if (chunk === undefined) return;
+      if (chunk === undefined) break;
       this.host.dispatcher.receive(this, chunk);
     }
+    if (!this.#hasPausedInput || this.#mustPauseInput || this.isFinishing) return;
+    this.#hasPausedInput = false;
+    this.connection.resumeInput();
+  }
+
+  get #mustPauseInput(): boolean {
+    return (
+      this.#bufferedInput.byteCount > MAX_DEFERRED_BYTES && (this.state === DEFERRED || !this.authenticated)
+    );
   }
 
   /** Takes input for a client that is not ready. */
   bufferChunk(chunk: Uint8Array): void {
     if (this.isFinishing) return;
     this.#bufferedInput.add(chunk);
-    const { byteCount } = this.#bufferedInput;
-    if (byteCount > this.inputLimit) this.closeOverInputLimit();
-    else if (byteCount > MAX_DEFERRED_BYTES && this.state === DEFERRED) this.connection.pauseInput();
+    if (this.#bufferedInput.byteCount > this.inputLimit) return this.closeOverInputLimit();
+    if (!this.#mustPauseInput) return;
+    this.#hasPausedInput = true;
+    this.connection.pauseInput();
   }
 }

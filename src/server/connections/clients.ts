@@ -6,6 +6,8 @@ import { steadyMs } from "../../io/clock.ts";
 import { TransientMap } from "../../io/memory/transient-map.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import type { Log } from "../../io/serving/log.ts";
+import { RareWarnings } from "../../io/serving/rare-warnings.ts";
+import { type ExceededBuffer, LOGIN_LIMIT_REASONS } from "../../io/transport/login-guard.ts";
 import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { TOO_MANY_CLIENTS } from "../../resp/errors.ts";
@@ -56,19 +58,18 @@ export class Clients implements ClientHost {
   peakResetMs: number | undefined;
   readonly monitors = new Set<ClientConnection>();
   readonly requests: RequestArena;
-  readonly log: Log;
   readonly users: Users;
   readonly outputLimits: OutputLimits;
   readonly eviction: ClientEviction;
   readonly totals: ClientTotals = new ClientTotals(this);
   readonly #all = TransientMap.byNumber<ClientConnection>();
+  readonly #warnings = new RareWarnings();
   #lastId = 0;
   #peakResetAtMs = 0;
 
   constructor(private readonly parts: ClientsParts) {
     const { config } = parts;
     this.requests = parts.requests;
-    this.log = parts.log;
     this.users = parts.users;
     this.outputLimits = new OutputLimits(config, parts.stats);
     this.eviction = new ClientEviction(config, parts.stats);
@@ -174,6 +175,17 @@ export class Clients implements ClientHost {
   closeOverInputLimit(client: ClientConnection): void {
     if (!client.connection.isClosed) this.parts.stats.totals.inputLimitDisconnections++;
     client.close("reached max query buffer length (client-query-buffer-limit)");
+  }
+
+  closeOverLoginLimit(client: ClientConnection, buffer: ExceededBuffer): void {
+    this.parts.stats.totals[buffer === "input" ? "inputLimitDisconnections" : "outputLimitDisconnections"]++;
+    client.close(LOGIN_LIMIT_REASONS[buffer]);
+  }
+
+  logClose(client: ClientConnection, reason: string): void {
+    const text = `Closing client ${client.address}: ${reason}`;
+    const admitted = client.authenticated ? text : this.#warnings.admit(reason, text);
+    if (admitted !== undefined) this.parts.log.warn(admitted);
   }
 
   onRepliesSent(client: ClientConnection, byteCount: number): void {

@@ -90,6 +90,7 @@ export class Dispatcher implements GroupListener {
     stats.totals.reads++;
     stats.totals.inputBytes += length;
     if (!client.input.isSpilled || this.#loadSpilled(client)) this.run(client);
+    if (!client.authenticated) client.chargeInput();
   }
 
   /** Moves input into the engine's memory once the decoder can continue. Returns true if the input can run. */
