@@ -157,7 +157,7 @@ async function examine(
   const commands = sentinelRole?.sentinelTable(noSentinel) ?? commandTable;
   renameCommands(commands, config.renames, refuse);
   configuredUsers(config, commands, refuse, (text) => findings.warnings.push(text));
-  sentinelRole?.readState(config, refuse);
+  findings.warnings.push(...(sentinelRole?.passwordWarnings(sentinelRole.readState(config, refuse)) ?? []));
   findings.warnings.push(...config.lineWarnings, ...(loadTlsContext(config)?.warnings ?? []));
 }
 

@@ -32,6 +32,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "max-new-connections-per-cycle": "connections are accepted as they arrive",
   "max-new-tls-connections-per-cycle": "the runtime accepts the connections",
   requirepass: "password of the default user",
+  "sentinel-signed-hellos": "on a sentinel, ignore hellos that do not prove the password of the sentinels",
   "proto-max-bulk-len":
     "maximum size of an argument, and of a string built by `APPEND`, `SETRANGE`, `SETBIT` or `BITFIELD`",
   "client-query-buffer-limit": "maximum size of a client's unprocessed input",

@@ -123,6 +123,8 @@ const network = {
   "protected-mode": yes(),
   maxclients: count(10000, 1, 4294967295),
   requirepass: row(anyBytes(), ""),
+  /** slotmesh only. */
+  "sentinel-signed-hellos": no(START),
   "proto-max-bulk-len": row(memory({ min: 1048576 }), "512mb"),
   "client-query-buffer-limit": row(memory({ min: 1048576 }), "1gb"),
   "client-output-buffer-limit": row(

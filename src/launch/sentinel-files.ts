@@ -23,11 +23,13 @@ const FAILOVER_TIMEOUT_MS = 10_000;
 /**
  * Returns the text of a sentinel's configuration file.
  * @param sentinels the number of sentinels; the quorum is a majority of them
+ * @param others the files of the group's existing sentinels. One that signs would ignore those that do not.
  */
 export function sentinelFile(
   masters: readonly MonitoredMaster[],
   sentinels: number,
   downAfterMs: number,
+  others: readonly string[] = [],
 ): string {
   const lines = masters.flatMap(({ name, host, port, login }) => [
     `monitor ${name} ${host} ${port} ${majorityOf(sentinels)}`,
@@ -36,7 +38,10 @@ export function sentinelFile(
     `down-after-milliseconds ${name} ${downAfterMs}`,
     `failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
   ]);
-  return lines.map((line) => `sentinel ${line}\n`).join("");
+  const signs =
+    masters.some(({ login }) => login.password !== "") &&
+    others.every((text) => /^sentinel-signed-hellos\s+yes/im.test(fileText(text)));
+  return (signs ? "sentinel-signed-hellos yes\n" : "") + lines.map((line) => `sentinel ${line}\n`).join("");
 }
 
 export const majorityOf = (sentinels: number): number => Math.floor(sentinels / 2) + 1;

@@ -9,6 +9,7 @@ import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
 import { type PendingReply, isConnected, type InstanceLink } from "./link.ts";
+import { signingPassword } from "./signed-hellos.ts";
 import type { StepContext } from "./step-context.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";
@@ -195,8 +196,12 @@ export function sendHello(step: StepContext, instance: Instance): void {
     state.announcedHost(address),
     address.port,
     master.configEpoch,
-  ];
-  sendCommand(step, instance, ["PUBLISH", HELLO_CHANNEL, hello.join()], { type: "hello", instance });
+  ].join();
+  const password = signingPassword(state, master);
+  const signed = password === "" ? undefined : state.signedHellos?.sign(password, hello);
+  // The signed hello comes first, so that its receivers do not warn about the plain one.
+  for (const message of signed === undefined ? [hello] : [signed, hello])
+    sendCommand(step, instance, ["PUBLISH", HELLO_CHANNEL, message], { type: "hello", instance });
   instance.helloSentAtMs = nowMs;
 }
 

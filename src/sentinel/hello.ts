@@ -1,11 +1,12 @@
 // Processes hello messages, through which the sentinels of a master discover each other and learn about
 // failovers. When two sentinels disagree about the master's address, the higher configuration epoch wins.
-import type { Address, Master, Peer } from "./instance.ts";
+import { type Address, formatHostPort, type Master, type Peer } from "./instance.ts";
 import { disconnect } from "./connections.ts";
 import { parseEpoch, raiseEpoch } from "./election.ts";
 import { switchMaster, queueReconfigScript } from "./failover.ts";
 import { addPeer, beginConfigEpoch, removePeer } from "./masters.ts";
 import { currentAddress } from "./phase.ts";
+import { type HelloRefusal, signingPassword, withoutSignature } from "./signed-hellos.ts";
 import { parseAddress, type SentinelState } from "./state.ts";
 import type { StepContext } from "./step-context.ts";
 
@@ -15,6 +16,13 @@ const ID = /^[0-9a-f]{40}$/i;
  * Maximum number of known sentinels per master. Any client can publish hellos, so the list must be bounded.
  */
 const MAX_SENTINELS = 128;
+/** Any client can publish hellos, so it must not be able to fill the log. */
+const WARNING_INTERVAL_MS = 60_000;
+const REFUSALS: Readonly<Record<Exclude<HelloRefusal, "duplicate">, string>> = {
+  unsigned: "it is not signed. All sentinels need 'sentinel-signed-hellos yes' and the same password",
+  signature: "its signature is wrong. All sentinels need the same sentinel-pass, requirepass or auth-pass",
+  clock: "it is a replay, or the sender's clock differs by more than a minute",
+};
 
 interface Hello {
   readonly id: string;
@@ -30,7 +38,7 @@ interface Hello {
  * sentinel.
  */
 function readHello(state: SentinelState, text: string): Hello | undefined {
-  const fields = text.split(",");
+  const fields = text.split(",", FIELDS + 1);
   const [host = "", port = "", id = "", epochText = "", name = "", ...rest] = fields;
   const [masterHost = "", masterPort = "", configEpochText = ""] = rest;
   const master = state.masters.get(name);
@@ -46,12 +54,13 @@ function readHello(state: SentinelState, text: string): Hello | undefined {
 
 /**
  * Handles a hello message.
- * @param text `ip,port,id,current-epoch,master-name,master-host,master-port,master-config-epoch`
+ * @param text `ip,port,id,current-epoch,master-name,master-host,master-port,master-config-epoch`, which may
+ * be signed (signed-hellos.ts)
  */
 export function handleHello(step: StepContext, text: string): void {
   const { state, nowMs } = step;
-  const hello = readHello(state, text);
-  if (hello === undefined) return;
+  const hello = readHello(state, state.signedHellos === undefined ? text : withoutSignature(text));
+  if (hello === undefined || !admitHello(step, hello, text)) return;
   const { id, address, epoch, master, masterAddress: current, configEpoch } = hello;
   if (!master.sentinels.has(id) && master.sentinels.size >= MAX_SENTINELS) return;
   const peer = addOrUpdatePeer(step, master, id, address);
@@ -72,6 +81,29 @@ export function handleHello(step: StepContext, text: string): void {
       queueReconfigScript(step, master, "observer", before, current);
     }
   }
+}
+
+/** Applies `sentinel-signed-hellos`. Returns false if the hello must be ignored. */
+function admitHello(step: StepContext, { id, address, master }: Hello, text: string): boolean {
+  const { state, nowMs } = step;
+  const password = signingPassword(state, master);
+  if (state.signedHellos === undefined || password === "") return true;
+  const known = master.sentinels.get(id);
+  const isKnown = known !== undefined && state.isSame(known.address, address);
+  const refusal = state.signedHellos.check(password, text, `${id},${master.name}`, isKnown);
+  if (refusal === undefined) return true;
+  if (
+    refusal !== "duplicate" &&
+    nowMs - (state.helloWarnedAtMs.get(refusal) ?? -Infinity) >= WARNING_INTERVAL_MS
+  ) {
+    state.helloWarnedAtMs.set(refusal, nowMs);
+    const sender = formatHostPort(address.host, address.port);
+    step.log(
+      "warning",
+      `Ignoring a hello about ${master.name} in the name of ${sender}: ${REFUSALS[refusal]}`,
+    );
+  }
+  return false;
 }
 
 /**

@@ -4,6 +4,7 @@ import { isIpAddress } from "../cluster/ip-address.ts";
 import type { Address, Instance, Master } from "./instance.ts";
 import type { ChannelId, InstanceLink } from "./link.ts";
 import type { ScriptQueue } from "./scripts.ts";
+import type { SignedHellos } from "./signed-hellos.ts";
 import { parseInteger } from "./number.ts";
 import { DEFAULT_TIMINGS, type Timings } from "./timings.ts";
 
@@ -75,6 +76,8 @@ export class SentinelState {
    * send its vote to other sentinels.
    */
   isSaved = true;
+  /** The time of the last warning about an ignored hello, by its reason. */
+  readonly helloWarnedAtMs = new Map<string, number>();
   /** The last resolved IP address of each hostname. */
   readonly #addresses = new Map<string, string>();
   #maxAddresses = MAX_UNUSED_ADDRESSES;
@@ -83,6 +86,8 @@ export class SentinelState {
     readonly id: string,
     readonly environment: Environment,
     readonly scripts: ScriptQueue,
+    /** Defined with `sentinel-signed-hellos yes`. */
+    readonly signedHellos?: SignedHellos,
   ) {}
 
   /** Returns the IP address of a host, or an empty string if the hostname has not been resolved. */

@@ -48,7 +48,8 @@ export class SentinelFormation implements Formation {
     const { ports, sentinelPorts, file, host, masters } = this.plan;
     const dirs = makeNodeDirectories(dir, ports.length);
     const sentinelFiles = sentinelPorts.map((_, i) => `${dir}/sentinel-${i + 1}/sentinel.conf`);
-    const saved = savedMasters(sentinelFiles.filter(exists).map(readByteText));
+    const existing = sentinelFiles.filter(exists).map(readByteText);
+    const saved = savedMasters(existing);
     const servers = ports.map((port, i): Member => {
       const own = dirs[i]!;
       const configuration = makeNodeConfiguration(own, file);
@@ -66,7 +67,7 @@ export class SentinelFormation implements Formation {
     const sentinels = sentinelFiles.map((path, i) => {
       makeDirectory(directoryOf(path));
       if (!exists(path))
-        replaceFile(path, bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS)));
+        replaceFile(path, bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS, existing)));
       return factory.sentinel(sentinelPorts[i]!, directoryOf(path), path);
     });
     return [...servers, ...sentinels];

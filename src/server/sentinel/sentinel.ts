@@ -15,6 +15,7 @@ import type { SentinelApi } from "../../sentinel/commands/handlers.ts";
 import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
 import { SentinelMachine } from "../../sentinel/machine.ts";
 import { ScriptQueue } from "../../sentinel/scripts.ts";
+import { passwordWarnings, SignedHellos } from "../../sentinel/signed-hellos.ts";
 import { SentinelState } from "../../sentinel/state.ts";
 import type { StepContext } from "../../sentinel/step-context.ts";
 import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
@@ -31,6 +32,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 import type { Log } from "../../io/serving/log.ts";
 import type { NodePubSub } from "../pubsub/pubsub.ts";
 import { Channels } from "./channels.ts";
+import { helloSigner } from "./signer.ts";
 
 /** Limits the concurrent DNS lookups. The state machine requests a skipped lookup again. */
 const MAX_LOOKUPS = 1024;
@@ -81,6 +83,11 @@ export class Sentinel implements SentinelApi {
     if (error !== undefined)
       throw new StartError(`Sentinel config file ${this.#file} is not writable: ${error}`);
     this.parts.log.write("warning", `Sentinel ID is ${this.state.id}`);
+    for (const text of passwordWarnings(this.state)) this.parts.log.warn(toUnicode(text));
+    if ([...this.state.masters.values()].some(({ settings }) => settings.password !== ""))
+      this.parts.log.notice(
+        "This sentinel sends auth-pass to every replica that a master lists: allow REPLCONF and PSYNC only to trusted users.",
+      );
     this.#execute(this.#machine.start(steadyMs()));
     this.#feed({ type: "tick" });
     this.#timer = every(TICK_MS, () => this.#feed({ type: "tick" }));
@@ -220,7 +227,13 @@ export function readState(config: Config, refuse: ConfigErrorHandler = throwConf
     },
     isExecutable: (path: string) => path !== "" && isExecutable(scriptPath(config, path)),
   };
-  const state = new SentinelState(savedId(words) ?? randomHex(20), environment, new ScriptQueue());
+  const signedHellos = config.flag("sentinel-signed-hellos") ? new SignedHellos(helloSigner) : undefined;
+  const state = new SentinelState(
+    savedId(words) ?? randomHex(20),
+    environment,
+    new ScriptQueue(),
+    signedHellos,
+  );
   const inOrder = lines.toSorted((a, b) => readingOrder(a.words.slice(1)) - readingOrder(b.words.slice(1)));
   for (const line of inOrder) {
     const reason = readLine(state, line.words.slice(1), steadyMs());

@@ -1,6 +1,7 @@
 // Tests the two ways to start masters, replicas and sentinels together: `slotmesh cluster --sentinels` and
 // `startSentinels()`.
 import { expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -75,8 +76,11 @@ test("slotmesh cluster --sentinels: a killed master is failed over, and a restar
 }, 180_000);
 
 test("a crashed master is restarted after its replica is promoted, and no key is lost", async () => {
-  const flags = { requirepass: "a secret", "enable-debug-command": "yes" };
+  const flags = { requirepass: "a secret", "enable-debug-command": "yes", dir: tempDir(scope) };
   const { child, port } = await startSet(flags, await freePortRun(5), 2);
+  expect(readFileSync(`${flags.dir}/sentinel-1/sentinel.conf`, "utf8")).toContain(
+    "sentinel-signed-hellos yes",
+  );
   const connect = async (to: number): Promise<Client> => {
     const client = await Client.open(to, { password: "a secret" });
     scope.defer(() => client.close());
@@ -111,6 +115,12 @@ test("startSentinels resolves after discovery is complete, and SIMULATE-FAILURE 
     "2",
     "master",
   ]);
+  await client.must(
+    "PUBLISH",
+    "__sentinel__:hello",
+    `127.0.0.1,0,${"f".repeat(40)},9,mymaster,127.0.0.1,0,9`,
+  );
+  expect(await masterPort(client)).toBe(set.masters[0]!.port); // with a password, only signed hellos count
   await client.ok("SENTINEL", "SIMULATE-FAILURE", "crash-after-election");
   await client.ask("SENTINEL", "FAILOVER", "mymaster").catch(() => {}); // the sentinel may crash before it replies
   await eventually(() => crashed.length === 1, "the sentinel has crashed");

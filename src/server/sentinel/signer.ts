@@ -1,0 +1,17 @@
+// Signs hellos with HMAC-SHA-256.
+import { hmac, isSameSecret } from "../../io/hash.ts";
+import { wallMs } from "../../io/time/real-time.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import type { Signer } from "../../sentinel/signed-hellos.ts";
+
+/** Keeps a signature from being valid in another protocol with the same password. */
+const PURPOSE = "slotmesh sentinel hello\n";
+
+export const helloSigner: Signer = {
+  nowUs: () => Math.floor(wallMs() * 1000),
+  sign: (password, text) =>
+    Array.from(hmac(bytesOf(password), bytesOf(PURPOSE + text)), (byte) =>
+      byte.toString(16).padStart(2, "0"),
+    ).join(""),
+  isSame: (a, b) => isSameSecret(bytesOf(a), bytesOf(b)),
+};

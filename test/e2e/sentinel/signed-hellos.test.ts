@@ -1,0 +1,65 @@
+// Tests `sentinel-signed-hellos` with real processes, against a user who publishes a hello on the master.
+import { expect, test } from "bun:test";
+import { type AddressInfo, createServer } from "node:net";
+import { fileScope, type Scope } from "../../support/cleanup.ts";
+import { eventually } from "../../support/eventually.ts";
+import { MASTER, masterPort, startSentinel, untilWatching } from "../../support/replication/sentinels.ts";
+import { startRedis } from "../../support/servers.ts";
+
+const scope = fileScope();
+
+/** Opens a port that records what it receives. */
+async function recorder(owner: Scope): Promise<{ readonly port: number; text: string }> {
+  const server = createServer((socket) => {
+    owner.defer(() => void socket.destroy());
+    socket.on("data", (chunk) => (recorded.text += chunk.toString())).on("error", () => {});
+  });
+  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+  owner.defer(() => void server.close());
+  const recorded = { port: (server.address() as AddressInfo).port, text: "" };
+  return recorded;
+}
+
+async function startMaster() {
+  const master = await startRedis(scope, {}, { password: "master-secret" });
+  await (
+    await master.connect()
+  ).ok("ACL", "SETUSER", "app", "on", ">app", "~*", "&*", "+@all", "-@dangerous");
+  const user = await master.connect({ username: "app", password: "app" });
+  const trap = await recorder(scope);
+  const hello = `127.0.0.1,${trap.port},${"f".repeat(40)},9,${MASTER},127.0.0.1,${trap.port},9`;
+  const lines = [
+    `sentinel monitor ${MASTER} 127.0.0.1 ${master.port} 2`,
+    `sentinel auth-pass ${MASTER} master-secret`,
+  ];
+  return { master, user, trap, lines, forge: () => user.must("PUBLISH", "__sentinel__:hello", hello) };
+}
+
+test("signing sentinels find each other and ignore a user's hello, and Redis's Sentinel finds them", async () => {
+  const { master, user, trap, lines, forge } = await startMaster();
+  const access = { password: "sentinel-secret" };
+  const sentinels = await Promise.all(
+    [0, 1].map(() => startSentinel(scope, "slotmesh", ["sentinel-signed-hellos yes", ...lines], access)),
+  );
+  await Promise.all(sentinels.map((sentinel) => untilWatching(sentinel, 1, 0)));
+  await forge();
+  for (const sentinel of sentinels) {
+    await sentinel.child.waitForOutput("Ignoring a hello");
+    expect(sentinel.child.output).not.toContain("can make this sentinel send its passwords");
+  }
+  await untilWatching(await startSentinel(scope, "redis", lines, access), 2, 0);
+  for (const sentinel of sentinels) expect(await masterPort(await sentinel.connect())).toBe(master.port);
+  expect(trap.text).toBe("");
+  await expect(user.must("REPLCONF", "listening-port", trap.port)).rejects.toThrow("NOPERM");
+});
+
+test("a sentinel without the option warns, and the manual's ACL rule stops the hello", async () => {
+  const { master, trap, lines, forge } = await startMaster();
+  const sentinel = await startSentinel(scope, "slotmesh", lines);
+  await sentinel.child.waitForOutput("can make this sentinel send its passwords");
+  await sentinel.child.waitForOutput("allow REPLCONF and PSYNC only to trusted users");
+  await untilWatching(sentinel, 0, 0);
+  await eventually(async () => (await forge(), trap.text.includes("master-secret")), "the warning is true");
+  await (await master.connect()).ok("ACL", "SETUSER", "app", "resetchannels", "&app:*");
+  await expect(forge()).rejects.toThrow("NOPERM");
+});
