@@ -9,12 +9,16 @@ export const RDB_VERSION = 10;
 export const RDB_VERSION_SHARED = 11;
 /** Redis 7.4: adds hashes with expiring fields. */
 export const RDB_VERSION_FIELD_EXPIRY = 12;
-/** Redis 8.8: adds pending stream entries without a consumer (XNACK). */
+/** Redis 8.8: adds pending stream entries without a consumer (XNACK). slotmesh writes no newer version. */
 export const RDB_VERSION_NEWEST = 14;
+/** Redis 8.10: adds hash templates. slotmesh only reads this version. */
+export const RDB_VERSION_TEMPLATES = 15;
 /** Valkey 9: adds hashes with expiring fields to version 11. */
 export const RDB_VERSION_VALKEY = 80;
 
 // Opcodes, which can appear in place of a value type.
+/** Redis: the field names that several hashes share. */
+export const RDB_HASH_TEMPLATE = 242;
 /** Redis: data that modules have attached to the next key. */
 export const RDB_KEY_METADATA = 243;
 export const RDB_SLOT_INFO = 244;
@@ -79,6 +83,13 @@ export const RDB_TYPE_STREAM_4 = 26;
 /** Like RDB_TYPE_STREAM_4, plus each group's pending entries without a consumer (Redis 8.8). */
 export const RDB_TYPE_STREAM_5 = 27;
 export const RDB_TYPE_ARRAY = 28;
+// Hashes with a template. src/rdb/hash-templates.ts converts them for the engine.
+export const RDB_TYPE_TEMPLATE_LISTPACK = 29;
+export const RDB_TYPE_TEMPLATE_LISTPACK_REF = 30;
+export const RDB_TYPE_TEMPLATE_ARRAY = 31;
+export const RDB_TYPE_TEMPLATE_ARRAY_REF = 32;
+/** The state of a rate limiter, which only special builds of Redis 8.10 write. */
+export const RDB_TYPE_GCRA = 33;
 
 /**
  * Valkey gives the type bytes above RDB_TYPE_STREAM_3 other meanings than Redis. Such a type has this bit set in

@@ -8,12 +8,13 @@ import {
   RDB_VERSION_FIELD_EXPIRY,
   RDB_VERSION_NEWEST,
   RDB_VERSION_SHARED,
+  RDB_VERSION_TEMPLATES,
   RDB_VERSION_VALKEY,
 } from "./format";
 
 /** Returns true if the footer of a DUMP payload may have this version. */
 export function rdbIsReadable(version: u32): bool {
-  return version <= <u32>RDB_VERSION_NEWEST || version == RDB_VERSION_VALKEY;
+  return version <= <u32>RDB_VERSION_TEMPLATES || version == RDB_VERSION_VALKEY;
 }
 
 /** Returns the RDB_TYPE_ constant for a type byte in a file or payload of the given version. */

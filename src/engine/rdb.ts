@@ -18,7 +18,7 @@ import type { Memory } from "./memory.ts";
 import { Scratch } from "./scratch.ts";
 import { SlotWriter } from "./slot-writer.ts";
 import { SteppedDump } from "./stepped-dump.ts";
-import { SteppedRestore } from "./stepped-restore.ts";
+import { type Conversion, SteppedRestore } from "./stepped-restore.ts";
 
 /** Bytes of a JavaScript buffer that are checksummed per engine call. */
 const SCRATCH = 8192;
@@ -220,8 +220,8 @@ export class Rdb {
    * `payload` must stay valid until the payload has been read.
    * @param expireAtMs 0 for no expiry
    */
-  beginRestore(key: Slice, payload: Slice, expireAtMs: number): SteppedRestore {
-    return new SteppedRestore(this.memory, key, payload, expireAtMs);
+  beginRestore(key: Slice, payload: Slice, expireAtMs: number, conversion?: Conversion): SteppedRestore {
+    return new SteppedRestore(this.memory, key, payload, expireAtMs, conversion);
   }
 
   /**

@@ -22,6 +22,13 @@ const FAST_BUDGET_FACTOR = 4;
 /** A budget larger than any string. */
 const UNLIMITED = 0xffffffff;
 
+/** Decodes a value of a type that the engine does not know. `feed` throws a ReplyError. */
+export interface Conversion {
+  /** The RDB type in which the engine receives the value. */
+  readonly type: number;
+  open(incoming: IncomingValue): Pick<IncomingValue, "feed" | "needed">;
+}
+
 export class SteppedRestore {
   /** True once the payload has been decoded or rejected. Call `take` next. */
   isDone = false;
@@ -35,6 +42,7 @@ export class SteppedRestore {
   #at = HEAD;
   /** True while the value may be a large string. */
   #isText = false;
+  #converter: ReturnType<Conversion["open"]> | undefined;
   #refusal: ReplyError | undefined;
 
   /**
@@ -46,6 +54,7 @@ export class SteppedRestore {
     private readonly key: Slice,
     private readonly payload: Slice,
     readonly expireAtMs: number,
+    private readonly conversion?: Conversion,
   ) {}
 
   /**
@@ -59,6 +68,7 @@ export class SteppedRestore {
       else this.#read(this.#incoming, budgetBytes);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
+      this.#incoming?.abandon();
       this.#refusal = error;
       this.isDone = true;
     }
@@ -104,8 +114,9 @@ export class SteppedRestore {
       this.unsupported = unsupported;
       throw PAYLOAD_DAMAGED;
     });
-    incoming.open(this.key, outcome, this.expireAtMs, true);
+    incoming.open(this.key, this.conversion?.type ?? outcome, this.expireAtMs, true);
     this.#incoming = incoming;
+    this.#converter = this.conversion?.open(incoming);
     this.#isText = outcome === RDB_TYPE_STRING;
   }
 
@@ -120,8 +131,9 @@ export class SteppedRestore {
       return;
     }
     this.#isText = false;
-    const length = Math.min(left, Math.max(budgetBytes, incoming.needed));
-    this.#at += incoming.read({ ptr: payload.ptr + this.#at, length });
+    const length = Math.min(left, Math.max(budgetBytes, (this.#converter ?? incoming).needed));
+    const piece = { ptr: payload.ptr + this.#at, length };
+    this.#at += this.#converter?.feed(this.memory.copy(piece)) ?? incoming.read(piece);
     this.isDone = incoming.needed === 0;
     // Reject an empty collection and a truncated payload. Trailing bytes after the value are ignored.
     if (incoming.isEmpty || (!this.isDone && length === left)) incoming.refuseAsDamaged();

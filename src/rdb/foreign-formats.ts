@@ -1,5 +1,5 @@
 // Recognizes what other programs put in place of an RDB or add to it, so that a message can name the cause.
-import { RDB_VERSION_SHARED } from "../../assembly/rdb/format.ts";
+import { RDB_TYPE_GCRA, RDB_VERSION_SHARED, RDB_VERSION_TEMPLATES } from "../../assembly/rdb/format.ts";
 
 /** KeyDB writes this AUX field after a key, once for each field or member that EXPIREMEMBER has given an expiry. */
 export const KEYDB_EXPIRY_FIELD = "keydb-subexpire-when";
@@ -16,8 +16,13 @@ const FOREIGN_TYPES: ReadonlyMap<number, string> = new Map([
   [64, "a cron job of KeyDB"],
 ]);
 
-/** Names a type that KeyDB or Dragonfly has added to an old RDB version. Redis later reuses some of the numbers. */
+/**
+ * Names a type that KeyDB or Dragonfly has added to an old RDB version, or that only a special build of Redis writes.
+ * Redis later reuses some of the numbers.
+ */
 export function foreignTypeName(type: number, version: number): string | undefined {
+  if (version === RDB_VERSION_TEMPLATES && type === RDB_TYPE_GCRA)
+    return `a GCRA rate limiter (RDB type ${type})`;
   const name = version <= RDB_VERSION_SHARED ? FOREIGN_TYPES.get(type) : undefined;
   return name && `${name} (RDB type ${type})`;
 }

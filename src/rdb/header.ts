@@ -1,5 +1,5 @@
 // The first nine bytes of an RDB file: `REDIS` and a version of four digits, or `VALKEY` and one of three.
-import { RDB_VERSION_NEWEST, RDB_VERSION_VALKEY } from "../../assembly/rdb/format.ts";
+import { RDB_VERSION_TEMPLATES, RDB_VERSION_VALKEY } from "../../assembly/rdb/format.ts";
 import { bytesOf, byteText } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
 import { RdbError, SkippableDataError, UnsupportedDataError } from "./errors.ts";
@@ -26,7 +26,7 @@ export function encodeHeader(version: number): Uint8Array {
 
 /** Returns the newest version of the same dialect that slotmesh knows, or the version itself if it is older. */
 export const knownVersion = (version: number): number =>
-  version >= RDB_VERSION_VALKEY ? RDB_VERSION_VALKEY : Math.min(version, RDB_VERSION_NEWEST);
+  version >= RDB_VERSION_VALKEY ? RDB_VERSION_VALKEY : Math.min(version, RDB_VERSION_TEMPLATES);
 
 /**
  * Returns the RDB version. Throws RdbError.

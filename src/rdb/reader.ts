@@ -16,6 +16,7 @@ import {
   RDB_FREQ,
   RDB_FUNCTION2,
   RDB_FUNCTION_PRE_GA,
+  RDB_HASH_TEMPLATE,
   RDB_IDLE,
   RDB_KEY_METADATA,
   RDB_LENGTH_14,
@@ -59,9 +60,11 @@ import {
   RDB_TYPE_ZSET_2,
   RDB_TYPE_ZSET_LISTPACK,
   RDB_TYPE_ZSET_ZIPLIST,
+  RDB_VERSION_TEMPLATES,
 } from "../../assembly/rdb/format.ts";
 import { RdbError, SkippableDataError, UnsupportedDataError, unsupportedText } from "./errors.ts";
 import { DRAGONFLY_JSON, foreignTypeName } from "./foreign-formats.ts";
+import { HashTemplates, isTemplateType } from "./hash-templates.ts";
 import { knownVersion, parseHeader, RDB_HEADER_BYTES } from "./header.ts";
 import { searchDataParser } from "./indexes/redisearch.ts";
 import { INDEX_FIELD, parseIndex } from "./indexes/stored-index.ts";
@@ -140,6 +143,7 @@ export class RdbReader {
   #frequency: number | undefined;
   /** The value that is being loaded incrementally, if any. */
   #value: RdbValue | undefined;
+  #templates: HashTemplates | undefined;
 
   constructor(
     private readonly sink: RdbSink,
@@ -374,6 +378,10 @@ export class RdbReader {
   /** Handles a type byte that starts neither a string nor a collection. */
   #otherEntry(type: number): void {
     if (type === RDB_SLOT_IMPORT) return this.#slotImport();
+    if (type === RDB_HASH_TEMPLATE && this.version === RDB_VERSION_TEMPLATES) {
+      this.#value = (this.#templates ??= new HashTemplates(this.codec)).define();
+      return;
+    }
     if (!isUnsupportedType(type, this.version)) return this.#unknownEntry(type & 0xff);
     const valueType = type === RDB_KEY_METADATA ? this.#skipKeyMetadata() : type;
     const key = this.#string();
@@ -386,7 +394,17 @@ export class RdbReader {
       const Refusal = valueType === RDB_TYPE_MODULE_PRE_GA ? UnsupportedDataError : SkippableDataError;
       throw new Refusal(`cannot load key ${describeUnsupported(key, type, start)}`);
     }
-    this.#value = this.sink.unsupported(this.#takeKeyInfo(key), valueType, unsupportedName(type, start));
+    const name = unsupportedName(type, start);
+    this.#value = this.#open(key, valueType, (keyInfo, plain) =>
+      this.sink.unsupported!(keyInfo, plain, name),
+    );
+  }
+
+  /** Starts a value. The sink receives a hash with a template as a plain hash. */
+  #open(key: Uint8Array, type: number, start: (keyInfo: RdbKey, type: number) => RdbValue): RdbValue {
+    if (!isTemplateType(type, this.version)) return start(this.#takeKeyInfo(key), type);
+    this.#templates ??= new HashTemplates(this.codec);
+    return this.#templates.open(key.slice(), type, start(this.#takeKeyInfo(key), RDB_TYPE_HASH));
   }
 
   /** The end of an unknown value cannot be found, so the reader cannot skip it. */
@@ -413,10 +431,12 @@ export class RdbReader {
   }
 
   #entry(type: number): void {
-    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && !this.#startsExtendedValue(type))
+    const isPlain = type === RDB_TYPE_STRING || COLLECTIONS.has(type);
+    if (!isPlain && !isTemplateType(type, this.version) && !this.#startsExtendedValue(type))
       return this.#otherEntry(type);
     const key = this.#string();
-    if (type !== RDB_TYPE_STRING) this.#value = this.sink.collection(this.#takeKeyInfo(key), type);
+    if (type !== RDB_TYPE_STRING)
+      this.#value = this.#open(key, type, (keyInfo, plain) => this.sink.collection(keyInfo, plain));
     else this.#value = this.#startLargeString(key);
     if (this.#value !== undefined) return;
     const value = this.#string();

@@ -1,13 +1,22 @@
 // DUMP and RESTORE, which serialize and deserialize a value in Redis's RDB payload format. RESTORE-ASKING is
 // the variant that MIGRATE sends: it is also accepted for a slot that is being imported.
 import { EVENT_DEL, EVENT_RESTORE } from "../../../assembly/abi.ts";
-import { RDB_TYPE_MODULE } from "../../../assembly/rdb/format.ts";
+import {
+  RDB_PAYLOAD_FOOTER,
+  RDB_TYPE_HASH,
+  RDB_TYPE_MODULE,
+  RDB_VERSION_TEMPLATES,
+} from "../../../assembly/rdb/format.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
 import type { IncomingValue } from "../../engine/incoming.ts";
-import type { SteppedRestore } from "../../engine/stepped-restore.ts";
-import { unsupportedText } from "../../rdb/errors.ts";
+import type { Rdb } from "../../engine/rdb.ts";
+import type { Conversion, SteppedRestore } from "../../engine/stepped-restore.ts";
+import { keyText, RdbError, UnsupportedDataError, unsupportedText } from "../../rdb/errors.ts";
+import { foreignTypeName } from "../../rdb/foreign-formats.ts";
+import { HashTemplates, isTemplateType } from "../../rdb/hash-templates.ts";
+import { codecOf } from "../../rdb/keyspace-sink.ts";
 import { payloadVersion } from "../../rdb/payload.ts";
 import { describeUnsupported, isExtendedValue, isUnsupportedType } from "../../rdb/unsupported.ts";
 import {
@@ -53,7 +62,12 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   if (!options.replace && ctx.keys.has(key)) throw BUSY_KEY;
   const reading =
     ctx.server.restores.take() ??
-    ctx.rdb.beginRestore(key, args.at(3), expiryOf(args, options.isAbsolute, ctx.nowMs));
+    ctx.rdb.beginRestore(
+      key,
+      args.at(3),
+      expiryOf(args, options.isAbsolute, ctx.nowMs),
+      conversionOf(ctx.rdb, args),
+    );
   while (!reading.isDone) reading.step(WHOLE);
   const value = takeValue(ctx, args, reading);
   const { expireAtMs } = reading;
@@ -77,6 +91,33 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   ctx.propagate(args.at(0), key, formatExpiry(expireAtMs), ...rest, "ABSTTL");
 }
 
+/** Returns the conversion that the payload of a RESTORE request needs if it is a hash with a template. */
+export function conversionOf(rdb: Rdb, args: Args): Conversion | undefined {
+  const payload = args.view(3);
+  const type = payload[0]!;
+  if (payload.length <= RDB_PAYLOAD_FOOTER || !isTemplateType(type, payloadVersion(payload)))
+    return undefined;
+  const key = args.bytes(1);
+  const open: Conversion["open"] = (incoming) => {
+    const value = new HashTemplates(codecOf(rdb)).open(key, type, incoming);
+    return {
+      get needed(): number {
+        return value.needed;
+      },
+      feed(bytes) {
+        try {
+          return value.feed(bytes);
+        } catch (error) {
+          if (error instanceof UnsupportedDataError)
+            throw new ReplyError(`${UNSUPPORTED_PAYLOAD_PREFIX}${keyText(key)}: ${error.message}`);
+          throw error instanceof RdbError ? PAYLOAD_DAMAGED : error;
+        }
+      },
+    };
+  };
+  return { type: RDB_TYPE_HASH, open };
+}
+
 /** Returns the decoded value. If slotmesh lacks the value's type, the error names the key and the type. */
 function takeValue({ rdb }: Context, args: Args, reading: SteppedRestore): IncomingValue {
   try {
@@ -89,6 +130,9 @@ function takeValue({ rdb }: Context, args: Args, reading: SteppedRestore): Incom
     const version = payloadVersion(payload);
     const type = rdb.typeOfByte(payload[0]!, version);
     const value = payload.subarray(1);
+    const name = version === RDB_VERSION_TEMPLATES ? foreignTypeName(type, version) : undefined;
+    if (name !== undefined)
+      throw new ReplyError(UNSUPPORTED_PAYLOAD_PREFIX + unsupportedText(args.view(1), name));
     if (!isUnsupportedType(type, version) || isExtendedValue(rdb, type, value)) throw error;
     throw new ReplyError(UNSUPPORTED_PAYLOAD_PREFIX + describeUnsupported(args.view(1), type, value));
   }

@@ -7,6 +7,7 @@ import {
   RDB_VERSION,
   RDB_VERSION_FIELD_EXPIRY,
   RDB_VERSION_NEWEST,
+  RDB_VERSION_TEMPLATES,
 } from "../../../assembly/rdb/format.ts";
 import type { Args } from "../../engine/args.ts";
 import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
@@ -26,9 +27,12 @@ const EMPTY_STRING = Uint8Array.of(RDB_TYPE_STRING, 0);
  * @param expireAtMs 0 for no expiry
  */
 export function propagatePortably(ctx: Context, args: Args, expireAtMs: number): boolean {
-  if (payloadVersion(args.view(3)) <= RDB_VERSION) return false;
+  const version = payloadVersion(args.view(3));
+  if (version <= RDB_VERSION) return false;
   const { hasForeignReplica, streamRdbVersion } = ctx.server.replication.master;
-  if (args.length(3) > ALWAYS_CONVERTED_BYTES && !hasForeignReplica) return false;
+  // Replicas of earlier slotmesh releases do not read version 15 either.
+  const mayBeRejected = hasForeignReplica || version === RDB_VERSION_TEMPLATES;
+  if (args.length(3) > ALWAYS_CONVERTED_BYTES && !mayBeRejected) return false;
   const isStream = ctx.keys.type(args.at(1), LOOKUP_NO_TOUCH) === TYPE_STREAM;
   try {
     ctx.propagateEncoded(

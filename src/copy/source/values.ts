@@ -4,6 +4,7 @@ import {
   RDB_PAYLOAD_CHECKSUM,
   RDB_PAYLOAD_FOOTER,
   RDB_TYPE_ARRAY,
+  RDB_TYPE_HASH,
   RDB_TYPE_MODULE,
   RDB_TYPE_STREAM,
   RDB_TYPE_STREAM_4,
@@ -20,6 +21,7 @@ import {
 } from "../../rdb/collected-value.ts";
 import { corruptValue, keyText, RdbError, UnsupportedValueError } from "../../rdb/errors.ts";
 import { foreignTypeName, KEYDB_EXPIRIES_LOST } from "../../rdb/foreign-formats.ts";
+import { HashTemplates, isTemplateType } from "../../rdb/hash-templates.ts";
 import { knownVersion } from "../../rdb/header.ts";
 import { PayloadBuilder, payloadVersion } from "../../rdb/payload.ts";
 import { COLLECTIONS } from "../../rdb/reader.ts";
@@ -212,13 +214,17 @@ export class ValueDecoder extends ValueEngine {
     if (isUnsupportedType(type, version) && !isExtendedValue(this.rdb, type, bytes))
       return sink.unsupported(key, unsupportedName(type, bytes));
     const foreignName = foreignTypeName(type, version);
-    const isKnown = type === RDB_TYPE_STRING || type === RDB_TYPE_MODULE || COLLECTIONS.has(type);
+    const hasTemplate = isTemplateType(type, version);
+    const isKnown =
+      type === RDB_TYPE_STRING || type === RDB_TYPE_MODULE || COLLECTIONS.has(type) || hasTemplate;
     if (foreignName !== undefined || (!isKnown && found > version))
       return sink.unsupported(key, foreignName ?? unknownTypeName(payload[0]!));
     const value =
       type === RDB_TYPE_STRING
         ? new ValueParser((input) => this.#string(input, key, sink))
-        : this.collection(key, type, sink);
+        : hasTemplate
+          ? new HashTemplates(this.codec).open(key.key, type, this.collection(key, RDB_TYPE_HASH, sink))
+          : this.collection(key, type, sink);
     let at = 0;
     try {
       while (value.needed > 0 && value.needed <= bytes.length - at)

@@ -4,7 +4,7 @@
 //   log.
 // - The value stays invisible until the request runs again, so admission, propagation and notifications work
 //   as for any write. If the request is postponed at that point, decoding starts over.
-import { expiryBeforeDecoding } from "../../commands/generic/dump.ts";
+import { conversionOf, expiryBeforeDecoding } from "../../commands/generic/dump.ts";
 import type { Restores } from "../../commands/migration.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
@@ -74,13 +74,14 @@ export class SteppedRestores implements Restores {
     const expireAtMs = expiryBeforeDecoding(args, keys, memory.nowMs);
     changes.handleEvents(); // the lookup may have expired the key
     if (expireAtMs === undefined) return false;
+    const conversion = conversionOf(rdb, args);
     const from = client.decoder.start;
     const detached = client.detachRequest();
     if (detached === undefined) return false;
     // Detaching may have moved the request out of the shared arena.
     const relocate = ({ ptr, length }: Slice): Slice => ({ ptr: ptr - from + detached.from, length });
     const payload = relocate(args.at(3));
-    const restore = rdb.beginRestore(relocate(args.at(1)), payload, expireAtMs);
+    const restore = rdb.beginRestore(relocate(args.at(1)), payload, expireAtMs, conversion);
     const copy = new PayloadCopy(memory, payload.ptr, payload.length);
     this.#pending.push({ client, detached, restore, payload: copy });
     this.#schedule();

@@ -112,7 +112,7 @@ test("an unsupported key that arrives while an import follows is counted", async
   ]);
 });
 
-test.each(["REDIS0015", "VALKEY081"])(
+test.each(["REDIS0016", "VALKEY081"])(
   "the known types of %s are read, and any other is named",
   async (header) => {
     const report = await restoreFile(fileOf(rdbOf(header, entry(0, "k"))), target);
@@ -120,10 +120,10 @@ test.each(["REDIS0015", "VALKEY081"])(
       keys: 1,
       warnings: [expect.stringContaining("is newer than slotmesh knows")],
     });
-    const unknown = fileOf(rdbOf(header, entry(30, "t")));
-    expect(await failureOf(restoreFile(unknown, target))).toMatch(/key t: .* unknown RDB type 30/);
-    expect(await failureOf(restoreFile(fileOf(rdbOf(header, [242])), target))).toContain(
-      "unknown opcode 242",
+    const unknown = fileOf(rdbOf(header, entry(40, "t")));
+    expect(await failureOf(restoreFile(unknown, target))).toMatch(/key t: .* unknown RDB type 40/);
+    expect(await failureOf(restoreFile(fileOf(rdbOf(header, [241])), target))).toContain(
+      "unknown opcode 241",
     );
   },
 );

@@ -279,9 +279,9 @@ describe("an unknown format", () => {
   };
 
   test.each([
-    ["a type of a newer Redis", payload([40, 1, 2, 3], 15)],
+    ["a type of a newer Redis", payload([40, 1, 2, 3], 16)],
     ["a type of Dragonfly", payload([30, ...text("{}")], 9)],
-    ["a newer encoding of a module", payload(NEWER_JSON, 15)],
+    ["a newer encoding of a module", payload(NEWER_JSON, 16)],
     ["another checksum", payload([0, ...text("v")], 10, () => 1n)],
   ])("in DUMP payloads is bypassed: %s", async (_, dump) => {
     await fillDeployment(source, { copies: 1, hasLargeValues: false });
@@ -294,9 +294,9 @@ describe("an unknown format", () => {
   });
 
   test.each([
-    ["a type", snapshotOf("0015", [40, 1, 2, 3])],
-    ["an opcode", snapshotOf("0015", [230])],
-    ["an encoding of a module", snapshotOf("0015", NEWER_JSON)],
+    ["a type", snapshotOf("0016", [40, 1, 2, 3])],
+    ["an opcode", snapshotOf("0016", [230])],
+    ["an encoding of a module", snapshotOf("0016", NEWER_JSON)],
     ["a type of Dragonfly", snapshotOf("0009", [30, ...text("{}")])],
   ])("in a snapshot starts the import over with SCAN: %s", async (_, snapshot) => {
     await writeAll(source.client);

@@ -220,6 +220,6 @@ test("a node loads the block of an unused module, and names restore for what onl
   ];
   const plain = digestWhenLoaded(rdbOf("REDIS0010", stringEntry("k")));
   expect(digestWhenLoaded(rdbOf("REDIS0010", block(integerField(0)), stringEntry("k")))).toBe(plain);
-  for (const file of [rdbOf("REDIS0010", block(textField("graph"))), rdbOf("REDIS0015", stringEntry("k"))])
+  for (const file of [rdbOf("REDIS0010", block(textField("graph"))), rdbOf("REDIS0016", stringEntry("k"))])
     expect(() => digestWhenLoaded(file)).toThrow("slotmesh restore");
 });

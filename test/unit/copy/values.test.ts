@@ -211,7 +211,7 @@ test("the AUX field that KeyDB puts after a value is ignored, as in RESTORE", ()
 });
 
 test("a payload of a newer version is read if its type is known, and is unsupported otherwise", () => {
-  expect(decode(payloadOf([2, 1, ...text("m")], 15))).toBe("payload 10");
-  expect(decode(payloadOf([30, ...text("v")], 15))).toContain("unknown RDB type 30");
+  expect(decode(payloadOf([2, 1, ...text("m")], 16))).toBe("payload 10");
+  expect(decode(payloadOf([40, ...text("v")], 16))).toContain("unknown RDB type 40");
   expect(decode(payloadOf([30, ...text("{}")], 9))).toContain("JSON document of Dragonfly");
 });

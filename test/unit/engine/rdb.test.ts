@@ -202,9 +202,9 @@ describe("DUMP payloads", () => {
       changed[at] = (changed[at] as number) ^ 0x40;
       expect(() => fixture.restore(changed)).toThrow(rejected);
     }
-    for (const version of [15, 79, 81])
+    for (const version of [16, 79, 81])
       expect(() => fixture.restore(payload([0, 1, 97], version))).toThrow(rejected);
-    for (const version of [1, 14, 80]) expect(hex(fixture.restore(payload([0, 1, 97], version)))).toBe("61");
+    for (const version of [1, 15, 80]) expect(hex(fixture.restore(payload([0, 1, 97], version)))).toBe("61");
   });
 
   test("are rejected if the footer is valid but the body is malformed", () => {

@@ -161,7 +161,7 @@ test("opcode 243 is a slot import in Valkey's files, and key metadata in Redis's
 
 test("Redis's newer types are unknown in Valkey's files, and versions in between are refused", () => {
   expect(() => loadBytewise(rdbOf("VALKEY080", 25, ...text("k")))).toThrow("unknown value type 25");
-  for (const header of ["REDIS0015", "REDIS0080", "VALKEY011", "VALKEY081"])
+  for (const header of ["REDIS0016", "REDIS0080", "VALKEY011", "VALKEY081"])
     expect(() => loadBytewise(rdbOf(header))).toThrow("Can't handle RDB format version");
 });
 

@@ -143,7 +143,7 @@ describe("the RDB reader", () => {
     expect(() => read(file([246, 0]))).toThrow("function library");
     expect(() => read(file([247, 1]))).toThrow("modules");
     expect(() => read(file([99]))).toThrow("unknown value type 99");
-    expect(() => read(file([], 15))).toThrow("RDB format version 0015");
+    expect(() => read(file([], 16))).toThrow("RDB format version 0016");
     expect(() => read(Uint8Array.from(ascii("RUBBISH00")))).toThrow("signature");
   });
 
