@@ -82,6 +82,13 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
   }
 }
 
+/** Resolves to the ID of the process that owns the lock or is taking it. Changes nothing. Rejects with a DiskError. */
+export async function findLockOwner(folder: string): Promise<number | undefined> {
+  const owner = await findListening(entriesIn(folder));
+  owner?.stopWatching();
+  return owner?.processId;
+}
+
 /** Returns true if the folder contains the socket of this entry, and not only its name. */
 export const isSocketEntry = (path: string): boolean => path.endsWith(".sock");
 

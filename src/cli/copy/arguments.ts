@@ -2,6 +2,7 @@
 import { addressText } from "../../client/address.ts";
 import { exists } from "../../io/disk.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
+import { recordPathOf } from "../../server/base/opened-directory.ts";
 import { readEntry } from "../command-line/connection.ts";
 import type { Flags } from "../command-line/flags.ts";
 import { profileOf } from "../command-line/profile.ts";
@@ -20,6 +21,10 @@ export const isServer = (word: string): boolean =>
 
 const isPath = (word: string): boolean =>
   !isUrl(word) && !ADDRESS.test(word) && (/\/|\.rdb$/.test(word) || exists(toUnicode(word)));
+
+/** Returns the path if the word names a directory of `openServer`. */
+export const openedDirectoryOf = (word: string): string | undefined =>
+  !isUrl(word) && exists(recordPathOf(toUnicode(word))) ? toUnicode(word) : undefined;
 
 /** Returns the positional arguments. If they omit the cluster, one of the profile's hosts takes its place. */
 export async function withProfileAddress(command: CopyCommand, flags: Flags): Promise<readonly string[]> {
@@ -44,7 +49,7 @@ export function mixUpOf(command: CopyCommand, first: string, second: string): st
       ? "the backup comes first: slotmesh restore directory|file.rdb host:port"
       : `the first argument must be an existing backup or RDB file; ${USE_IMPORT}`;
   if (command === "import") {
-    if (isPath(first))
+    if (isPath(first) && openedDirectoryOf(first) === undefined)
       return "the source must be a server; to load a backup or an RDB file, use slotmesh restore";
     if (isPath(second)) return "the target must be a server; to save the data in files, use slotmesh backup";
   }

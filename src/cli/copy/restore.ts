@@ -26,6 +26,7 @@ export function runRestore(args: readonly string[]): Promise<void> {
       keepsExisting: flags.has("keep-existing"),
       conflictPrefix,
       skipsMemoryCheck: flags.has("skip-memory-check"),
+      allowsEviction: flags.has("allow-eviction"),
     };
     return restore(options, ui);
   });

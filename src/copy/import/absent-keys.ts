@@ -1,5 +1,6 @@
 // Finds keys that one live deployment has and another lacks. Expiries explain many differences between two counts,
 // and only the names show whether a key is lost.
+import { OperatorError } from "../../client/errors.ts";
 import { nowMs } from "../../io/clock.ts";
 import { keyText } from "../../rdb/errors.ts";
 import { byteText } from "../../resp/byte-text.ts";
@@ -16,6 +17,7 @@ import { isMarkerKey } from "../target/marker.ts";
 
 /** A key that expires this soon may have expired on the other side, if a side hides its clock. */
 const CLOCK_SKEW_MS = 60_000;
+const SAMPLED_KEYS = 100_000;
 
 /**
  * Returns the escaped name of one selected key of `from` that `to` lacks. Ignores the keys that may have expired,
@@ -44,6 +46,31 @@ export async function findAbsentKey(
     }
   }).finally(() => [here, there].forEach((reader) => reader.close()));
   return absentKey;
+}
+
+/** Estimates the part of the selected keys of `from` that `to` lacks. Returns 0 if a side denies the comparison. */
+export async function sampleAbsentShare(
+  from: Deployment,
+  to: Deployment,
+  selection: Selection,
+  decoder: ValueDecoder,
+): Promise<number> {
+  const there = new KeyReader(to, decoder);
+  let [sampled, absent] = [0, 0];
+  await withLiveMasters(from, async (masters) => {
+    for await (const pages of new KeyListing(masters, selection).rounds()) {
+      for (const { database, keys } of pages) {
+        absent += (await there.missing(selection.targetDatabase(database)!, keys)).length;
+        sampled += keys.length;
+      }
+      if (sampled >= SAMPLED_KEYS) break;
+    }
+  })
+    .catch((error: unknown) => {
+      if (!(error instanceof OperatorError)) throw error;
+    })
+    .finally(() => there.close());
+  return absent / Math.max(1, sampled);
 }
 
 /** Returns a sink that reports the keys that cannot vanish by themselves soon. */

@@ -10,6 +10,8 @@ export type Method = "psync" | "scan";
 
 export interface ImportOptions {
   readonly source: Target;
+  /** Set if the source is the server of this directory of `openServer`. */
+  readonly sourceDirectory?: string | undefined;
   readonly target: Target;
   /** Default: all keys. */
   readonly selection?: Selection;
@@ -17,6 +19,8 @@ export interface ImportOptions {
   readonly replaces?: boolean;
   /** True to only warn if the data does not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
+  /** True to let the target evict keys, including its own. Default: false. */
+  readonly allowsEviction?: boolean | undefined;
   /** True to allow the deletion of keys that the source lacks, on a target that was empty. Default: false. */
   readonly prunes?: boolean;
   /** Default: PSYNC if every master of the source allows it. */

@@ -23,6 +23,8 @@ import { type Destination, prepareDestination } from "../target/destination.ts";
 import { Libraries } from "../target/libraries.ts";
 import { MARKER_KEY } from "../target/marker.ts";
 import type { Needs } from "../target/needs.ts";
+import { directiveWarnings } from "../target/checks/directives.ts";
+import { sampleAbsentShare } from "./absent-keys.ts";
 import { type KeyStats, readKeyStats, totalKeys } from "./key-stats.ts";
 import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
@@ -49,9 +51,12 @@ export interface ImportPlan extends Sides {
   readonly text: string;
 }
 
+const KEEP_OPEN =
+  "The import fails if the process that serves the directory ends. Unless the application can stop writing without ending, first start a process that only calls openServer with the same options, and restart all other processes at once, so that it takes over.";
+
 /** Writes nothing. Rejects with an OperatorError if the import cannot succeed. */
 export async function planImport(options: ImportOptions): Promise<ImportPlan> {
-  const { selection = new Selection(), replaces = false, prunes = false } = options;
+  const { selection = new Selection(), replaces = false, prunes = false, sourceDirectory } = options;
   const surveyed = await withClocks(await surveyDeployment(options.source));
   const target = await withClocks(await surveyDeployment(options.target));
   const source = assumeClocks(surveyed, target);
@@ -66,6 +71,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     source,
     (masters) => estimateNeeds(masters, keyStats, selection, method),
   );
+  const decoder = new ValueDecoder();
   const fingerprint = fingerprintOf(options.source, selection);
   const destination = await prepareDestination(
     target,
@@ -74,6 +80,8 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       replaces,
       resumes: prunes || !replaces,
       skipsMemoryCheck: options.skipsMemoryCheck,
+      allowsEviction: options.allowsEviction,
+      measureAbsentShare: () => sampleAbsentShare(source, target, selection, decoder),
       fingerprint,
       operation: "import",
     },
@@ -90,7 +98,6 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     throw new OperatorError(
       `the source denies INFO and SELECT, so it may have several databases, and ${SEVERAL_DATABASES}`,
     );
-  const decoder = new ValueDecoder();
   await decoder.adaptTo(target);
   const sides: Sides = { source, target, selection, decoder, wasEmpty, prunes };
   await refuseSharedKeys(sides, keyStats);
@@ -110,6 +117,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     ...(method === "scan" ? denials : []),
     ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(surveyed, indexNames)] : []),
     ...(isListed ? selection.matchWarnings(keys) : []),
+    ...(sourceDirectory === undefined ? [] : await directiveWarnings(sourceDirectory, target)),
   ];
   const lines = [
     `Import ${keyStats.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
@@ -122,6 +130,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     options.follow
       ? "After the copy, the source's writes are copied until Ctrl-C."
       : "Writes to the source during the import may be left out. To include them, pass --follow.",
+    ...(options.follow && sourceDirectory !== undefined ? [KEEP_OPEN] : []),
     ...(tracks ? TRACKING_LIMITS : []),
     ...warnings.map(warningLine),
   ];

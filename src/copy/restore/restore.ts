@@ -14,6 +14,7 @@ import { rateText, withProgress } from "../progress.ts";
 import { SelectingSink, type Selection } from "../selection.ts";
 import type { StopPoint } from "../source/stored/aof/cut.ts";
 import { openPaths } from "../source/stored/open.ts";
+import { findNodeDirectories, inUseWarnings } from "../source/stored/node-directory.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import {
@@ -22,6 +23,7 @@ import {
   isEmptyOrRerun,
   prepareDestination,
 } from "../target/destination.ts";
+import { directiveWarnings } from "../target/checks/directives.ts";
 import { RERUN } from "../target/routing/errors.ts";
 import type { TargetWriter } from "../target/writer.ts";
 import { type Conflict, ConflictList, findConflicts, KeepingRestore, type ReadSource } from "./conflicts.ts";
@@ -48,6 +50,8 @@ export interface RestoreOptions {
   readonly largeStreamBytes?: number | undefined;
   /** True to only warn if the data does not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
+  /** True to let the target evict keys, including its own. Default: false. */
+  readonly allowsEviction?: boolean | undefined;
 }
 
 /** After a dry run, the counts are those of the plan. */
@@ -89,21 +93,34 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const splitter = new StreamSplitter(options.largeStreamBytes);
   const decoder = new ValueDecoder(splitter);
   const stop = options.stop && { ...options.stop, skippedDatabases: selection.options.skippedDatabases };
-  const whole = await openPaths([path, ...(options.morePaths ?? [])], stop, decoder, ui);
+  const paths = [path, ...(options.morePaths ?? [])];
+  const directories = findNodeDirectories(paths);
+  // A stop point leaves out the later writes on purpose.
+  const checkUse = (): Promise<string[]> => inUseWarnings(stop === undefined ? directories : []);
+  const whole = await openPaths(paths, stop, decoder, ui);
   const deployment = await withClocks(await surveyDeployment(entry));
   await decoder.adaptTo(deployment);
   const { source, check } = await chooseSource(whole, deployment, options, ui);
   const isOnlyFlushed = source !== whole;
   splitter.isFirstRead = false;
   const { needs } = check;
-  const destination = await prepareDestination(deployment, needs, destinationOptions(source, options));
   const read: ReadSource = (sink) => source.read(new SelectingSink(selection, sink));
+  const measureAbsentShare = async (): Promise<number> => {
+    const { isComplete, size } = await findConflicts(read, deployment, []);
+    return isComplete ? 1 - size / (needs.keys - needs.expiredKeys) : 0;
+  };
+  const destination = await prepareDestination(deployment, needs, {
+    ...destinationOptions(source, options),
+    measureAbsentShare,
+  });
   const indexNames = check.indexes.definitions.map(({ name }) => name);
   if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
   const warnings = [
     ...sourceWarnings(check, selection),
     ...swapWarnings(source, selection),
     ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
+    ...(await Promise.all(directories.map((each) => directiveWarnings(each.path, deployment)))).flat(),
+    ...(await checkUse()),
   ];
   const conflicts = isOnlyFlushed ? await findConflicts(read, deployment, warnings) : new ConflictList();
   if (replaces && !destination.isRerun) refuseDoubtfulOverwrites(source, selection, conflicts);
@@ -143,7 +160,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const keeping = keepsExisting ? new KeepingRestore(deployment, writer, options.conflictPrefix) : undefined;
   await load(source, needs.bytes, () => keeping?.run(read) ?? read(writer), { writer, indexes }, ui);
   const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
-  warnings.push(...indexes.warnings);
+  warnings.push(...indexes.warnings, ...(await checkUse()).filter((each) => !warnings.includes(each)));
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
   const countCheck = await destination.finish(needs.keys - writer.expiredKeys - (skipped.existingKeys ?? 0));
   ui.interruptMessage = undefined;
@@ -174,9 +191,9 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
 }
 
 function destinationOptions(source: StoredSource, options: RestoreOptions): DestinationOptions {
-  const { replaces, keepsExisting, skipsMemoryCheck, selection } = options;
+  const { replaces, keepsExisting, skipsMemoryCheck, allowsEviction, selection } = options;
   const fingerprint = `${source.fingerprint} ${selection.fingerprint}`;
-  return { replaces, keepsExisting, skipsMemoryCheck, fingerprint, operation: "restore" };
+  return { replaces, keepsExisting, skipsMemoryCheck, allowsEviction, fingerprint, operation: "restore" };
 }
 
 /** Runs the first pass. When a flush is undone, only an empty target gets the whole source. */

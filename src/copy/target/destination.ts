@@ -33,6 +33,10 @@ export interface DestinationOptions {
   readonly keepsExisting?: boolean | undefined;
   /** True to only warn if the data does not seem to fit. Default: false. */
   readonly skipsMemoryCheck?: boolean | undefined;
+  /** True to let the target evict keys, including its own. Default: false. */
+  readonly allowsEviction?: boolean | undefined;
+  /** Resolves to the part of the source's keys that the target lacks, from 0 to 1. Default: 0. */
+  readonly measureAbsentShare?: () => Promise<number>;
   /** Identifies the source and the selection. Only a run with the same fingerprint may resume an interrupted run. */
   readonly fingerprint: string;
   /** False to treat the keys of an interrupted run like any other keys of the target. Default: true. */
@@ -52,7 +56,11 @@ export function prepareDestination(
     const state = await readState(masters, options);
     const lines = [stateLine(state, options)];
     if (!acceptsData(options) && !state.isRerun) await requireNoOtherLibraries(masters, needs, options);
-    lines.push(...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0 })));
+    const isGuarded = !state.marker.wasEmpty && options.allowsEviction !== true;
+    const measureAbsentShare = isGuarded ? (options.measureAbsentShare ?? (async () => 0)) : undefined;
+    lines.push(
+      ...(await checkCapacity(masters, needs, { ...options, isEmpty: state.keys === 0, measureAbsentShare })),
+    );
     return new Destination(deployment, options, state, lines, await readRunId(masters, options));
   });
 }
@@ -113,6 +121,7 @@ export class Destination {
     });
     const writer = await TargetWriter.open(this.deployment);
     this.#run = { writer, evictions };
+    if (!this.wasEmpty) this.#protectOwnKeys(writer);
     if (!this.isRerun) {
       // A user who could not remove the marker is refused before the first write.
       writer.setMarker(undefined);
@@ -129,6 +138,7 @@ export class Destination {
     if (this.#isReleased) return;
     await this.#requireOwnMarker(writer);
     this.#isReleased = true;
+    this.#protectOwnKeys(writer);
     writer.setMarker(undefined);
     await writer.flushed();
   }
@@ -149,9 +159,11 @@ export class Destination {
         expected: typeof keys === "number" ? { least: keys, most: keys } : keys,
         wasEmpty: this.wasEmpty,
         evictions,
+        allowsEviction: this.options.allowsEviction === true,
         mayHaveExpired: () => writer.mayHaveExpired(),
       });
-      if (check.foundKeys < check.leastKeys || check.evictedKeys > 0) await this.#allowRerun(writer);
+      if (!check.ok && (check.foundKeys < check.leastKeys || check.evictedKeys > 0))
+        await this.#allowRerun(writer);
       return check;
     } catch (error) {
       await this.#allowRerun(writer);
@@ -159,6 +171,10 @@ export class Destination {
     } finally {
       writer.close();
     }
+  }
+
+  #protectOwnKeys(writer: TargetWriter): void {
+    if (this.options.allowsEviction !== true) writer.avoidEviction();
   }
 
   /** Two simultaneous runs can both add the pieces of a list or a string, which the count check would not notice. */
@@ -169,7 +185,8 @@ export class Destination {
         `the same ${own.operation} was started again while this one was running, so values may be damaged. Let the other one end, then ${RERUN}.`,
       );
     // Simultaneous runs with --replace and different sources are harmless, and remove each other's marker.
-    if (found === undefined && !this.#isReleased && (!acceptsData(this.options) || writer.hasAppended))
+    const mayBeGone = this.#isReleased || this.options.allowsEviction === true;
+    if (found === undefined && !mayBeGone && (!acceptsData(this.options) || writer.hasAppended))
       throw new OperatorError(
         `the key ${MARKER_NAME} has vanished from the target, so keys may be lost or damaged. The target was flushed, has evicted keys, or received another restore or import meanwhile. Remove that cause, then ${RERUN}.`,
       );

@@ -87,6 +87,11 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     return this.router.failure;
   }
 
+  /** From now on, the writer fails instead of making a master evict keys. */
+  avoidEviction(): void {
+    this.router.avoidsEviction = true;
+  }
+
   wants({ key }: SourceKey): boolean {
     return !isMarkerKey(key);
   }

@@ -4,6 +4,7 @@ import type { OperatorUi } from "../../admin/operator-ui.ts";
 import { CLOCK_STEP_MS, earliestClock, ExpiryShift } from "../clocks.ts";
 import { surveyDeployment } from "../deployment.ts";
 import type { Selection } from "../selection.ts";
+import { findNodeDirectories, inUseWarnings } from "../source/stored/node-directory.ts";
 import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { Comparison } from "./comparison.ts";
@@ -33,6 +34,9 @@ export async function verify(
   const decoder = new ValueDecoder(new StreamSplitter());
   if (selection.options.skipsUnsupported === true && "server" in b)
     await decoder.excludeTypesMissingIn(await surveyDeployment(b.server, { allowsUnassigned: true }));
+  const directories = findNodeDirectories(
+    [a, b].flatMap((place) => ("path" in place && !place.stop ? [place.path] : [])),
+  );
   const sides = {
     A: await openSide(a, selection, decoder, ui),
     B: await openSide(b, selectionOfB(selection), decoder, ui),
@@ -44,7 +48,7 @@ export async function verify(
       `The selection skips the search indexes${selection.includesLibraries ? "" : " and function libraries"}.`,
     );
   const { outcome, clockNotes } = await compareAcrossClocks(sides, ui, limit);
-  const notes = [...clockNotes, ...report.noteLines(sides, outcome)];
+  const notes = [...clockNotes, ...report.noteLines(sides, outcome), ...(await inUseWarnings(directories))];
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])
     ui.printLine(line);
   ui.printLine(report.verdictLine(sides, outcome));

@@ -6,7 +6,7 @@ import { COPY_FLAGS, LOAD_FLAGS, RESHARD_EXITS, SELECTION_FLAGS, SOURCE_FLAGS } 
 export const IMPORT_COMMANDS = {
   import: {
     summary: "copy the data of a running Redis, Valkey or slotmesh into a cluster or server",
-    synopsis: "redis://source:port [host:port] [--follow] [--replace]",
+    synopsis: "redis://source:port|directory [host:port] [--follow] [--replace]",
     flags: {
       ...COPY_FLAGS,
       ...SOURCE_FLAGS,

@@ -114,6 +114,7 @@ export const LOAD_FLAGS = {
       "accept a target that has data: overwrite keys, functions and indexes of the same name, and keep others",
   },
   "skip-memory-check": { about: "only warn if the estimated size of the data exceeds the target's memory" },
+  "allow-eviction": { about: "let the target evict keys, including its own, to make room" },
   ...CONFIRMATION_FLAGS,
 } as const satisfies Record<string, Flag>;
 

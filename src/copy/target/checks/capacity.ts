@@ -9,6 +9,7 @@ import type { ConnectedMaster } from "../../connected-masters.ts";
 import type { Product } from "../../../resp/info-fields.ts";
 import { ownsDatabase } from "../../key-slots.ts";
 import type { Needs } from "../needs.ts";
+import { EVICTION_REMEDY, evicts, isCeilingLower } from "../routing/eviction-guard.ts";
 import { readSetting } from "./contents.ts";
 
 /** The bytes that a server needs per key and per element of a large collection, in addition to the data. */
@@ -69,6 +70,11 @@ interface CapacityOptions {
   /** False if the copy may overwrite keys, and so reuse their memory. */
   readonly isEmpty: boolean;
   readonly skipsMemoryCheck?: boolean | undefined;
+  /**
+   * Set if the copy must not evict the target's keys. Resolves to the part of the source's keys that the target lacks,
+   * because the other keys may need no further memory.
+   */
+  readonly measureAbsentShare?: (() => Promise<number>) | undefined;
   /** What to do if the data does not fit. Default: the remedies of a restore. */
   readonly remedy?: string;
 }
@@ -80,6 +86,7 @@ export async function checkCapacity(
   {
     isEmpty,
     skipsMemoryCheck = false,
+    measureAbsentShare,
     remedy = "Raise that limit, add masters, or select fewer keys with --match",
   }: CapacityOptions,
 ): Promise<string[]> {
@@ -109,9 +116,18 @@ export async function checkCapacity(
       `the data does not fit: ${full.master.address} needs an estimated ${sizeText(full.low)} of memory or more, but has room for ${sizeText(full.roomBytes)} below its ${limitName(full.memory)}` +
         `${evicts(full.memory) ? ", and would evict keys" : ""}.${whole} ${remedy}. If the estimate is too high, pass --skip-memory-check.`,
     );
-  const eviction = isEmpty
-    ? " It may evict keys."
-    : " It may evict keys, including existing keys that the source cannot restore. Raise maxmemory first.";
+  const evicting = rooms.filter(({ memory, low, freeBytes }) => evicts(memory) && low > freeBytes);
+  const share = evicting.length > 0 && !skipsMemoryCheck ? ((await measureAbsentShare?.()) ?? 0) : 0;
+  const tight = evicting.find(({ low, freeBytes }) => low * share > freeBytes);
+  if (tight !== undefined)
+    throw new OperatorError(
+      `${tight.master.address} would evict its own keys: it needs an estimated ${sizeText(tight.low * share)} of memory or more, and has ${sizeText(tight.freeBytes)} free below its maxmemory. Nothing was written. ${EVICTION_REMEDY}. If the estimate is too high, pass --skip-memory-check.`,
+    );
+  const eviction = measureAbsentShare
+    ? " The copy stops before existing keys are evicted."
+    : isEmpty
+      ? " It may evict keys."
+      : " It may evict keys, including existing keys that the source cannot restore. Raise maxmemory first.";
   const lines = rooms
     .filter(({ high, freeBytes }) => high > freeBytes)
     .map(
@@ -123,7 +139,5 @@ export async function checkCapacity(
   return lines;
 }
 
-const isCeilingLower = (memory: NodeMemory): boolean => memory.ceilingBytes < memory.maxmemoryBytes;
-const evicts = (memory: NodeMemory): boolean => memory.canEvict && !isCeilingLower(memory);
 const limitName = (memory: NodeMemory): string =>
   isCeilingLower(memory) ? "memory-ceiling (at most 4 GiB per node)" : "maxmemory";

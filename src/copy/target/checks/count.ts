@@ -36,6 +36,7 @@ export interface CountOptions {
   readonly wasEmpty: boolean;
   /** The result of `readEvictions` before the first write. */
   readonly evictions: ReadonlyMap<string, number>;
+  readonly allowsEviction: boolean;
   /** Returns an upper bound of the written keys that have expired by now. */
   mayHaveExpired(): number;
 }
@@ -63,7 +64,10 @@ export async function checkCount({ entry }: Deployment, options: CountOptions): 
 }
 
 function judge(foundKeys: number, evictedKeys: number, options: CountOptions): CountCheck {
-  const leastKeys = Math.max(0, options.expected.least - options.mayHaveExpired());
+  const leastKeys = Math.max(
+    0,
+    options.expected.least - options.mayHaveExpired() - (options.allowsEviction ? evictedKeys : 0),
+  );
   const mostKeys = options.wasEmpty ? options.expected.most : undefined;
   const numbers = { foundKeys, leastKeys, mostKeys, evictedKeys };
   const found = `the target has ${count(foundKeys, "key")}`;
@@ -73,7 +77,7 @@ function judge(foundKeys: number, evictedKeys: number, options: CountOptions): C
     ...numbers,
     text: `Count check failed: ${text}.`,
   });
-  if (evictedKeys > 0)
+  if (evictedKeys > 0 && !options.allowsEviction)
     return failed(`the target has evicted ${count(evictedKeys, "key")}. Raise its maxmemory, then ${RERUN}`);
   if (foundKeys < leastKeys)
     return failed(
@@ -88,8 +92,9 @@ function judge(foundKeys: number, evictedKeys: number, options: CountOptions): C
       ? `. It was not empty before, so only the minimum of ${grouped(leastKeys)} was checked`
       : leastKeys === mostKeys
         ? ", as expected"
-        : `, within the expected ${expected}${leastKeys < options.expected.least ? " (keys are expiring)" : ""}`;
-  return { ok: true, ...numbers, text: `Count check passed: ${found}${detail}.` };
+        : `, within the expected ${expected}${leastKeys + evictedKeys < options.expected.least ? " (keys are expiring)" : ""}`;
+  const evicted = evictedKeys > 0 ? ` The target has evicted ${count(evictedKeys, "key")}.` : "";
+  return { ok: true, ...numbers, text: `Count check passed: ${found}${detail}.${evicted}` };
 }
 
 function rangeText(least: number, most: number | undefined): string {

@@ -19,6 +19,7 @@ export class Router implements LinkOwner, RedirectQueueOwner {
   readonly masters: TargetMasters;
   readonly owners: TargetLink[];
   readonly spareBatches: Batch[] = [];
+  avoidsEviction = false;
   /** Rejects on the first failure. Stays pending after `close`. */
   readonly failure: Promise<never>;
   #rejectFailure!: (error: unknown) => void;

@@ -7,6 +7,7 @@ import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { ReplyValue } from "../../../resp/reply-reader.ts";
 import { Batch, NO_SLOT, type OnReplies, type Request } from "./batch.ts";
+import { EvictionGuard } from "./eviction-guard.ts";
 import { connectionError, missingDatabaseError, silenceError } from "./errors.ts";
 
 export const BATCH_BYTES = 65_536;
@@ -22,6 +23,8 @@ export const ANY_DATABASE = -1;
 export interface LinkOwner {
   /** True after a failure, and after the links were closed. */
   readonly isStopped: boolean;
+  /** True if no write may make a master evict keys. */
+  readonly avoidsEviction: boolean;
   /** Empty batches for reuse. All links share them, because a source in slot order loads one link after the other. */
   readonly spareBatches: Batch[];
   /** Returns true if `inspect` must also see the successful requests of the slot. */
@@ -54,6 +57,9 @@ export class TargetLink {
   #database = 0;
   readonly #knownDatabases = new Set([0]);
   #silentS = 0;
+  readonly #guard = new EvictionGuard();
+  /** The batch that waits while the guard measures the free memory. */
+  #postponed: Batch | undefined;
 
   constructor(
     readonly target: Target,
@@ -169,10 +175,37 @@ export class TargetLink {
       }
       const batch = this.#sealed[this.#sentBatches];
       if (batch === undefined || this.#sealed[this.#sentBatches - 1]?.isBarrier === true) return;
+      if (batch === this.#postponed) return;
+      if (this.owner.avoidsEviction && !this.#guard.admit(batch)) return this.#measureBefore(batch);
       this.#sentBatches++;
       this.#unsent.push(batch.bytes.subarray(0, batch.end));
       for (const block of batch.tail) this.#unsent.push(block);
     }
+  }
+
+  /** Does nothing until all earlier batches are answered. Their last reply leads here again. */
+  #measureBefore(batch: Batch): void {
+    if (this.#sentBatches > 0) return;
+    this.#postponed = batch;
+    const resume = (): void => {
+      this.#postponed = undefined;
+      this.#pump();
+    };
+    this.#guard
+      .measure({ ask: (...parts) => this.#askFirst(encodeRequest(parts)) }, this.address, batch)
+      .then(resume, (error: unknown) => this.owner.fail(error));
+  }
+
+  /** Sends a request ahead of all waiting batches. No batch may be awaiting replies. */
+  #askFirst(request: Uint8Array): Promise<ReplyValue> {
+    return this.owner.wait((resolve) => {
+      const batch = new Batch(request.length);
+      batch.bytes.set(request);
+      batch.commit(request.length, ANY_DATABASE, NO_SLOT, 1, ([reply]) => resolve(reply!));
+      this.#sealed.unshift(batch);
+      this.owner.addPending(batch.heldBytes);
+      this.#pump();
+    });
   }
 
   #onReply(reply: ReplyValue): void {

@@ -53,9 +53,13 @@ function isAof(path: string): boolean {
   }
 }
 
+/** Returns the `dir` of the server that has written a manifest or a data file. */
+export const directoryOf = (path: string): string =>
+  absolute(path.endsWith(MANIFEST_SUFFIX) ? "../.." : "..", path);
+
 /** Returns undefined if the node's directory has no nodes.conf. Throws an OperatorError or a DiskError. */
 export function readNodesConf(aofPath: string): NodesConf | undefined {
-  const directory = absolute(aofPath.endsWith(MANIFEST_SUFFIX) ? "../.." : "..", aofPath);
+  const directory = directoryOf(aofPath);
   const name = basename(aofPath, MANIFEST_SUFFIX);
   // See server/persistence/data-file-name.ts for the nodes that share a directory.
   const lock = join(directory, `${name}.lock`);

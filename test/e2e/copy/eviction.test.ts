@@ -1,0 +1,130 @@
+// A copy into an evicting target must not cost the target its own keys.
+import { randomBytes } from "node:crypto";
+import { beforeEach, describe, expect, test } from "bun:test";
+import { restore, type RestoreOptions } from "../../../src/copy/restore/restore.ts";
+import { Selection } from "../../../src/copy/selection.ts";
+import { fileScope } from "../../support/cleanup.ts";
+import { mustRunCli } from "../../support/copy/cli.ts";
+import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { Following, runImport } from "../../support/copy/imports.ts";
+import { RecordingUi } from "../../support/copy/operator-ui.ts";
+import { saveRdb } from "../../support/copy/rdb-files.ts";
+
+const scope = fileScope();
+const [source, ...targets] = await Promise.all([
+  startDeployment(scope),
+  startDeployment(scope, { masters: 2 }),
+  startDeployment(scope, { product: "redis-7.0" }),
+]);
+const OWN_KEYS = 1000;
+const STOPPED = /stopped before .* evicts its own keys.*--allow-eviction/;
+const failureOf = (work: Promise<unknown>): Promise<string> => work.then(() => "no failure", String);
+
+const fill = (server: TestDeployment, prefix: string, keys: number, valueBytes: number): Promise<unknown> =>
+  server.client.mustAll(
+    Array.from({ length: keys }, (_, i) => ["SET", `${prefix}:${i}`, "x".repeat(valueBytes)]),
+  );
+
+describe.each(targets.map((target) => [target.product, target] as const))("into %s", (_, target) => {
+  const field = async (section: string, name: string): Promise<number[]> =>
+    (await target.onMasters("INFO", section)).map((info) =>
+      Number(new RegExp(`${name}:(\\d+)`).exec(String(info))![1]),
+    );
+  const evictedKeys = async (): Promise<number> =>
+    (await field("stats", "evicted_keys")).reduce((a, b) => a + b);
+  const leaveFree = async (bytes: number): Promise<unknown> =>
+    target.onMasters(
+      "CONFIG",
+      "SET",
+      "maxmemory",
+      Math.max(...(await field("memory", "used_memory"))) + bytes / target.masters.length,
+    );
+  const restoreSource = async (options: Partial<RestoreOptions>) =>
+    restore(
+      {
+        path: await saveRdb(scope, source),
+        entry: target.target,
+        selection: new Selection(),
+        replaces: false,
+        ...options,
+      },
+      new RecordingUi(),
+    );
+
+  beforeEach(async () => {
+    await target.onMasters("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "allkeys-lru");
+    await Promise.all([source.empty(), target.empty(), target.onMasters("CONFIG", "RESETSTAT")]);
+    await fill(target, "own", OWN_KEYS, 8000);
+    await leaveFree(3e6);
+  });
+
+  test("restore refuses the plan, stops if the estimate is skipped, and evicts only with the flag", async () => {
+    await fill(source, "new", 6000, 1000);
+    for (const mode of [{ keepsExisting: true }, { replaces: true }])
+      expect(await failureOf(restoreSource(mode))).toMatch(/would evict its own keys.*--allow-eviction/);
+    expect(await target.keyCount()).toBe(OWN_KEYS);
+    expect(await failureOf(restoreSource({ keepsExisting: true, skipsMemoryCheck: true }))).toMatch(STOPPED);
+    expect(await evictedKeys()).toBe(0);
+    const { output } = await mustRunCli([
+      "restore",
+      await saveRdb(scope, source),
+      target.address,
+      "--keep-existing",
+      "--allow-eviction",
+      "--yes",
+    ]);
+    expect(output).toContain("The target has evicted");
+  });
+
+  test("keys that the target already has need no free memory", async () => {
+    await fill(source, "own", OWN_KEYS + 10, 8000);
+    expect(await restoreSource({ keepsExisting: true })).toMatchObject({ ok: true, keys: 10 });
+    expect(await runImport(source, target, { replaces: true })).toMatchObject({ keys: OWN_KEYS + 10 });
+  });
+
+  test.each([
+    [
+      "compressed hashes",
+      "for i = 1, 150 do for j = 1, 10 do redis.call('HSET', i, j, string.rep('x', 4000)) end end",
+    ],
+    ["a large set", "for i = 1, 60000 do redis.call('SADD', 'set', string.rep('m', 50) .. i) end"],
+    ["a large string", "redis.call('SET', 'string', string.rep(ARGV[1], 60))"],
+  ])("import of %s stops in time", async (__, script) => {
+    await source.onMasters("EVAL", script, 0, randomBytes(50_000).toString("hex"));
+    expect(await failureOf(runImport(source, target, { replaces: true, skipsMemoryCheck: true }))).toMatch(
+      STOPPED,
+    );
+    expect(await evictedKeys()).toBe(0);
+  });
+
+  test.each(["psync", "scan"] as const)(
+    "import --follow with %s stops when later writes fill the target",
+    async (method) => {
+      await fill(source, "first", 1, 1);
+      const following = new Following(
+        source,
+        target,
+        { replaces: true, skipsMemoryCheck: true, method },
+        Infinity,
+      );
+      await following.copied();
+      await fill(source, "new", 6000, 1000);
+      expect(await failureOf(following.report)).toMatch(STOPPED);
+      expect(await evictedKeys()).toBe(0);
+    },
+  );
+});
+
+test("import refuses a plan that would evict", async () => {
+  const [target] = targets;
+  await target!.onMasters("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "allkeys-lru");
+  await Promise.all([source.empty(), target!.empty()]);
+  await Promise.all([fill(target!, "own", 1000, 8000), fill(source, "new", 1000, 8000)]);
+  await target!.withMasters(async (client) => {
+    const usedBytes = Number(/used_memory:(\d+)/.exec(await client.text("INFO", "memory"))![1]);
+    await client.must("CONFIG", "SET", "maxmemory", usedBytes + 1e6);
+  });
+  expect(await failureOf(runImport(source, target!, { replaces: true }))).toContain(
+    "would evict its own keys",
+  );
+});
