@@ -239,9 +239,9 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     return this.#queue.byteCount;
   }
 
-  /** Input that waits for its time slice, or for the client to read. */
+  /** Input that waits for its time slice, or for the client to read. 0 while the server makes the client wait. */
   get backlogBytes(): number {
-    if ((this.#inputPauses & PAUSED_BY_HANDLER) !== 0) return 0;
+    if (this.#handler?.isSuspended === true) return 0;
     return this.#unread.reduce((sum, { length }) => sum + length, 0);
   }
 

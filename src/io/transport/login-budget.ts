@@ -15,13 +15,13 @@ const charges = new Map<BudgetClient, number>();
 const evicted = new WeakSet<BudgetClient>();
 let totalBytes = 0;
 
-/** Records how many bytes a client occupies now; 0 after its login or close. Evicts the largest clients if necessary. */
+/** Records how many bytes a client occupies now; 0 after its login or close. Evicts the largest client if necessary. */
 export function chargeLoginBudget(client: BudgetClient, byteCount: number): void {
   totalBytes -= charges.get(client) ?? 0;
   if (byteCount <= EXEMPT_BYTES || evicted.has(client)) return void charges.delete(client);
   charges.set(client, byteCount);
   totalBytes += byteCount;
-  while (totalBytes > BUDGET_BYTES) evictLargest();
+  if (totalBytes > BUDGET_BYTES) evictLargest(); // that frees at least as much as this call has added
 }
 
 function evictLargest(): void {

@@ -9,6 +9,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { type Child, run } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
+import { RawHttp } from "../../support/rest-client.ts";
 import { type Server, startSlotmesh } from "../../support/servers.ts";
 import { variants } from "../../support/repetitions.ts";
 
@@ -74,6 +75,13 @@ describe.each(variants(["bun", "node", "deno"] as const, 0, 1))("on %s", (runtim
     ])
       for (const path of ["", "page.js", "events", "api/slowLog"])
         for (const method of ["GET", "POST"]) expect(await statusOf(`${method} ${prefix}${path}`)).toBe(403);
+  });
+
+  test("a connection that sends many requests ahead is closed before they all run", async () => {
+    const request = `GET ${url.pathname}icon.svg HTTP/1.1\r\nHost: ${url.host}\r\nExpect: x\r\n\r\n`;
+    const http = new RawHttp(scope, Number(url.port), request.repeat(100));
+    await eventually(() => http.isClosed, "the connection is closed");
+    expect(http.text.split("HTTP/1.1").length - 1).toBeLessThan(100);
   });
 
   test("a foreign Host or Origin is refused", async () => {

@@ -4,12 +4,13 @@ import { connect, type Socket } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
+import { freePort } from "../../support/ports.ts";
 import type { Child } from "../../support/process.ts";
 import { startProxy } from "../../support/proxy/proxy.ts";
 import { startSentinel } from "../../support/replication/sentinels.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { loopback, startRest } from "../../support/rest-client.ts";
-import { type Server, startSlotmesh } from "../../support/servers.ts";
+import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const MIB = 1024 * 1024;
 const NO_AUTH = "-NOAUTH Authentication required.\r\n";
@@ -94,14 +95,36 @@ test("a node stops reading behind a paused AUTH, and later runs all that follows
     { "cluster-enabled": "no", "client-query-buffer-limit": "1mb" },
     access,
   );
-  const [operator, socket] = [await paused.connect(), open(paused.port)];
+  const set = encodeRequest(["SET", "k", "x".repeat(100_000)]);
+  const requests = Buffer.concat([encodeRequest(["AUTH", "pw"]), ...Array.from({ length: 12 }, () => set)]);
+  const sockets = Array.from({ length: 50 }, () => open(paused.port));
   let received = "";
-  socket.on("data", (chunk: Buffer) => (received += chunk.toString()));
-  await operator.ok("CLIENT", "PAUSE", 1000, "ALL");
-  const append = encodeRequest(["APPEND", "k", "x".repeat(100_000)]);
-  socket.write(Buffer.concat([encodeRequest(["AUTH", "pw"]), ...Array.from({ length: 40 }, () => append)]));
-  await eventually(() => socket.destroyed || received.endsWith(":4000000\r\n"), "the last reply");
-  expect(received).toEndWith(":4000000\r\n");
+  await (await paused.connect()).ok("CLIENT", "PAUSE", 1000, "ALL");
+  for (const socket of sockets)
+    socket.on("data", (chunk: Buffer) => (received += chunk.toString())).write(requests);
+  const expected = "+OK\r\n".repeat(13 * sockets.length);
+  await eventually(
+    () => sockets.some(({ destroyed }) => destroyed) || received.length >= expected.length,
+    60_000,
+    "all replies",
+  );
+  expect(received.length).toBe(expected.length);
+});
+
+test("concurrent health checks of the proxy share one PING", async () => {
+  const shard = await startRedis(scope);
+  const statsPort = await freePort();
+  await startProxy(scope, { servers: [`${shard.address}:1`], stats_port: statsPort });
+  const operator = await shard.connect();
+  await operator.ok("CONFIG", "RESETSTAT");
+  process.kill(shard.child.pid, "SIGSTOP");
+  const check = async (): Promise<string> => (await fetch(`http://127.0.0.1:${statsPort}/health`)).text();
+  await Promise.all(Array.from({ length: 100 }, check)).finally(() =>
+    process.kill(shard.child.pid, "SIGCONT"),
+  );
+  await eventually(async () => (await check()).includes('"ok"'), "the shard replies again");
+  const [, calls] = /cmdstat_ping:calls=(\d+)/.exec(await operator.text("INFO", "commandstats"))!;
+  expect(Number(calls)).toBeLessThan(100);
 });
 
 test("RESET does not cost a client the large reply before it", async () => {
