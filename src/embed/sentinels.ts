@@ -119,7 +119,8 @@ async function startSentinelDeployment(
     login,
   }));
   const { downAfterMs = 500 } = options;
-  const text = sentinelFile(watched, count, downAfterMs);
+  const maySign = !/^(false|no)$/i.test(String(config?.["sentinel-signed-hellos"]));
+  const text = sentinelFile(watched, count, downAfterMs, maySign);
   const sentinels: EmbeddedNode[] = [];
   for (let i = 0; i < count; i++) {
     const dir = dirs[masters * (1 + replicas) + i]!;

@@ -23,13 +23,13 @@ const FAILOVER_TIMEOUT_MS = 10_000;
 /**
  * Returns the text of a sentinel's configuration file.
  * @param sentinels the number of sentinels; the quorum is a majority of them
- * @param others the files of the group's existing sentinels. One that signs would ignore those that do not.
+ * @param maySign false to omit `sentinel-signed-hellos yes` although the servers have a password
  */
 export function sentinelFile(
   masters: readonly MonitoredMaster[],
   sentinels: number,
   downAfterMs: number,
-  others: readonly string[] = [],
+  maySign: boolean,
 ): string {
   const lines = masters.flatMap(({ name, host, port, login }) => [
     `monitor ${name} ${host} ${port} ${majorityOf(sentinels)}`,
@@ -38,11 +38,13 @@ export function sentinelFile(
     `down-after-milliseconds ${name} ${downAfterMs}`,
     `failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
   ]);
-  const signs =
-    masters.some(({ login }) => login.password !== "") &&
-    others.every((text) => /^sentinel-signed-hellos\s+yes/im.test(fileText(text)));
+  const signs = maySign && masters.some(({ login }) => login.password !== "");
   return (signs ? "sentinel-signed-hellos yes\n" : "") + lines.map((line) => `sentinel ${line}\n`).join("");
 }
+
+/** Returns true if a new sentinel may sign. It would ignore the existing sentinels that do not. */
+export const areAllSigning = (files: readonly string[]): boolean =>
+  files.every((text) => /^sentinel-signed-hellos\s+yes/im.test(fileText(text)));
 
 export const majorityOf = (sentinels: number): number => Math.floor(sentinels / 2) + 1;
 

@@ -88,9 +88,10 @@ export class Launcher {
   }
 
   sentinel(port: number, dir: string, file: string): Member {
-    const { host, tls } = this.plan;
+    const { host, tls, directives } = this.plan;
     const flags = [
       ...this.#flags(tls?.directives ?? [], port),
+      ...directives.filter((flag) => nameOfFlag(flag) === "sentinel-signed-hellos"),
       ...flagsOf({ bind: host, "bind-source-addr": host, dir }),
     ];
     const args = (): string[] => ["sentinel", file, ...this.#hideSecrets(flags, dir)];

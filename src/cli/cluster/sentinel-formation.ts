@@ -10,6 +10,7 @@ import type { Target } from "../../client/resp-client.ts";
 import type { Formation, Member, MemberFactory, Ready, ReadyNode } from "./formation.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "../../launch/node-directories.ts";
 import {
+  areAllSigning,
   majorityOf,
   masterName,
   savedMasters,
@@ -67,7 +68,10 @@ export class SentinelFormation implements Formation {
     const sentinels = sentinelFiles.map((path, i) => {
       makeDirectory(directoryOf(path));
       if (!exists(path))
-        replaceFile(path, bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS, existing)));
+        replaceFile(
+          path,
+          bytesOf(sentinelFile(monitored, sentinelPorts.length, DOWN_AFTER_MS, areAllSigning(existing))),
+        );
       return factory.sentinel(sentinelPorts[i]!, directoryOf(path), path);
     });
     return [...servers, ...sentinels];

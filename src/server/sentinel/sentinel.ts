@@ -83,11 +83,7 @@ export class Sentinel implements SentinelApi {
     if (error !== undefined)
       throw new StartError(`Sentinel config file ${this.#file} is not writable: ${error}`);
     this.parts.log.write("warning", `Sentinel ID is ${this.state.id}`);
-    for (const text of passwordWarnings(this.state)) this.parts.log.warn(toUnicode(text));
-    if ([...this.state.masters.values()].some(({ settings }) => settings.password !== ""))
-      this.parts.log.notice(
-        "This sentinel sends auth-pass to every replica that a master lists: allow REPLCONF and PSYNC only to trusted users.",
-      );
+    this.#logPasswordRisks();
     this.#execute(this.#machine.start(steadyMs()));
     this.#feed({ type: "tick" });
     this.#timer = every(TICK_MS, () => this.#feed({ type: "tick" }));
@@ -101,6 +97,17 @@ export class Sentinel implements SentinelApi {
   restore(): void {
     const reason = this.#save();
     if (reason !== undefined) throw new DiskError(this.#file, reason);
+  }
+
+  #logPasswordRisks(): void {
+    const { log, users } = this.parts;
+    for (const text of passwordWarnings(this.state)) log.warn(toUnicode(text));
+    if ([...this.state.masters.values()].every(({ settings }) => settings.password === "")) return;
+    log.notice(
+      "This sentinel sends auth-pass to every replica that a master lists: allow REPLCONF and PSYNC only to trusted users.",
+    );
+    if (!users.requiresAuthentication && !users.default.isRestricted)
+      log.notice("Any client of this sentinel can reconfigure it and obtain auth-pass: set requirepass.");
   }
 
   stop(): void {

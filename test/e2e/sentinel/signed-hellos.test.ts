@@ -58,6 +58,7 @@ test("a sentinel without the option warns, and the manual's ACL rule stops the h
   const sentinel = await startSentinel(scope, "slotmesh", lines);
   await sentinel.child.waitForOutput("can make this sentinel send its passwords");
   await sentinel.child.waitForOutput("allow REPLCONF and PSYNC only to trusted users");
+  await sentinel.child.waitForOutput("Any client of this sentinel can reconfigure it");
   await untilWatching(sentinel, 0, 0);
   await eventually(async () => (await forge(), trap.text.includes("master-secret")), "the warning is true");
   await (await master.connect()).ok("ACL", "SETUSER", "app", "resetchannels", "&app:*");

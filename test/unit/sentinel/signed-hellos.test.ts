@@ -1,6 +1,6 @@
 // Tests `sentinel-signed-hellos`: which hellos a sentinel accepts, what it publishes, and when it warns.
 import { expect, test } from "bun:test";
-import { sentinelFile } from "../../../src/launch/sentinel-files.ts";
+import { areAllSigning, sentinelFile } from "../../../src/launch/sentinel-files.ts";
 import { readLine } from "../../../src/sentinel/configuration.ts";
 import { sendHello } from "../../../src/sentinel/connections.ts";
 import { handleHello } from "../../../src/sentinel/hello.ts";
@@ -172,7 +172,7 @@ test("a launcher signs if there is a password, unless the group has a sentinel t
       [{ name: "m", host: "127.0.0.1", port: 1, login: { name: "default", password } }],
       3,
       1,
-      others,
+      areAllSigning(others),
     );
   const files = [fileFor("pw"), fileFor("pw", fileFor("pw")), fileFor(""), fileFor("pw", fileFor(""))];
   expect(files.map((text) => text.includes("sentinel-signed-hellos yes"))).toEqual([
