@@ -9,7 +9,7 @@ import { monotonicMs } from "../../../io/clock.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
 import type { Log } from "../../../io/serving/log.ts";
 import { StartError } from "../../../io/serving/start-error.ts";
-import { nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
+import { type AofManifest, nextBase, partsOf, withBase } from "../../../log/aof-manifest.ts";
 import { type AckState, ackStateLines } from "../../../log/aof-ack-state.ts";
 import type { StreamPosition } from "../../../log/aof-position.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
@@ -305,17 +305,22 @@ export class NodeAof implements AppendOnly, NeededFiles {
    */
   #rewriteLoadedFiles(): void {
     const { log } = this.parts;
-    const { rewriter, rotation, writer } = this;
+    const { files, rewriter, rotation, writer } = this;
     this.#isJustLoaded = false;
     const growth = rewriter.dueGrowth;
     if (growth === undefined || this.isRewriting || !this.#mayBlockForRewrite) return;
     log.notice(`Rewriting the AOF at startup on ${growth}% growth`);
+    let manifest: AofManifest | undefined;
     try {
-      rotation.openIncrement(rotation.writeBase(), this.#ackStateLines);
+      manifest = rotation.writeBase();
+      rotation.openIncrement(manifest, this.#ackStateLines);
       rewriter.count++;
       writer.onRewritten();
     } catch (error) {
-      log.warn(`Can't rewrite append only file: ${dataErrorText(error)}`);
+      rewriter.fail(dataErrorText(error));
+      // If the new manifest is in place, the next start would ignore the increment that is still open.
+      if (manifest?.base !== undefined && files.mayList(manifest.base)) this.#giveUpFiles();
+      else rewriter.retries.suspend(monotonicMs()); // an attempt in the background would add a file in each run
     }
   }
 
@@ -344,9 +349,12 @@ export class NodeAof implements AppendOnly, NeededFiles {
     return this.files.findChange();
   }
 
-  /** Gives up the files, and postpones writes until a new base is durable. */
   restore(): void {
-    if (this.files.tryRenewLock()) return;
+    if (!this.files.tryRenewLock()) this.#giveUpFiles();
+  }
+
+  /** Postpones writes until a new base is durable. */
+  #giveUpFiles(): void {
     this.files.isLost = true;
     this.rewriter.abandon();
     this.rotation.setState("waiting");

@@ -6,10 +6,16 @@ const MAX_BACKOFF = 60;
 export class RetryLimit {
   failures = 0;
   #failedAtMs = 0;
+  #suspendedUntilMs = -Infinity;
 
   failed(nowMs: number): void {
     this.failures++;
     this.#failedAtMs = nowMs;
+  }
+
+  /** Allows only urgent rewrites for a minute. */
+  suspend(nowMs: number): void {
+    this.#suspendedUntilMs = nowMs + 60_000;
   }
 
   reset(): void {
@@ -18,6 +24,7 @@ export class RetryLimit {
 
   /** The backoff counts seconds for an urgent rewrite, which writes may be waiting for, and else minutes. */
   allows(nowMs: number, isUrgent = false): boolean {
+    if (!isUrgent && nowMs < this.#suspendedUntilMs) return false;
     if (this.failures < FAILURES_BEFORE_BACKOFF) return true;
     const backoff = Math.min(MAX_BACKOFF, 2 ** (this.failures - FAILURES_BEFORE_BACKOFF));
     return nowMs >= this.#failedAtMs + backoff * (isUrgent ? 1000 : 60_000);

@@ -6,14 +6,20 @@ import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
 import { eventually } from "../../../../support/eventually.ts";
-import { failingDirectorySync, watchingSyncs, withFs } from "../../../../support/persistence/file-systems.ts";
+import {
+  failingDirectorySync,
+  realFs,
+  systemError,
+  watchingSyncs,
+  withFs,
+} from "../../../../support/persistence/file-systems.ts";
 import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
 import { tempDir } from "../../../../support/temp.ts";
 
 const scope = fileScope();
 
-function start(dir: string): Node {
-  const node = bareNode(scope, { dir, appendonly: "yes", save: "" }, true);
+function start(dir: string, directives = {}): Node {
+  const node = bareNode(scope, { dir, appendonly: "yes", save: "", ...directives }, true);
   loadDump(node);
   node.aof.begin();
   return node;
@@ -38,6 +44,29 @@ test("a new base file is kept if the manifest that lists it was renamed but coul
   node.stop();
   expect(new Peer(start(node.directory)).ask("GET", "a")).toBe("$1\r\n1\r\n");
 });
+
+test.each([
+  ["base", 1],
+  ["manifest", 2],
+])(
+  "a rewrite at startup whose %s cannot be synced adds no increment, and loses no later write",
+  async (_, nth) => {
+    const first = start(tempDir(scope));
+    new Peer(first).mustChunk("INCR count\r\n".repeat(100));
+    first.stop();
+    const node = start(first.directory, { "auto-aof-rewrite-min-size": "1kb" });
+    let directorySyncs = 0;
+    const fsyncSync = (file: number): void => {
+      if (realFs.fstatSync(file).isDirectory() && ++directorySyncs === nth) throw systemError("EIO");
+    };
+    await withFs({ fsyncSync }, () => node.aof.tick());
+    expect([node.aof.rewriter.lastSucceeded, node.aof.files.manifest.increments.length]).toEqual([false, 1]);
+    await eventually(() => !node.aof.isRewriting);
+    expect(new Peer(node).ask("INCR", "count")).toBe(":101\r\n");
+    node.stop();
+    expect(new Peer(start(node.directory)).ask("GET", "count")).toBe("$3\r\n101\r\n");
+  },
+);
 
 test("startup deletes the incomplete base files of a killed process, and no other files", () => {
   const dir = tempDir(scope);
