@@ -2,7 +2,7 @@
 // redis-server. In each tested combination, a dead master must be failed over, all sentinels must agree, and
 // the old master must rejoin as a replica.
 import { describe, expect, test } from "bun:test";
-import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
@@ -147,6 +147,15 @@ test("a sentinel restarts after kill -9 with the same ID and learns of the failo
   const fields = await fieldsOf(await others[0]!.connect(), "master", MASTER);
   expect(fields.get("num-other-sentinels")).toBe("2");
 }, 210_000);
+
+test("a sentinel writes its deleted configuration file again, for its owner only", async () => {
+  const sentinel = await startSentinel(scope, "slotmesh", []);
+  const id = await (await sentinel.connect()).text("SENTINEL", "MYID");
+  const path = join(sentinel.dir, "server.conf");
+  rmSync(path);
+  await eventually(() => readFileSync(path, "utf8").includes(`sentinel myid ${id}`));
+  expect(statSync(path).mode & 0o77).toBe(0);
+});
 
 /** Creates a shell script that records its arguments and fails on its first `failures` runs. */
 function writeScript(into: Scope, failures: number): { readonly path: string; calls(): readonly string[] } {

@@ -15,14 +15,13 @@ const remove = (sim: Simulation, { volume }: Server, name: string): void =>
   sim.disk.rmSync(`${volume.root}/${name}`, { recursive: true });
 
 for (const name of AOF_FILES)
-  scenario(`always: the first write after the deletion of ${name} survives a power loss`, async (sim) => {
+  scenario(`always: the first write after the deletion of ${name} survives a kill`, async (sim) => {
     const server = await startStandalone(sim, 1, ALWAYS);
     await server.must("SET", "a", "1");
     await sim.sleep(1);
     remove(sim, server, name);
     await server.must("SET", "b", "2");
-    server.losePower();
-    await start(sim, server);
+    await killAndRestart(sim, server);
     expect(await server.must("MGET", "a", "b")).toEqual(["1", "2"]);
   });
 
