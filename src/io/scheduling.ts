@@ -22,8 +22,11 @@ export function yieldCpu(): void {
 }
 
 const THREADS = "/proc/self/task";
-/** The names of the threads that compile JavaScript and WebAssembly. The runtime keeps the last 15 characters. */
-const COMPILERS = new Set(["JITWorker\n", "t Helper Thread\n"]);
+/**
+ * The names of the threads that compile JavaScript and WebAssembly. The runtime keeps the last 15 characters.
+ * Bun 1.5 has one pool of helper threads, which also assist the garbage collector's own thread.
+ */
+const COMPILERS = new Set(["JITWorker\n", "t Helper Thread\n", "HelperThread\n"]);
 const NICE = 10;
 /** Longest time slice that the kernel accepts, in nanoseconds. */
 const MAX_TIME_SLICE_NS = 100_000_000n;

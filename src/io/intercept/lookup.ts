@@ -4,13 +4,15 @@
 //
 // ioredis reads `dns.lookup` when it is loaded, so the hook replaces what that function calls, where that is possible.
 import { builtin, runtimeName } from "../runtime.ts";
+import { threadState } from "../thread-state.ts";
 import { setImmediate } from "../time/real-time.ts";
-import { patch } from "./patch.ts";
+import { defineValue, patch } from "./patch.ts";
 import { canonicalHost, privateIpFor, table } from "./routes.ts";
 
 type LookupOptions = Partial<Record<"family" | "flags" | "hints" | "all", unknown>>;
 type BunLookup = (name: string, options?: LookupOptions) => Promise<unknown>;
 type NodeRequest = { oncomplete(error: number, addresses: string[]): void };
+type BunRequest = Readonly<Record<"hostname" | "family", unknown>>;
 type GetAddrInfo = (
   request: NodeRequest,
   name: string,
@@ -45,9 +47,10 @@ function answerFor(name: unknown, hasOptions: unknown): string | undefined {
 
 /** Returns the functions that remove the hooks. */
 export function hookLookups(): (() => void)[] {
-  const undos = [hookCallbackLookup()];
-  // Under Bun, one function serves both interfaces.
-  return runtimeName === "Bun" ? undos : [...undos, hookPromiseLookup()];
+  if (runtimeName !== "Bun") return [hookCallbackLookup(), hookPromiseLookup()];
+  // Before Bun 1.5, both interfaces call `Bun.dns.lookup`.
+  if (Bun.semver.order(Bun.version, "1.5.0") < 0) return [hookBunLookup()];
+  return [hookBunLookup(), hookBunRequests(), hookCallbackLookup(), hookPromiseLookup()];
 }
 
 function hookPromiseLookup(): () => void {
@@ -60,14 +63,38 @@ function hookPromiseLookup(): () => void {
   });
 }
 
+function hookBunLookup(): () => void {
+  return patch<BunLookup>(Bun.dns, "lookup", (lookup) => (name, options) => {
+    const address = answerFor(name, options?.family || options?.flags);
+    return address === undefined ? lookup(name, options) : Promise.resolve([{ address, family: 4, ttl: 0 }]);
+  });
+}
+
+/**
+ * Answers for a `lookup` that was imported earlier. The resolver of Bun 1.5 cannot be replaced, but the prototype of
+ * its requests can. The system is still asked for the name, and its answer is ignored.
+ */
+function hookBunRequests(): () => void {
+  const prototype = threadState("dns-request", findBunRequestPrototype);
+  if (prototype === Object.prototype) return () => {};
+  Object.defineProperty(prototype, "oncomplete", {
+    configurable: true,
+    set(this: BunRequest, complete: NodeRequest["oncomplete"]) {
+      const address = answerFor(this.hostname, this.family);
+      defineValue(this, "oncomplete", address === undefined ? complete : () => {});
+      if (address !== undefined) setImmediate(() => complete.call(this, 0, [address]));
+    },
+  });
+  return () => void Reflect.deleteProperty(prototype, "oncomplete");
+}
+
+/** Only the lookup of a name returns a request. The system resolves this one without the network. */
+const findBunRequestPrototype = (): object =>
+  Object.getPrototypeOf(
+    withRealLookup(() => builtin("node:dns").lookup("127.1", () => {}) as unknown) ?? {},
+  ) as object;
+
 function hookCallbackLookup(): () => void {
-  if (runtimeName === "Bun")
-    return patch<BunLookup>(Bun.dns, "lookup", (lookup) => (name, options) => {
-      const address = answerFor(name, options?.family || options?.flags);
-      return address === undefined
-        ? lookup(name, options)
-        : Promise.resolve([{ address, family: 4, ttl: 0 }]);
-    });
   const resolver = findNodeResolver();
   if (resolver !== undefined)
     return patch<GetAddrInfo>(

@@ -9,7 +9,9 @@ import { eventually } from "../../support/eventually.ts";
 
 const THREADS = "/proc/self/task";
 /** The threads that compile JavaScript and WebAssembly, as Linux abbreviates their names. */
-const COMPILERS = ["JITWorker", "t Helper Thread"];
+const COMPILERS = Bun.semver.satisfies(Bun.version, "<1.5")
+  ? ["JITWorker", "t Helper Thread"]
+  : ["HelperThread"];
 
 /** Compiles a module and runs a new hot loop, because the JIT threads exist only while there is code to compile. */
 async function compileSomething(): Promise<void> {
