@@ -32,6 +32,7 @@ interface Modules {
   "node:dgram": typeof import("node:dgram");
   "node:dns": typeof import("node:dns");
   "node:dns/promises": typeof import("node:dns/promises");
+  "node:events": typeof import("node:events");
   "node:fs": typeof import("node:fs");
   "node:http": typeof import("node:http");
   "node:net": typeof import("node:net");

@@ -22,6 +22,7 @@ import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
 import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { pollUntil } from "../../io/time/polling.ts";
+import { scheduleMicrotask } from "../../io/time/tasks.ts";
 import type { Cluster } from "../../server/cluster/cluster.ts";
 import { logStartupError } from "../../server/lifecycle/startup-errors.ts";
 import type { Node } from "../../server/node.ts";
@@ -102,7 +103,7 @@ export class EmbeddedNode {
     if (interception?.isImplicit && !needsFiles && !this.#files.hasSnapshot) removeUntilUsed(this.dir);
     node.onCrash = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
-      queueMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
+      scheduleMicrotask(() => onCrash(error, node.port)); // call `onCrash` outside the node's call stack, so that its exceptions cannot affect the node
     };
   }
 

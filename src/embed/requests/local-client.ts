@@ -2,6 +2,7 @@
 // for one request, so TLS, users and `maxclients` do not matter, and no connection state remains.
 import { writeBatch } from "../../io/output/write-batch.ts";
 import { unconnected } from "../../io/sockets.ts";
+import { scheduleMicrotask } from "../../io/time/tasks.ts";
 import { ReplyReader } from "../../resp/reply-reader.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
@@ -32,7 +33,7 @@ export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientF
       if (encoded === undefined) return;
       isAnswered = true;
       resolve(encoded);
-      queueMicrotask(() => domain.run(() => connection.close(), undefined, undefined));
+      scheduleMicrotask(() => domain.run(() => connection.close(), undefined, undefined));
     };
     const onClose = (): void => {
       if (!isAnswered)

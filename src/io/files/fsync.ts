@@ -4,6 +4,7 @@ import { dirname } from "node:path";
 import { essentialLibc, lastSystemError } from "../native.ts";
 import { codeOf } from "../reason.ts";
 import { runtimeName } from "../runtime.ts";
+import { scheduleMicrotask } from "../time/tasks.ts";
 import { type Callback, fs } from "./file-system.ts";
 
 const F_FULLFSYNC = 51;
@@ -55,7 +56,7 @@ export function syncDirectory(path: string, change: () => void): void {
  */
 export function syncDirectoryInBackground(path: string, change: () => void, done: Callback): void {
   const directory = openAndChange(path, change);
-  if (directory === undefined) return queueMicrotask(() => done(null));
+  if (directory === undefined) return scheduleMicrotask(() => done(null));
   syncFileInBackground(directory, (error) => {
     fs.closeSync(directory);
     done(unlessUnsupported(error));

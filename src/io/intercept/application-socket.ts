@@ -196,6 +196,8 @@ class SocketAdapter {
     socket.emit("connect");
     socket.emit("ready");
     if (socket.encrypted && !this.#isDestroyed) socket.emit("secureConnect");
+    // Like node:net. Otherwise the first input would wait for `process.nextTick`, which a test may have faked.
+    if (!socket.isPaused()) socket.read(0);
   }
 
   data(memory: MemorySocket, { buffer, byteOffset, length }: Uint8Array): void {

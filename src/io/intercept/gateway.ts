@@ -5,11 +5,12 @@
 // credentials. A Unix socket would need a writable directory, and a killed test worker would leave it behind.
 // oxlint-disable no-underscore-dangle
 import { Buffer } from "node:buffer";
-import type { AddressInfo, Server, Socket } from "node:net";
+import type { AddressInfo } from "node:net";
 import { builtin, runtimeName, unmockedBuiltin } from "../runtime.ts";
 import type { Dialer } from "../transport/memory-host.ts";
 import type { UrlLogin } from "../transport/transport.ts";
-import { Relay } from "./relay.ts";
+import { listenWithStreams } from "./native/bun-stream.ts";
+import { type RealSocket, Relay } from "./relay.ts";
 import { LOOPBACK, ownListeners, type Route } from "./routes.ts";
 
 export interface GatewayAccess {
@@ -26,6 +27,11 @@ export interface GatewayRequest {
   /** True to receive `+OK` when the node has accepted the connection. */
   readonly wantsAck?: boolean;
   readonly urlLogins?: readonly UrlLogin[] | undefined;
+}
+
+interface Listener {
+  readonly port: number;
+  close(): void;
 }
 
 const GREETING = /^\*5\r\n(?:\$\d+\r\n\w+\r\n){3}\$\d+\r\n([\w-]+)\r\n\$\d+\r\n([\w-]+)\r\n/;
@@ -49,14 +55,13 @@ export class Gateway implements GatewayAccess {
   /** Tests often replace `randomUUID` and `randomBytes`. */
   readonly secret = unmockedBuiltin("node:crypto").randomFillSync(Buffer.alloc(16)).toString("hex");
   readonly port: number;
-  readonly #server: Server;
-  readonly #sockets = new Set<Socket>();
+  readonly #server: Listener;
+  readonly #sockets = new Set<RealSocket>();
 
   /** Throws an Error if the process may not listen. */
   constructor(private readonly findRoute: (host: string, port: number) => Route | undefined) {
-    const options = { allowHalfOpen: true, noDelay: true };
-    this.#server = builtin("node:net").createServer(options, (socket) => this.#accept(socket));
-    this.port = listenNow(this.#server);
+    this.#server = listenNow((socket) => this.#accept(socket));
+    this.port = this.#server.port;
     ownListeners.add(`${LOOPBACK} ${this.port}`);
   }
 
@@ -66,9 +71,9 @@ export class Gateway implements GatewayAccess {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #accept(socket: Socket): void {
-    this.#sockets.add(socket.unref());
-    socket.on("error", () => {}).on("close", () => this.#sockets.delete(socket));
+  #accept(socket: RealSocket): void {
+    this.#sockets.add(socket);
+    socket.on("close", () => this.#sockets.delete(socket));
     let input = "";
     const refuse = (): void => void socket.destroy();
     const onData = (bytes: Buffer): void => {
@@ -84,7 +89,7 @@ export class Gateway implements GatewayAccess {
   }
 
   /** @param rest the input that has followed the greeting */
-  async #connect(socket: Socket, encodedRequest: string, rest: Buffer): Promise<void> {
+  async #connect(socket: RealSocket, encodedRequest: string, rest: Buffer): Promise<void> {
     const request = JSON.parse(Buffer.from(encodedRequest, "base64url").toString()) as GatewayRequest;
     const { host, port, hello, wantsAck, urlLogins } = request;
     const relay = new Relay(socket);
@@ -99,16 +104,19 @@ export class Gateway implements GatewayAccess {
   }
 }
 
-/** Returns the port. A child process may start in the caller's next statement, so nothing may be awaited. */
-function listenNow(server: Server): number {
+/** A child process may start in the caller's next statement, so nothing may be awaited. */
+function listenNow(accept: (socket: RealSocket) => void): Listener {
   try {
+    if (runtimeName === "Bun") return listenWithStreams(LOOPBACK, accept);
+    const server = builtin("node:net").createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
+      accept(socket.on("error", () => {}).unref()),
+    );
     server.on("error", () => {}).unref();
-    if (runtimeName === "Bun") server.listen({ host: LOOPBACK, port: 0, exclusive: true });
-    // Under Node and Deno, `listen` calls this method only after a lookup, even of an IP address.
-    else (server as unknown as Record<"_listen2", (...address: unknown[]) => void>)._listen2(LOOPBACK, 0, 4);
+    // `listen` calls this method only after a lookup, even of an IP address.
+    (server as unknown as Record<"_listen2", (...address: unknown[]) => void>)._listen2(LOOPBACK, 0, 4);
     const address = server.unref().address() as AddressInfo | null;
     if (address === null) throw new Error("the system refused to listen");
-    return address.port;
+    return { port: address.port, close: () => server.close() };
   } catch (cause) {
     const reason = (cause as Error).message;
     throw new Error(`slotmesh cannot open a private port on ${LOOPBACK}: ${reason}`, { cause });

@@ -1,13 +1,26 @@
 // Copies bytes between a real socket and one end of an in-memory connection, with back-pressure in both directions.
-import type { Socket } from "node:net";
+import type { EventEmitter } from "node:events";
 import type { RawSocket } from "../transport/transport.ts";
+
+/** The part of `net.Socket` that the relay and the gateway use. */
+export interface RealSocket extends EventEmitter {
+  readonly destroyed: boolean;
+  readonly readableEnded: boolean;
+  readonly writable: boolean;
+  write(bytes: Uint8Array | string): boolean;
+  pause(): this;
+  resume(): void;
+  end(): void;
+  destroySoon(): void;
+  destroy(): void;
+}
 
 /** Handles the events of the in-memory end. The real socket must be paused, and must allow a half-open connection. */
 export class Relay {
   /** Input from the real socket that the in-memory end has not accepted yet. */
   #unsent: Uint8Array | undefined;
 
-  constructor(private readonly socket: Socket) {}
+  constructor(private readonly socket: RealSocket) {}
 
   /** @param first the bytes that precede the real socket's further input */
   open(memory: RawSocket<unknown>, first: Uint8Array): void {

@@ -39,6 +39,10 @@ function throwUncaught(error: unknown): void {
   });
 }
 
+/** Replaces `queueMicrotask`, which test runners fake. */
+export const scheduleMicrotask = (run: () => void): void =>
+  void Promise.resolve().then(run).catch(throwUncaught);
+
 export const scheduleTask = runtimeName === "Bun" ? scheduleNotification : scheduleImmediate;
 
 export const untilNextTask = (): Promise<void> => new Promise((resolve) => scheduleTask(resolve));

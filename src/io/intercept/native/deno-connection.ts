@@ -1,10 +1,14 @@
-// Implements `Deno.Conn` on a socket of node:net that is connected in memory.
-import type { Socket } from "node:net";
+// Implements `Deno.Conn` on an in-memory socket. It uses no stream of node:net, because those wait for
+// `process.nextTick`, which a test may have faked.
+import { Buffer } from "node:buffer";
+import { keepAliveWhile, stopKeepingAlive } from "../../time/keep-alive.ts";
+import type { MemorySocket } from "../../transport/memory-socket.ts";
+import type { Route } from "../routes.ts";
 
 type ErrorName = "BadResource" | "BrokenPipe" | "ConnectionRefused" | "ConnectionReset" | "Interrupted";
 
 /** Clients decide by an error's class whether they reconnect. */
-export function denoError(name: ErrorName, message: string): Error {
+function denoError(name: ErrorName, message: string): Error {
   const { errors } = Reflect.get(globalThis, "Deno") as { errors: Record<ErrorName, ErrorConstructor> };
   return new errors[name](message);
 }
@@ -12,44 +16,95 @@ export function denoError(name: ErrorName, message: string): Error {
 const READ_BYTES = 65_536;
 
 export class DenoConnection {
-  readonly localAddr: object;
-  readonly remoteAddr: object;
-  /** Resumes the reads that wait for input. */
-  readonly #readers: (() => void)[] = [];
+  #socket!: MemorySocket;
+  /** The input that has arrived, but has not been read. */
+  #input: Uint8Array = new Uint8Array();
+  #inputState: "open" | "ended" | "reset" = "open";
+  /** Resumes the reads and writes that wait for an event of the socket. */
+  readonly #waiters: (() => void)[] = [];
+  /** Keeps concurrent writes from mixing their bytes. */
+  #pendingWrite: Promise<void> | undefined;
   #isClosed = false;
+  #isReferenced = true;
   #readable: ReadableStream<Uint8Array> | undefined;
   #writable: WritableStream<Uint8Array> | undefined;
+  localAddr!: object;
+  remoteAddr!: object;
 
-  constructor(private readonly socket: Socket) {
-    this.localAddr = { transport: "tcp", hostname: socket.localAddress, port: socket.localPort };
-    this.remoteAddr = { transport: "tcp", hostname: socket.remoteAddress, port: socket.remotePort };
-    for (const event of ["readable", "end", "error", "close"])
-      socket.on(event, () => this.#readers.splice(0).forEach((resume) => resume()));
+  /** Rejects with Deno's `ConnectionRefused` if no node listens. */
+  static async open(route: Route, host: string, port: number): Promise<DenoConnection> {
+    const conn = new DenoConnection();
+    const events = {
+      data: (socket: MemorySocket, bytes: Uint8Array) => {
+        conn.#input = conn.#input.length === 0 ? bytes : Buffer.concat([conn.#input, bytes]);
+        if (conn.#input.length >= READ_BYTES) socket.pause();
+        conn.#resumeWaiters();
+      },
+      drain: conn.#resumeWaiters,
+      end: () => conn.#endInput("ended"),
+      error: () => conn.#endInput("reset"),
+      close: conn.#resumeWaiters,
+    };
+    const socket = await route
+      .dial(host, port, { data: undefined, events, isApplication: true })
+      .catch(({ message }: Error) => {
+        throw Object.assign(denoError("ConnectionRefused", message), { code: "ECONNREFUSED" });
+      });
+    conn.#socket = socket;
+    conn.localAddr = { transport: "tcp", hostname: socket.localAddress, port: socket.localPort };
+    conn.remoteAddr = { transport: "tcp", hostname: socket.remoteAddress, port: socket.remotePort };
+    return conn;
+  }
+
+  #endInput(state: "ended" | "reset"): void {
+    this.#inputState = state;
+    this.#resumeWaiters();
+  }
+
+  readonly #resumeWaiters = (): void => this.#waiters.splice(0).forEach((resume) => resume());
+
+  readonly #isWaiting = (): boolean => this.#isReferenced && this.#socket.isAwaitingPeer;
+
+  #untilEvent(): Promise<void> {
+    keepAliveWhile(this.#isWaiting);
+    return new Promise((resolve) => this.#waiters.push(resolve));
   }
 
   async read(into: Uint8Array): Promise<number | null> {
-    const { socket } = this;
     this.#requireOpen();
     if (into.length === 0) return 0;
     while (!this.#isClosed) {
-      const bytes = socket.read(Math.min(into.length, socket.readableLength || 1)) as Uint8Array | null;
-      if (bytes !== null) {
+      const bytes = this.#input.subarray(0, into.length);
+      if (bytes.length > 0) {
         into.set(bytes);
+        this.#input = this.#input.subarray(bytes.length);
+        if (this.#input.length === 0) this.#socket.resume();
         return bytes.length;
       }
-      if (socket.readableEnded) return null;
-      if (socket.destroyed) throw denoError("ConnectionReset", "Connection reset by peer");
-      await new Promise<void>((resolve) => this.#readers.push(resolve));
+      if (this.#inputState === "ended") return null;
+      if (this.#inputState === "reset") throw denoError("ConnectionReset", "Connection reset by peer");
+      await this.#untilEvent();
     }
     throw denoError("Interrupted", "operation canceled");
   }
 
   async write(bytes: Uint8Array): Promise<number> {
     this.#requireOpen();
-    const error =
-      !this.socket.writable || (await new Promise<unknown>((done) => this.socket.write(bytes, done)));
-    if (error) throw denoError("BrokenPipe", "Broken pipe");
+    const previous = this.#pendingWrite;
+    const written = previous ? previous.then(() => this.#writeAll(bytes)) : this.#writeAll(bytes);
+    this.#pendingWrite = written;
+    await written;
+    if (this.#pendingWrite === written) this.#pendingWrite = undefined;
     return bytes.length;
+  }
+
+  async #writeAll(bytes: Uint8Array): Promise<void> {
+    for (let at = 0; ; await this.#untilEvent()) {
+      const count = this.#socket.write(bytes, at, bytes.length - at);
+      if (count < 0) throw denoError("BrokenPipe", "Broken pipe");
+      at += count;
+      if (at === bytes.length) return keepAliveWhile(this.#isWaiting);
+    }
   }
 
   /** A byte stream, because some clients read into their own buffers. */
@@ -72,7 +127,9 @@ export class DenoConnection {
 
   async closeWrite(): Promise<void> {
     this.#requireOpen();
-    this.socket.end();
+    await this.#pendingWrite;
+    this.#socket.shutdown();
+    keepAliveWhile(this.#isWaiting);
   }
 
   close(): void {
@@ -86,7 +143,9 @@ export class DenoConnection {
 
   readonly #dispose = (): void => {
     this.#isClosed = true;
-    this.socket.destroy();
+    this.#socket.terminate();
+    stopKeepingAlive(this.#isWaiting);
+    this.#resumeWaiters();
   };
 
   #requireOpen(): void {
@@ -94,11 +153,12 @@ export class DenoConnection {
   }
 
   ref(): void {
-    this.socket.ref();
+    this.#isReferenced = true;
+    if (this.#isWaiting()) keepAliveWhile(this.#isWaiting);
   }
 
   unref(): void {
-    this.socket.unref();
+    this.#isReferenced = false;
   }
 
   async handshake(): Promise<object> {

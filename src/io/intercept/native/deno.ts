@@ -1,15 +1,8 @@
 // Diverts `Deno.connect` and `Deno.connectTls`.
-import { builtin } from "../../runtime.ts";
 import { defineValue, patch } from "../patch.ts";
-import {
-  findRoute,
-  interceptsNativeClients,
-  originalHost,
-  type Route,
-  originalHostOption,
-} from "../routes.ts";
+import { findRoute, interceptsNativeClients, originalHost, originalHostOption } from "../routes.ts";
 import { type Destination, OutputWatch } from "../unhandled.ts";
-import { DenoConnection, denoError } from "./deno-connection.ts";
+import { DenoConnection } from "./deno-connection.ts";
 
 type Conn = Pick<DenoConnection, "write" | "writable">;
 type StartTls = (conn: Conn, options?: object) => Promise<Conn>;
@@ -46,19 +39,8 @@ function withRoutes(connect: Connect): Connect {
       return watch(await connect({ ...options, ...originalHostOption(options.hostname) }), { host, port });
     if (!interceptsNativeClients(route)) return await connect(options);
     options.signal?.throwIfAborted();
-    return await open(route, host, port);
+    return await DenoConnection.open(route, host, port);
   };
-}
-
-function open(route: Route, host: string, port: number): Promise<Conn> {
-  return new Promise((resolve, reject) => {
-    const socket = new (builtin("node:net").Socket)({ allowHalfOpen: true });
-    socket.once("connect", () => resolve(new DenoConnection(socket)));
-    socket.once("error", ({ message }) =>
-      reject(Object.assign(denoError("ConnectionRefused", message), { code: "ECONNREFUSED" })),
-    );
-    route.attach(socket, route, host, port);
-  });
 }
 
 /** Deno's `writable` does not call `write`, so both are watched. */
