@@ -91,6 +91,20 @@ const PLUGINS = [...withEmbeddedFiles(embedAsAsset), withPortableRequire, withUs
 const PACKAGE_OPTIONS = { target: "node", format: "esm", metafile: true } as const;
 
 /**
+ * A bundler plugin for CommonJS output, which imitates a namespace with an enumerable getter for every property of the
+ * module. Copying that object would read deprecated properties, for which Node 24 prints a warning.
+ */
+const withWholeFsModule: Bun.BunPlugin = {
+  name: "whole-fs-module",
+  setup(build) {
+    build.onLoad({ filter: /[\\/]files[\\/]file-system\.ts$/ }, ({ path }) => ({
+      loader: "ts",
+      contents: readFileSync(path, "utf8").replace("import * as", "import"),
+    }));
+  },
+};
+
+/**
  * Returns a bundler plugin that replaces src/embed/open/worker-program.ts. The replacement embeds the worker's program
  * as data, because an application's bundle has no file from which a worker could start.
  */
@@ -100,7 +114,7 @@ async function withWorker(): Promise<Bun.BunPlugin> {
     target: "node",
     format: "cjs",
     minify: { syntax: true, whitespace: true },
-    plugins: PLUGINS,
+    plugins: [...PLUGINS, withWholeFsModule],
   });
   const program = Buffer.from(`"use strict";${escapeToAscii(await outputs[0]!.text(), WORKER)}`);
   const code = `function (builtin, assets) {
