@@ -1,11 +1,12 @@
 // `bun run build:exe [FILE] [--target TARGET]`: writes a standalone executable that needs no runtime, and its notices.
 // Default: build/slotmesh, for the system that runs the build.
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { withEmbeddedFiles } from "./embedded-files.ts";
 import { withUsedMetricTypes } from "./load-time.ts";
+import { withAdHocSignature } from "./mach-o-signature.ts";
 import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 import { buildPage } from "./page.ts";
 import { runScript } from "./script.ts";
@@ -35,6 +36,8 @@ export async function buildExecutable(outfile: string, target?: Target): Promise
     metafile: true,
     plugins: [...withEmbeddedFiles(embedAsLiteral), withUsedMetricTypes],
   });
+  if ((target ?? `${process.platform}-${process.arch}`) === "darwin-x64")
+    writeFileSync(outfile, withAdHocSignature(readFileSync(outfile)));
   writeFileSync(join(dirname(outfile), NOTICES_FILE), thirdPartyNotices([page, build], "executable"));
 }
 
