@@ -25,7 +25,7 @@ jobs:
           node-version: 20
       - name: Check that the tag is the package's version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
-      # npm would refuse to publish an older version as `latest`, after the other jobs had published their parts.
+      # npm would refuse to publish an older version as `latest`.
       - name: Check that no newer version has a tag
         env:
           GH_TOKEN: ${{ github.token }}
@@ -70,9 +70,81 @@ jobs:
       - run: mkdir bin && tar -xzf release/slotmesh-*-${{ matrix.target }}.tar.gz --strip-components=1 -C bin
       - run: node .ci/smoke.mjs release/slotmesh-*.tgz bin/slotmesh*
 
-  # The files, the package and the images are independent, so that a failed job can be repeated alone.
+  # Each architecture builds its image on a runner of its own, so nothing is emulated.
+  images:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { arch: amd64, os: ubuntu-24.04 }
+          - { arch: arm64, os: ubuntu-24.04-arm }
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - name: Build and run the image of one architecture
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-${{ matrix.arch }}"
+          docker build --tag "$image" --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
+          docker run --rm "$image" --version
+          docker save --output "${{ matrix.arch }}.tar" "$image"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: image-${{ matrix.arch }}
+          path: ${{ matrix.arch }}.tar
+          if-no-files-found: error
+
+  # The remaining jobs publish, one after another. npm comes first, because it is the most likely to refuse.
+  package:
+    needs: [smoke, ci, images]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 75
+    permissions:
+      id-token: write # signs the provenance statement, and logs in as a trusted publisher
+    steps:
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24 # its npm supports trusted publishing
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+      # The registry may scan a version before it serves it. A repeated job finds the package that it has published.
+      - name: Publish the package, and wait until the registry serves it
+        run: |
+          integrity="sha512-$(openssl dgst -sha512 -binary slotmesh-*.tgz | base64 --wrap=0)"
+          is_served() { [ "$(npm view --prefer-online "slotmesh@${GITHUB_REF_NAME#v}" dist.integrity)" = "$integrity" ]; }
+          is_served || npm publish ./slotmesh-*.tgz --provenance --access public
+          until is_served; do sleep 30; done
+
+  image:
+    needs: package
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          pattern: image-*
+          merge-multiple: true
+      - name: Push both architectures, and combine them under one name
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          name="ghcr.io/${GITHUB_REPOSITORY,,}"
+          image="$name:${GITHUB_REF_NAME#v}"
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          for arch in amd64 arm64; do
+            docker load --input "$arch.tar"
+            docker push "$image-$arch"
+          done
+          docker buildx imagetools create --tag "$image" --tag "$name:latest" "$image-amd64" "$image-arm64"
+
+  # The GitHub release announces the version, so it comes last. `gh` keeps it a draft until every file is uploaded.
   files:
-    needs: [smoke, ci]
+    needs: image
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:
@@ -93,68 +165,3 @@ jobs:
         run: >-
           gh release create "$GITHUB_REF_NAME" --verify-tag --title "slotmesh ${GITHUB_REF_NAME#v}"
           --notes-file NOTES.md slotmesh-* SHA256SUMS
-
-  package:
-    needs: [smoke, ci]
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      id-token: write # signs the provenance statement, and logs in as a trusted publisher
-    steps:
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 24
-      - uses: actions/download-artifact@v7
-        with:
-          name: release
-      - name: Publish the package
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }} # only the first release needs it
-        run: |
-          registry=$(npm config get registry)
-          if [ -n "$NPM_TOKEN" ]; then npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"; fi
-          npm publish ./slotmesh-*.tgz --provenance --access public
-
-  # Each architecture builds its image on a runner of its own, so nothing is emulated.
-  images:
-    needs: [smoke, ci]
-    runs-on: ${{ matrix.os }}
-    timeout-minutes: 30
-    strategy:
-      fail-fast: false
-      matrix:
-        include:
-          - { arch: amd64, os: ubuntu-24.04 }
-          - { arch: arm64, os: ubuntu-24.04-arm }
-    permissions:
-      contents: read
-      packages: write
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      - name: Build, run and push the image of one architecture
-        env:
-          TOKEN: ${{ github.token }}
-        run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-${{ matrix.arch }}"
-          docker build --tag "$image" --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
-          docker run --rm "$image" --version
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          docker push "$image"
-
-  image:
-    needs: images
-    runs-on: ubuntu-24.04
-    timeout-minutes: 15
-    permissions:
-      packages: write
-    steps:
-      - name: Combine both architectures under one name
-        env:
-          TOKEN: ${{ github.token }}
-        run: |
-          name="ghcr.io/${GITHUB_REPOSITORY,,}"
-          image="$name:${GITHUB_REF_NAME#v}"
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
-          docker buildx imagetools create --tag "$image" --tag "$name:latest" "$image-amd64" "$image-arm64"
