@@ -7,6 +7,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { fileURLToPath } from "node:url";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { setTimeout } from "node:timers/promises";
+import { type FileLock, lockFile } from "../io/lock.ts";
 import { commandOf, executable } from "../io/process.ts";
 import { runtimeName } from "../io/runtime.ts";
 import { patchLua } from "./lua/patch.ts";
@@ -41,6 +43,25 @@ async function run([program = "", ...args]: readonly string[]): Promise<void> {
   }
 }
 
+let locking: Promise<FileLock> | undefined;
+
+async function lockCheckout(): Promise<FileLock> {
+  for (; ; await setTimeout(100)) {
+    const lock = lockFile(`${root}bun.lock`);
+    if (lock !== undefined) return lock;
+  }
+}
+
+/** Resolves to true if this process must do a step. Another process may be doing it, so this waits for that one first. */
+async function isNeeded(isDone: () => boolean): Promise<boolean> {
+  if (isDone()) return false;
+  await (locking ??= lockCheckout());
+  return !isDone();
+}
+
+const hasText = (path: string, text: string): boolean =>
+  existsSync(path) && readFileSync(path, "utf8") === text;
+
 function checkLua(): void {
   const found = createHash("sha256").update(readFileSync(STOCK_LUA)).digest("hex");
   if (found === LUA_SHA256) return;
@@ -69,7 +90,7 @@ function sourceHash(): string {
 async function build({ target, entry, name }: typeof release, hash: string): Promise<void> {
   const wasm = `${root}build/${name}.wasm`;
   const stamp = `${root}build/${name}.hash`;
-  if (existsSync(wasm) && existsSync(stamp) && readFileSync(stamp, "utf8") === hash) return;
+  if (!(await isNeeded(() => existsSync(wasm) && hasText(stamp, hash)))) return;
   mkdirSync(`${root}build`, { recursive: true });
   const fresh = `build/${name}.${process.pid}`;
   const types = target === "release" ? ["--bindings", "raw"] : [];
@@ -98,7 +119,7 @@ if (existsSync(`${root}bun.lock`)) {
     .update(readFileSync(`${root}bun.lock`))
     .digest("hex");
   const installed = `${root}node_modules/.slotmesh-lock`;
-  if (!existsSync(installed) || readFileSync(installed, "utf8") !== lock) {
+  if (await isNeeded(() => hasText(installed, lock))) {
     console.error("installing packages and compiling the engine (first run only) ...");
     await run([executable, ...INSTALL]);
     writeFileSync(installed, lock);
@@ -107,6 +128,7 @@ if (existsSync(`${root}bun.lock`)) {
   const hash = sourceHash();
   const modules = wantsDebug ? [release, lua, debug] : [release, lua];
   await Promise.all(modules.map((module) => build(module, hash)));
+  (await locking)?.release();
 }
 // This needs a new process, because Bun does not find packages that were installed after it started.
 if (runtimeName === "Bun") await run(commandOf("src/tooling/page.ts"));

@@ -101,7 +101,7 @@ test(
 );
 
 test(
-  "`bun run server` runs a server in a fresh clone",
+  "`bun run server` runs a server in a fresh clone, while other commands set it up too",
   async () => {
     await succeeds(["git", "clone", REPOSITORY, "bun-clone"], dir);
     const args = ["run", "server", "--port"];
@@ -109,7 +109,11 @@ test(
     const port = await freePort();
     const options = { cwd: `${dir}/bun-clone`, env: daemonEnvironment(scope), group: true };
     const server = spawn(scope, [process.execPath, ...args, String(port)], options);
+    const others = await Promise.all(
+      [1, 2].map(() => succeeds([process.execPath, "src/tooling/setup.ts"], options.cwd)),
+    );
     await server.waitForOutput("Ready to accept connections", INSTALL_MS);
+    expect([server.output, ...others].join("").match(/installing packages/g)).toHaveLength(1);
     expect(await redisCli(["-p", port, "mset", "a", 1, "b", 2])).toBe("OK\n");
     await redisCli(["-p", port, "shutdown"]);
     expect((await server.exited).code).toBe(0);
