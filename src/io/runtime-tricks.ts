@@ -4,9 +4,9 @@ import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.t
 import { StartError } from "./serving/start-error.ts";
 
 /** Before you add a version, run the tests of sockets, garbage and append files with it. */
-const TESTED_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 2[0-6]\.)/;
+const KNOWN_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 2[0-6]\.)/;
 
-/** The tricks that rely on internals, and their runtimes. These tricks run only on a tested version. */
+/** The tricks that rely on internals, and their runtimes. These tricks run only on a known version. */
 const RUNTIMES_OF = {
   concurrentCollection: ["Bun"], // memory/garbage.ts
   discardCompiledCode: ["Bun"], // process.ts
@@ -25,10 +25,10 @@ const setting = (isPermitted({ name: "env", variable: VARIABLE }) && process.env
 /** Plain libc calls need only this flag: FFI is a documented API, and native.ts probes it on every version. */
 export const areTricksEnabled = setting === "auto";
 
-const isTested = TESTED_VERSIONS.test(runtime);
+const isKnown = KNOWN_VERSIONS.test(runtime);
 
 export const canUseTrick = (trick: keyof typeof RUNTIMES_OF): boolean =>
-  areTricksEnabled && isTested && RUNTIMES_OF[trick].some((name) => name === runtimeName);
+  areTricksEnabled && isKnown && RUNTIMES_OF[trick].some((name) => name === runtimeName);
 
 /** Throws a StartError if the variable is invalid. Importing the library must not throw, so entry points check. */
 export function checkTricksSetting(): void {

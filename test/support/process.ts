@@ -40,8 +40,9 @@ export class Child {
   /** Standard output and standard error, interleaved in arrival order. */
   output = "";
   readonly stdout: Promise<string>;
+  readonly stderr: Promise<string>;
   readonly exited: Promise<ExitResult>;
-  readonly #stderr: Promise<string>;
+
   readonly #child: Bun.Subprocess<"ignore" | "pipe" | Uint8Array, "pipe", "pipe">;
   readonly #removeExitHandler: () => void;
   readonly #target: number;
@@ -60,7 +61,7 @@ export class Child {
     });
     this.#target = options.group === true ? -this.#child.pid : this.#child.pid;
     this.stdout = this.#collect(this.#child.stdout);
-    this.#stderr = this.#collect(this.#child.stderr);
+    this.stderr = this.#collect(this.#child.stderr);
     this.#removeExitHandler = atExit(() => this.kill("SIGKILL"));
     this.exited = this.#end();
   }
@@ -129,7 +130,7 @@ export class Child {
   async #end(): Promise<ExitResult> {
     await this.#child.exited;
     this.#removeExitHandler();
-    await Promise.race([Promise.all([this.stdout, this.#stderr]), Bun.sleep(LAST_OUTPUT_MS)]);
+    await Promise.race([Promise.all([this.stdout, this.stderr]), Bun.sleep(LAST_OUTPUT_MS)]);
     const { exitCode, signalCode } = this.#child;
     return { code: exitCode ?? 128 + signalNumber(signalCode), output: this.output };
   }

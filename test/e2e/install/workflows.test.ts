@@ -50,7 +50,7 @@ test("soaks.yml runs every soak", () => {
 test("release.yml publishes after every check: first to npm, and the GitHub release last", () => {
   const jobs = jobsOf("release.yml");
   const before = (name: string): string[] =>
-    [jobs[name]!.needs ?? []].flat().flatMap((each) => [each, ...before(each)]);
+    [jobs[name]!.needs ?? []].flat().flatMap((each) => before(each).concat(each));
   const names = Object.keys(jobs);
   const writers = names.filter((name) => Object.values(jobs[name]!.permissions ?? {}).includes("write"));
   expect(writers).toEqual(["package", "image", "files"]);

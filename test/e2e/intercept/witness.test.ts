@@ -2,7 +2,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS } from "../../support/install/installs.ts";
-import { hasRuntime, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { hasRuntime, PINNED_RUNTIMES, provideRuntime } from "../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
@@ -80,6 +80,23 @@ describe.each([
   });
 });
 
+describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing, provide }) => {
+  const start = (args: readonly string[], variables = {}) =>
+    runProgram([provide(), ...(runtime === "deno" ? ["run", "-A"] : []), ...args], variables);
+
+  test.skipIf(isMissing)("clients that resolve a host name reach the server", async () => {
+    expect(await start(["host-names.mjs"])).toEqual(SILENT);
+  });
+
+  test.skipIf(isMissing)("the runtime's own clients work while all timers are fake", async () => {
+    const PROGRAM = { bun: "bun-clients.mjs", deno: "deno-connections.mjs", node: "" }[runtime];
+    expect(await start(["fake-timers.mjs", "line"], { REDIS_URL: witness.url, PROGRAM })).toEqual({
+      reachedRedis: false,
+      output: expect.stringMatching(/^(.*login.*\n)?done\n$/),
+    });
+  });
+});
+
 test("the checks of Deno's connections hold for a real server", async () => {
   const command = [...launcherOf("deno"), "deno-connections.mjs", "tcp"];
   expect(await runProgram(command, { REDIS_URL: witness.url })).toEqual({ ...SILENT, reachedRedis: true });
@@ -88,7 +105,7 @@ test("the checks of Deno's connections hold for a real server", async () => {
 test("Bun's client fails if the process may not listen", async () => {
   const program = `
     import "slotmesh/intercept";
-    require("node:net").Server.prototype.listen = () => { throw new Error("forbidden"); };
+    Bun.listen = () => { throw new Error("forbidden"); };
     await Bun.redis.send("FLUSHALL", []).catch(({ message }) => console.log(message));`;
   const output = "slotmesh cannot open a private port on 127.0.0.1: forbidden\n";
   expect(await evaluate("bun", program, { REDIS_URL: witness.url })).toEqual({ reachedRedis: false, output });

@@ -11,17 +11,46 @@ export const RUNTIME_VERSIONS = {
   node: { oldest: "20.1.0", newest: "26.10.0" },
 } as const;
 type Runtime = keyof typeof RUNTIME_VERSIONS;
-export type Age = "oldest" | "newest";
+type Age = "oldest" | "newest";
 
 /** Contains one installation prefix per program from conda-forge. */
 export const PEERS_DIRECTORY =
   process.env["SLOTMESH_PEERS"] ?? fileURLToPath(new URL("../../../.peers", import.meta.url));
 
-const nodeOf = (age: Age): string => join(PEERS_DIRECTORY, `node-${RUNTIME_VERSIONS.node[age]}/bin/node`);
+/** Node's current long-term release, which has deprecation warnings that the other two versions lack. */
+const LTS_NODE = "24.16.0";
+
+const nodePathOf = (version: string): string => join(PEERS_DIRECTORY, `node-${version}/bin/node`);
+const nodeOf = (age: Age): string => nodePathOf(RUNTIME_VERSIONS.node[age]);
 
 /** False for a Node that `.ci/run install` has not installed. Bun and Deno are downloaded on first use. */
 export const hasRuntime = (runtime: Runtime, age: Age): boolean =>
   runtime !== "node" || existsSync(nodeOf(age));
+
+interface PinnedRuntime {
+  readonly runtime: Runtime;
+  readonly version: string;
+  readonly isMissing: boolean;
+  provide(): string;
+}
+
+/** Every version that CI runs, in ascending order for each runtime. */
+export const PINNED_RUNTIMES: PinnedRuntime[] = [
+  ...(["bun", "deno"] as const).flatMap((runtime) =>
+    (["oldest", "newest"] as const).map((age) => ({
+      runtime,
+      version: RUNTIME_VERSIONS[runtime][age],
+      isMissing: false,
+      provide: () => provideRuntime(runtime, age),
+    })),
+  ),
+  ...[RUNTIME_VERSIONS.node.oldest, LTS_NODE, RUNTIME_VERSIONS.node.newest].map((version) => ({
+    runtime: "node" as const,
+    version,
+    isMissing: !existsSync(nodePathOf(version)),
+    provide: () => nodePathOf(version),
+  })),
+];
 
 const PRINT_PATH = { bun: ["-p", "process.execPath"], deno: ["eval", "console.log(Deno.execPath())"] };
 const downloads = new Map<string, string>();

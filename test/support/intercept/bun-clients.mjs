@@ -38,6 +38,16 @@ assert.equal(await message.promise, "hello");
 await subscriber.unsubscribe();
 await new Promise((onclose) => Object.assign(closed, { onclose }).close());
 
+// The server notices that a blocked client has closed its connection.
+const [blocked, isBlocked] = [
+  await redis.duplicate(),
+  async () => /blocked_clients:1/.test(await redis.send("INFO", [])),
+];
+blocked.send("BLPOP", ["jobs", "0"]).catch(() => {});
+while (!(await isBlocked()));
+blocked.close();
+while (await isBlocked());
+
 const reconnected = new Promise((onconnect) => Object.assign(early, { onconnect }));
 await server.kill();
 await assert.rejects(new RedisClient(url, { maxRetries: 2 }).ping());

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { canBreakNetwork } from "../clusters/breakable-network.ts";
 import { hasCommit, UPGRADED_RELEASE } from "../install/earlier-release.ts";
-import { hasRuntime } from "../install/runtime-versions.ts";
+import { PINNED_RUNTIMES } from "../install/runtime-versions.ts";
 import { JOB_LIBRARIES } from "../job-queues/libraries.ts";
 import { hasRedisPy } from "../libraries/python.ts";
 import { ACTIONLINT, hasPeer, PEER_VERSIONS, PEERS } from "../peers.ts";
@@ -53,8 +53,8 @@ async function otherRequirements(): Promise<Requirement[]> {
     ]),
     ["actionlint", existsSync(ACTIONLINT), "install micromamba, and run `.ci/run install`"],
     [
-      "the oldest and the newest Node",
-      hasRuntime("node", "oldest") && hasRuntime("node", "newest"),
+      "three versions of Node",
+      PINNED_RUNTIMES.every(({ isMissing }) => !isMissing),
       "install micromamba, and run `.ci/run install`",
     ],
     ["chromium", hasChromium, "apt-get install chromium, or set SLOTMESH_CHROMIUM"],

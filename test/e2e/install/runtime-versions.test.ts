@@ -1,0 +1,82 @@
+// Runs the README's examples on the oldest and the newest version of each runtime, also under its `--watch`.
+import { afterEach, describe, expect, test } from "bun:test";
+import { readFileSync, writeFileSync } from "node:fs";
+import manifest from "../../../package.json" with { type: "json" };
+import { fileScope } from "../../support/cleanup.ts";
+import { linkedProject } from "../../support/install/linked-project.ts";
+import { recipesOf } from "../../support/install/recipes.ts";
+import { PINNED_RUNTIMES, provideRuntime } from "../../support/install/runtime-versions.ts";
+import { run, spawn } from "../../support/process.ts";
+import { ROOT } from "../../support/servers.ts";
+
+const scope = fileScope();
+afterEach(() => scope.close());
+
+const EXAMPLES = ["startCluster", "slotmesh/intercept", "openServer"];
+const exampleOf = (name: string): string => recipesOf("README.md", name)[0]!;
+
+const ARGUMENTS = { bun: [], deno: ["run", "-A"], node: [] };
+/** What the watchers themselves write to standard error. */
+const WATCHER_LINES =
+  /^(Watcher (Process started|Restarting! File change detected|File change detected).*|\(node:\d+\) ExperimentalWarning: Watch mode .*\n\(Use `node --trace-warnings.*)\n/gm;
+
+describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing, provide }) => {
+  function start(program: string, ...flags: string[]) {
+    // The example with openServer would otherwise write to the developer's own Redis.
+    const command = ["env", "-u", "REDIS_URL", provide(), ...ARGUMENTS[runtime], ...flags];
+    const cwd = linkedProject(scope, { "app.mjs": program });
+    const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
+    return {
+      child: spawn(scope, [...command, "app.mjs"], { cwd, env, group: true }),
+      file: `${cwd}/app.mjs`,
+    };
+  }
+
+  test.skipIf(isMissing).each(EXAMPLES)("the example with %s runs", async (name) => {
+    const { child } = start(exampleOf(name));
+    expect(await child.exited).toEqual({ code: 0, output: "hello\n" });
+  });
+
+  test.skipIf(isMissing).each(EXAMPLES.slice(0, 2))("--watch restarts the example with %s", async (name) => {
+    // Like an application's server, the program is still running at the edit.
+    const program = (which: string): string =>
+      `${exampleOf(name)}console.log("${which} run"); setInterval(() => {}, 60_000);`;
+    const { child, file } = start(program("first"), "--watch");
+    await child.waitForOutput("hello\nfirst run\n");
+    writeFileSync(file, program("second"));
+    await child.waitForOutput("hello\nsecond run\n");
+    await child.stop();
+    expect((await child.stderr).replace(WATCHER_LINES, "")).toBe("");
+  });
+});
+
+test("the tests of Bun's internals pass under the newest Bun", async () => {
+  const files = ["scheduling", "garbage", "poller", "append-file/append-file"].map(
+    (name) => `./test/unit/io/${name}.test.ts`,
+  );
+  const { code, output } = await run(
+    [provideRuntime("bun", "newest"), "test", "--timeout=120000", ...files],
+    { cwd: ROOT },
+  );
+  expect(code, output).toBe(0);
+});
+
+test("the manual calls a version tested only if CI runs it", () => {
+  const page = readFileSync(`${ROOT}docs/operators/runtimes.md`, "utf8");
+  const rows = [...page.matchAll(/^\| (Bun|Deno|Node) +\| ([\d., ]+?) +\|/gm)];
+  const documented = rows.flatMap(([, name, versions]) =>
+    versions!.split(", ").map((each) => `${name!.toLowerCase()} ${each}`),
+  );
+  expect(documented).toEqual(PINNED_RUNTIMES.map(({ runtime, version }) => `${runtime} ${version}`));
+  expect(page).not.toMatch(/tested.*(Bun|Deno|Node) \d/);
+});
+
+test.each(PINNED_RUNTIMES)(
+  ".ci/run installs $runtime $version, which package.json allows",
+  ({ runtime, version }) => {
+    expect(readFileSync(`${ROOT}.ci/run`, "utf8")).toContain(
+      runtime === "node" ? ` ${version}` : `${runtime}@${version}`,
+    );
+    expect(Bun.semver.satisfies(version, manifest.engines[runtime])).toBe(true);
+  },
+);
