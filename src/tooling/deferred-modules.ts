@@ -23,7 +23,7 @@ const DEFERRED = [
   "server/migration/{atomic/slot-{source,target},migrate/transfer}",
   "server/replication/{replica-loader,replica-link,full-sync}",
   "server/persistence/{aof/aof-loader,snapshot-file}",
-  "rdb/{reader,snapshot,as-requests,indexes/redisearch}",
+  "rdb/{reader,hash-templates,listpack,snapshot,as-requests,indexes/redisearch}",
   "io/append-file/{append-file,sync-journal}",
   "server/{execution/hot-keys/recorder,introspection/metrics/metric-samples}",
   "commands/{command/docs,server/{memory,latency,lolwut}}",
