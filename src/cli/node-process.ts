@@ -28,6 +28,7 @@ import { enablePoller, listenToGroups, poller } from "../io/poller/process-polle
 import { writeBatch } from "../io/output/write-batch.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../config/config.ts";
+import { withMemoryAdvice } from "../config/start.ts";
 import { isLoopbackBind } from "../io/serving/addresses.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { titleOf } from "../config/title.ts";
@@ -136,7 +137,7 @@ async function makeNode(config: Config, engine: EngineBuild): Promise<Node> {
   provideEngine(engine);
   chooseEngine(engine);
   const role = config.isSentinel ? await import("../server/sentinel/role.ts") : undefined;
-  const node = new Node(config, true, role);
+  const node = withMemoryAdvice(() => new Node(config, true, role));
   node.cluster?.enableAddressCheck(acceptsRemoteClients(node));
   onUncaught((cause) => node.domain.fail(cause));
   return node;

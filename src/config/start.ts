@@ -1,6 +1,8 @@
 // Loads the startup configuration: defaults, then the file, standard input and the command line.
 import { absolute, readByteText, readStandardInput } from "../io/disk.ts";
 import { expand } from "../io/glob.ts";
+import { withAddressSpaceAdvice } from "../io/process.ts";
+import { reasonOf } from "../io/reason.ts";
 import { StartError } from "../io/serving/start-error.ts";
 import { TlsSettingError } from "../io/tls/settings.ts";
 import { toUnicode } from "../resp/byte-text.ts";
@@ -58,10 +60,20 @@ export function describeFatal(error: FatalConfigError, version: string): string 
 /** Calls `read` for a node that another program starts, and reports invalid settings as a StartError. */
 export function withStartError<T>(read: () => T): T {
   try {
-    return read();
+    return withMemoryAdvice(read);
   } catch (error) {
     if (error instanceof FatalConfigError || error instanceof TlsSettingError)
       throw new StartError(error.message);
     throw error;
+  }
+}
+
+/** Calls `create`, and throws a StartError with the remedy if `ulimit -v` prevents the allocation of an engine. */
+export function withMemoryAdvice<T>(create: () => T): T {
+  try {
+    return create();
+  } catch (error) {
+    const explained = withAddressSpaceAdvice(reasonOf(error));
+    throw error instanceof RangeError && explained !== error.message ? new StartError(explained) : error;
   }
 }

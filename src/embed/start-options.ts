@@ -8,13 +8,7 @@ import type {
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
-import {
-  ignoreInvalid,
-  readInteger,
-  readOptionalOptions,
-  readString,
-  readTimeout,
-} from "./validation/arguments.ts";
+import { ignoreInvalid, readInteger, readOptionalOptions, readTimeout } from "./validation/arguments.ts";
 import { ArgumentError, describe, invalid, isObject, type Options, readObject } from "./validation/values.ts";
 import {
   explainUnknown,
@@ -22,6 +16,7 @@ import {
   type StartFunction,
   warnOfOverrides,
 } from "./validation/start-warnings.ts";
+import { readDirectory } from "./validation/directory.ts";
 import { CHOICE_READERS } from "./validation/choices.ts";
 import { parseRedisUrl, type RedisUrl, URL_FORM } from "./validation/redis-url.ts";
 import { MANAGED_DIRECTIVES } from "./nodes/tls.ts";
@@ -36,7 +31,7 @@ const READERS = {
   replicas: (value: unknown) => readCount("replicas", value, 0),
   sentinels: (value: unknown) => readCount("sentinels", value, 1),
   port: (value: unknown) => readInteger("port", value, 1, 65_535),
-  dir: (value: unknown) => readString("dir", value),
+  dir: readDirectory,
   config: readDirectives,
   users: readUsers,
   tls: (value: unknown) => {

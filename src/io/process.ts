@@ -124,6 +124,13 @@ export function hasAddressSpaceLimit(): boolean {
   }
 }
 
+/** Adds the remedy to an error message if `ulimit -v` may be its cause. */
+export function withAddressSpaceAdvice(reason: string): string {
+  if (!/memory/i.test(reason) || !hasAddressSpaceLimit() || reason.includes("ulimit -v")) return reason;
+  const option = runtimeName === "Node" ? ", or start Node with --disable-wasm-trap-handler" : "";
+  return `${reason}. 'ulimit -v' limits the address space, of which WebAssembly reserves up to 10 GB for each node and each Lua interpreter: remove that limit${option}`;
+}
+
 /** Older versions of Deno print a warning, and return zero. */
 const HAS_CPU_USAGE = !isDenoBefore("2.2");
 
@@ -229,6 +236,27 @@ export function isIgnored(signal: "SIGHUP"): boolean {
 export function onUncaught(run: (cause: unknown) => void): void {
   process.on("uncaughtException", run);
   process.on("unhandledRejection", run);
+}
+
+const exitHooks = new Set<() => void>();
+const runExitHooks = (): void => exitHooks.forEach((hook) => hook());
+/** `Deno.exit` emits only the event `unload` of this object. */
+const denoGlobal = runtimeName === "Deno" ? (globalThis as unknown as EventTarget) : undefined;
+
+/**
+ * Calls `hook` when the process exits, except by a signal. Deno may call it twice. Returns a function that cancels the
+ * call.
+ */
+export function onExit(hook: () => void): () => void {
+  if (exitHooks.add(hook).size === 1) {
+    process.on("exit", runExitHooks);
+    denoGlobal?.addEventListener("unload", runExitHooks);
+  }
+  return () => {
+    if (!exitHooks.delete(hook) || exitHooks.size > 0) return;
+    process.off("exit", runExitHooks);
+    denoGlobal?.removeEventListener("unload", runExitHooks);
+  };
 }
 
 export function exit(code: number): never {

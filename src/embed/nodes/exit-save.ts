@@ -1,10 +1,7 @@
 // Saves the data of embedded nodes when the process exits without `stop`: by `process.exit()`, by an uncaught
 // exception, or because intercepted nodes do not keep the process alive.
-import { printError } from "../../io/process.ts";
+import { onExit, printError } from "../../io/process.ts";
 import type { Node } from "../../server/node.ts";
-
-const saves = new Set<() => void>();
-const saveAll = (): void => saves.forEach((save) => save());
 
 /** Returns a function that cancels the save. A node that has stopped or crashed is not saved. */
 export function saveAtExit(node: Node): () => void {
@@ -17,10 +14,7 @@ export function saveAtExit(node: Node): () => void {
       node.stop();
     });
   };
-  if (saves.add(save).size === 1) process.on("exit", saveAll);
-  const cancel = (): void => {
-    if (saves.delete(save) && saves.size === 0) process.off("exit", saveAll);
-  };
+  const cancel = onExit(save);
   node.domain.own({ abort: cancel }); // a killed node must not stay in memory
   return cancel;
 }

@@ -4,6 +4,7 @@
 import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../../io/disk.ts";
 import { randomFraction } from "../../io/random.ts";
 import { BUS_OFFSET } from "../../cluster/options.ts";
+import { withMemoryAdvice } from "../../config/start.ts";
 import { dropSpareMemories, prepareMemories } from "../../engine/instances.ts";
 import { reachableHost } from "../../launch/node-address.ts";
 import { newNodesConfs } from "../../launch/new-cluster.ts";
@@ -164,7 +165,7 @@ async function startAll(
   const isDurable = options.dir !== undefined;
   const nodes: EmbeddedNode[] = [];
   try {
-    prepareMemories(configs.length);
+    withMemoryAdvice(() => prepareMemories(configs.length));
     for (const [i, config] of configs.entries()) {
       const remake = (): Node => makeNode(configure(i), isDurable);
       nodes.push(

@@ -20,5 +20,7 @@ export function describeException(error: unknown): string {
   if (error instanceof ReplyError) return error.message;
   if (error instanceof RangeError && error.message.includes("call stack"))
     return "ERR stack overflow in the Lua interpreter";
-  return `ERR the Lua interpreter failed: ${error instanceof Error ? error.message : String(error)}`;
+  const reason = error instanceof Error ? error.message : String(error);
+  const advice = reason.includes("Cannot allocate Wasm memory") ? ". Check the limit of 'ulimit -v'" : "";
+  return `ERR the Lua interpreter failed: ${reason}${advice}`;
 }
