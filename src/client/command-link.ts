@@ -139,6 +139,11 @@ export class CommandLink {
     return this.client.isClosed;
   }
 
+  /** See `RespClient.probeEof`. */
+  probeEof(): boolean {
+    return this.client.probeEof();
+  }
+
   /** Lets the process exit while the opened link is in use. */
   unref(): void {
     this.client.unref();

@@ -118,6 +118,11 @@ export class RespClient<Reply> {
     return this.#state === "closed" || this.#connection?.isClosed === true;
   }
 
+  /** Returns true if the server has closed its side, even if replies are still unread. Costs a system call. */
+  probeEof(): boolean {
+    return this.isClosed || this.#connection?.probeEof() === true;
+  }
+
   /** The reason why TLS closed the connection, if it did. */
   get tlsCloseReason(): string | undefined {
     return this.#tlsCloseReason;

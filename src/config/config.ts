@@ -113,6 +113,8 @@ export class Config implements Configuration {
   /** Directives that CONFIG SET must not change on this node. */
   readonly fixed = new Set<Name>();
   shared: SharedOverlay | undefined;
+  /** Called for each pair of a CONFIG SET that has succeeded. */
+  afterSet: ((name: Name, text: string) => void) | undefined;
   readonly #watchers = new Map<Name, Watcher<never>[]>();
   readonly #modeDefaults = new Map<Name, string>();
   /** Directives set by an included file. */
@@ -428,6 +430,7 @@ export class Config implements Configuration {
       }
     }
     for (const commit of commits.values()) commit();
+    for (const { name, text } of resolved) this.afterSet?.(name, text);
   }
 
   /** Returns the directive's complete lines for CONFIG REWRITE. */

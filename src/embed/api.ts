@@ -469,7 +469,7 @@ export declare function startServer(options?: ServerOptions): Promise<EmbeddedSe
 
 /** Options for `openServer`. All calls that have a directory open at the same time must agree on `port` and `config`. */
 export interface OpenOptions {
-  /** Directory for the data, on a local disk. It is created if necessary. */
+  /** Directory for the data, on a local disk: a path or a `file:` URL. It is created if necessary. */
   readonly dir: string;
   /** TCP port on 127.0.0.1. Default: the port that the directory used last, or a free port for a new directory. */
   readonly port?: number | undefined;
@@ -480,7 +480,8 @@ export interface OpenOptions {
    */
   readonly config?: Directives | AllDirectives | undefined;
   /**
-   * Milliseconds that `openServer` waits for another process's server, and that `command` waits for a connection.
+   * Milliseconds that `openServer` waits for another process's server, and that `command` waits for a connection. If
+   * this process's server makes no progress for that time, and for at least 10 seconds, `openServer` and `close` reject.
    * `Infinity` disables the timeout. Default: 30 000.
    */
   readonly timeoutMs?: number | undefined;
@@ -515,13 +516,14 @@ export interface OpenedServer {
    * for a command that can block, such as `BLPOP`. During a takeover, a call waits for the next server.
    *
    * Rejects with an Error that has the text of an error reply. Also rejects for a command that changes the state of a
-   * connection, such as `SELECT`, and if the server stops before it replies. The command may have run in that case.
+   * connection, such as `SELECT`, and if the server crashes or its process is killed before it replies. The command may
+   * have run in that case.
    */
   command<T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<ReplyAs<T>>;
   /**
    * Waits for earlier calls of `command`, rejects the blocked ones, and releases this handle. After the last handle of
    * the serving process, the node syncs its files and stops, and another process takes over. Rejects with an Error if
-   * that sync fails. The handle is released in that case too.
+   * that sync fails or stalls. The handle is released in that case too.
    */
   close(): Promise<void>;
   /** Calls `close`. Supports `await using server = await openServer({ dir })`. */

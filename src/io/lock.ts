@@ -1,17 +1,21 @@
 // An exclusive file lock between processes (flock). It is held until it is released or the process exits for
 // any reason.
-import { refusePipe } from "./disk.ts";
+import { attempt, listDirectory, problemOf, refusePipe } from "./disk.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { essentialLibc, lastSystemError, libc } from "./native.ts";
 import { codeOf } from "./reason.ts";
-import { builtin, isPermitted } from "./runtime.ts";
+import { builtin, isDenoBefore, isPermitted, runtimeName } from "./runtime.ts";
 import { fs } from "./files/file-system.ts";
 
+const LOCK_SHARED = 1;
 const LOCK_EXCLUSIVE = 2;
 const LOCK_NON_BLOCKING = 4;
+const UNLOCK = 8;
 const READ_AND_WRITE = 2;
 /** O_CLOEXEC, so that child processes do not inherit the lock. */
 const CLOSE_ON_EXEC = process.platform === "linux" ? 0o2000000 : 0x1000000;
+
+const DESCRIPTORS = "/dev/fd";
 
 /** `flock` fails with these codes when another process holds the lock. */
 const HELD = new Set(["EAGAIN", "EWOULDBLOCK"]);
@@ -39,11 +43,41 @@ export function lockFile(path: string): FileLock | undefined {
   return lockWith(essentialLibc(), path);
 }
 
+/**
+ * Returns true if a process has locked the file, or undefined if file locking is unavailable. Simultaneous calls do not
+ * affect each other. Throws the system error on other failures.
+ */
+export function isFileLocked(path: string): boolean | undefined {
+  const library = essentialLibc();
+  const { file, close } = open(library, path, "r");
+  try {
+    const outcome = lock(library, file, LOCK_SHARED);
+    return outcome === "impossible" ? undefined : outcome === "taken";
+  } finally {
+    close();
+  }
+}
+
+/**
+ * Releases the lock that discarded code of this process has on a file. `bun test --isolate` discards each test file, and
+ * leaves its files open. Throws DiskError.
+ */
+export function releaseAbandonedLock(path: string): void {
+  const library = essentialLibc();
+  const identityOf = (name: string): string => {
+    const { ino, ctimeMs } = attempt(name, () => fs.statSync(name));
+    return `${ino} ${ctimeMs}`;
+  };
+  const wanted = identityOf(path);
+  for (const file of library === undefined ? [] : listDirectory(DESCRIPTORS))
+    problemOf(() => identityOf(`${DESCRIPTORS}/${file}`) === wanted && library!.flock(Number(file), UNLOCK));
+}
+
 function lockWith(library: typeof libc, path: string): FileLock | undefined {
-  const { file, close } = open(library, path);
+  const { file, close } = open(library, path, "a");
   let outcome: Outcome;
   try {
-    outcome = lock(library, file);
+    outcome = lock(library, file, LOCK_EXCLUSIVE);
   } catch (error) {
     close();
     throw error;
@@ -65,12 +99,18 @@ function lockWith(library: typeof libc, path: string): FileLock | undefined {
 }
 
 /**
- * Opens the file through libc if possible, because before version 2.7 Deno's file numbers were not the
- * system's descriptors.
+ * Deno should own the file, because it then releases the lock when `--watch` restarts the program. But before version
+ * 2.7, its file numbers were not the system's descriptors.
  */
-function open(library: typeof libc, path: string): { readonly file: number; close(): void } {
-  const file = fs.openSync(path, "a", 0o644); // creates the file, and throws a descriptive error on failure
-  if (library === undefined || fs.kernel) return { file, close: () => fs.closeSync(file) };
+function open(
+  library: typeof libc,
+  path: string,
+  flags: "a" | "r",
+): { readonly file: number; close(): void } {
+  const file = fs.openSync(path, flags, 0o644); // throws a descriptive error on failure
+  const isRuntimeFile =
+    library === undefined || fs.kernel || (runtimeName === "Deno" && !isDenoBefore("2.7"));
+  if (isRuntimeFile) return { file, close: () => fs.closeSync(file) };
   fs.closeSync(file);
   const { close } = library;
   const same = library.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | CLOSE_ON_EXEC);
@@ -78,10 +118,10 @@ function open(library: typeof libc, path: string): { readonly file: number; clos
   return { file: same, close: () => void close(same) };
 }
 
-function lock(library: typeof libc, file: number): Outcome {
+function lock(library: typeof libc, file: number, mode: number): Outcome {
   if (fs.kernel) return fs.kernel.tryLock(file) ? "locked" : "taken";
-  if (library === undefined) return lockInChild(file);
-  if (library.flock(file, LOCK_EXCLUSIVE | LOCK_NON_BLOCKING) === 0) return "locked";
+  if (library === undefined) return lockInChild(file, mode);
+  if (library.flock(file, mode | LOCK_NON_BLOCKING) === 0) return "locked";
   const error = lastSystemError();
   if (HELD.has(codeOf(error))) return "taken";
   if (UNSUPPORTED.has(codeOf(error))) return "impossible";
@@ -92,10 +132,10 @@ function lock(library: typeof libc, file: number): Outcome {
  * Takes the lock by running flock(1) in a child process. The lock belongs to the open file, which the child
  * shares with this process, so the lock remains after the child exits.
  */
-function lockInChild(file: number): Outcome {
+function lockInChild(file: number, mode: number): Outcome {
   if (process.platform === "win32" || !isPermitted({ name: "run", command: "flock" })) return "impossible";
   const run = (errors: "ignore" | "pipe") =>
-    builtin("node:child_process").spawnSync("flock", ["-n", "3"], {
+    builtin("node:child_process").spawnSync("flock", [...(mode === LOCK_SHARED ? ["-s"] : []), "-n", "3"], {
       stdio: ["ignore", "ignore", errors, file],
     });
   if (run("ignore").status === 0) return "locked"; // a pipe is a socket pair, which a sandbox may forbid

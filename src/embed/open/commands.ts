@@ -1,5 +1,4 @@
 // Implements `command()` over TCP, because the node may run in another process.
-import { CommandLink } from "../../client/command-link.ts";
 import { shortReasonOf } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { commandTable } from "../../commands/families.ts";
@@ -13,21 +12,27 @@ import type { CommandReply } from "../api.ts";
 import { encodeCall } from "../command.ts";
 import { decodeReply } from "../requests/reply.ts";
 import { refuseConnectionState } from "../requests/request.ts";
-
-const CONNECT_TIMEOUT_MS = 2000;
+import { ServerLink } from "./server-link.ts";
 
 /** The state of one handle. All handles of a directory share one Commands. */
 export interface Caller {
   isClosed: boolean;
   readonly timeoutMs: number;
   /** Each blocking command has its own connection, so that it does not delay later calls. */
-  readonly blockedLinks: Set<CommandLink>;
+  readonly blockedLinks: Set<ServerLink>;
+}
+
+interface Call {
+  readonly request: Uint8Array;
+  resolve(reply: Uint8Array): void;
+  reject(error: unknown): void;
 }
 
 export class Commands {
-  #link: CommandLink | undefined;
-  /** The connection attempt that opened `#link`, or that is in progress. Calls wait for it in order. */
-  #connecting: Promise<CommandLink> | undefined;
+  #link: ServerLink | undefined;
+  #isConnecting = false;
+  /** The calls for `#link` that have no reply yet, in their order. */
+  readonly #unanswered = new Set<Call>();
   /** Resolves when the latest call on `#link` has settled. */
   #latest: Promise<unknown> = Promise.resolve();
   #pendingCalls = 0;
@@ -67,47 +72,84 @@ export class Commands {
 
   close(): void {
     this.#isClosed = true;
+    if (this.#isConnecting) this.#rejectUnanswered(closedError());
     this.#link?.close();
   }
 
-  #sendInOrder(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
-    if (this.#link?.isClosed) this.#link = this.#connecting = undefined;
-    this.#connecting ??= this.#connect(caller.timeoutMs, () => this.#isClosed).then(
-      (link) => (this.#link = link),
-      (error: unknown) => {
-        this.#connecting = undefined;
-        throw error;
-      },
-    );
-    const reply = this.#connecting.then((link) => send(link, request));
+  /** Spares the server the wait for this connection. A rejected call could change the exit code. */
+  onExit(): void {
+    if (this.#pendingCalls === 0) this.#link?.close();
+  }
+
+  #sendInOrder(request: Uint8Array, { timeoutMs }: Caller): Promise<Uint8Array> {
+    const reply = new Promise<Uint8Array>((resolve, reject) => {
+      const call = { request, resolve, reject };
+      this.#unanswered.add(call);
+      if (this.#link !== undefined) this.#send(this.#link, call, timeoutMs);
+      else void this.#reconnect(timeoutMs);
+    });
     this.#latest = Promise.allSettled([reply]).then(() => {});
     return reply;
   }
 
-  async #sendAlone(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
-    await this.#latest;
-    const link = await this.#connect(caller.timeoutMs, () => caller.isClosed);
-    caller.blockedLinks.add(link);
+  #send(link: ServerLink, call: Call, timeoutMs: number): void {
+    link.send(call.request).then(
+      (reply) => {
+        if (reply === undefined) {
+          if (this.#link === link) void this.#reconnect(timeoutMs);
+        } else if (this.#unanswered.delete(call)) call.resolve(reply);
+      },
+      (error: unknown) => this.#unanswered.delete(call) && call.reject(error),
+    );
+  }
+
+  /** Sends the calls that have not run. The previous link has settled all others before the new one is open. */
+  async #reconnect(timeoutMs: number): Promise<void> {
+    if (this.#isConnecting) return;
+    this.#isConnecting = true;
+    this.#link?.close();
+    this.#link = undefined;
     try {
-      if (caller.isClosed) throw closedError();
-      return await send(link, request);
+      const link = (this.#link = await this.#connect(timeoutMs, () => this.#isClosed));
+      for (const call of this.#unanswered) this.#send(link, call, timeoutMs);
+    } catch (error) {
+      this.#rejectUnanswered(error);
     } finally {
-      caller.blockedLinks.delete(link);
-      link.close();
+      this.#isConnecting = false;
     }
   }
 
-  /** Waits through a takeover. The connection does not keep the process alive. */
-  async #connect(timeoutMs: number, isClosed: () => boolean): Promise<CommandLink> {
+  #rejectUnanswered(error: unknown): void {
+    for (const call of this.#unanswered) call.reject(error);
+    this.#unanswered.clear();
+  }
+
+  async #sendAlone(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
+    await this.#latest;
+    for (;;) {
+      const link = await this.#connect(caller.timeoutMs, () => caller.isClosed);
+      caller.blockedLinks.add(link);
+      try {
+        if (caller.isClosed) throw closedError();
+        const reply = await link.send(request);
+        if (reply !== undefined) return reply;
+      } finally {
+        caller.blockedLinks.delete(link);
+        link.close();
+      }
+    }
+  }
+
+  /** Waits through a takeover. */
+  async #connect(timeoutMs: number, isClosed: () => boolean): Promise<ServerLink> {
     const link = await retryWhile(
       () => !isClosed(),
-      () => CommandLink.open(this.target, CONNECT_TIMEOUT_MS),
+      () => ServerLink.open(this.target),
       { intervalMs: backoff(10, 1.2, 100), timeoutMs },
     ).catch((error: unknown) => {
       if (isClosed()) throw closedError();
       throw new Error(`the server is unavailable: ${this.server.problem ?? shortReasonOf(error)}`);
     });
-    link.unref();
     if (!isClosed()) return link;
     link.close();
     throw closedError();
@@ -122,11 +164,3 @@ function canBlockOnKeys({ command, fullName }: Row, args: Args): boolean {
 }
 
 const closedError = (): Error => new Error("this handle of openServer is closed");
-
-/** Never repeats a request, because the server may have run it. */
-const send = (link: CommandLink, request: Uint8Array): Promise<Uint8Array> =>
-  link.askEncoded(request).catch((cause: unknown) => {
-    throw new Error("the connection closed before the server replied, so the command may have run", {
-      cause,
-    });
-  });

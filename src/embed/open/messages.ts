@@ -5,8 +5,12 @@ export interface StartMessage extends Omit<ServerRecord, "port"> {
   readonly dir: string;
   /** The entry of the lock that the application's thread owns. */
   readonly lockPath: string;
+  /** See `OwnedLock.wasAbandonedHere`. */
+  readonly wasAbandonedHere: boolean;
   /** Undefined selects a free port. */
   readonly port: number | undefined;
+  /** The memory of a ThreadStatus. */
+  readonly status: SharedArrayBuffer;
 }
 
 export type ParentMessage = StartMessage | "stop";

@@ -1,4 +1,6 @@
 // Implements `openServer`. All calls for one directory in a thread share one participant, and each gets its own handle.
+import { join } from "node:path";
+import { makeLockFolder } from "../../io/directory-lock.ts";
 import {
   absolute,
   checkDirectoryAccess,
@@ -8,12 +10,14 @@ import {
   setMode,
 } from "../../io/disk.ts";
 import { fs } from "../../io/files/file-system.ts";
+import { writePrivateFile } from "../../io/files/private-file.ts";
 import { makePrivateDirectory } from "../../io/files/private-output.ts";
 import { canonicalHost, table } from "../../io/intercept/routes.ts";
-import { printError } from "../../io/process.ts";
+import { onExit, printError } from "../../io/process.ts";
 import { builtin, runtimeName } from "../../io/runtime.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { keepAliveUntil } from "../../io/time/keep-alive.ts";
+import { lockFolderOf } from "../../server/base/opened-directory.ts";
 import type { OpenedServer, OpenOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { warn } from "../validation/warnings.ts";
@@ -40,20 +44,30 @@ export async function open(options: OpenOptions): Promise<OpenedServer> {
       `under ${runtimeName}, call openServer on the main thread, and pass the URL to the worker`,
     );
   const given = readSettings(options);
-  const settings = { ...given, dir: prepareDirectory(absolute(given.dir)) };
+  const settings = { ...given, dir: provideDirectory(absolute(given.dir)) };
   warnOfUnsafeLocation(settings.dir);
+  if (!directories.has(settings.dir)) prepareDirectory(settings.dir);
   const directory = directories.get(settings.dir) ?? new OpenedDirectory(settings);
   directories.set(settings.dir, directory);
   return await keepAliveUntil(directory.addHandle(settings));
 }
 
-/** Returns the real path. A directory that has files keeps its mode, because other users may depend on it. */
-function prepareDirectory(dir: string): string {
+/** Returns the real path. */
+function provideDirectory(dir: string): string {
   makePrivateDirectory(dir);
   const problem = checkDirectoryAccess(dir);
   if (problem !== undefined) throw new StartError(`cannot use dir ${dir}: ${problem}`);
-  if (listDirectory(dir).length === 0) problemOf(() => setMode(dir, 0o700));
   return realPath(dir);
+}
+
+/** A directory that has files keeps its mode, because other users may depend on it. */
+function prepareDirectory(dir: string): void {
+  const isNew = listDirectory(dir).length === 0;
+  makeLockFolder(lockFolderOf(dir));
+  if (!isNew) return;
+  problemOf(() => setMode(dir, 0o700));
+  // Tools such as Tailwind read every file that Git does not ignore.
+  problemOf(() => writePrivateFile(join(dir, ".gitignore"), "*\n"));
 }
 
 function warnOfUnsafeLocation(dir: string): void {
@@ -75,6 +89,10 @@ class OpenedDirectory {
   readonly #participant: Participant;
   /** The settings of the open handles that have a callback. */
   readonly #listeners = new Set<Settings>();
+  readonly #cancelExitHook = onExit(() => {
+    this.#commands?.onExit();
+    this.#participant.onExit();
+  });
   #handleCount = 0;
   #commands: Commands | undefined;
   #address = "";
@@ -125,7 +143,7 @@ class OpenedDirectory {
     directories.delete(settings.dir);
     table.embeddedAddresses.delete(this.#address);
     this.#commands?.close();
-    await this.#participant.close();
+    await this.#participant.close().finally(this.#cancelExitHook);
   }
 
   /** Runs each callback outside the participant's call stack, or prints the message if no handle has a callback. */

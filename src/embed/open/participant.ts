@@ -3,9 +3,18 @@
 import { basename, join } from "node:path";
 import { tryQuery } from "../../client/command-link.ts";
 import { readInfo } from "../../client/info.ts";
+import { RespClient } from "../../client/resp-client.ts";
 import { processMs } from "../../io/clock.ts";
-import { lockDirectory, type OwnedLock, type TakenLock } from "../../io/directory-lock.ts";
+import {
+  addMember,
+  hasMembers,
+  lockDirectory,
+  type OwnedLock,
+  type TakenLock,
+} from "../../io/directory-lock.ts";
 import { exists } from "../../io/disk.ts";
+import type { OwnEntry } from "../../io/lock-entry.ts";
+import { withAddressSpaceAdvice } from "../../io/process.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { backoff } from "../../io/time/polling.ts";
@@ -13,8 +22,8 @@ import { startTimeout } from "../../io/time/real-time.ts";
 import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
 import { rethrowWithPath } from "../handle.ts";
 import { requireSameSettings, type Settings } from "./options.ts";
-import { AOF_FOLDER, readRecord, type ServerRecord, targetOf, urlOf } from "./record.ts";
-import { startThread } from "./thread.ts";
+import { AOF_FOLDER, readRecord, type ServerRecord, targetOf, tryReadRecord, urlOf } from "./record.ts";
+import { type NodeThread, startThread } from "./thread.ts";
 
 const PASSWORD_BYTES = 24;
 /** The longest random delay before a round, by the number of recent failures. It separates simultaneous candidates. */
@@ -36,6 +45,12 @@ export class Participant {
   /** Set once `opened` has resolved. */
   #record: ServerRecord | undefined;
   #resolveOpened!: (record: ServerRecord) => void;
+  /** Rejects the pending call of `openServer` or `close`, while the rounds continue. */
+  #abandonWait!: (error: Error) => void;
+  /** Shows other processes that the directory is open, so that the next server keeps the run-time changes. */
+  #member: OwnEntry | undefined;
+  /** Defined while this thread owns the lock. */
+  #owned: { readonly lock: OwnedLock; readonly thread: NodeThread } | undefined;
   #failures = 0;
   #isClosed = false;
   /** Ends the current wait, or stops the node. */
@@ -48,16 +63,29 @@ export class Participant {
     private readonly listener: ParticipantListener,
   ) {
     this.#deadlineMs = processMs() + settings.timeoutMs;
-    const answered = new Promise<ServerRecord>((resolve) => (this.#resolveOpened = resolve));
+    const answered = new Promise<ServerRecord>(
+      (...settle) => ([this.#resolveOpened, this.#abandonWait] = settle),
+    );
     this.#finished = this.#run();
     this.opened = Promise.race([answered, this.#finished.then(() => answered)]);
   }
 
-  /** Resolves when the lock is released. Rejects if this thread's node could not sync its files. */
+  /** Resolves when the lock is released. Rejects if this thread's node could not sync its files, or has stalled. */
   close(): Promise<void> {
     this.#isClosed = true;
+    this.#member?.release();
     this.#interrupt();
-    return this.#finished;
+    return new Promise((resolve, reject) => {
+      this.#abandonWait = reject;
+      if (this.#record === undefined && this.problem !== undefined) resolve(); // the start has stalled
+      this.#finished.then(resolve, reject);
+    });
+  }
+
+  /** Like `close`, for a process that is exiting. */
+  onExit(): void {
+    this.#member?.release();
+    if (this.#owned?.thread.stopAtExit() === true) this.#owned.lock.release();
   }
 
   async #run(): Promise<void> {
@@ -85,27 +113,34 @@ export class Participant {
   }
 
   async #serve(lock: OwnedLock): Promise<void> {
+    const { dir, config, timeoutMs } = this.settings;
+    const isTakeover = this.#record !== undefined || (await hasMembers(lockFolderOf(dir)));
     if (this.#isClosed) return;
-    const { dir, config } = this.settings;
+    const changes = isTakeover ? tryReadRecord(dir)?.changes : undefined;
     const known = this.#record ?? readRecord(dir);
     const password = known?.password ?? randomHex(PASSWORD_BYTES);
+    const port = this.settings.port ?? known?.port;
     let servedPort: number | undefined;
     const thread = startThread(
-      { dir, config, password, port: this.settings.port ?? known?.port, lockPath: lock.path },
+      { dir, config, password, changes, port, lockPath: lock.path, wasAbandonedHere: lock.wasAbandonedHere },
+      timeoutMs,
       {
-        onReady: (port) => {
-          servedPort = port;
+        onReady: (readyPort) => {
+          servedPort = readyPort;
           // Not earlier: an owner on another machine looks stale too, until the node has its file lock.
           lock.removeStaleEntries();
-          this.#onAvailable({ port, password, config });
+          this.#onAvailable({ port: readyPort, password, config });
         },
         onError: (text) => this.listener.onError(new Error(text)),
+        onStall: (stalledMs) => this.#onStall(stalledMs),
       },
     );
     this.#interrupt = thread.stop;
+    this.#owned = { lock, thread };
     const cause = await thread.exited;
+    this.#owned = undefined;
     if (cause === undefined) return;
-    if (servedPort === undefined) throw new StartError(cause);
+    if (servedPort === undefined) throw new StartError(withAddressSpaceAdvice(cause));
     if (this.#isClosed) throw new Error(cause);
     this.#failures++;
     this.listener.onCrash(new Error(cause), servedPort);
@@ -120,7 +155,7 @@ export class Participant {
       const record = await probe(dir, owner);
       if (record !== undefined) {
         this.#onAvailable(record);
-        return await this.#waitFor(owner.released);
+        return await this.#waitFor(owner.isWatched ? owner.released : this.#untilDisconnected(record));
       }
       if (this.#record === undefined && processMs() > this.#deadlineMs)
         throw new StartError(
@@ -137,7 +172,39 @@ export class Participant {
       throw new StartError(`another process has given ${this.settings.dir} a new URL: restart this process`);
     requireSameSettings(this.settings, record);
     this.problem = undefined;
-    this.#resolveOpened((this.#record = record));
+    if (this.#record === undefined) void this.#join().then(() => this.#resolveOpened(record));
+    this.#record = record;
+  }
+
+  /** Ignores errors: a process may use the server without being able to write to the directory. */
+  async #join(): Promise<void> {
+    const folder = lockFolderOf(this.settings.dir);
+    this.#member = await hasMembers(folder) // deletes stale entries
+      .then(() => addMember(folder))
+      .catch(() => undefined);
+    if (this.#isClosed) this.#member?.release();
+  }
+
+  /** Watches an owner whose socket is out of reach, as under systemd's PrivateTmp. */
+  #untilDisconnected(record: ServerRecord): Promise<void> {
+    return new Promise((resolve) => {
+      const client = new RespClient(targetOf(record), {
+        read: (reader) => reader.next(),
+        connectTimeoutMs: STABLE_MS,
+        connected: () => client.unref(),
+        closed: () => resolve(),
+      });
+      void this.#finished.finally(() => client.close()).catch(() => {});
+    });
+  }
+
+  #onStall(stalledMs: number): void {
+    const error = new StartError(
+      `the server of ${this.settings.dir} has made no progress for ${stalledMs / 1000} s: check its disk, or raise timeoutMs`,
+    );
+    if (this.#record !== undefined && !this.#isClosed) return this.#onFailure(error);
+    this.problem = error.message;
+    this.#abandonWait(error);
   }
 
   #onFailure(error: Error): void {
@@ -170,8 +237,8 @@ export class Participant {
  * clone of the volume, mounted at the same path, has the same URL.
  */
 async function probe(dir: string, owner: TakenLock): Promise<ServerRecord | undefined> {
-  const record = readRecord(dir);
+  const record = tryReadRecord(dir); // the owner repairs a damaged file
   const info = record && (await tryQuery(targetOf(record), (link) => readInfo(link, "server")));
   // Read the file again: the owner may have updated it just before it began to answer.
-  return info?.get("directory_lock") === basename(owner.path) ? readRecord(dir) : undefined;
+  return info?.get("directory_lock") === basename(owner.path) ? tryReadRecord(dir) : undefined;
 }

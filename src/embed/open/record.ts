@@ -1,7 +1,7 @@
-// The file open-server.json, which contains the URL and the directives of the latest server. Only the owner of the
+// The file open-server.json, which contains the URL and the settings of the latest server. Only the owner of the
 // directory's lock writes it.
 import type { Target } from "../../client/resp-client.ts";
-import { attempt, exists, readBeforeRewrite } from "../../io/disk.ts";
+import { attempt, exists, readBeforeRewrite, refuseSpecialFile } from "../../io/disk.ts";
 import { fs } from "../../io/files/file-system.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { StartError } from "../../io/serving/start-error.ts";
@@ -28,6 +28,16 @@ export interface ServerRecord {
   readonly password: string;
   /** The arguments of each directive in the option `config`. */
   readonly config: Readonly<Record<string, readonly string[]>>;
+  readonly changes?: RunTimeChanges | undefined;
+}
+
+/** See run-time-changes.ts. All texts are byte strings. */
+export interface RunTimeChanges {
+  /** For each directive, the values to set in order. */
+  readonly config?: Readonly<Record<string, readonly string[]>>;
+  /** All users as lines of an ACL file, if any user was changed. */
+  readonly users?: readonly string[];
+  readonly scripts?: readonly string[];
 }
 
 /** The URL names the user, because redis-cli would send an empty name. */
@@ -61,20 +71,41 @@ export function readRecord(dir: string): ServerRecord | undefined {
 
 function parseRecord(text: string): (ServerRecord & Origin) | undefined {
   try {
-    const { url, config, path, inode } = JSON.parse(text) as Origin & {
-      url: string;
-      config: ServerRecord["config"];
-    };
+    const { url, config, changes, path, inode } = JSON.parse(text) as Origin & ServerRecord & { url: string };
     const [, password, port] = URL_FORM.exec(url) ?? [];
-    const isValid = Number(port) <= 65_535 && Object.values(config).every(Array.isArray);
-    return isValid ? { port: Number(port), password: password!, config, path, inode } : undefined;
+    const { config: changed = {}, users = [], scripts = [] } = changes ?? {};
+    const lists = [...Object.values(config), ...Object.values(changed), users, scripts];
+    const isValid = Number(port) <= 65_535 && lists.every(Array.isArray);
+    return isValid ? { port: Number(port), password: password!, config, changes, path, inode } : undefined;
   } catch {
     return undefined;
   }
 }
 
-/** Writes nothing if the record is unchanged, so that a server can start on a full disk. Throws DiskError. */
-export function writeRecord(dir: string, record: ServerRecord): void {
-  const text = JSON.stringify({ url: urlOf(record), config: record.config, ...originOf(dir) }, undefined, 2);
-  updatePrivateFile(recordPathOf(dir), fromUnicode(`${text}\n`));
+/** Like `readRecord`, but also returns undefined for a file that is damaged or unreadable. */
+export function tryReadRecord(dir: string): ServerRecord | undefined {
+  try {
+    return readRecord(dir);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns true if the file has this URL and these options, whatever its run-time changes. */
+export function hasRecord(dir: string, record: ServerRecord): boolean {
+  const stored = tryReadRecord(dir);
+  const identityOf = (each: ServerRecord): string => JSON.stringify([urlOf(each), each.config]);
+  return stored !== undefined && identityOf(stored) === identityOf(record);
+}
+
+/**
+ * Writes nothing if the record is unchanged, so that a server can start on a full disk. Returns the file's size. Throws
+ * DiskError.
+ */
+export function writeRecord(dir: string, record: ServerRecord): number {
+  const content = { url: urlOf(record), config: record.config, ...originOf(dir), changes: record.changes };
+  const text = fromUnicode(`${JSON.stringify(content, undefined, 2)}\n`);
+  refuseSpecialFile(recordPathOf(dir));
+  updatePrivateFile(recordPathOf(dir), text);
+  return text.length;
 }

@@ -1,13 +1,14 @@
 // Prepares the directory for the node of a worker thread, and restricts how that thread creates files.
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { isSocketEntry } from "../../io/directory-lock.ts";
+import { isSocketEntry } from "../../io/lock-entry.ts";
 import { attempt, exists, listDirectory, problemOf, readBeforeRewrite, setMode } from "../../io/disk.ts";
 import { fs, replaceFileSystem } from "../../io/files/file-system.ts";
-import { lockFile } from "../../io/lock.ts";
+import { lockFile, releaseAbandonedLock } from "../../io/lock.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 import { warn } from "../validation/warnings.ts";
+import type { StartMessage } from "./messages.ts";
 import { AOF_FOLDER } from "./record.ts";
 
 /** A node that has data in the directory has locked at least one of these files. */
@@ -19,15 +20,23 @@ export const LOCK_LOST = "the directory or its lock was deleted or moved";
 /**
  * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an
  * alternative, because it applies to the whole process.
+ * @param onProgress called for each read and write
  */
-export function restrictFileSystem(lockPath: string): void {
+export function restrictFileSystem(lockPath: string, onProgress: () => void): void {
   const real = fs;
   const withLock = <T>(call: () => T): T => {
     if (!exists(lockPath)) throw new Error(LOCK_LOST);
     return call();
   };
+  const withProgress = (byteCount: number): number => {
+    onProgress();
+    return byteCount;
+  };
   replaceFileSystem({
     ...real,
+    readSync: (...call) => withProgress(real.readSync(...call)),
+    writeSync: (...call) => withProgress(real.writeSync(...call)),
+    writevSync: (...call) => withProgress(real.writevSync(...call)),
     openSync: (path, flags) => withLock(() => real.openSync(path, flags, 0o600)),
     mkdirSync: (path, options) => withLock(() => real.mkdirSync(path, { ...options, mode: 0o700 })),
     appendFileSync: (path, data) => appendFileSync(path, data, { mode: 0o600 }),
@@ -47,9 +56,10 @@ export function makeFilesPrivate(dir: string): void {
  * Throws a StartError if the files belong to a node that the directory's lock does not exclude: a node that started
  * before the first `openServer`, a node on another machine, or a member of a cluster.
  */
-export function refuseOtherNodes(dir: string, lockPath: string): void {
+export function refuseOtherNodes({ dir, lockPath, wasAbandonedHere }: StartMessage): void {
   const needsFlock = !exists(recordPathOf(dir)) || (process.platform === "linux" && !isSocketEntry(lockPath));
   for (const path of NODE_LOCKS.map((name) => join(dir, name)).filter(exists)) {
+    if (wasAbandonedHere) releaseAbandonedLock(path);
     const lock = attempt(path, () => lockFile(path));
     if (lock === undefined)
       throw new StartError(

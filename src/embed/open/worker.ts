@@ -2,11 +2,9 @@
 import { basename } from "node:path";
 import { parentPort } from "node:worker_threads";
 import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
-import type { Config } from "../../config/config.ts";
-import { DIRECTIVES, type Name } from "../../config/directives.ts";
+import type { Name } from "../../config/directives.ts";
 import { withStartError } from "../../config/start.ts";
-import { every } from "../../io/clock.ts";
-import { DiskError, exists, pathAndReasonOf } from "../../io/disk.ts";
+import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
 import { onUncaught } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
@@ -14,33 +12,41 @@ import { socketsReleased } from "../../io/sockets.ts";
 import { Node } from "../../server/node.ts";
 import { configOf } from "../nodes/node-config.ts";
 import { withFreePort } from "../nodes/ports.ts";
-import { warn } from "../validation/warnings.ts";
+import { DirectoryKeeper } from "./directory-keeper.ts";
 import type { ParentMessage, StartMessage, WorkerMessage } from "./messages.ts";
-import { FIXED_DIRECTIVES, writeRecord } from "./record.ts";
+import { FIXED_DIRECTIVES } from "./record.ts";
+import { applyDirectives, ChangeTracker } from "./run-time-changes.ts";
+import { ThreadStatus } from "./thread-status.ts";
+import { disconnectClients, finishRequests } from "./worker-clients.ts";
 import { LOCK_LOST, makeFilesPrivate, refuseOtherNodes, restrictFileSystem } from "./worker-files.ts";
-
-const LOCK_CHECK_MS = 100;
 
 /** In a web worker, the global object is the port. */
 const parent = parentPort ?? (globalThis as unknown as MessagePort);
 const send = (message: WorkerMessage): void => parent.postMessage(message, []);
 
 let node: Node | undefined;
-let isReady = false;
+/** Defined once the node is serving. */
+let keeper: DirectoryKeeper | undefined;
+let status: ThreadStatus | undefined;
+let isStopping = false;
 let hasStopped = false;
 
-/** Closes everything before the thread is terminated, which would leak a file lock that libc has opened. */
+/** Closes the port and the files before the lock of the directory is released. */
 function finish(cause: string | undefined): void {
   if (hasStopped) return;
   hasStopped = true;
   node?.domain.abort();
-  void socketsReleased().then(() => send({ kind: "stopped", cause }));
+  void socketsReleased().then(() => {
+    status?.markStopped();
+    send({ kind: "stopped", cause });
+  });
 }
 
-function createNode({ dir, config: directives, password }: StartMessage, port: number): Node {
+function createNode({ dir, config: directives, password, changes = {} }: StartMessage, port: number): Node {
   const fixed = { ...FIXED_DIRECTIVES, dir, port, requirepass: password };
   const config = configOf({ save: "", ...directives, ...fixed }, true);
   for (const name of Object.keys(fixed)) config.fixed.add(name as Name);
+  applyDirectives(config, changes);
   const created = withStartError(() => new Node(config));
   const { users } = created.layers.access.acl;
   if (users.default.rules.isPasswordless || !isAccepted(users, defaultLogin(config)))
@@ -52,25 +58,27 @@ function createNode({ dir, config: directives, password }: StartMessage, port: n
 }
 
 async function start(message: StartMessage): Promise<void> {
-  const { dir, lockPath } = message;
-  restrictFileSystem(lockPath);
-  refuseOtherNodes(dir, lockPath);
-  const started = await withFreePort(message.port, false, async (claim) => {
-    node = createNode(message, claim.port);
-    await node.startOpened(basename(lockPath));
-    return node;
+  const { dir, lockPath, config, password, changes = {} } = message;
+  const shared = (status = new ThreadStatus(message.status));
+  restrictFileSystem(lockPath, () => shared.advance());
+  refuseOtherNodes(message);
+  const [started, tracker] = await withFreePort(message.port, false, async (claim) => {
+    const created = (node = createNode(message, claim.port));
+    const applied = created.domain.within(() => new ChangeTracker(created, changes));
+    await created.startOpened(basename(lockPath));
+    return [created, applied] as const;
   });
-  writeRecord(dir, { ...message, port: started.port });
+  if (!shared.beginServing()) return finish("the process is exiting");
+  const record = { port: started.port, password, config };
+  const onError = (text: string): void => send({ kind: "error", text });
+  const onLockLost = (): void => finish(LOCK_LOST);
+  keeper = started.domain.within(
+    () => new DirectoryKeeper({ node: started, dir, lockPath, record, tracker, onError, onLockLost }),
+  );
   makeFilesPrivate(dir);
-  started.domain.within(() => every(LOCK_CHECK_MS, () => exists(lockPath) || finish(LOCK_LOST)));
   started.onCrash = (cause) => finish(reasonOf(cause));
-  started.onShutdown = () => {
-    started.stop();
-    finish("a client sent SHUTDOWN");
-  };
+  started.onShutdown = () => void stop("a client sent SHUTDOWN");
   reportDiskErrors(started);
-  warnOfChanges(started.config);
-  isReady = true;
   send({ kind: "ready", port: started.port });
 }
 
@@ -79,18 +87,10 @@ function reportDiskErrors({ directory, layers }: Node): void {
   let reported: string | undefined;
   conditions.changed.on(() => {
     const reason = conditions.aofError;
-    if (reason !== undefined && reason !== reported)
+    if (reason !== undefined && reason !== reported && !reason.includes(LOCK_LOST))
       send({ kind: "error", text: `cannot write the AOF in ${directory}, so writes are refused: ${reason}` });
     reported = reason;
   });
-}
-
-function warnOfChanges(config: Config): void {
-  // A watcher of a `watched` directive would permit its change.
-  for (const name of (Object.keys(DIRECTIVES) as Name[]).filter((each) => !DIRECTIVES[each].watched))
-    config.onChange(name, () =>
-      warn(`CONFIG SET ${name} lasts only until the serving process exits: set it in openServer's config`),
-    );
 }
 
 function describeStartFailure(error: unknown, { dir, port }: StartMessage): string {
@@ -99,17 +99,31 @@ function describeStartFailure(error: unknown, { dir, port }: StartMessage): stri
   return error instanceof DiskError ? `cannot use ${pathAndReasonOf(error)}` : reasonOf(error);
 }
 
-function stop(running: Node): void {
-  const refusal = running.shutdown.prepare({ save: undefined, now: true, force: false });
-  running.stop();
-  finish(refusal && `the files in ${running.directory} could not be synced: see the node's log`);
+/** Stops the node in an orderly way. A crash or the loss of the lock can end it during each wait. */
+async function stop(cause: string | undefined): Promise<void> {
+  if (isStopping || hasStopped) return;
+  isStopping = true;
+  const running = node!;
+  const { domain, shutdown } = running;
+  if (!shutdown.isPrepared) {
+    await finishRequests(running);
+    if (!hasStopped) await keeper!.beforeStop();
+    if (hasStopped) return;
+    domain.within(() => shutdown.prepare({ save: undefined, now: true, force: false }));
+  }
+  if (shutdown.isPrepared) await disconnectClients(running);
+  if (hasStopped) return;
+  domain.within(() => running.stop());
+  finish(
+    shutdown.isPrepared ? cause : `the files in ${running.directory} could not be synced: see the node's log`,
+  );
 }
 
 let starting: Promise<void> | undefined;
-onUncaught((cause) => (isReady ? node!.domain.fail(cause) : finish(reasonOf(cause))));
+onUncaught((cause) => (keeper ? node!.domain.fail(cause) : finish(reasonOf(cause))));
 
 function onMessage(message: ParentMessage): void {
-  if (message === "stop") void starting!.then(() => node?.domain.run(stop, node, undefined));
+  if (message === "stop") void starting!.then(() => stop(undefined));
   else starting = start(message).catch((error: unknown) => finish(describeStartFailure(error, message)));
 }
 

@@ -49,7 +49,7 @@ export function controlAdmin(parts: ControlParts): Pick<Administration, ClientCo
       if (request.save !== false && scripting.busy !== undefined) throw scripting.busy;
       const connection = connectionOf(client);
       log.write("warning", "User requested shutdown...");
-      // The callback runs synchronously if the shutdown has nothing to wait for. Otherwise the client blocks until then.
+      // The callback runs synchronously if the shutdown has nothing to wait for. The client blocks until an error or the exit.
       let isBlocked = false;
       let immediate: { readonly error: string | undefined } | undefined;
       shutdown.request(request, (error) => {
@@ -57,7 +57,7 @@ export function controlAdmin(parts: ControlParts): Pick<Administration, ClientCo
         else if (error !== undefined)
           blockedClients.unblockWithError(connection, new ReplyError(`ERR ${error}`));
       });
-      if (immediate !== undefined) return immediate.error;
+      if (immediate?.error !== undefined) return immediate.error;
       blockedClients.block(connection, 0, {});
       isBlocked = true;
       return undefined;

@@ -13,12 +13,17 @@ import type { Deployment } from "../../deployment.ts";
 /** These directives describe a server's place and not its behavior. */
 const LOCAL_DIRECTIVE = /^(tls-|cluster-|repl|log|syslog|unixsocket|bind)|(file|port)$/;
 
-/** Returns the `config` of the application, or undefined if the record is missing or unreadable. */
+/** Returns the application's `config` and CONFIG SET changes, or undefined if the record is missing or unreadable. */
 function readDirectives(dir: string): Readonly<Record<string, readonly string[]>> | undefined {
   try {
-    const { config } = JSON.parse(readText(recordPathOf(dir))) as { config: Record<string, string[]> };
+    type Directives = Record<string, string[]>;
+    const { config, changes } = JSON.parse(readText(recordPathOf(dir))) as {
+      config: Directives;
+      changes?: { config?: Directives };
+    };
     const entries = Object.entries(config).map(([name, words]) => [name, words.map(fromUnicode)] as const);
-    return Object.fromEntries(entries);
+    const changed = Object.entries(changes?.config ?? {}).map(([name, texts]) => [name, texts.slice(0, 1)]);
+    return Object.fromEntries([...entries, ...changed]);
   } catch {
     return undefined;
   }

@@ -147,6 +147,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     return Array.from(this.#engine.scripts.all(), ({ code }) => code);
   }
 
+  /** Like `sources`, without the scripts that the cache may evict. */
+  get loadedSources(): readonly Uint8Array[] {
+    return [...this.#engine.scripts.all()].flatMap(({ code, isEvictable }) => (isEvictable ? [] : [code]));
+  }
+
   prepareInterpreter(): void {
     this.#engine.prepareInterpreter();
   }

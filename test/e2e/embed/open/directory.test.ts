@@ -5,9 +5,10 @@ import { openServer, type OpenOptions, startCluster, startServer } from "../../.
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { RUNTIMES } from "../../../support/install/runtimes.ts";
 import { canMount, command, smallDisk } from "../../../support/persistence/disks.ts";
 import { freePort } from "../../../support/ports.ts";
-import { spawn } from "../../../support/process.ts";
+import { run, spawn } from "../../../support/process.ts";
 import { redisCli, ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -149,6 +150,80 @@ test.skipIf(process.getuid?.() !== 0)("root does not serve another user's direct
   await command("chown", "-R", "12345", options.dir);
   expect(await readKey(options)).toContain("belongs to user 12345");
   expect(fs.readdirSync(`${options.dir}/open-server.lock`)).toEqual([]);
+});
+
+test.skipIf(process.getuid?.() !== 0)("root leaves another user's empty directory unchanged", async () => {
+  const dir = tempDir(scope);
+  fs.chownSync(dir, 12_345, 12_345);
+  fs.chmodSync(dir, 0o755);
+  expect(await readKey({ dir })).toContain(`${dir}: it belongs to user 12345`);
+  expect([fs.readdirSync(dir), fs.statSync(dir).mode & 0o777]).toEqual([[], 0o755]);
+});
+
+test("Git ignores a new directory, but not one that had files", async () => {
+  const project = tempDir(scope);
+  await command("git", "init", "-q", project);
+  await withKey(`${project}/data/redis`);
+  expect((await run(["git", "status", "--porcelain", "-uall"], { cwd: project })).output).toBe("");
+  await withKey(project);
+  expect(fs.existsSync(`${project}/.gitignore`)).toBe(false);
+});
+
+test.each([...RUNTIMES])(
+  "under %s, fs.cp copies the directory while it is open and after Ctrl-C",
+  async (runtime) => {
+    const options = { dir: tempDir(scope), port: await freePort() };
+    const copy = async () => {
+      const dir = `${tempDir(scope)}/copy`;
+      await command(
+        "node",
+        "-e",
+        "fs.promises.cp(...process.argv.slice(1), { recursive: true })",
+        options.dir,
+        dir,
+      );
+      return await readKey({ dir, port: await freePort() });
+    };
+    const opener = new Opener(scope, options, runtime);
+    await opener.command("SET", "key", "value");
+    expect(await copy()).toBe("value");
+    await opener.child.stop("SIGINT");
+    expect(await copy()).toBe("value");
+  },
+);
+
+test.each<[string, (dir: string) => void]>([
+  ["the record is deleted", (dir) => fs.rmSync(`${dir}/open-server.json`)],
+  ["the record is overwritten", (dir) => fs.writeFileSync(`${dir}/open-server.json`, "{")],
+  ["the lock is deleted", (dir) => fs.rmSync(`${dir}/open-server.lock`, { recursive: true })],
+])("if %s, the server writes it again and keeps running", async (_, damage) => {
+  const options = await withKey();
+  const messages: string[] = [];
+  const report = ({ message }: Error) => void messages.push(message);
+  await using server = await openServer({ ...options, onCrash: report, onError: report });
+  const id = await server.command("CLIENT", "ID");
+  damage(options.dir);
+  await eventually(() => fs.readFileSync(`${options.dir}/node.log`, "utf8").includes(" again"));
+  const other = new Opener(scope, { dir: options.dir });
+  expect([await other.url, await other.servingPid()]).toEqual([server.url, process.pid]);
+  await other.finish();
+  expect([await server.command("CLIENT", "ID"), messages]).toEqual([id, []]);
+
+  damage(options.dir);
+  await server.close();
+  await using next = await openServer({ dir: options.dir });
+  expect([next.url, await next.command("GET", "key")]).toEqual([server.url, "value"]);
+});
+
+test("a file: URL names its directory, unless a folder of that name has data", async () => {
+  const cwd = tempDir(scope);
+  fs.mkdirSync(`${cwd}/file:old`);
+  const dirs = ["file:./data", `file://${cwd}/a%20b`, "file:old", "file://host/data", "redis://:secret@host"];
+  const program = `for (const dir of ${JSON.stringify(dirs)})
+    console.log(await require("${ROOT}dist/index.cjs").openServer({ dir }).then(({ dir }) => dir, String))`;
+  const { output } = await run(["node", "-e", `(async () => { ${program} })()`], { cwd });
+  const refusal = "StartError: dir must be a path, or a file: URL of this machine";
+  expect(output.split("\n")).toEqual([`${cwd}/data`, `${cwd}/a b`, `${cwd}/file:old`, refusal, refusal, ""]);
 });
 
 diskTest("a read-only disk is named", async () => {

@@ -1,6 +1,7 @@
 // Tests openServer with several processes: the election, takeovers, and the ways in which a process can end.
 import { describe, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
+import { dirname } from "node:path";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -15,16 +16,17 @@ const scope = fileScope();
 const newOptions = async (name = "data") => ({ dir: `${tempDir(scope)}/${name}`, port: await freePort() });
 const untilServing = (opener: Opener) =>
   eventually(async () => (await opener.servingPid()) === opener.child.pid);
-const OTHER_NETWORK = [
-  "unshare",
-  "--map-root-user",
-  "--net",
-  "sh",
-  "-c",
-  'ip link set lo up && exec "$@"',
-  "sh",
-];
-const hasNamespaces = Bun.which("unshare") !== null && (await run([...OTHER_NETWORK, "true"])).code === 0;
+const hasNamespaces =
+  Bun.which("unshare") !== null &&
+  (await run([...inContainer(`${tempDir(scope)}/data`, "--net"), "true"])).code === 0;
+
+/** Returns a command prefix for an empty /tmp, in which the repository and the parent of `dir` keep their paths. */
+function inContainer(dir: string, ...flags: string[]) {
+  const script = `exec 3<"$1" 4<"$2" && mount -t tmpfs none /tmp && mkdir -p "$1" "$2" &&
+    mount -c --rbind /proc/self/fd/3 "$1" && mount -c --rbind /proc/self/fd/4 "$2" &&
+    ${flags.includes("--net") ? "ip link set lo up &&" : ""} shift 2 && exec "$@" 3<&- 4<&-`;
+  return ["unshare", "--map-root-user", "--mount", ...flags, "sh", "-c", script, "sh", dirname(dir), ROOT];
+}
 
 describe.each([...RUNTIMES])("under %s", (runtime) => {
   test("the next process takes over after each kind of end, with all writes", async () => {
@@ -47,8 +49,8 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
       expect(next.child.output).not.toContain("slotmesh:");
       owner = next;
     }
-    await eventually(() => readdirSync(`${options.dir}/open-server.lock`).length === 1);
     await owner.finish();
+    expect(readdirSync(`${options.dir}/open-server.lock`)).toEqual([]);
   });
 
   test("a blocked application delays no other process, and a waiting process exits by itself", async () => {
@@ -133,19 +135,32 @@ test("a takeover reports a port that another program took, and succeeds once the
   expect(await waiting.command("GET", "key")).toBe("value");
 });
 
-test.skipIf(!hasNamespaces)(
-  "without flock, another container is refused until the first has stopped",
-  async () => {
+describe.skipIf(!hasNamespaces)("with another /tmp", () => {
+  test.each([
+    ["with", []],
+    ["without", WITHOUT_FLOCK],
+  ])("%s flock, another container is refused until the first has stopped", async (_, prefix) => {
     const options = await newOptions();
-    const container = new Opener(scope, options, "node", [...OTHER_NETWORK, ...WITHOUT_FLOCK]);
+    const container = new Opener(scope, options, "node", [...inContainer(options.dir, "--net"), ...prefix]);
     await container.command("SET", "key", "value");
-    await expect(new Opener(scope, options, "node", WITHOUT_FLOCK).url).rejects.toThrow(
-      "of another container",
-    );
+    for (const other of [prefix, WITHOUT_FLOCK])
+      await expect(new Opener(scope, options, "node", other).url).rejects.toThrow("of another container");
     await container.child.stop("SIGKILL");
-    expect(await new Opener(scope, options, "node", WITHOUT_FLOCK).command("GET", "key")).toBe("value");
-  },
-);
+    const next = [1, 2, 3].map(() => new Opener(scope, options, "node", prefix));
+    for (const opener of next) expect(await opener.command("GET", "key")).toBe("value");
+  });
+
+  test("a process shares the server, and takes over with its settings", async () => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options, "node", inContainer(options.dir));
+    await owner.command("CONFIG", "SET", "hz", 20);
+    const waiting = new Opener(scope, options);
+    expect(await waiting.servingPid()).toBe(owner.child.pid);
+    await owner.child.stop("SIGKILL");
+    await untilServing(waiting);
+    expect(await waiting.command("CONFIG", "GET", "hz")).toEqual(["hz", "20"]);
+  });
+});
 
 test("a preloaded module and a second copy of the library share one worker thread", async () => {
   const call = `openServer(${JSON.stringify(await newOptions())})`;
@@ -170,7 +185,7 @@ test("a frozen process keeps the directory when the backlog of its lock is full"
   await owner.url;
   owner.child.kill("SIGSTOP");
   const fillBacklog = `(function connect() {
-    const socket = net.connect(fs.readdirSync(".")[0], () => (socket.destroy(), connect()));
+    const socket = net.connect(fs.readdirSync(".").find((name) => name.startsWith("open-")), () => (socket.destroy(), connect()));
     socket.on("error", ({ code }) => console.log(code));
   })()`;
   const { output } = await run(["node", "-e", fillBacklog], { cwd: `${options.dir}/open-server.lock` });

@@ -1,0 +1,101 @@
+// Keeps the lock and the record of a serving node in its directory, whatever other programs delete or replace.
+import { every } from "../../io/clock.ts";
+import { restoreLock } from "../../io/directory-lock.ts";
+import { exists, pathAndReasonOf, problemOf } from "../../io/disk.ts";
+import { fs } from "../../io/files/file-system.ts";
+import { ClosedFile } from "../../io/files/tracked-file.ts";
+import { writeBatch } from "../../io/output/write-batch.ts";
+import { recordPathOf } from "../../server/base/opened-directory.ts";
+import type { Node } from "../../server/node.ts";
+import { hasRecord, type ServerRecord, writeRecord } from "./record.ts";
+import type { ChangeTracker } from "./run-time-changes.ts";
+
+const CHECK_MS = 100;
+/** A longer record is written at the next check. Otherwise creating many users would take quadratic time. */
+const MAX_PROMPT_RECORD_BYTES = 262_144;
+
+interface KeeperParts {
+  readonly node: Node;
+  readonly dir: string;
+  readonly lockPath: string;
+  readonly record: ServerRecord;
+  readonly tracker: ChangeTracker;
+  /** Called if another process may own the directory. */
+  onLockLost(): void;
+  onError(text: string): void;
+}
+
+export class DirectoryKeeper {
+  readonly #inode: number | undefined;
+  #file: ClosedFile | undefined;
+  #sizeBytes = 0;
+  /** True while the record lacks a run-time change. */
+  #isOutdated = true;
+  #isStopping = false;
+  #wasLockMissing = false;
+  #reportedError: string | undefined;
+
+  /** Writes the record. Throws DiskError. Call it inside the node's fault domain. */
+  constructor(private readonly parts: KeeperParts) {
+    const { dir, node, record, tracker } = parts;
+    this.#inode = this.#currentInode;
+    // A server can start on a full disk if only the run-time changes differ.
+    const problem = problemOf(() => this.#writeRecord());
+    if (problem !== undefined && !hasRecord(dir, record)) throw problem;
+
+    node.layers.persistence.fileCheck.add({
+      findChange: () => this.#file?.findChange(),
+      restore: () => this.#updateRecord(),
+    });
+    tracker.onChange = () => (this.#isOutdated = true);
+    writeBatch.beforeWrite(() => {
+      if (this.#isOutdated && this.#sizeBytes < MAX_PROMPT_RECORD_BYTES && this.#reportedError === undefined)
+        this.#updateRecord();
+    });
+    every(CHECK_MS, () => {
+      void this.#checkLock();
+      if (this.#isOutdated) this.#updateRecord();
+    });
+  }
+
+  /** Called before the node saves its data for the last time. */
+  async beforeStop(): Promise<void> {
+    this.#wasLockMissing = true;
+    await this.parts.node.domain.within(() => this.#checkLock());
+    this.#isStopping = true;
+    this.#updateRecord();
+  }
+
+  get #currentInode(): number | undefined {
+    const { dir } = this.parts;
+    return exists(dir) ? fs.statSync(dir, { throwIfNoEntry: false })?.ino : undefined;
+  }
+
+  /** Waits for a second check, because a program may be deleting the whole directory. */
+  async #checkLock(): Promise<void> {
+    const { lockPath, node, onLockLost } = this.parts;
+    const wasMissing = this.#wasLockMissing;
+    this.#wasLockMissing = !exists(lockPath);
+    if (!this.#wasLockMissing) return;
+    if (this.#currentInode !== this.#inode) return onLockLost();
+    if (!wasMissing) return;
+    node.log.warn(`${lockPath} was deleted while in use: writing it again`);
+    if (!(await restoreLock(lockPath).catch(() => false))) onLockLost();
+  }
+
+  #updateRecord(): void {
+    if (!exists(this.parts.lockPath)) return;
+    const problem = problemOf(() => this.#writeRecord());
+    const text = problem && `cannot write ${pathAndReasonOf(problem)}`;
+    if (text !== undefined && text !== this.#reportedError) this.parts.onError(text);
+    this.#reportedError = text;
+  }
+
+  /** Throws DiskError. */
+  #writeRecord(): void {
+    const { dir, record, tracker } = this.parts;
+    this.#sizeBytes = writeRecord(dir, { ...record, changes: tracker.changes(this.#isStopping) });
+    this.#file = new ClosedFile(recordPathOf(dir));
+    this.#isOutdated = false;
+  }
+}

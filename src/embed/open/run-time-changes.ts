@@ -1,0 +1,64 @@
+// What clients have changed with CONFIG SET, ACL and SCRIPT LOAD. The record passes these changes from one server to
+// the next, as long as a process has the directory open.
+import { formatUserLine, parseAclFile } from "../../acl/acl-file.ts";
+import type { Config } from "../../config/config.ts";
+import { findDirective, type Name } from "../../config/directives.ts";
+import { StartError } from "../../io/serving/start-error.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import type { Node } from "../../server/node.ts";
+import type { RunTimeChanges } from "./record.ts";
+
+/** Call it before the node is created, because the limits already apply while it loads its data. */
+export function applyDirectives(config: Config, { config: directives = {} }: RunTimeChanges): void {
+  for (const [spelling, texts] of Object.entries(directives)) {
+    const name = findDirective(spelling);
+    if (name !== undefined && !config.fixed.has(name)) for (const text of texts) config.override(name, text);
+  }
+}
+
+export class ChangeTracker {
+  /** Called after each change, before its reply is sent. */
+  onChange: () => void = () => {};
+  readonly #directives: Record<string, readonly string[]>;
+  #areUsersChanged: boolean;
+
+  /** Applies the users and scripts of the previous server. Throws a StartError. */
+  constructor(
+    private readonly node: Node,
+    previous: RunTimeChanges,
+  ) {
+    const { users } = node.layers.access.acl;
+    this.#directives = { ...previous.config };
+    this.#areUsersChanged = previous.users !== undefined;
+    if (previous.users !== undefined) {
+      const file = parseAclFile(users.environment, previous.users.join("\n"), "the previous server's users");
+      if (file.errors.length > 0) throw new StartError(file.errors[0]!);
+      users.replaceAll(file.users);
+    }
+    for (const code of previous.scripts ?? []) node.layers.execution.scripting.load(bytesOf(code));
+
+    users.onRevised = () => {
+      this.#areUsersChanged = true;
+      this.onChange();
+    };
+    node.config.afterSet = (name, text) => this.#onSet(name, text);
+  }
+
+  /** Keeps two texts: a request may set only a part of a value, and CONFIG GET may omit a part. */
+  #onSet(name: Name, given: string): void {
+    this.#directives[name] = [...new Set([this.node.config.text(name), given])];
+    this.onChange();
+  }
+
+  /** @param hasScripts true when the node stops. After a crash, clients load their scripts again, as with Redis. */
+  changes(hasScripts: boolean): RunTimeChanges | undefined {
+    const { access, execution } = this.node.layers;
+    const scripts = hasScripts ? execution.scripting.loadedSources.map((code) => byteText(code)) : [];
+    const changes = {
+      ...(Object.keys(this.#directives).length > 0 && { config: this.#directives }),
+      ...(this.#areUsersChanged && { users: access.acl.users.all().map(formatUserLine) }),
+      ...(scripts.length > 0 && { scripts }),
+    };
+    return Object.keys(changes).length > 0 ? changes : undefined;
+  }
+}

@@ -1,0 +1,43 @@
+// Disconnects the clients of a node that stops in an orderly way. A client gets the reply to each request that has
+// run, so it can send the other requests to the next server.
+import { steadyMs } from "../../io/clock.ts";
+import { pollUntil } from "../../io/time/polling.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import type { ClientConnection } from "../../server/connections/client.ts";
+import type { Node } from "../../server/node.ts";
+import { COMMAND_CLIENT_NAME, HANDOVER_NOTICE } from "./handover.ts";
+
+/** The longest wait for requests that run in steps, and for a client that does not read its replies. */
+const FINISH = { intervalMs: 1, timeoutMs: 2000 };
+/**
+ * The wait for the clients to close their side, because a reset can discard replies that they have not read. It is
+ * short, because the clients of an exiting process never do.
+ */
+const LINGER = { intervalMs: 1, timeoutMs: 30 };
+
+/** A request that waits for a key, for replicas or for the end of a pause has changed nothing. */
+const isInRequest = ({ isRunning, state }: ClientConnection): boolean =>
+  isRunning || (state.kind === "blocked" && state.on === "other");
+
+/** Refuses new connections, postpones new requests, and waits for the requests that have begun. */
+export async function finishRequests({ clients, domain, layers }: Node): Promise<void> {
+  domain.within(() => {
+    layers.connections.ports.stop();
+    layers.connections.tlsPorts.stop();
+    layers.writes.pauses.begin("shutdown", "all", steadyMs() + 2 * FINISH.timeoutMs);
+  });
+  await pollUntil(() => ![...clients.all()].some(isInRequest), FINISH);
+}
+
+/** Call it when the files contain all writes. */
+export async function disconnectClients({ clients, domain }: Node): Promise<void> {
+  const normal = [...clients.all()].filter((client) => !client.isReplica && !isInRequest(client));
+  domain.within(() => {
+    for (const client of normal) {
+      if (client.name === COMMAND_CLIENT_NAME && !client.isFinishing) client.push(bytesOf(HANDOVER_NOTICE));
+      client.end();
+    }
+  });
+  await pollUntil(() => normal.every(({ outputBytes }) => outputBytes === 0), FINISH);
+  await pollUntil(() => normal.every(({ connection }) => connection.isClosed), LINGER);
+}

@@ -1,0 +1,234 @@
+// An entry is a file in a lock's folder that stands for a running process. The process listens on a socket, so no
+// timeout decides: the kernel accepts connections for a frozen process, and refuses them once the process has exited.
+//
+// The entry is an empty file with the name of that socket, because tools such as `fs.cp` fail on a directory that
+// contains a socket. The socket is in /tmp, or is a Windows pipe. A file in /tmp can be deleted, and macOS refuses
+// connections while its backlog is full. The node's port is the second guard in both cases.
+//
+// On Linux, the process also has a flock on the entry, for containers and services that have another /tmp. If flock or
+// /tmp is unavailable, the entry is the socket itself.
+import { Buffer } from "node:buffer";
+import { readlinkSync } from "node:fs";
+import type { Server, Socket } from "node:net";
+import { basename, dirname, join } from "node:path";
+import { attempt, DiskError, exists, listDirectory, problemOf, remove, setMode } from "./disk.ts";
+import { fs } from "./files/file-system.ts";
+import { writePrivateFile } from "./files/private-file.ts";
+import { type FileLock, isFileLocked, lockFile } from "./lock.ts";
+import { essentialLibc } from "./native.ts";
+import { randomHex } from "./random.ts";
+import { codeOf, reasonOf } from "./reason.ts";
+import { builtin, isPermitted, runtimeName } from "./runtime.ts";
+import { startTimeout } from "./time/real-time.ts";
+import { sendUnixDatagram } from "./unix-datagram.ts";
+
+/**
+ * PURPOSE-PID-NETWORK-ID, followed by `.sock` for a socket or `.ref` for a file that names one. The ID has 12 random
+ * digits, then 1 if the process has a flock on the entry, and then the inode of the folder's parent. The IDs of 0.4.0
+ * have only the random digits.
+ */
+const NAME = /^([a-z.]+)-(\d+)-(\d+)-[\da-f]{1,12}([01])?([\da-f]*)\.(?:sock|ref)$/;
+const MAX_SOCKET_PATH_BYTES = 107;
+const NETWORK_NAMESPACE = "/proc/self/ns/net";
+const UNKNOWN_NETWORK = "0";
+/** Delay before another attempt, if the process runs but accepts no connection, for example with a full backlog. */
+const RETRY_MS = 100;
+
+export interface OwnEntry {
+  readonly path: string;
+  release(): void;
+}
+
+/** The entry of a process that is running. */
+export interface LiveEntry {
+  readonly path: string;
+  readonly purpose: string;
+  readonly processId: number;
+  /** True if the process has another loopback interface, as in another container. */
+  readonly isInOtherNetwork: boolean;
+  /** False if the process's socket is out of reach. `released` is then only a short delay. */
+  readonly isWatched: boolean;
+  /** Resolves when the process may have released the entry. */
+  readonly released: Promise<void>;
+  stopWatching(): void;
+}
+
+type Watch = Pick<LiveEntry, "isWatched" | "released" | "stopWatching">;
+
+/** Returns true if the folder contains the socket of this entry, and not only its name. */
+export const isSocketEntry = (path: string): boolean => path.endsWith(".sock");
+
+export const entriesIn = (folder: string): string[] =>
+  listDirectory(folder)
+    .filter((name) => NAME.test(name))
+    .map((name) => join(folder, name));
+
+export const purposeOf = (entry: string): string => NAME.exec(basename(entry))![1]!;
+
+/** Returns true if this process has created the entry, or an earlier process with the same ID. */
+export const isOwnEntry = (entry: string): boolean =>
+  basename(entry).startsWith(`${purposeOf(entry)}-${process.pid}-${networkId()}-`);
+
+/** Creates an entry, which does not keep the process alive. Rejects with a DiskError. */
+export async function createEntry(folder: string, purpose: string): Promise<OwnEntry> {
+  const create = (kind: "sock" | "ref", hasFlock = false): Promise<OwnEntry> => {
+    const id = `${randomHex(6)}${Number(hasFlock)}${parentInodeOf(folder)}`;
+    return announce(join(folder, `${purpose}-${process.pid}-${networkId()}-${id}.${kind}`), hasFlock);
+  };
+  if (process.platform !== "linux") return await create("ref");
+  return (
+    (await create("ref", true).catch(ignoreSystemError)) ??
+    (await create("sock").catch(ignoreSystemError)) ??
+    (await create("ref")) // a file system without sockets
+  );
+}
+
+const parentInodeOf = (folder: string): string =>
+  attempt(folder, () => fs.statSync(dirname(folder)).ino).toString(16);
+
+async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
+  const watchers = new Set<Socket>();
+  const onWatcher = (socket: Socket): void => {
+    watchers.add(socket);
+    void untilClosed(socket).then(() => watchers.delete(socket));
+  };
+  const server = await withAddress<Server>(path, (address, resolve, reject) => {
+    const created = builtin("node:net").createServer(onWatcher).on("error", reject);
+    // Without `exclusive`, the primary process of node:cluster would own the socket.
+    created.listen({ path: address, exclusive: true }, () => resolve(created.unref()));
+  });
+  let flock: FileLock | undefined;
+  const release = (): void => {
+    removeEntry(path);
+    flock?.release();
+    server.close();
+    for (const socket of watchers) socket.destroy();
+  };
+  try {
+    if (isSocketEntry(path)) problemOf(() => setMode(path, 0o600));
+    else flock = writeEntry(path);
+    if (needsFlock && flock?.isExclusive !== true)
+      throw new DiskError(path, "flock is unavailable", "ENOLCK");
+  } catch (error) {
+    release();
+    throw error;
+  }
+  return { path, release };
+}
+
+/** Creates the file of an entry that names a socket. Returns the flock, if the entry has one. Throws DiskError. */
+export function writeEntry(path: string): FileLock | undefined {
+  writePrivateFile(path, "");
+  return NAME.exec(basename(path))![4] === "1" ? attempt(path, () => lockFile(path)) : undefined;
+}
+
+/** Rethrows an error without a system's code, such as a missing permission of Deno. */
+function ignoreSystemError(error: unknown): undefined {
+  if (codeOf(error) === "") throw error;
+}
+
+/** Resolves to the first entry whose process is running. Rejects with a DiskError. */
+export async function findLiveEntry(entries: readonly string[]): Promise<LiveEntry | undefined> {
+  for (const path of entries) {
+    const [, purpose = "", id, network, hasFlock, inode] = NAME.exec(basename(path))!;
+    if (inode !== "" && inode !== parentInodeOf(dirname(path))) continue; // the entry was copied from another directory
+    const [processId, own] = [Number(id), networkId()];
+    const isInOtherNetwork = network !== own && network !== UNKNOWN_NETWORK && own !== UNKNOWN_NETWORK;
+    // A runtime that discards a program closes its sockets, but may leave its flock in this process.
+    const watch =
+      (await watchSocket(path)) ??
+      (hasFlock === "1" && !isOwnEntry(path) ? watchFlock(path, isInOtherNetwork) : undefined);
+    if (watch !== undefined) return { path, purpose, processId, isInOtherNetwork, ...watch };
+  }
+  return undefined;
+}
+
+/** Resolves to undefined if no process listens on the entry's socket. */
+async function watchSocket(entry: string): Promise<Watch | undefined> {
+  try {
+    return await withAddress(entry, (path, resolve, reject) => {
+      const socket = builtin("node:net").createConnection(path);
+      socket.on("error", (error) => reject(withBacklogCode(error, path)));
+      socket.once("connect", () =>
+        resolve({
+          isWatched: true,
+          released: untilClosed(socket),
+          stopWatching: () => void socket.destroy(),
+        }),
+      );
+    });
+  } catch (error) {
+    if (["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes(codeOf(error))) return undefined;
+    if (!["EAGAIN", "ECONNRESET", "EBUSY", "ETIMEDOUT"].includes(codeOf(error))) throw error;
+    return retryLater();
+  }
+}
+
+function watchFlock(entry: string, isInOtherNetwork: boolean): Watch | undefined {
+  const isLocked = exists(entry) && attempt(entry, () => isFileLocked(entry));
+  if (isLocked === undefined && isInOtherNetwork)
+    throw new DiskError(
+      entry,
+      "a process of another container has created it, and this system has no flock to check that process: " +
+        "stop that container, and delete this file",
+    );
+  return isLocked === true ? retryLater() : undefined;
+}
+
+const retryLater = (): Watch => ({
+  isWatched: false,
+  released: new Promise((resolve) => startTimeout(resolve, RETRY_MS).unref()),
+  stopWatching: () => {},
+});
+
+/**
+ * Bun reports the full backlog of a frozen process as ECONNREFUSED. A datagram shows the difference: it fails with
+ * EPROTOTYPE as long as the socket is open.
+ */
+function withBacklogCode(error: Error, address: string): Error {
+  const libc = runtimeName === "Bun" && process.platform === "linux" ? essentialLibc() : undefined;
+  const isOpen = libc !== undefined && codeOf(sendUnixDatagram(libc, address, "?")) === "EPROTOTYPE";
+  return isOpen ? Object.assign(new Error(error.message), { code: "EAGAIN" }) : error;
+}
+
+const untilClosed = (socket: Socket): Promise<void> =>
+  new Promise((resolve) => {
+    socket.on("error", () => {}).on("close", () => resolve());
+    socket.resume().unref();
+  });
+
+/** Calls `open` with the address of an entry's socket. Rejects with a DiskError. */
+async function withAddress<T>(
+  entry: string,
+  open: (address: string, resolve: (opened: T) => void, reject: (error: Error) => void) => void,
+): Promise<T> {
+  const path = isSocketEntry(entry) ? entry : namedSocketOf(entry);
+  let folder: number | undefined;
+  try {
+    if (Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES) folder = fs.openSync(dirname(path), "r");
+    const address = folder === undefined ? path : `/proc/self/fd/${folder}/${basename(path)}`;
+    return await new Promise((resolve, reject) => open(address, resolve, reject));
+  } catch (error) {
+    throw new DiskError(entry, reasonOf(error), codeOf(error));
+  } finally {
+    if (folder !== undefined) fs.closeSync(folder);
+  }
+}
+
+/** Does not use TMPDIR, which may differ between the processes. */
+const namedSocketOf = (entry: string): string =>
+  `${process.platform === "win32" ? "\\\\.\\pipe\\" : "/tmp/"}slotmesh-${basename(entry, ".ref")}`;
+
+export function removeEntry(entry: string): void {
+  problemOf(() => remove(entry));
+  if (!isSocketEntry(entry) && process.platform !== "win32") problemOf(() => remove(namedSocketOf(entry)));
+}
+
+function networkId(): string {
+  try {
+    if (!isPermitted({ name: "read", path: NETWORK_NAMESPACE })) return UNKNOWN_NETWORK;
+    return /\d+/.exec(readlinkSync(NETWORK_NAMESPACE))?.[0] ?? UNKNOWN_NETWORK;
+  } catch {
+    return UNKNOWN_NETWORK; // a system without /proc
+  }
+}

@@ -1,0 +1,148 @@
+// Tests what the other processes notice when the serving process of openServer ends.
+import { describe, expect, test } from "bun:test";
+import { Redis } from "ioredis";
+import { openServer } from "../../../../src/embed/index.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { Opener } from "../../../support/embed/opener.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
+import { freePort } from "../../../support/ports.ts";
+import { run } from "../../../support/process.ts";
+import { ROOT } from "../../../support/servers.ts";
+import { tempDir } from "../../../support/temp.ts";
+
+const scope = fileScope();
+const newOptions = async () => ({ dir: tempDir(scope), port: await freePort() });
+const ABRUPT_ENDS = { bun: "process.exit(3)", deno: "Deno.exit()", node: "throw new Error('a bug')" };
+const counts = (length: number) => Array.from({ length }, (_, i) => i + 1);
+
+test("short programs that run together get no error, and each command runs once", async () => {
+  const options = await newOptions();
+  const script = `${tempDir(scope)}/job.mjs`;
+  await Bun.write(
+    script,
+    `import { openServer } from "${ROOT}dist/index.js";
+    const server = await openServer(${JSON.stringify(options)});
+    for (let i = 0; i < 50; i++) await server.command("INCR", "n");`,
+  );
+  const runJobs = async (lane: number) => {
+    for (const job of counts(3))
+      expect(await run(commandOf(RUNTIMES[(lane + job) % 3]!, script))).toMatchObject({
+        code: 0,
+        output: "",
+      });
+  };
+  await Promise.all(counts(4).map(runJobs));
+  await using server = await openServer(options);
+  expect(await server.command("GET", "n")).toBe("600");
+});
+
+describe.each([...RUNTIMES])("under %s", (runtime) => {
+  test("a pipeline, a blocked call and ioredis continue through each orderly end", async () => {
+    const options = await newOptions();
+    const ends = [
+      (owner: Opener) => owner.finish(),
+      (owner: Opener) => owner.evaluate(`void setTimeout(() => { ${ABRUPT_ENDS[runtime]} })`),
+      (owner: Opener) => owner.evaluate("server.close()"),
+    ];
+    // Two calls are always in flight.
+    const count = `void (globalThis.counting = Promise.all([1, 2].map(async () => {
+      while (!globalThis.isDone) (globalThis.replies ??= []).push(await server.command("INCR", "n"));
+    })))`;
+    for (const end of ends) {
+      const owner = new Opener(scope, options, runtime);
+      await owner.command("FLUSHALL");
+      const client = new Redis(await owner.url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
+      client.on("error", () => {});
+      scope.defer(() => client.disconnect());
+      const other = new Opener(scope, options, runtime);
+      await other.evaluate('void (globalThis.popped = server.command("BLPOP", "list", 0))');
+      await eventually(async () => (await client.info()).includes("blocked_clients:1"));
+      await other.evaluate(count);
+      const replies: number[] = [];
+      const state = { isDone: false };
+      const counting = (async () => {
+        while (!state.isDone) replies.push(await client.incr("m"));
+      })();
+
+      await end(owner);
+      await eventually(async () => (await other.servingPid()) === other.child.pid);
+      state.isDone = true;
+      await counting;
+      expect(replies).toEqual(counts(replies.length));
+      await client.rpush("list", "item");
+      client.disconnect();
+      expect(await other.evaluate("popped")).toEqual(["list", "item"]);
+      const own = (await other.evaluate(
+        "(globalThis.isDone = true, counting.then(() => replies))",
+      )) as number[];
+      expect(own).toEqual(counts(own.length));
+      await Promise.all([other.finish(), owner.child.stop()]);
+    }
+  });
+
+  test("a process that was busy during the end sends its calls to the next server", async () => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options, runtime);
+    await owner.url;
+    const busy = new Opener(scope, options, runtime);
+    await busy.command("PING");
+    const block = `console.log("blocked");
+      while (process.getBuiltinModule("node:fs").existsSync("/proc/${owner.child.pid}"));`;
+    const replies = busy.evaluate(
+      `(() => { ${block} return Promise.all([1, 2, 3].map(() => server.command("INCR", "n"))) })()`,
+    );
+    await busy.child.waitForOutput("blocked");
+    await owner.finish();
+    expect(await replies).toEqual([1, 2, 3]);
+    await busy.finish();
+  });
+});
+
+test("settings and users last until the last process has closed the directory", async () => {
+  const options = {
+    ...(await newOptions()),
+    config: { maxmemory: "20mb", "maxmemory-policy": "allkeys-lru" },
+  };
+  const first = new Opener(scope, options);
+  const settings = [
+    "maxmemory",
+    "200mb",
+    "appendfsync",
+    "always",
+    "client-output-buffer-limit",
+    "normal 9mb 0 0",
+  ];
+  await first.command("CONFIG", "SET", ...settings);
+  await first.command("CONFIG", "SET", "client-output-buffer-limit", "pubsub 7mb 0 0");
+  await first.command("ACL", "SETUSER", "reader", "on", ">secret", "~é*", "+get");
+  await first.command("EVAL", "for i = 1, 300 do redis.call('SETRANGE', i, 100000, 'x') end", 0);
+  const digest = await first.command("SCRIPT", "LOAD", "return 'é'");
+  const stateOf = async (opener: Opener) => ({
+    keys: await opener.command("DBSIZE"),
+    config: await opener.command("CONFIG", "GET", "maxmemory", "appendfsync", "client-output-buffer-limit"),
+    users: await opener.command("ACL", "LIST"),
+  });
+  const state = await stateOf(first);
+  expect(state.keys).toBe(300);
+
+  // The frozen process has the directory open, but a new process takes over.
+  const frozen = new Opener(scope, options);
+  await frozen.url;
+  frozen.child.kill("SIGSTOP");
+  await first.finish();
+  const second = new Opener(scope, options);
+  expect(await stateOf(second)).toEqual(state);
+  expect(await second.command("EVALSHA", String(digest), 0)).toBe("é");
+
+  await second.command("ACL", "DELUSER", "reader");
+  await second.child.stop("SIGKILL");
+  frozen.child.kill("SIGCONT");
+  expect(await stateOf(frozen)).toEqual({ ...state, users: [expect.stringMatching(/^user default /)] });
+  expect(first.child.output + second.child.output + frozen.child.output).not.toContain("slotmesh:");
+
+  await frozen.child.stop("SIGKILL");
+  const fresh = new Opener(scope, options);
+  expect(await fresh.command("CONFIG", "GET", "appendfsync")).toEqual(["appendfsync", "everysec"]);
+  await fresh.finish();
+});
