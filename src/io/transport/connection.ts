@@ -166,6 +166,7 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
   /** Defined while `needsLogin` is set. */
   #guard: LoginGuard | undefined;
   #hasLoggedIn = false;
+  #isOverLoginLimit = false;
   #finishing = false;
   /** True once `finish` was called and `output` has released all data for this connection. */
   #hasWrittenAll = false;
@@ -291,9 +292,9 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
         throttle: (isOn) => (isOn ? this.pauseInput(PAUSED_BY_GUARD) : this.resumeInput(PAUSED_BY_GUARD)),
         write: () => this.onDrain(),
         close: (buffer) => {
+          this.#isOverLoginLimit = true;
           this.#handler?.exceededLoginLimit?.(buffer);
           this.close();
-          this.socket.terminate(); // the runtime would keep the socket while it has unsent output
         },
       },
       !this.#hasLoggedIn,
@@ -395,7 +396,9 @@ export class Connection implements Outlet, Resource, SocketReader, SocketReceive
     writeBatch.flush();
     if (writeBatch.scheduler.delete(this) && !this.isPartitioned) this.#queue.write(Infinity);
     poller?.release(this);
-    this.socket.end();
+    // After `end`, the runtime keeps the socket for some seconds while it has unsent output.
+    if (this.#isOverLoginLimit) this.socket.terminate();
+    else this.socket.end();
     this.onClose();
   }
 
