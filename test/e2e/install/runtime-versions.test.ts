@@ -37,7 +37,7 @@ describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing,
     expect(await child.exited).toEqual({ code: 0, output: "hello\n" });
   });
 
-  test.skipIf(isMissing).each(EXAMPLES.slice(0, 2))("--watch restarts the example with %s", async (name) => {
+  test.skipIf(isMissing).each(EXAMPLES)("--watch restarts the example with %s", async (name) => {
     // Like an application's server, the program is still running at the edit.
     const program = (which: string): string =>
       `${exampleOf(name)}console.log("${which} run"); setInterval(() => {}, 60_000);`;
