@@ -13,7 +13,8 @@ import {
 import { ArgumentError, invalid, isObject, readObject, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, clusterClientOptions } from "./client-options.ts";
 import type { Cluster } from "./cluster.ts";
-import { createRootHandle, rethrowWithPath } from "./handle.ts";
+import { createRootHandle } from "./handle.ts";
+import { rethrowWithPath } from "./start-errors.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { READY_TIMEOUT_MS } from "./nodes/readiness.ts";
 import { slotOfKey } from "./placement.ts";

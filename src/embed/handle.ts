@@ -1,11 +1,9 @@
 // Creates handles, the objects that the library returns. A handle is a plain object whose methods are
 // closures, so a method can be detached (`afterAll(cluster.stop)`). Spreading, serializing or printing a
 // handle shows its public state and no internals.
-import { DiskError, pathAndReasonOf } from "../io/disk.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault, RequestFaults } from "../server/execution/faults.ts";
-import { StartError } from "../io/serving/start-error.ts";
 import type { BreakableNode, EmbeddedServer } from "./api.ts";
 import { readAmount, readHookFlag, readNumber, readOptions, readString } from "./validation/arguments.ts";
 import { invalid, type Options, typeOf } from "./validation/values.ts";
@@ -14,6 +12,7 @@ import { runCommandOn } from "./command.ts";
 import { asHook } from "./hook.ts";
 import { clock } from "./nodes/clock.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
+import { rethrowWithPath } from "./start-errors.ts";
 
 /** Bun, Deno and Node call this method in `console.log`. Without it they print `[Getter]` for live properties. */
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
@@ -88,14 +87,6 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
       faults().add({ ...readPattern(options), answer: readAmount("ms", options.ms) });
     },
   };
-}
-
-/**
- * Rethrows a DiskError as a StartError whose message includes the path, and any other error unchanged. Used
- * by operations that start nodes.
- */
-export function rethrowWithPath(error: unknown): never {
-  throw error instanceof DiskError ? new StartError(`cannot use ${pathAndReasonOf(error)}`) : error;
 }
 
 function readPattern({ command, key, times = Infinity }: Options): Omit<RequestFault, "answer"> {

@@ -1,22 +1,10 @@
-// Validates the options of `startServer`, `startCluster`, `startSentinels` and `openServer`. An invalid option causes
+// Validates the options of `startServer`, `startCluster` and `startSentinels`. An invalid option causes
 // an ArgumentError, or a warning if it can be ignored.
-import type {
-  ClusterOptions,
-  Directives,
-  OnCrash,
-  OpenOptions,
-  SentinelsOptions,
-  ServerOptions,
-} from "./api.ts";
-import { ignoreInvalid, readInteger, readOptionalOptions, readTimeout } from "./validation/arguments.ts";
-import { ArgumentError, describe, invalid, isObject, type Options, readObject } from "./validation/values.ts";
-import {
-  explainUnknown,
-  START_OPTIONS,
-  type StartFunction,
-  warnOfOverrides,
-} from "./validation/start-warnings.ts";
-import { readDirectory } from "./validation/directory.ts";
+import type { ClusterOptions, SentinelsOptions, ServerOptions } from "./api.ts";
+import { readInteger } from "./validation/arguments.ts";
+import { ArgumentError, describe, invalid, isObject } from "./validation/values.ts";
+import { type StartFunction, warnOfOverrides } from "./validation/start-warnings.ts";
+import { COMMON_READERS, readStartOptions, type Values } from "./validation/common-options.ts";
 import { CHOICE_READERS } from "./validation/choices.ts";
 import { parseRedisUrl, type RedisUrl, URL_FORM } from "./validation/redis-url.ts";
 import { MANAGED_DIRECTIVES } from "./nodes/tls.ts";
@@ -27,12 +15,10 @@ const MAX_COUNT = 1000;
 const SOCKET_DIRECTIVE = /^(bind|unixsocket|tls-(port|cluster|replication)|\w+-announce-(?!human).*)$/;
 
 const READERS = {
+  ...COMMON_READERS,
   masters: (value: unknown) => readCount("masters", value, 1),
   replicas: (value: unknown) => readCount("replicas", value, 0),
   sentinels: (value: unknown) => readCount("sentinels", value, 1),
-  port: (value: unknown) => readInteger("port", value, 1, 65_535),
-  dir: readDirectory,
-  config: readDirectives,
   users: readUsers,
   tls: (value: unknown) => {
     if (typeof value !== "boolean") throw invalid("tls", "a boolean", value);
@@ -41,20 +27,12 @@ const READERS = {
   intercept: (value: unknown) => value as ServerOptions["intercept"], // see `readInterceptedUrls`
   ...CHOICE_READERS,
   downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
-  timeoutMs: readTimeout,
-  onCrash: (value: unknown) => readCallback("onCrash", value) as OnCrash | undefined,
-  onError: (value: unknown) => readCallback("onError", value) as OpenOptions["onError"],
 };
 
-type Values = { readonly [Name in keyof typeof READERS]?: ReturnType<(typeof READERS)[Name]> };
-
-function read(method: StartFunction, value: unknown): Values {
-  const names = START_OPTIONS[method];
-  const options: Options = readOptionalOptions(method, value, names, (name) => explainUnknown(method, name));
-  const given = names.filter((name) => options[name] !== undefined);
-  const values = Object.fromEntries(given.map((name) => [name, READERS[name](options[name])]));
+function read(method: StartFunction, value: unknown): Values<typeof READERS> {
+  const values = readStartOptions(method, value, READERS);
   refuseConflicts(values);
-  if (method !== "openServer") warnOfOverrides(method, values);
+  warnOfOverrides(method, values);
   return values;
 }
 
@@ -88,10 +66,6 @@ export function readInterceptedUrls(options: unknown): readonly RedisUrl[] | und
 export const readServerOptions = (value: unknown): ServerOptions => read("startServer", value);
 export const readClusterOptions = (value: unknown): ClusterOptions => read("startCluster", value);
 export const readSentinelsOptions = (value: unknown): SentinelsOptions => read("startSentinels", value);
-export const readOpenOptions = (value: unknown): Partial<OpenOptions> => read("openServer", value);
-
-const readCallback = (name: string, value: unknown): unknown =>
-  typeof value === "function" ? value : ignoreInvalid(name, "a function", value);
 
 function readCount(name: string, value: unknown, min: number): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= MAX_COUNT)
@@ -99,21 +73,4 @@ function readCount(name: string, value: unknown, min: number): number {
   throw new ArgumentError(
     `${name} must be a whole number from ${min} to ${MAX_COUNT}, not ${describe(value)}`,
   );
-}
-
-/**
- * Checks only the types of the directives; the configuration parser checks names and values. Omits directives
- * that are `undefined`.
- */
-function readDirectives(value: unknown): Directives | undefined {
-  // A value without properties sets no directive, as in `config: isDurable && { appendonly: true }`.
-  if (!isObject(value) && Object.keys(value as object).length === 0)
-    return value ? ignoreInvalid("config", "an object", value) : undefined;
-  const isWord = (word: unknown): boolean => ["string", "number", "bigint", "boolean"].includes(typeof word);
-  const entries = Object.entries(readObject("config", value)).filter(([, words]) => words !== undefined);
-  for (const [name, words] of entries) {
-    if (![words].flat().every(isWord))
-      throw invalid(`config.${name}`, "a string, a number, a boolean or a flat array of these", words);
-  }
-  return Object.fromEntries(entries) as Directives;
 }

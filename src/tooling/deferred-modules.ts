@@ -12,6 +12,7 @@ const SOURCES = fileURLToPath(new URL("..", import.meta.url));
  * their side effects, or use them at the top level of a module. Imports among these modules stay static.
  */
 const DEFERRED = [
+  "embed/{start,open/call}", // a process that only waits for the server of `openServer` needs no node
   "scripting/{runtime,sandbox/sandbox,functions/registration}",
   "scripting/{redis-api,libraries/**/*,sandbox/*,values/{results,reply-values,call-arguments}}",
   "search/{analysis/*,documents/*,query/**/*,definition/{parse,info,schema}}",

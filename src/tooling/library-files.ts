@@ -2,7 +2,7 @@
 // - index.js, index.cjs: pass the built-in modules to the loader, and export the API.
 // - bundled.js: index.js for bundlers, some of which do not accept CommonJS.
 // - loader.cjs: loader/loader.ts, with the layout of this build.
-// - core.HASH.cjs: the chunks that importing the library runs.
+// - core.HASH.cjs: the chunks that importing the library and starting a server run.
 // - on-demand.HASH.cjs: the other chunks.
 // - assets.HASH.cjs: the WebAssembly modules and other embedded files.
 // The last three store their values in a global array, so that they are valid in both module formats.
@@ -13,10 +13,11 @@ import { fileURLToPath } from "node:url";
 import { decode, encode, type SourceMapSegment } from "@jridgewell/sourcemap-codec";
 import { Chunk } from "./chunks.ts";
 import { escapeToAscii } from "./load-time.ts";
-import type { Layout } from "./loader/loader.ts";
+import type { ChunkIndex, Layout } from "./loader/loader.ts";
 
 const API = fileURLToPath(new URL("../embed/index.ts", import.meta.url));
 const LOADER = fileURLToPath(new URL("loader/loader.ts", import.meta.url));
+const SERVER_MODULE = "\n// src/embed/start.ts\n";
 const LOADER_BUILTINS = ["node:fs", "node:path", "node:vm"];
 /** These modules export a function. ncc and older webpack leave their namespace objects empty. */
 const FUNCTION_MODULE = /^node:(assert|events|module|stream)$/;
@@ -47,7 +48,8 @@ export async function writeLibraryFiles(
   }));
   const importsOf = (chunk: Chunk): string[] => chunk.imports.map(({ source }) => source.value);
   const entry = chunkAt("./library.js");
-  const core = new Set([entry]);
+  const server = parts.find(({ code }) => code.includes(SERVER_MODULE))!.chunk;
+  const core = new Set([entry, server]);
   for (const chunk of core)
     for (const path of importsOf(chunk)) if (path.startsWith(".")) core.add(chunkAt(path));
 
@@ -58,25 +60,28 @@ export async function writeLibraryFiles(
   // V8 compiles a function in parentheses at once, instead of parsing it again at its first call.
   const eager = parts.filter(({ chunk }) => core.has(chunk));
   for (const part of eager) part.code = `(${part.code})`;
-  writeChunks(`${folder}/${names[0]}`, headers[0]!, eager);
-  const ranges = writeChunks(
+  const coreIndex = writeChunks(`${folder}/${names[0]}`, headers[0]!, eager);
+  const onDemandIndex = writeChunks(
     `${folder}/${names[1]}`,
     headers[1]!,
     parts.filter(({ chunk }) => !core.has(chunk)),
   );
   writeFileSync(`${folder}/${names[2]}`, `${headers[2]}"${assets}";\n`);
   const builtins = chunks.flatMap(importsOf).filter((path) => !path.startsWith("."));
-  const layout = { names, headers, entry: entry.id, ...ranges };
+  const layout = {
+    names,
+    headers,
+    entry: entry.id,
+    server: server.id,
+    core: coreIndex,
+    onDemand: onDemandIndex,
+  };
   await writeEntries(folder, [...new Set([...LOADER_BUILTINS, ...builtins])], layout, values);
   return `import "./${names[2]}"; const $loader = { asset: (start, end) => ${values}[2].slice(start, end) };`;
 }
 
 /** Writes a module that exports the chunks by ID, and its source map. Returns the positions of the chunks. */
-function writeChunks(
-  file: string,
-  header: string,
-  parts: readonly Part[],
-): Pick<Layout, "onDemand" | "onDemandBytes"> {
+function writeChunks(file: string, header: string, parts: readonly Part[]): ChunkIndex {
   const ranges: Record<number, [number, number, number]> = {};
   const sources: string[] = [];
   const lines: SourceMapSegment[][] = [[]];
@@ -95,7 +100,7 @@ function writeChunks(
   text += `});\n//# sourceMappingURL=${basename(file)}.map\n`;
   writeFileSync(file, text);
   writeFileSync(`${file}.map`, JSON.stringify({ version: 3, sources, names: [], mappings: encode(lines) }));
-  return { onDemand: ranges, onDemandBytes: text.length };
+  return { ranges, sizeBytes: text.length };
 }
 
 async function writeEntries(

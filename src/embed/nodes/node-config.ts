@@ -8,6 +8,7 @@ import { expand } from "../../io/glob.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import type { AclUsers, Directives, DirectiveValue } from "../api.ts";
+import { wordsOf } from "../validation/common-options.ts";
 import { warn } from "../validation/warnings.ts";
 import { userLines } from "./users.ts";
 
@@ -52,9 +53,4 @@ export function configOf(directives: Directives, isDurable: boolean, users: AclU
     if (config.included.has(name))
       warn(`the directive '${name}' of an included file is ignored: use the option '${name}'`);
   return config;
-}
-
-export function wordsOf(value: DirectiveValue): readonly string[] {
-  if (typeof value === "boolean") return [value ? "yes" : "no"];
-  return typeof value === "object" ? value.map(String) : [String(value)];
 }

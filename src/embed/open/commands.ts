@@ -1,17 +1,12 @@
 // Implements `command()` over TCP, because the node may run in another process.
 import { shortReasonOf } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { commandTable } from "../../commands/families.ts";
-import type { Row } from "../../commands/table.ts";
-import type { Args } from "../../engine/args.ts";
 import { waitAtMost } from "../../io/clock.ts";
 import { keepAliveWhile, stopKeepingAlive } from "../../io/time/keep-alive.ts";
 import { backoff, retryWhile } from "../../io/time/polling.ts";
-import { decodeRequest } from "../../proxy/routing/request-table.ts";
 import type { CommandReply } from "../api.ts";
-import { encodeCall } from "../command.ts";
 import { decodeReply } from "../requests/reply.ts";
-import { refuseConnectionState } from "../requests/request.ts";
+import { prepareCall } from "./call.ts";
 import { ServerLink } from "./server-link.ts";
 
 /** The state of one handle. All handles of a directory share one Commands. */
@@ -47,11 +42,7 @@ export class Commands {
 
   async run(call: readonly unknown[], caller: Caller): Promise<CommandReply> {
     if (caller.isClosed) throw closedError();
-    const request = encodeCall(call);
-    const args = decodeRequest(request);
-    const row = commandTable.rows[commandTable.resolveArgs(args)];
-    refuseConnectionState(row);
-    const isBlocking = row !== undefined && canBlockOnKeys(row, args);
+    const { request, isBlocking } = prepareCall(call);
     this.#pendingCalls++;
     keepAliveWhile(this.#hasPendingCalls);
     try {
@@ -154,13 +145,6 @@ export class Commands {
     link.close();
     throw closedError();
   }
-}
-
-/** WAIT and WAITAOF do not count: they refer to the earlier writes of their connection. */
-function canBlockOnKeys({ command, fullName }: Row, args: Args): boolean {
-  if (!fullName.startsWith("xread"))
-    return command.flags.includes("blocking") && !fullName.startsWith("wait");
-  return Array.from({ length: args.count }).some((_, i) => args.is(i, "BLOCK"));
 }
 
 const closedError = (): Error => new Error("this handle of openServer is closed");

@@ -2,11 +2,11 @@
 import { findDirective } from "../../config/directives.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { Directives, OpenOptions } from "../api.ts";
-import { wordsOf } from "../nodes/node-config.ts";
-import { READY_TIMEOUT_MS } from "../nodes/readiness.ts";
-import { readOpenOptions } from "../start-options.ts";
+import { COMMON_READERS, readStartOptions, wordsOf } from "../validation/common-options.ts";
 import { ArgumentError, invalid } from "../validation/values.ts";
 import { FIXED_DIRECTIVES, type ServerRecord } from "./record.ts";
+
+const DEFAULT_TIMEOUT_MS = 30_000;
 
 export interface Settings extends OpenOptions {
   readonly config: ServerRecord["config"];
@@ -15,7 +15,8 @@ export interface Settings extends OpenOptions {
 
 /** Throws an ArgumentError. */
 export function readSettings(value: unknown): Settings {
-  const { dir, config = {}, timeoutMs = READY_TIMEOUT_MS, ...others } = readOpenOptions(value);
+  const options = readStartOptions("openServer", value, COMMON_READERS);
+  const { dir, config = {}, timeoutMs = DEFAULT_TIMEOUT_MS, ...others } = options;
   if (!dir) throw invalid("the option 'dir' of openServer", "the path of a directory", dir);
   return { ...others, dir, timeoutMs, config: normalize(config) };
 }

@@ -20,7 +20,7 @@ import { StartError } from "../../io/serving/start-error.ts";
 import { backoff } from "../../io/time/polling.ts";
 import { startTimeout } from "../../io/time/real-time.ts";
 import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
-import { rethrowWithPath } from "../handle.ts";
+import { rethrowWithPath } from "../start-errors.ts";
 import { requireSameSettings, type Settings } from "./options.ts";
 import { AOF_FOLDER, readRecord, type ServerRecord, targetOf, tryReadRecord, urlOf } from "./record.ts";
 import { type NodeThread, startThread } from "./thread.ts";

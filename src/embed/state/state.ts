@@ -4,7 +4,7 @@ import { processMs, Sequence } from "../../io/clock.ts";
 import { pollUntilMet } from "../../io/time/polling.ts";
 import type { EmbeddedDeployment } from "../api.ts";
 import { untilCommandsRun } from "../command.ts";
-import { rethrowWithPath } from "../handle.ts";
+import { rethrowWithPath } from "../start-errors.ts";
 import { asHook } from "../hook.ts";
 import { isBusy } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";

@@ -1,5 +1,5 @@
-// The run-time half of the npm package's library, shipped as dist/loader.cjs. It compiles the chunks that a
-// single server needs, and each other chunk on first use. library-files.ts writes the files that it loads.
+// The run-time half of the npm package's library, shipped as dist/loader.cjs. The first start of a node compiles
+// the chunks that a single server needs. Each other chunk is compiled on first use. library-files.ts writes the files that it loads.
 //
 // All files are read when the library is imported, so that an upgrade on disk cannot affect a running node.
 import type * as Fs from "node:fs";
@@ -32,10 +32,17 @@ export interface Layout {
   /** The start of each file, up to its value. All have the same length, and contain a hash of the build. */
   readonly headers: readonly string[];
   readonly entry: number;
-  /** The size of the on-demand file. A patch that changes the size invalidates the ranges. */
-  readonly onDemandBytes: number;
-  /** The byte range of each chunk in the on-demand file, and the number of lines before it. */
-  readonly onDemand: Readonly<Record<number, readonly [start: number, end: number, line: number]>>;
+  /** The chunk with `startServer`, which imports the rest of the core file. */
+  readonly server: number;
+  readonly core: ChunkIndex;
+  readonly onDemand: ChunkIndex;
+}
+
+export interface ChunkIndex {
+  /** The size of the file. A patch that changes the size invalidates the ranges. */
+  readonly sizeBytes: number;
+  /** The byte range of each chunk in the file, and the number of lines before it. */
+  readonly ranges: Readonly<Record<number, readonly [start: number, end: number, line: number]>>;
 }
 
 interface Package extends Layout {
@@ -79,7 +86,7 @@ function requireSource({ requireFiles }: Package): Source {
 
 /** Reads the files as bytes. Returns undefined if the runtime's module loader must load them. */
 function readSource(builtins: Builtins, files: Package): Source | undefined {
-  const { file, names, headers, onDemand, onDemandBytes } = files;
+  const { file, names, headers } = files;
   const header = headers[0]!;
   const { "node:fs": fs, "node:path": path, "node:vm": vm } = builtins;
   // Bun and Deno have caches of their own. A runtime applies source maps only to files that it has loaded.
@@ -108,16 +115,22 @@ function readSource(builtins: Builtins, files: Package): Source | undefined {
       ? CompileCache.of(path.join(file, "..", names[0]), header, fs, path)
       : undefined;
     const [core, rest, assets] = [read(names[0]), read(names[1]), read(names[2])];
-    if (rest.size !== onDemandBytes) return undefined;
-    const code = core.text(header.length);
-    const chunks = (cache?.run(code, vm) ?? run(code, core.filename)) as Chunks;
-    const compileOnDemand = (id: number): Chunk => {
-      const [start, end, line] = onDemand[id]!;
-      return run(`${"\n".repeat(line)}(${rest.text(start, end)})`, rest.filename) as Chunk;
+    if (rest.size !== files.onDemand.sizeBytes || core.size !== files.core.sizeBytes) return undefined;
+    let chunks: Chunks = {};
+    // A server needs the whole core file, which is faster to compile at once. Other programs need only a few chunks.
+    const compile = (id: number): Chunk => {
+      if (id === files.server) {
+        const code = core.text(header.length);
+        chunks = (cache?.run(code, vm) ?? run(code, core.filename)) as Chunks;
+      }
+      if (id in chunks) return chunks[id]!;
+      const [source, { ranges }] = id in files.core.ranges ? [core, files.core] : [rest, files.onDemand];
+      const [start, end, line] = ranges[id]!;
+      return run(`${"\n".repeat(line)}(${source.text(start, end)})`, source.filename) as Chunk;
     };
     const afterQuote = header.length + 1;
     return {
-      compile: (id) => chunks[id] ?? compileOnDemand(id),
+      compile,
       asset: (start, end) => assets.text(afterQuote + start, afterQuote + end),
       saveCache: () => cache?.save(),
     };

@@ -3,9 +3,14 @@
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { fileScope } from "../../support/cleanup.ts";
 import { hashedFile } from "../../support/install/linked-project.ts";
+import { freePort } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { ROOT } from "../../support/servers.ts";
+import { tempDir } from "../../support/temp.ts";
+
+const scope = fileScope();
 
 /** Code that a plain server does not need. The library must load it with `import()`, on first use. */
 const ON_DEMAND = [
@@ -44,7 +49,7 @@ test.each([
   "src/io/tls/context.ts",
   "src/http/",
   "node_modules/",
-])("importing the library does not parse %s", (path) => {
+])("the first server does not parse %s", (path) => {
   const isIn = (file: string): boolean => readFileSync(hashedFile(file)).includes(`\n// ${path}`);
   expect([isIn("core"), isIn("on-demand")]).toEqual([false, true]);
 });
@@ -52,6 +57,17 @@ test.each([
 test("under Node, the first server needs no on-demand code, no Intl and no large built-in module", async () => {
   const { code, output } = await run(["node", `${ROOT}test/support/embed/first-start.mjs`]);
   expect([code, output]).toEqual([0, ""]);
+});
+
+test("under Node, the thread that calls openServer compiles neither a node nor the command table", async () => {
+  const program = `const vm = require("node:vm");
+    const { runInThisContext } = vm;
+    vm.runInThisContext = (code, options) => (console.log(code.match(/^\\/\\/ src.*/gm)?.join("\\n")), runInThisContext(code, options));
+    vm.Script = undefined;
+    require("${ROOT}dist/index.cjs").openServer(${JSON.stringify({ dir: tempDir(scope), port: await freePort() })});`;
+  const { code, output } = await run(["node", "-e", program]);
+  expect([code, output]).toEqual([0, expect.stringContaining("// src/embed/open/participant.ts")]);
+  expect(output.match(/src\/(server\/node|commands\/families|engine\/memory)\.ts/g)).toBeNull();
 });
 
 test.each(["core", "on-demand"])(
