@@ -122,6 +122,7 @@ export class Destination {
     const writer = await TargetWriter.open(this.deployment);
     this.#run = { writer, evictions };
     if (!this.wasEmpty) this.#protectOwnKeys(writer);
+    writer.allowsEviction = this.options.allowsEviction === true;
     if (!this.isRerun) {
       // A user who could not remove the marker is refused before the first write.
       writer.setMarker(undefined);
@@ -164,7 +165,8 @@ export class Destination {
       });
       if (!check.ok && (check.foundKeys < check.leastKeys || check.evictedKeys > 0))
         await this.#allowRerun(writer);
-      return check;
+      // Without evictions, clients have shortened these values.
+      return check.evictedKeys > 0 ? await removeShortKeys(writer, check) : check;
     } catch (error) {
       await this.#allowRerun(writer);
       throw error;
@@ -198,6 +200,16 @@ export class Destination {
     // The failure that made the rerun necessary is the one to report.
     await writer.flushed().catch(() => {});
   }
+}
+
+/** Completes the eviction of the keys whose later pieces have created them again. */
+async function removeShortKeys(writer: TargetWriter, check: CountCheck): Promise<CountCheck> {
+  const { shortKeys } = writer;
+  if (shortKeys.length === 0) return check;
+  for (const { database, key } of shortKeys) writer.delete(database, key);
+  await writer.flushed();
+  const removed = `Then removed ${count(shortKeys.length, "large value")} that the evictions had left incomplete.`;
+  return { ...check, text: `${check.text} ${removed}` };
 }
 
 const acceptsData = ({ replaces, keepsExisting = false }: DestinationOptions): boolean =>

@@ -64,14 +64,14 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
     const temporary = this.#temporaryKeyFor(this.nameOf(key));
     writer.delete(key.database, temporary);
     if (writer.countIfExpired(key)) return { add: () => {}, end: () => {} };
-    const pieces = writer.append({ ...key, key: temporary }, type, (vanishesAtMs) =>
-      this.#add({ ...key, expireAtMs: vanishesAtMs }, [
-        ["MULTI"],
-        ["RENAMENX", temporary, this.nameOf(key)],
-        ["UNLINK", temporary],
-        ["EXEC"],
-      ]),
-    );
+    let isShort = false;
+    const rename = (vanishesAtMs: number): void =>
+      this.#add(
+        { ...key, expireAtMs: vanishesAtMs },
+        [["MULTI"], ["RENAMENX", temporary, this.nameOf(key)], ["UNLINK", temporary], ["EXEC"]],
+        () => isShort && writer.shortKeys.push({ ...key, key: this.nameOf(key) }),
+      );
+    const pieces = writer.append({ ...key, key: temporary }, type, rename, () => (isShort = true));
     const measured = this.#meter.pieces(key, type);
     return {
       add(requests) {
@@ -89,7 +89,7 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
     return this.writer.ready();
   }
 
-  #add(source: SourceKey, commands: readonly (readonly Part[])[]): void {
+  #add(source: SourceKey, commands: readonly (readonly Part[])[], onWritten?: () => void): void {
     const { writer } = this;
     const { database, expireAtMs } = source;
     const key = { ...source, key: new Uint8Array(source.key) };
@@ -108,8 +108,10 @@ export class KeepingSink implements Omit<KeySink, "unsupported"> {
       else if (error === undefined) {
         writer.tally.add(expireAtMs);
         this.writtenBytes += bytes;
+        onWritten?.();
         this.onResult?.(key, true);
-      } else throw refusalError("the target", request, error);
+      } else if (error !== "ERR no such key" || !writer.allowsEviction)
+        throw refusalError("the target", request, error);
     });
   }
 

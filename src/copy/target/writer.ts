@@ -18,6 +18,7 @@ import { refusalError } from "./routing/errors.ts";
 import { Router } from "./routing/router.ts";
 import { ANY_DATABASE, type TargetLink } from "./routing/target-link.ts";
 import { Tally } from "./tally.ts";
+import { addedLength, LENGTH_COMMANDS } from "./value-length.ts";
 
 /**
  * The methods that write return at once and copy their arguments. `ready`, `flushed` and `failure` report their
@@ -30,6 +31,10 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   keepsLibraries = false;
   /** False to keep a key of the target if the source's key of that name has expired. */
   deletesExpired = true;
+  /** True if the target may evict keys, including a value that is being written. */
+  allowsEviction = false;
+  /** With `allowsEviction`: the keys that were shorter than their pieces when the last piece had been written. */
+  readonly shortKeys: SourceKey[] = [];
   readonly tally: Tally;
   readonly omissions = new Omissions();
   readonly #libraries = new Libraries();
@@ -121,16 +126,24 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
   /**
    * Sends the pieces of a value to a key that does not exist.
    * @param onEnd receives the earliest time at which the key can vanish, or Infinity
+   * @param onShort is called instead of adding the key to `shortKeys`
    */
-  append(source: SourceKey, type: PiecesType, onEnd: (vanishesAtMs: number) => void): PieceSink {
+  append(
+    source: SourceKey,
+    type: PiecesType,
+    onEnd: (vanishesAtMs: number) => void,
+    onShort?: () => void,
+  ): PieceSink {
     this.hasAppended ||= type === "list" || type === "string" || type === "stream";
     const { database, expireAtMs } = source;
     const key = new Uint8Array(source.key);
     const slot = this.slotOf(database, key);
     /** A hash vanishes with its last field, which cannot happen before its latest field expiry. */
     let lastFieldExpiryMs: number | undefined;
+    let length = 0;
     return {
       add: (requests) => {
+        if (this.allowsEviction) length += addedLength(requests);
         const cursor = new CommandCursor(requests);
         for (let start = 0; cursor.nextCommand(); start = cursor.at) {
           if (cursor.is("HPEXPIREAT")) {
@@ -143,6 +156,12 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
         }
       },
       end: () => {
+        if (this.allowsEviction)
+          this.send(database, slot, encodeRequest([LENGTH_COMMANDS[type], key]), 1, ([found]) => {
+            if (typeof found !== "number" || found === 0 || found >= length) return;
+            if (onShort === undefined) this.shortKeys.push({ ...source, key });
+            else onShort();
+          });
         if (expireAtMs !== undefined)
           this.send(database, slot, encodeRequest(["PEXPIREAT", key, expiryText(expireAtMs)]), 1);
         onEnd(Math.min(expireAtMs ?? Infinity, lastFieldExpiryMs ?? Infinity));

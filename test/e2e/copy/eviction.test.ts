@@ -9,6 +9,7 @@ import { startDeployment, type TestDeployment } from "../../support/copy/deploym
 import { Following, runImport } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { saveRdb } from "../../support/copy/rdb-files.ts";
+import { eventually } from "../../support/eventually.ts";
 
 const scope = fileScope();
 const [source, ...targets] = await Promise.all([
@@ -18,6 +19,12 @@ const [source, ...targets] = await Promise.all([
 ]);
 const OWN_KEYS = 1000;
 const STOPPED = /stopped before .* evicts its own keys.*--allow-eviction/;
+const LARGE_LENGTH = 5000;
+const FILL_LARGE_VALUES = `for i = 1, ${LARGE_LENGTH} do
+  local element = string.rep(redis.sha1hex(i), 25)
+  redis.call('RPUSH', 'list', element)
+  redis.call('SADD', 'set', element)
+end`;
 const failureOf = (work: Promise<unknown>): Promise<string> => work.then(() => "no failure", String);
 
 const fill = (server: TestDeployment, prefix: string, keys: number, valueBytes: number): Promise<unknown> =>
@@ -32,13 +39,18 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     );
   const evictedKeys = async (): Promise<number> =>
     (await field("stats", "evicted_keys")).reduce((a, b) => a + b);
-  const leaveFree = async (bytes: number): Promise<unknown> =>
-    target.onMasters(
+  const leaveFree = async (bytes: number): Promise<void> => {
+    await eventually(
+      async () => (await field("memory", "lazyfree_pending_objects")).every((objects) => objects === 0),
+      "the flushed keys are freed",
+    );
+    await target.onMasters(
       "CONFIG",
       "SET",
       "maxmemory",
       Math.max(...(await field("memory", "used_memory"))) + bytes / target.masters.length,
     );
+  };
   const restoreSource = async (options: Partial<RestoreOptions>) =>
     restore(
       {
@@ -75,6 +87,25 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     ]);
     expect(output).toContain("The target has evicted");
   });
+
+  test.each([{ replaces: true }, { keepsExisting: true }])(
+    "with %j, allowed evictions leave no part of a large value",
+    async (mode) => {
+      // No master has room for the whole set, so it evicts the set between two pieces.
+      await target.empty();
+      await fill(target, "own", 1, 1);
+      await leaveFree(3e6);
+      await source.onMasters("EVAL", FILL_LARGE_VALUES, 0);
+      const options = { ...mode, allowsEviction: true, skipsMemoryCheck: true };
+      expect(await restoreSource(options)).toMatchObject({ ok: true });
+      expect(await evictedKeys()).toBeGreaterThan(0);
+      for (const length of await target.client.mustAll([
+        ["LLEN", "list"],
+        ["SCARD", "set"],
+      ]))
+        expect(length).toBeOneOf([0, LARGE_LENGTH]);
+    },
+  );
 
   test("keys that the target already has need no free memory", async () => {
     await fill(source, "own", OWN_KEYS + 10, 8000);
