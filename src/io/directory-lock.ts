@@ -18,7 +18,7 @@ import {
   type LiveEntry,
   type OwnEntry,
   purposeOf,
-  removeEntry,
+  removeStaleEntry,
   writeEntry,
 } from "./lock-entry.ts";
 
@@ -65,7 +65,7 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
         path,
         release,
         wasAbandonedHere,
-        removeStaleEntries: () => others.forEach(removeEntry),
+        removeStaleEntries: () => others.forEach(removeStaleEntry),
       };
     } finally {
       if (!isOwned) release();
@@ -74,7 +74,7 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
 }
 
 /**
- * Takes the lock again after another program has deleted the owner's entry. Resolves to false if another candidate has
+ * Takes the lock again after another program has deleted the owner's entry, or replaced the directory with a copy. Resolves to false if another candidate has
  * used the gap, or if the entry was the socket. Rejects with a DiskError.
  */
 export async function restoreLock(path: string): Promise<boolean> {
@@ -102,7 +102,7 @@ export async function hasMembers(folder: string): Promise<boolean> {
   for (const entry of entriesIn(folder).filter(isMember)) {
     const member = await findLiveEntry([entry]).catch(() => undefined); // for example, an entry of root
     member?.stopWatching();
-    if (member === undefined) removeEntry(entry);
+    if (member === undefined) removeStaleEntry(entry);
     else isFound = true;
   }
   return isFound;

@@ -11,10 +11,19 @@ import { Buffer } from "node:buffer";
 import { readlinkSync } from "node:fs";
 import type { Server, Socket } from "node:net";
 import { basename, dirname, join } from "node:path";
-import { attempt, DiskError, exists, listDirectory, problemOf, remove, setMode } from "./disk.ts";
+import {
+  attempt,
+  DiskError,
+  exists,
+  listDirectory,
+  problemOf,
+  readBeforeRewrite,
+  remove,
+  setMode,
+} from "./disk.ts";
 import { fs } from "./files/file-system.ts";
 import { writePrivateFile } from "./files/private-file.ts";
-import { type FileLock, isFileLocked, lockFile } from "./lock.ts";
+import { type FileLock, isFileLocked, lockFile, releaseAbandonedLock } from "./lock.ts";
 import { essentialLibc } from "./native.ts";
 import { randomHex } from "./random.ts";
 import { codeOf, reasonOf } from "./reason.ts";
@@ -65,7 +74,7 @@ export const entriesIn = (folder: string): string[] =>
 
 export const purposeOf = (entry: string): string => NAME.exec(basename(entry))![1]!;
 
-/** Returns true if this process has created the entry, or an earlier process with the same ID. */
+/** Returns true if this process has created the entry, or another process with the same ID. */
 export const isOwnEntry = (entry: string): boolean =>
   basename(entry).startsWith(`${purposeOf(entry)}-${process.pid}-${networkId()}-`);
 
@@ -76,8 +85,10 @@ export async function createEntry(folder: string, purpose: string): Promise<OwnE
     return announce(join(folder, `${purpose}-${process.pid}-${networkId()}-${id}.${kind}`), hasFlock);
   };
   if (process.platform !== "linux") return await create("ref");
+  const canUseTmp =
+    isPermitted({ name: "read", path: "/tmp" }) && isPermitted({ name: "write", path: "/tmp" });
   return (
-    (await create("ref", true).catch(ignoreSystemError)) ??
+    (canUseTmp ? await create("ref", true).catch(ignoreSystemError) : undefined) ??
     (await create("sock").catch(ignoreSystemError)) ??
     (await create("ref")) // a file system without sockets
   );
@@ -85,6 +96,15 @@ export async function createEntry(folder: string, purpose: string): Promise<OwnE
 
 const parentInodeOf = (folder: string): string =>
   attempt(folder, () => fs.statSync(dirname(folder)).ino).toString(16);
+
+/** Returns true if another program has copied the entry from another directory. Its socket belongs to the original. */
+function isCopy(entry: string): boolean {
+  const [named, actual] = [NAME.exec(basename(entry))![5], parentInodeOf(dirname(entry))];
+  if (named === "" || named === actual) return false;
+  let content = "";
+  problemOf(() => (content = readBeforeRewrite(entry)));
+  return content !== actual;
+}
 
 async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
   const watchers = new Set<Socket>();
@@ -116,10 +136,15 @@ async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
   return { path, release };
 }
 
-/** Creates the file of an entry that names a socket. Returns the flock, if the entry has one. Throws DiskError. */
+/**
+ * Creates the file of an entry that names a socket. If a copy has replaced the directory, the file contains the new
+ * inode. Returns the flock, if the entry has one. Throws DiskError.
+ */
 export function writeEntry(path: string): FileLock | undefined {
-  writePrivateFile(path, "");
-  return NAME.exec(basename(path))![4] === "1" ? attempt(path, () => lockFile(path)) : undefined;
+  const [, , , , hasFlock, named] = NAME.exec(basename(path))!;
+  const actual = parentInodeOf(dirname(path));
+  writePrivateFile(path, named === actual ? "" : actual);
+  return hasFlock === "1" ? attempt(path, () => lockFile(path)) : undefined;
 }
 
 /** Rethrows an error without a system's code, such as a missing permission of Deno. */
@@ -130,14 +155,12 @@ function ignoreSystemError(error: unknown): undefined {
 /** Resolves to the first entry whose process is running. Rejects with a DiskError. */
 export async function findLiveEntry(entries: readonly string[]): Promise<LiveEntry | undefined> {
   for (const path of entries) {
-    const [, purpose = "", id, network, hasFlock, inode] = NAME.exec(basename(path))!;
-    if (inode !== "" && inode !== parentInodeOf(dirname(path))) continue; // the entry was copied from another directory
+    if (isCopy(path)) continue;
+    const [, purpose = "", id, network, hasFlock] = NAME.exec(basename(path))!;
     const [processId, own] = [Number(id), networkId()];
     const isInOtherNetwork = network !== own && network !== UNKNOWN_NETWORK && own !== UNKNOWN_NETWORK;
-    // A runtime that discards a program closes its sockets, but may leave its flock in this process.
     const watch =
-      (await watchSocket(path)) ??
-      (hasFlock === "1" && !isOwnEntry(path) ? watchFlock(path, isInOtherNetwork) : undefined);
+      (await watchSocket(path)) ?? (hasFlock === "1" ? watchFlock(path, isInOtherNetwork) : undefined);
     if (watch !== undefined) return { path, purpose, processId, isInOtherNetwork, ...watch };
   }
   return undefined;
@@ -165,6 +188,8 @@ async function watchSocket(entry: string): Promise<Watch | undefined> {
 }
 
 function watchFlock(entry: string, isInOtherNetwork: boolean): Watch | undefined {
+  // A runtime that discards a program closes its sockets, but may leave its flock in this process.
+  if (isOwnEntry(entry)) problemOf(() => releaseAbandonedLock(entry));
   const isLocked = exists(entry) && attempt(entry, () => isFileLocked(entry));
   if (isLocked === undefined && isInOtherNetwork)
     throw new DiskError(
@@ -219,7 +244,12 @@ async function withAddress<T>(
 const namedSocketOf = (entry: string): string =>
   `${process.platform === "win32" ? "\\\\.\\pipe\\" : "/tmp/"}slotmesh-${basename(entry, ".ref")}`;
 
-export function removeEntry(entry: string): void {
+/** Deletes the entry of a process that has exited. */
+export function removeStaleEntry(entry: string): void {
+  problemOf(() => (isCopy(entry) ? remove(entry) : removeEntry(entry)));
+}
+
+function removeEntry(entry: string): void {
   problemOf(() => remove(entry));
   if (!isSocketEntry(entry) && process.platform !== "win32") problemOf(() => remove(namedSocketOf(entry)));
 }

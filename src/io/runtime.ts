@@ -65,7 +65,7 @@ type Permission =
   | { readonly name: "env"; readonly variable: string }
   | { readonly name: "ffi" }
   | { readonly name: "net"; readonly host: string }
-  | { readonly name: "read"; readonly path: string }
+  | { readonly name: "read" | "write"; readonly path: string }
   | { readonly name: "run"; readonly command: string };
 
 /** The part of Deno's API that is used here. */

@@ -26,7 +26,7 @@ interface KeeperParts {
 }
 
 export class DirectoryKeeper {
-  readonly #inode: number | undefined;
+  #inode: number | undefined;
   #file: ClosedFile | undefined;
   #sizeBytes = 0;
   /** True while the record lacks a run-time change. */
@@ -74,12 +74,14 @@ export class DirectoryKeeper {
   /** Waits for a second check, because a program may be deleting the whole directory. */
   async #checkLock(): Promise<void> {
     const { lockPath, node, onLockLost } = this.parts;
-    const wasMissing = this.#wasLockMissing;
-    this.#wasLockMissing = !exists(lockPath);
-    if (!this.#wasLockMissing) return;
-    if (this.#currentInode !== this.#inode) return onLockLost();
-    if (!wasMissing) return;
-    node.log.warn(`${lockPath} was deleted while in use: writing it again`);
+    const [wasMissing, inode] = [this.#wasLockMissing, this.#currentInode];
+    const isSameDirectory = inode === this.#inode;
+    const isMissing = (this.#wasLockMissing = !exists(lockPath));
+    if (isMissing && !isSameDirectory) return onLockLost();
+    // Another directory that has the entry is a copy from this node's lifetime, which the node brings up to date.
+    if (isSameDirectory && !(isMissing && wasMissing)) return;
+    this.#inode = inode;
+    node.log.warn(`${lockPath} was ${isMissing ? "deleted" : "replaced"} while in use: writing it again`);
     if (!(await restoreLock(lockPath).catch(() => false))) onLockLost();
   }
 

@@ -5,6 +5,7 @@ import type { Config } from "../../config/config.ts";
 import { findDirective, type Name } from "../../config/directives.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { Node } from "../../server/node.ts";
 import type { RunTimeChanges } from "./record.ts";
 
@@ -35,13 +36,22 @@ export class ChangeTracker {
       if (file.errors.length > 0) throw new StartError(file.errors[0]!);
       users.replaceAll(file.users);
     }
-    for (const code of previous.scripts ?? []) node.layers.execution.scripting.load(bytesOf(code));
+    for (const code of previous.scripts ?? []) this.#loadScript(code);
 
     users.onRevised = () => {
       this.#areUsersChanged = true;
       this.onChange();
     };
     node.config.afterSet = (name, text) => this.#onSet(name, text);
+  }
+
+  /** Skips a script that exceeds a lowered limit. Its clients then get NOSCRIPT. */
+  #loadScript(code: string): void {
+    try {
+      this.node.layers.execution.scripting.load(bytesOf(code));
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+    }
   }
 
   /** Keeps two texts: a request may set only a part of a value, and CONFIG GET may omit a part. */

@@ -1,6 +1,7 @@
 // Disconnects the clients of a node that stops in an orderly way. A client gets the reply to each request that has
 // run, so it can send the other requests to the next server.
 import { steadyMs } from "../../io/clock.ts";
+import { ownTcpPorts } from "../../io/own-ports.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
@@ -9,11 +10,10 @@ import { COMMAND_CLIENT_NAME, HANDOVER_NOTICE } from "./handover.ts";
 
 /** The longest wait for requests that run in steps, and for a client that does not read its replies. */
 const FINISH = { intervalMs: 1, timeoutMs: 2000 };
-/**
- * The wait for the clients to close their side, because a reset can discard replies that they have not read. It is
- * short, because the clients of an exiting process never do.
- */
+/** The wait for the clients to close their side, because a reset can discard replies that they have not read. */
 const LINGER = { intervalMs: 1, timeoutMs: 30 };
+/** The further wait for a busy client of another process. The clients of an exiting process would never close. */
+const BUSY_LINGER = { intervalMs: 2, timeoutMs: 1000 };
 
 /** A request that waits for a key, for replicas or for the end of a pause has changed nothing. */
 const isInRequest = ({ isRunning, state }: ClientConnection): boolean =>
@@ -32,6 +32,7 @@ export async function finishRequests({ clients, domain, layers }: Node): Promise
 /** Call it when the files contain all writes. */
 export async function disconnectClients({ clients, domain }: Node): Promise<void> {
   const normal = [...clients.all()].filter((client) => !client.isReplica && !isInRequest(client));
+  const active = normal.filter(({ lastActiveAtMs }) => steadyMs() - lastActiveAtMs < BUSY_LINGER.timeoutMs);
   domain.within(() => {
     for (const client of normal) {
       if (client.name === COMMAND_CLIENT_NAME && !client.isFinishing) client.push(bytesOf(HANDOVER_NOTICE));
@@ -39,5 +40,10 @@ export async function disconnectClients({ clients, domain }: Node): Promise<void
     }
   });
   await pollUntil(() => normal.every(({ outputBytes }) => outputBytes === 0), FINISH);
-  await pollUntil(() => normal.every(({ connection }) => connection.isClosed), LINGER);
+  if (await pollUntil(() => normal.every(isClosed), LINGER)) return;
+  const ownPorts = ownTcpPorts();
+  const busy = active.filter(({ connection }) => ownPorts?.has(connection.remotePort) === false);
+  await pollUntil(() => busy.every(isClosed), BUSY_LINGER);
 }
+
+const isClosed = ({ connection }: ClientConnection): boolean => connection.isClosed;

@@ -186,7 +186,10 @@ test.each([...RUNTIMES])(
     };
     const opener = new Opener(scope, options, runtime);
     await opener.command("SET", "key", "value");
+    const sockets = () => fs.readdirSync("/tmp").filter((name) => name.includes(`-${opener.child.pid}-`));
+    const before = sockets();
     expect(await copy()).toBe("value");
+    expect([sockets(), before.length > 0]).toEqual([before, true]);
     await opener.child.stop("SIGINT");
     expect(await copy()).toBe("value");
   },

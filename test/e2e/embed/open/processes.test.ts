@@ -1,6 +1,6 @@
 // Tests openServer with several processes: the election, takeovers, and the ways in which a process can end.
 import { describe, expect, test } from "bun:test";
-import { readdirSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
@@ -150,6 +150,16 @@ describe.skipIf(!hasNamespaces)("with another /tmp", () => {
     for (const opener of next) expect(await opener.command("GET", "key")).toBe("value");
   });
 
+  test("containers that share a network and a process ID share the server", async () => {
+    const options = await newOptions();
+    const prefix = inContainer(options.dir, "--pid", "--kill-child");
+    const first = new Opener(scope, options, "bun", prefix);
+    await first.command("SET", "key", "value");
+    const second = new Opener(scope, options, "bun", prefix);
+    expect(await second.command("GET", "key")).toBe("value");
+    await Promise.all([first.finish(), second.finish()]);
+  });
+
   test("a process shares the server, and takes over with its settings", async () => {
     const options = await newOptions();
     const owner = new Opener(scope, options, "node", inContainer(options.dir));
@@ -177,6 +187,27 @@ test("a preloaded module and a second copy of the library share one worker threa
   const env = { NODE_OPTIONS: `--require ${preload}` };
   const { output } = await run(["node", "--input-type=module", "-e", program], { cwd: ROOT, env });
   expect(output).toBe("preload\ntrue\n");
+});
+
+test("a second process joins after a copy has replaced the directory", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  await owner.url;
+  cpSync(options.dir, `${options.dir}.new`, { recursive: true });
+  await owner.command("SET", "key", "value");
+  // A server that sees the gap between the renames restarts from the files.
+  owner.child.kill("SIGSTOP");
+  await eventually(() => readFileSync(`/proc/${owner.child.pid}/stat`, "latin1").includes(") T "));
+  renameSync(options.dir, `${options.dir}.old`);
+  renameSync(`${options.dir}.new`, options.dir);
+  owner.child.kill("SIGCONT");
+  await eventually(() => readFileSync(`${options.dir}/node.log`, "utf8").includes(".ref was replaced"));
+  await owner.command("PING");
+  const second = new Opener(scope, options);
+  expect(await second.servingPid()).toBe(owner.child.pid);
+  await owner.finish();
+  expect(await second.command("GET", "key")).toBe("value");
+  await second.finish();
 });
 
 test("a frozen process keeps the directory when the backlog of its lock is full", async () => {

@@ -146,3 +146,15 @@ test("settings and users last until the last process has closed the directory", 
   expect(await fresh.command("CONFIG", "GET", "appendfsync")).toEqual(["appendfsync", "everysec"]);
   await fresh.finish();
 });
+
+test("a script beyond a lowered limit does not prevent the takeover", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  await owner.command("SCRIPT", "LOAD", `return '${"x".repeat(5000)}'`);
+  await owner.command("CONFIG", "SET", "lua-load-limit", 1000);
+  const waiting = new Opener(scope, options);
+  await waiting.url;
+  await owner.finish();
+  expect(await waiting.command("PING")).toBe("PONG");
+  await waiting.finish();
+});
