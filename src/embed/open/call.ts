@@ -3,6 +3,7 @@ import { commandTable } from "../../commands/families.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { decodeRequest } from "../../proxy/routing/request-table.ts";
+import type { CommandReply } from "../api.ts";
 import { encodeCall } from "../command.ts";
 import { refuseConnectionState } from "../requests/request.ts";
 
@@ -16,6 +17,30 @@ export function prepareCall(call: readonly unknown[]): {
   const row = commandTable.rows[commandTable.resolveArgs(args)];
   refuseConnectionState(row);
   return { request, isBlocking: row !== undefined && canBlockOnKeys(row, args) };
+}
+
+/**
+ * Returns a blocking request that the next server can run too. In XREAD, the ID `$` would then skip the entries that
+ * were added meanwhile, so the stream's last ID replaces it.
+ */
+export function makeRepeatable(
+  call: readonly unknown[],
+  run: (call: readonly unknown[]) => Promise<CommandReply>,
+): Promise<Uint8Array> {
+  const request = encodeCall(call);
+  const args = decodeRequest(request);
+  const keysAt = args.is(0, "XREAD") ? call.findIndex((_, i) => args.is(i, "STREAMS")) + 1 : 0;
+  const keyCount = (call.length - keysAt) / 2;
+  if (keysAt === 0 || !Number.isInteger(keyCount)) return Promise.resolve(request);
+  const lastIdOf = (key: unknown): Promise<unknown> =>
+    run(["XINFO", "STREAM", key]).then(
+      (reply) => (reply as CommandReply[])[(reply as CommandReply[]).indexOf("last-generated-id") + 1],
+      (error: Error) => (error.message === "ERR no such key" ? "0-0" : "$"), // XREAD reports any other cause
+    );
+  const isLatest = call.map((_, i) => i >= keysAt + keyCount && args.latin1(i) === "$");
+  return Promise.all(call.map((word, i) => (isLatest[i] ? lastIdOf(call[i - keyCount]) : word))).then(
+    encodeCall,
+  );
 }
 
 /** WAIT and WAITAOF do not count: they refer to the earlier writes of their connection. */

@@ -6,7 +6,7 @@ import { keepAliveWhile, stopKeepingAlive } from "../../io/time/keep-alive.ts";
 import { backoff, retryWhile } from "../../io/time/polling.ts";
 import type { CommandReply } from "../api.ts";
 import { decodeReply } from "../requests/reply.ts";
-import { prepareCall } from "./call.ts";
+import { makeRepeatable, prepareCall } from "./call.ts";
 import { ServerLink } from "./server-link.ts";
 
 /** The state of one handle. All handles of a directory share one Commands. */
@@ -47,7 +47,7 @@ export class Commands {
     keepAliveWhile(this.#hasPendingCalls);
     try {
       return decodeReply(
-        await (isBlocking ? this.#sendAlone(request, caller) : this.#sendInOrder(request, caller)),
+        await (isBlocking ? this.#sendAlone(call, caller) : this.#sendInOrder(request, caller)),
       );
     } finally {
       if (--this.#pendingCalls === 0) stopKeepingAlive(this.#hasPendingCalls);
@@ -115,8 +115,11 @@ export class Commands {
     this.#unanswered.clear();
   }
 
-  async #sendAlone(request: Uint8Array, caller: Caller): Promise<Uint8Array> {
-    await this.#latest;
+  async #sendAlone(call: readonly unknown[], caller: Caller): Promise<Uint8Array> {
+    const [request] = await Promise.all([
+      makeRepeatable(call, (query) => this.run(query, caller)),
+      this.#latest,
+    ]);
     for (;;) {
       const link = await this.#connect(caller.timeoutMs, () => caller.isClosed);
       caller.blockedLinks.add(link);

@@ -11,8 +11,11 @@ import { hasRecord, type ServerRecord, writeRecord } from "./record.ts";
 import type { ChangeTracker } from "./run-time-changes.ts";
 
 const CHECK_MS = 100;
-/** A longer record is written at the next check. Otherwise creating many users would take quadratic time. */
-const MAX_PROMPT_RECORD_BYTES = 262_144;
+/**
+ * This many changes in a series are written before their replies, and the others at the next check. Otherwise creating
+ * many users would take quadratic time.
+ */
+const MAX_PROMPT_WRITES = 10;
 
 interface KeeperParts {
   readonly node: Node;
@@ -28,7 +31,6 @@ interface KeeperParts {
 export class DirectoryKeeper {
   #inode: number | undefined;
   #file: ClosedFile | undefined;
-  #sizeBytes = 0;
   /** True while the record lacks a run-time change. */
   #isOutdated = true;
   #isStopping = false;
@@ -48,13 +50,14 @@ export class DirectoryKeeper {
       restore: () => this.#updateRecord(),
     });
     tracker.onChange = () => (this.#isOutdated = true);
+    let promptWrites = 0;
     writeBatch.beforeWrite(() => {
-      if (this.#isOutdated && this.#sizeBytes < MAX_PROMPT_RECORD_BYTES && this.#reportedError === undefined)
-        this.#updateRecord();
+      if (this.#isOutdated && promptWrites++ < MAX_PROMPT_WRITES) this.#updateRecord();
     });
     every(CHECK_MS, () => {
       void this.#checkLock();
       if (this.#isOutdated) this.#updateRecord();
+      else promptWrites = 0;
     });
   }
 
@@ -96,7 +99,7 @@ export class DirectoryKeeper {
   /** Throws DiskError. */
   #writeRecord(): void {
     const { dir, record, tracker } = this.parts;
-    this.#sizeBytes = writeRecord(dir, { ...record, changes: tracker.changes(this.#isStopping) });
+    writeRecord(dir, { ...record, changes: tracker.changes(this.#isStopping) });
     this.#file = new ClosedFile(recordPathOf(dir));
     this.#isOutdated = false;
   }

@@ -1,6 +1,9 @@
 // The messages between the application's thread and the worker thread that runs the node.
 import type { ServerRecord } from "./record.ts";
 
+/** Another process may then own a new directory at the same path, so the node must stop. */
+export const LOCK_LOST = "the directory or its lock was deleted or moved";
+
 export interface StartMessage extends Omit<ServerRecord, "port"> {
   readonly dir: string;
   /** The entry of the lock that the application's thread owns. */

@@ -4,6 +4,7 @@ import { makeLockFolder } from "../../io/directory-lock.ts";
 import {
   absolute,
   checkDirectoryAccess,
+  exists,
   listDirectory,
   problemOf,
   realPath,
@@ -56,8 +57,11 @@ export async function open(options: OpenOptions): Promise<OpenedServer> {
 function provideDirectory(dir: string): string {
   makePrivateDirectory(dir);
   const problem = checkDirectoryAccess(dir);
-  if (problem !== undefined) throw new StartError(`cannot use dir ${dir}: ${problem}`);
-  return realPath(dir);
+  if (problem === undefined) return realPath(dir);
+  const isRoots = problem === "Permission denied" && exists(dir) && fs.statSync(dir).uid === 0;
+  throw new StartError(
+    `cannot use dir ${dir}: ${problem}${isRoots ? ". It belongs to root: change its owner with chown -R" : ""}`,
+  );
 }
 
 /** A directory that has files keeps its mode, because other users may depend on it. */

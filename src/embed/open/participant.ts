@@ -21,6 +21,7 @@ import { backoff } from "../../io/time/polling.ts";
 import { startTimeout } from "../../io/time/real-time.ts";
 import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
 import { rethrowWithPath } from "../start-errors.ts";
+import { LOCK_LOST } from "./messages.ts";
 import { requireSameSettings, type Settings } from "./options.ts";
 import { AOF_FOLDER, readRecord, type ServerRecord, targetOf, tryReadRecord, urlOf } from "./record.ts";
 import { type NodeThread, startThread } from "./thread.ts";
@@ -141,6 +142,7 @@ export class Participant {
     this.#owned = undefined;
     if (cause === undefined) return;
     if (servedPort === undefined) throw new StartError(withAddressSpaceAdvice(cause));
+    if (this.#isClosed && cause === LOCK_LOST) return; // a test may delete its directory just before it closes the server
     if (this.#isClosed) throw new Error(cause);
     this.#failures++;
     this.listener.onCrash(new Error(cause), servedPort);

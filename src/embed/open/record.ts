@@ -98,14 +98,9 @@ export function hasRecord(dir: string, record: ServerRecord): boolean {
   return stored !== undefined && identityOf(stored) === identityOf(record);
 }
 
-/**
- * Writes nothing if the record is unchanged, so that a server can start on a full disk. Returns the file's size. Throws
- * DiskError.
- */
-export function writeRecord(dir: string, record: ServerRecord): number {
+/** Writes nothing if the record is unchanged, so that a server can start on a full disk. Throws DiskError. */
+export function writeRecord(dir: string, record: ServerRecord): void {
   const content = { url: urlOf(record), config: record.config, ...originOf(dir), changes: record.changes };
-  const text = fromUnicode(`${JSON.stringify(content, undefined, 2)}\n`);
   refuseSpecialFile(recordPathOf(dir));
-  updatePrivateFile(recordPathOf(dir), text);
-  return text.length;
+  updatePrivateFile(recordPathOf(dir), fromUnicode(`${JSON.stringify(content, undefined, 2)}\n`));
 }

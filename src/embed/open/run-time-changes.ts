@@ -17,6 +17,13 @@ export function applyDirectives(config: Config, { config: directives = {} }: Run
   }
 }
 
+/** Omits the directives that can prevent a start, through a used port or a missing file. Undefined if there are none. */
+export function withoutListeners(changes: RunTimeChanges): RunTimeChanges | undefined {
+  const all = Object.entries(changes.config ?? {});
+  const others = all.filter(([name]) => !/^tls-|-port$/.test(name));
+  return others.length < all.length ? { ...changes, config: Object.fromEntries(others) } : undefined;
+}
+
 export class ChangeTracker {
   /** Called after each change, before its reply is sent. */
   onChange: () => void = () => {};

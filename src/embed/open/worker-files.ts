@@ -8,14 +8,11 @@ import { lockFile, releaseAbandonedLock } from "../../io/lock.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 import { warn } from "../validation/warnings.ts";
-import type { StartMessage } from "./messages.ts";
+import { LOCK_LOST, type StartMessage } from "./messages.ts";
 import { AOF_FOLDER } from "./record.ts";
 
 /** A node that has data in the directory has locked at least one of these files. */
 const NODE_LOCKS = ["appendonly.aof.lock", "dump.rdb.lock", "nodes.conf.lock"];
-
-/** Another process may then own a new directory at the same path, so the node must stop. */
-export const LOCK_LOST = "the directory or its lock was deleted or moved";
 
 /**
  * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an

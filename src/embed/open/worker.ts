@@ -13,12 +13,12 @@ import { Node } from "../../server/node.ts";
 import { configOf } from "../nodes/node-config.ts";
 import { withFreePort } from "../nodes/ports.ts";
 import { DirectoryKeeper } from "./directory-keeper.ts";
-import type { ParentMessage, StartMessage, WorkerMessage } from "./messages.ts";
+import { LOCK_LOST, type ParentMessage, type StartMessage, type WorkerMessage } from "./messages.ts";
 import { FIXED_DIRECTIVES } from "./record.ts";
-import { applyDirectives, ChangeTracker } from "./run-time-changes.ts";
+import { applyDirectives, ChangeTracker, withoutListeners } from "./run-time-changes.ts";
 import { ThreadStatus } from "./thread-status.ts";
 import { disconnectClients, finishRequests } from "./worker-clients.ts";
-import { LOCK_LOST, makeFilesPrivate, refuseOtherNodes, restrictFileSystem } from "./worker-files.ts";
+import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem } from "./worker-files.ts";
 
 /** In a web worker, the global object is the port. */
 const parent = parentPort ?? (globalThis as unknown as MessagePort);
@@ -57,20 +57,30 @@ function createNode({ dir, config: directives, password, changes = {} }: StartMe
   return created;
 }
 
+const startNode = (message: StartMessage): Promise<readonly [Node, ChangeTracker]> =>
+  withFreePort(message.port, false, async (claim) => {
+    const created = (node = createNode(message, claim.port));
+    const tracker = created.domain.within(() => new ChangeTracker(created, message.changes ?? {}));
+    await created.startOpened(basename(message.lockPath));
+    return [created, tracker] as const;
+  });
+
 async function start(message: StartMessage): Promise<void> {
   const { dir, lockPath, config, password, changes = {} } = message;
   const shared = (status = new ThreadStatus(message.status));
   restrictFileSystem(lockPath, () => shared.advance());
   refuseOtherNodes(message);
-  const [started, tracker] = await withFreePort(message.port, false, async (claim) => {
-    const created = (node = createNode(message, claim.port));
-    const applied = created.domain.within(() => new ChangeTracker(created, changes));
-    await created.startOpened(basename(lockPath));
-    return [created, applied] as const;
+  const onError = (text: string): void => send({ kind: "error", text });
+  const [started, tracker] = await startNode(message).catch(async (error: unknown) => {
+    // No server would be left on which a client could undo the change.
+    const remaining = withoutListeners(changes);
+    if (remaining === undefined || !(error instanceof StartError)) throw error;
+    const result = await startNode({ ...message, changes: remaining });
+    onError(`the ports and TLS settings of CONFIG SET were reverted in ${dir}: ${error.message}`);
+    return result;
   });
   if (!shared.beginServing()) return finish("the process is exiting");
   const record = { port: started.port, password, config };
-  const onError = (text: string): void => send({ kind: "error", text });
   const onLockLost = (): void => finish(LOCK_LOST);
   keeper = started.domain.within(
     () => new DirectoryKeeper({ node: started, dir, lockPath, record, tracker, onError, onLockLost }),

@@ -160,6 +160,15 @@ test.skipIf(process.getuid?.() !== 0)("root leaves another user's empty director
   expect([fs.readdirSync(dir), fs.statSync(dir).mode & 0o777]).toEqual([[], 0o755]);
 });
 
+test("close succeeds right after the directory was deleted, and does not bring it back", async () => {
+  const dir = `${tempDir(scope)}/data`;
+  const server = await openServer({ dir, port: await freePort(), onCrash() {}, onError() {} });
+  await server.command("SET", "key", "value");
+  fs.rmSync(dir, { recursive: true });
+  await server.close();
+  expect(fs.existsSync(dir)).toBe(false);
+});
+
 test("Git ignores a new directory, but not one that had files", async () => {
   const project = tempDir(scope);
   await command("git", "init", "-q", project);

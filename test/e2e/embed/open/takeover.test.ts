@@ -147,14 +147,36 @@ test("settings and users last until the last process has closed the directory", 
   await fresh.finish();
 });
 
-test("a script beyond a lowered limit does not prevent the takeover", async () => {
+test("a blocked XREAD gets an entry that reaches the next server first", async () => {
   const options = await newOptions();
   const owner = new Opener(scope, options);
+  await owner.command("XADD", "old", "1-1", "field", "value");
+  const frozen = new Opener(scope, options);
+  await frozen.evaluate(
+    'void (globalThis.read = server.command("XREAD", "BLOCK", 0, "STREAMS", "old", "new", "$", "$"))',
+  );
+  await eventually(async () => String(await owner.command("INFO")).includes("blocked_clients:1"));
+  frozen.child.kill("SIGSTOP");
+  await owner.finish();
+  await using next = await openServer(options);
+  await next.command("XADD", "new", "2-1", "field", "value");
+  frozen.child.kill("SIGCONT");
+  expect(await frozen.evaluate("read")).toEqual([["new", [["2-1", ["field", "value"]]]]]);
+  await frozen.finish();
+});
+
+test("a port that is now in use, or a script beyond a lowered limit, does not prevent the takeover", async () => {
+  const [options, port] = [await newOptions(), await freePort()];
+  const owner = new Opener(scope, options);
   await owner.command("SCRIPT", "LOAD", `return '${"x".repeat(5000)}'`);
-  await owner.command("CONFIG", "SET", "lua-load-limit", 1000);
+  await owner.command("CONFIG", "SET", "lua-load-limit", 1000, "metrics-port", port);
   const waiting = new Opener(scope, options);
   await waiting.url;
+  waiting.child.kill("SIGSTOP");
   await owner.finish();
-  expect(await waiting.command("PING")).toBe("PONG");
+  using _ = Bun.listen({ hostname: "127.0.0.1", port, socket: { data() {} } });
+  waiting.child.kill("SIGCONT");
+  await waiting.child.waitForOutput("of CONFIG SET were reverted");
+  expect(await waiting.command("CONFIG", "GET", "lua-load-limit")).toEqual(["lua-load-limit", "1000"]);
   await waiting.finish();
 });
