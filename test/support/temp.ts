@@ -1,5 +1,5 @@
 // Creates temporary directories that are removed when their scope closes or the process exits.
-import { mkdtempSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { removeDirectory } from "../../src/io/disk.ts";
@@ -12,6 +12,15 @@ export function tempDir(scope: Scope): string {
   scope.deferRemoval(() => {
     forget();
     remove();
+    removeLockSockets();
   });
   return path;
+}
+
+/** A killed process of `openServer` leaves its sockets in /tmp until another process opens its directory. */
+function removeLockSockets(): void {
+  for (const name of existsSync("/proc/self") ? readdirSync("/tmp") : []) {
+    const pid = /^slotmesh-(?:open|open\.member|server)-(\d+)-/.exec(name)?.[1];
+    if (pid !== undefined && !existsSync(`/proc/${pid}`)) rmSync(`/tmp/${name}`, { force: true });
+  }
 }

@@ -1,5 +1,4 @@
 // A process that calls openServer from the built package, under the control of a test or a benchmark.
-import { readdirSync, rmSync } from "node:fs";
 import type { OpenOptions } from "../../../src/embed/api.ts";
 import type { Scope } from "../cleanup.ts";
 import { commandOf, type Runtime } from "../install/runtimes.ts";
@@ -10,13 +9,6 @@ import { ROOT } from "../servers.ts";
 export const WITHOUT_FLOCK = ["env", "PATH=/nonexistent"];
 const RESULT = /^\{.*\}$/m;
 
-/** Deletes the sockets that killed processes have left. Only the next process that opens their directory would. */
-export function removeLockSockets(pids: readonly number[]): void {
-  for (const name of readdirSync("/tmp"))
-    if (pids.includes(Number(/^slotmesh-(?:open|open\.member|server)-(\d+)-/.exec(name)?.[1])))
-      rmSync(`/tmp/${name}`, { force: true });
-}
-
 export class Opener {
   readonly child: Child;
   /** Rejects with the error of openServer. */
@@ -26,7 +18,6 @@ export class Opener {
     const [program, ...args] = commandOf(runtime, `${ROOT}test/support/embed/opener.mjs`);
     const command = [...prefix, Bun.which(program!)!, ...args, JSON.stringify(options)];
     this.child = spawn(scope, command, { stdin: "open" });
-    scope.deferRemoval(() => removeLockSockets([this.child.pid]));
     this.url = this.#nextResult() as Promise<string>;
     this.url.catch(() => {}); // the test may await it later
   }
