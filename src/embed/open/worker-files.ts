@@ -2,7 +2,16 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { isSocketEntry } from "../../io/lock-entry.ts";
-import { attempt, exists, listDirectory, problemOf, readBeforeRewrite, setMode } from "../../io/disk.ts";
+import {
+  attempt,
+  exists,
+  listDirectory,
+  problemOf,
+  readBeforeRewrite,
+  rename,
+  setMode,
+  sizeOf,
+} from "../../io/disk.ts";
 import { fs, replaceFileSystem } from "../../io/files/file-system.ts";
 import { lockFile, releaseAbandonedLock } from "../../io/lock.ts";
 import { StartError } from "../../io/serving/start-error.ts";
@@ -13,6 +22,7 @@ import { AOF_FOLDER } from "./record.ts";
 
 /** A node that has data in the directory has locked at least one of these files. */
 const NODE_LOCKS = ["appendonly.aof.lock", "dump.rdb.lock", "nodes.conf.lock"];
+const MAX_LOG_BYTES = 262_144;
 
 /**
  * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an
@@ -38,6 +48,12 @@ export function restrictFileSystem(lockPath: string, onProgress: () => void): vo
     mkdirSync: (path, options) => withLock(() => real.mkdirSync(path, { ...options, mode: 0o700 })),
     appendFileSync: (path, data) => appendFileSync(path, data, { mode: 0o600 }),
   });
+}
+
+/** Keeps two logs of a limited size, because each short run of an application adds some lines. Ignores errors. */
+export function rotateLog(dir: string): void {
+  const path = join(dir, "node.log");
+  problemOf(() => exists(path) && sizeOf(path) > MAX_LOG_BYTES && rename(path, `${path}.1`));
 }
 
 /** Makes the files that an ordinary server has left private. A file of another user keeps its mode. */

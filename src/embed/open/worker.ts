@@ -18,7 +18,7 @@ import { FIXED_DIRECTIVES } from "./record.ts";
 import { applyDirectives, ChangeTracker, withoutListeners } from "./run-time-changes.ts";
 import { ThreadStatus } from "./thread-status.ts";
 import { disconnectClients, finishRequests } from "./worker-clients.ts";
-import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem } from "./worker-files.ts";
+import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem, rotateLog } from "./worker-files.ts";
 
 /** In a web worker, the global object is the port. */
 const parent = parentPort ?? (globalThis as unknown as MessagePort);
@@ -70,6 +70,7 @@ async function start(message: StartMessage): Promise<void> {
   const shared = (status = new ThreadStatus(message.status));
   restrictFileSystem(lockPath, () => shared.advance());
   refuseOtherNodes(message);
+  if (config["logfile"] === undefined) rotateLog(dir);
   const onError = (text: string): void => send({ kind: "error", text });
   const [started, tracker] = await startNode(message).catch(async (error: unknown) => {
     // No server would be left on which a client could undo the change.

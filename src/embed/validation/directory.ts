@@ -12,6 +12,8 @@ export function readDirectory(value: unknown): string {
   const dir = readString("dir", value);
   if (/^~(?:[\\/]|$)/.test(dir))
     warn(`dir ${dir} is below the current directory, because only a shell expands ~`);
+  if (/^(?::memory:$|sqlite:)/i.test(dir))
+    warn(`dir ${dir} is the name of a folder below the current directory`);
   // Up to 0.4.0, a URL was taken for a path. The data of such a folder stays in use.
   if (!URL_START.test(dir) || exists(dir)) return dir;
   try {

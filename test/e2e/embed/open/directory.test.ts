@@ -169,6 +169,19 @@ test("close succeeds right after the directory was deleted, and does not bring i
   expect(fs.existsSync(dir)).toBe(false);
 });
 
+test("a start replaces a long log, unless the application has named it", async () => {
+  const options = await withKey();
+  const path = `${options.dir}/node.log`;
+  fs.appendFileSync(path, "old\n".repeat(100_000));
+  expect(await readKey({ ...options, config: { logfile: "node.log" } })).toBe("value");
+  expect(fs.existsSync(`${path}.1`)).toBe(false);
+  expect(await readKey(options)).toBe("value");
+  expect([path, `${path}.1`].map((each) => fs.readFileSync(each, "utf8").includes("old\n"))).toEqual([
+    false,
+    true,
+  ]);
+});
+
 test("Git ignores a new directory, but not one that had files", async () => {
   const project = tempDir(scope);
   await command("git", "init", "-q", project);
