@@ -79,7 +79,7 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
  */
 export async function restoreLock(path: string): Promise<boolean> {
   if (isSocketEntry(path)) return false;
-  problemOf(() => attempt(path, () => mkdirSync(dirname(path), 0o700)));
+  problemOf(() => attempt(path, () => mkdirSync(dirname(path), { recursive: true, mode: 0o700 })));
   writeEntry(path);
   const rival = await findCandidate(candidatesIn(dirname(path)).filter((entry) => entry !== path));
   rival?.stopWatching();

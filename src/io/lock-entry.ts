@@ -32,9 +32,9 @@ import { startTimeout } from "./time/real-time.ts";
 import { sendUnixDatagram } from "./unix-datagram.ts";
 
 /**
- * PURPOSE-PID-NETWORK-ID, followed by `.sock` for a socket or `.ref` for a file that names one. The ID has 12 random
- * digits, then 1 if the process has a flock on the entry, and then the inode of the folder's parent. The IDs of 0.4.0
- * have only the random digits.
+ * PURPOSE-PID-NETWORK-ID, followed by `.sock` for a socket or `.ref` for a file that names one. The ID has 6 random
+ * digits, 6 for a hash of the folder's path, then 1 if the process has a flock on the entry, and then the inode of the
+ * folder's parent. The IDs of 0.4.0 have only 12 random digits.
  */
 const NAME = /^([a-z.]+)-(\d+)-(\d+)-[\da-f]{1,12}([01])?([\da-f]*)\.(?:sock|ref)$/;
 const MAX_SOCKET_PATH_BYTES = 107;
@@ -81,18 +81,25 @@ export const isOwnEntry = (entry: string): boolean =>
 /** Creates an entry, which does not keep the process alive. Rejects with a DiskError. */
 export async function createEntry(folder: string, purpose: string): Promise<OwnEntry> {
   const create = (kind: "sock" | "ref", hasFlock = false): Promise<OwnEntry> => {
-    const id = `${randomHex(6)}${Number(hasFlock)}${parentInodeOf(folder)}`;
+    const id = `${randomHex(3)}${hashOf(folder)}${Number(hasFlock)}${parentInodeOf(folder)}`;
     return announce(join(folder, `${purpose}-${process.pid}-${networkId()}-${id}.${kind}`), hasFlock);
   };
   if (process.platform !== "linux") return await create("ref");
-  const canUseTmp =
-    isPermitted({ name: "read", path: "/tmp" }) && isPermitted({ name: "write", path: "/tmp" });
   return (
-    (canUseTmp ? await create("ref", true).catch(ignoreSystemError) : undefined) ??
+    (canUseTmp() ? await create("ref", true).catch(ignoreSystemError) : undefined) ??
     (await create("sock").catch(ignoreSystemError)) ??
     (await create("ref")) // a file system without sockets
   );
 }
+
+const canUseTmp = (): boolean =>
+  isPermitted({ name: "read", path: "/tmp" }) && isPermitted({ name: "write", path: "/tmp" });
+
+const hashOf = (path: string): string =>
+  Buffer.from(path)
+    .reduce((hash, byte) => (hash * 257 + byte) % 0xff_fffd, 0)
+    .toString(16)
+    .padStart(6, "0");
 
 const parentInodeOf = (folder: string): string =>
   attempt(folder, () => fs.statSync(dirname(folder)).ino).toString(16);
@@ -162,6 +169,19 @@ export async function findLiveEntry(entries: readonly string[]): Promise<LiveEnt
     const watch =
       (await watchSocket(path)) ?? (hasFlock === "1" ? watchFlock(path, isInOtherNetwork) : undefined);
     if (watch !== undefined) return { path, purpose, processId, isInOtherNetwork, ...watch };
+  }
+  return undefined;
+}
+
+/** Resolves to the path of an entry that another program has deleted, although its process still listens in /tmp. */
+export async function findDeletedEntry(folder: string, purpose: string): Promise<string | undefined> {
+  const socketName = new RegExp(`^slotmesh-(${purpose}-\\d+-\\d+-[\\da-f]{6}${hashOf(folder)}[\\da-f]+)$`);
+  for (const name of canUseTmp() ? listDirectory("/tmp") : []) {
+    const stem = socketName.exec(name)?.[1];
+    const entry = stem && join(folder, `${stem}.ref`);
+    const watch = entry && !exists(entry) ? await watchSocket(entry) : undefined;
+    watch?.stopWatching();
+    if (watch !== undefined) return entry;
   }
   return undefined;
 }

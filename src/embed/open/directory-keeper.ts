@@ -1,12 +1,14 @@
 // Keeps the lock and the record of a serving node in its directory, whatever other programs delete or replace.
+import { closeSync, fstatSync, openSync } from "node:fs";
 import { every } from "../../io/clock.ts";
 import { restoreLock } from "../../io/directory-lock.ts";
-import { exists, pathAndReasonOf, problemOf } from "../../io/disk.ts";
+import { attempt, exists, pathAndReasonOf, problemOf } from "../../io/disk.ts";
 import { fs } from "../../io/files/file-system.ts";
 import { ClosedFile } from "../../io/files/tracked-file.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 import type { Node } from "../../server/node.ts";
+import { hideDirectory } from "./new-directory.ts";
 import { hasRecord, type ServerRecord, writeRecord } from "./record.ts";
 import type { ChangeTracker } from "./run-time-changes.ts";
 
@@ -30,6 +32,8 @@ interface KeeperParts {
 
 export class DirectoryKeeper {
   #inode: number | undefined;
+  /** An open descriptor of the directory. */
+  #directory: number | undefined;
   #file: ClosedFile | undefined;
   /** True while the record lacks a run-time change. */
   #isOutdated = true;
@@ -40,7 +44,8 @@ export class DirectoryKeeper {
   /** Writes the record. Throws DiskError. Call it inside the node's fault domain. */
   constructor(private readonly parts: KeeperParts) {
     const { dir, node, record, tracker } = parts;
-    this.#inode = this.#currentInode;
+    this.#adoptDirectory();
+    node.domain.own({ abort: () => this.#closeDirectory() });
     // A server can start on a full disk if only the run-time changes differ.
     const problem = problemOf(() => this.#writeRecord());
     if (problem !== undefined && !hasRecord(dir, record)) throw problem;
@@ -63,9 +68,8 @@ export class DirectoryKeeper {
 
   /** Called before the node saves its data for the last time. */
   async beforeStop(): Promise<void> {
-    this.#wasLockMissing = true;
+    this.#wasLockMissing = this.#isStopping = true;
     await this.parts.node.domain.within(() => this.#checkLock());
-    this.#isStopping = true;
     this.#updateRecord();
   }
 
@@ -74,18 +78,38 @@ export class DirectoryKeeper {
     return exists(dir) ? fs.statSync(dir, { throwIfNoEntry: false })?.ino : undefined;
   }
 
-  /** Waits for a second check, because a program may be deleting the whole directory. */
+  /** Remembers the directory that is at the path now. Windows cannot open one. */
+  #adoptDirectory(): void {
+    this.#inode = this.#currentInode;
+    this.#closeDirectory();
+    problemOf(() => (this.#directory = attempt(this.parts.dir, () => openSync(this.parts.dir, "r"))));
+  }
+
+  #closeDirectory(): void {
+    if (this.#directory !== undefined) closeSync(this.#directory);
+    this.#directory = undefined;
+  }
+
+  /** A directory that was moved or unmounted still has the data, so the node must not write a second copy. */
+  get #isDeleted(): boolean {
+    return this.#directory !== undefined && fstatSync(this.#directory).nlink === 0;
+  }
+
+  /** Restores a missing lock only at the second check, because a program may still be deleting files. */
   async #checkLock(): Promise<void> {
-    const { lockPath, node, onLockLost } = this.parts;
+    const { dir, lockPath, node, onLockLost } = this.parts;
     const [wasMissing, inode] = [this.#wasLockMissing, this.#currentInode];
     const isSameDirectory = inode === this.#inode;
     const isMissing = (this.#wasLockMissing = !exists(lockPath));
-    if (isMissing && !isSameDirectory) return onLockLost();
+    // A test may delete its directory just before it closes the server.
+    if (isMissing && !isSameDirectory && (this.#isStopping || !this.#isDeleted)) return onLockLost();
     // Another directory that has the entry is a copy from this node's lifetime, which the node brings up to date.
-    if (isSameDirectory && !(isMissing && wasMissing)) return;
-    this.#inode = inode;
+    if (isMissing ? !wasMissing : isSameDirectory) return;
+    const restoring = restoreLock(lockPath).catch(() => false);
+    this.#adoptDirectory();
+    if (inode === undefined) hideDirectory(dir);
     node.log.warn(`${lockPath} was ${isMissing ? "deleted" : "replaced"} while in use: writing it again`);
-    if (!(await restoreLock(lockPath).catch(() => false))) onLockLost();
+    if (!(await restoring)) onLockLost();
   }
 
   #updateRecord(): void {

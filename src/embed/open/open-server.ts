@@ -1,17 +1,7 @@
 // Implements `openServer`. All calls for one directory in a thread share one participant, and each gets its own handle.
-import { join } from "node:path";
 import { makeLockFolder } from "../../io/directory-lock.ts";
-import {
-  absolute,
-  checkDirectoryAccess,
-  exists,
-  listDirectory,
-  problemOf,
-  realPath,
-  setMode,
-} from "../../io/disk.ts";
+import { absolute, checkDirectoryAccess, exists, listDirectory, realPath } from "../../io/disk.ts";
 import { fs } from "../../io/files/file-system.ts";
-import { writePrivateFile } from "../../io/files/private-file.ts";
 import { makePrivateDirectory } from "../../io/files/private-output.ts";
 import { canonicalHost, table } from "../../io/intercept/routes.ts";
 import { onExit, printError } from "../../io/process.ts";
@@ -23,6 +13,7 @@ import type { OpenedServer, OpenOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { warn } from "../validation/warnings.ts";
 import { type Caller, Commands } from "./commands.ts";
+import { hideDirectory } from "./new-directory.ts";
 import { readSettings, requireSameSettings, type Settings } from "./options.ts";
 import { Participant } from "./participant.ts";
 import { HOST, type ServerRecord, targetOf, urlOf } from "./record.ts";
@@ -68,10 +59,7 @@ function provideDirectory(dir: string): string {
 function prepareDirectory(dir: string): void {
   const isNew = listDirectory(dir).length === 0;
   makeLockFolder(lockFolderOf(dir));
-  if (!isNew) return;
-  problemOf(() => setMode(dir, 0o700));
-  // Tools such as Tailwind read every file that Git does not ignore.
-  problemOf(() => writePrivateFile(join(dir, ".gitignore"), "*\n"));
+  if (isNew) hideDirectory(dir);
 }
 
 function warnOfUnsafeLocation(dir: string): void {

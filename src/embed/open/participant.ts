@@ -13,13 +13,18 @@ import {
   type TakenLock,
 } from "../../io/directory-lock.ts";
 import { exists } from "../../io/disk.ts";
-import type { OwnEntry } from "../../io/lock-entry.ts";
+import { findDeletedEntry, type OwnEntry } from "../../io/lock-entry.ts";
 import { withAddressSpaceAdvice } from "../../io/process.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { backoff } from "../../io/time/polling.ts";
 import { startTimeout } from "../../io/time/real-time.ts";
-import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
+import {
+  directoryInUse,
+  lockFolderOf,
+  recordPathOf,
+  SHARED_PURPOSE,
+} from "../../server/base/opened-directory.ts";
 import { rethrowWithPath } from "../start-errors.ts";
 import { LOCK_LOST } from "./messages.ts";
 import { requireSameSettings, type Settings } from "./options.ts";
@@ -31,6 +36,7 @@ const PASSWORD_BYTES = 24;
 const roundDelayMs = backoff(30, 2, 5000);
 /** A round that lasts this long resets the number of failures. */
 const STABLE_MS = 10_000;
+const [RESTORE_WAITS, RESTORE_WAIT_MS] = [40, 50];
 const probeDelayMs = backoff(20, 1.1, 500);
 
 export interface ParticipantListener {
@@ -108,9 +114,19 @@ export class Participant {
     // The application must not continue with an empty server, for example after its volume was unmounted.
     if (this.#record !== undefined && !exists(join(dir, AOF_FOLDER)))
       throw new StartError(`the data in ${dir} was deleted or moved: put it back, or restart this process`);
+    if (!exists(recordPathOf(dir))) await this.#awaitRestoredLock();
     const lock = await lockDirectory(lockFolderOf(dir), SHARED_PURPOSE);
     if (lock.kind === "owned") await this.#serve(lock).finally(lock.release);
     else await this.#standBy(lock).finally(lock.stopWatching);
+  }
+
+  /** If all files were just deleted, a running server has the only copy of the data, and is about to write them again. */
+  async #awaitRestoredLock(): Promise<void> {
+    const entry = await findDeletedEntry(lockFolderOf(this.settings.dir), SHARED_PURPOSE).catch(
+      () => undefined,
+    );
+    for (let waits = 0; entry !== undefined && waits < RESTORE_WAITS && !exists(entry); waits++)
+      await this.#sleep(RESTORE_WAIT_MS);
   }
 
   async #serve(lock: OwnedLock): Promise<void> {

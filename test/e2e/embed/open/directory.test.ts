@@ -1,6 +1,7 @@
 // Tests the directory of openServer: its permissions, damaged files, disk errors, and other servers that use it.
 import { expect, test } from "bun:test";
 import * as fs from "node:fs";
+import { dirname } from "node:path";
 import { openServer, type OpenOptions, startCluster, startServer } from "../../../../src/embed/index.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
@@ -158,6 +159,18 @@ test.skipIf(process.getuid?.() !== 0)("root leaves another user's empty director
   fs.chmodSync(dir, 0o755);
   expect(await readKey({ dir })).toContain(`${dir}: it belongs to user 12345`);
   expect([fs.readdirSync(dir), fs.statSync(dir).mode & 0o777]).toEqual([[], 0o755]);
+});
+
+test("a deleted directory comes back with all data", async () => {
+  const options = await withKey(`${tempDir(scope)}/data/redis`);
+  const crashes: Error[] = [];
+  const server = await openServer({ ...options, onCrash: (error) => void crashes.push(error) });
+  await eventually(() => (fs.rmSync(dirname(options.dir), { recursive: true, force: true }), true));
+  await eventually(() => fs.existsSync(`${options.dir}/open-server.json`));
+  await eventually(() => server.command("SET", "other", "value").then(() => true));
+  await server.close();
+  expect([await readKey(options), crashes, sharedFiles(options.dir)]).toEqual(["value", [], []]);
+  expect(fs.readFileSync(`${options.dir}/.gitignore`, "utf8")).toBe("*\n");
 });
 
 test("close succeeds right after the directory was deleted, and does not bring it back", async () => {

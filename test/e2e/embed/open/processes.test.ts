@@ -1,7 +1,8 @@
 // Tests openServer with several processes: the election, takeovers, and the ways in which a process can end.
 import { describe, expect, test } from "bun:test";
-import { cpSync, readdirSync, readFileSync, renameSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { dirname } from "node:path";
+import { openServer } from "../../../../src/embed/index.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { Opener, WITHOUT_FLOCK } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -188,6 +189,27 @@ test("a preloaded module and a second copy of the library share one worker threa
   const { output } = await run(["node", "--input-type=module", "-e", program], { cwd: ROOT, env });
   expect(output).toBe("preload\ntrue\n");
 });
+
+test.each([
+  ["the directory", "rm -r $0"],
+  ["its files", "rm -r $0/*"],
+])(
+  "a process that opens right after the deletion of %s gets the running server's data",
+  async (_, script) => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options);
+    await owner.command("SET", "key", "value");
+    owner.child.kill("SIGSTOP");
+    await run(["sh", "-c", script, options.dir]);
+    const opening = openServer({ dir: options.dir });
+    await eventually(() => existsSync(`${options.dir}/open-server.lock`));
+    owner.child.kill("SIGCONT");
+    await using second = await opening;
+    expect([second.url, await second.command("GET", "key")]).toEqual([await owner.url, "value"]);
+    await owner.finish();
+    expect(await second.command("GET", "key")).toBe("value");
+  },
+);
 
 test("a second process joins after a copy has replaced the directory", async () => {
   const options = await newOptions();
