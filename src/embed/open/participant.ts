@@ -125,8 +125,8 @@ export class Participant {
     const entry = await findDeletedEntry(lockFolderOf(this.settings.dir), SHARED_PURPOSE).catch(
       () => undefined,
     );
-    for (let waits = 0; entry !== undefined && waits < RESTORE_WAITS && !exists(entry); waits++)
-      await this.#sleep(RESTORE_WAIT_MS);
+    if (entry === undefined) return;
+    for (let waits = 0; waits < RESTORE_WAITS && !exists(entry); waits++) await this.#sleep(RESTORE_WAIT_MS);
   }
 
   async #serve(lock: OwnedLock): Promise<void> {
