@@ -107,6 +107,17 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     },
   );
 
+  test("a list may fill most of the free memory", async () => {
+    await leaveFree(12e6 * target.masters.length);
+    await source.onMasters(
+      "EVAL",
+      "for i = 1, 9000 do redis.call('RPUSH', 'list', ARGV[1]) end",
+      0,
+      randomBytes(500).toString("hex"),
+    );
+    expect(await restoreSource({ replaces: true })).toMatchObject({ ok: true, keys: 1 });
+  });
+
   test("keys that the target already has need no free memory", async () => {
     await fill(source, "own", OWN_KEYS + 10, 8000);
     expect(await restoreSource({ keepsExisting: true })).toMatchObject({ ok: true, keys: 10 });
@@ -119,6 +130,10 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
       "for i = 1, 150 do for j = 1, 10 do redis.call('HSET', i, j, string.rep('x', 4000)) end end",
     ],
     ["a large set", "for i = 1, 60000 do redis.call('SADD', 'set', string.rep('m', 50) .. i) end"],
+    [
+      "a large list",
+      "for i = 1, 60000 do redis.call('RPUSH', 'list', redis.sha1hex(i) .. redis.sha1hex(-i)) end",
+    ],
     ["a large string", "redis.call('SET', 'string', string.rep(ARGV[1], 60))"],
   ])("import of %s stops in time", async (__, script) => {
     await source.onMasters("EVAL", script, 0, randomBytes(50_000).toString("hex"));

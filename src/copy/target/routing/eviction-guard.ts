@@ -24,6 +24,18 @@ const GROWING_COMMANDS = new Set(
     .filter(({ command }) => command.flags.includes("denyoom"))
     .map(({ fullName }) => fullName),
 );
+/** These commands write a whole value, or add to one that never grows in large steps. */
+const EVEN_COMMANDS = new Set([
+  "set",
+  "restore",
+  "rpush",
+  "lpush",
+  "xadd",
+  "incr",
+  "incrby",
+  "decr",
+  "decrby",
+]);
 
 export const EVICTION_REMEDY = "Raise maxmemory, select fewer keys with --match, or pass --allow-eviction";
 
@@ -69,7 +81,7 @@ export class EvictionGuard {
 /** A large value grows in steps: a string reserves up to 1 MiB more than it needs, and a hashtable doubles. */
 const resizeBytes = (valueBytes: number): number => Math.min(valueBytes, 2 ** 20 + valueBytes / 3);
 
-/** `key` is the last key that the batch adds to, or empty if the batch only writes whole values. */
+/** `key` is the last key that the batch adds to, or empty if the batch has only EVEN_COMMANDS. */
 function growthOf({ bytes, end, tail }: Batch): { readonly growthBytes: number; readonly key: string } {
   const requests = bytes.subarray(0, end);
   const cursor = new CommandCursor(tail.length === 0 ? requests : joinBytes([requests, ...tail]));
@@ -78,7 +90,7 @@ function growthOf({ bytes, end, tail }: Batch): { readonly growthBytes: number; 
     const name = cursor.text().toLowerCase();
     if (!GROWING_COMMANDS.has(name)) continue;
     for (let index = 1; cursor.nextArgument(); index++) {
-      if (index === 1 && name !== "set" && name !== "restore") key = cursor.text();
+      if (index === 1 && !EVEN_COMMANDS.has(name)) key = cursor.text();
       const length = cursor.to - cursor.from;
       const size = name === "restore" && index === 3 ? measurePayload([cursor.bulk()], length) : undefined;
       growthBytes += DATA_FACTOR * (size?.dataBytes ?? length) + ELEMENT_BYTES * (1 + (size?.elements ?? 0));
