@@ -80,6 +80,7 @@ const MAX_RECLAIM_STEPS: u32 = 256;
 const UNWRITTEN: u8 = 0xcd;
 const FREED: u8 = 0xdd;
 const FREED_WORD: u32 = 0xdddddddd;
+/** Combined with the address, because a live block can receive a copy of unwritten bytes that contain an old mark. */
 const FREED_MARK: u64 = 0x9e3779b97f4a7c15;
 const MAX_POISON_BYTES: u32 = 4096;
 
@@ -264,9 +265,9 @@ function markFreed(ptr: usize, record: usize): void {
     offset < size * load<u16>(record, CARVED) && load<u16>(record, USED) != 0,
     "free: the block was never allocated",
   );
-  assert(size < 16 || load<u64>(ptr, 8) != FREED_MARK, "free: the block was already freed");
+  assert(size < 16 || load<u64>(ptr, 8) != (FREED_MARK ^ ptr), "free: the block was already freed");
   memory.fill(ptr, FREED, min(size, MAX_POISON_BYTES));
-  if (size >= 16) store<u64>(ptr, FREED_MARK, 8);
+  if (size >= 16) store<u64>(ptr, FREED_MARK ^ ptr, 8);
 }
 
 /** Debug build only: asserts that a block has not been written to since it was freed. */

@@ -145,6 +145,15 @@ test("a double free is detected", () => {
   expect(() => memory.free(block)).toThrow("the block was already freed");
 });
 
+test("a copy of freed bytes is no double free", () => {
+  const { memory } = new Keyspace(1);
+  const [live, freed] = [memory.alloc(100), memory.alloc(100)];
+  memory.free(freed);
+  // A hashtable copies the unwritten part of its buckets when it switches to segments.
+  memory.bytes.copyWithin(live, freed, freed + 100);
+  expect(() => memory.free(live)).not.toThrow();
+});
+
 test("a write after free is detected", () => {
   const { memory } = new Keyspace(1);
   memory.alloc(100);
