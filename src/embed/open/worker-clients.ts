@@ -30,7 +30,7 @@ export async function finishRequests({ clients, domain, layers }: Node): Promise
 }
 
 /** Call it when the files contain all writes. */
-export async function disconnectClients({ clients, domain }: Node): Promise<void> {
+export async function disconnectClients({ clients, domain, layers }: Node): Promise<void> {
   const normal = [...clients.all()].filter((client) => !client.isReplica && !isInRequest(client));
   const active = normal.filter(({ lastActiveAtMs }) => steadyMs() - lastActiveAtMs < BUSY_LINGER.timeoutMs);
   domain.within(() => {
@@ -43,7 +43,14 @@ export async function disconnectClients({ clients, domain }: Node): Promise<void
   if (await pollUntil(() => normal.every(isClosed), LINGER)) return;
   const ownPorts = ownTcpPorts();
   const busy = active.filter(({ connection }) => ownPorts?.has(connection.remotePort) === false);
-  await pollUntil(() => busy.every(isClosed), BUSY_LINGER);
+  if (await pollUntil(() => busy.every(isClosed), BUSY_LINGER)) return;
+  const ports = busy.filter((client) => !isClosed(client)).map(({ connection }) => connection.remotePort);
+  domain.within(() =>
+    layers.base.log.warn(
+      `Stopping although busy clients may not have read their last replies (client ports: ${ports.join(", ")}). ` +
+        "If such a client sends its requests again, they run twice.",
+    ),
+  );
 }
 
 const isClosed = ({ connection }: ClientConnection): boolean => connection.isClosed;

@@ -1,5 +1,6 @@
 // Tests what the other processes notice when the serving process of openServer ends.
 import { describe, expect, test } from "bun:test";
+import { connect } from "node:net";
 import { Redis } from "ioredis";
 import { openServer } from "../../../../src/embed/index.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -96,6 +97,26 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
     await owner.finish();
     expect(await replies).toEqual([1, 2, 3]);
     await busy.finish();
+  });
+});
+
+test("the log names a client that has not read its replies at an orderly end", async () => {
+  const options = await newOptions();
+  // The server waits only for recently active clients, so a stall of this process needs another attempt.
+  await eventually(async () => {
+    const owner = new Opener(scope, options, "bun");
+    const { password } = new URL(await owner.url);
+    const socket = connect({ port: options.port, host: "127.0.0.1", allowHalfOpen: true }).on(
+      "error",
+      () => {},
+    );
+    scope.defer(() => void socket.destroy());
+    socket.pause().write(`AUTH ${password}\r\nINCR port\r\n`);
+    await eventually(async () => (await owner.command("DEL", "port")) === 1);
+    const { localPort } = socket;
+    await owner.finish();
+    const log = await Bun.file(`${options.dir}/node.log`).text();
+    return log.includes(`may not have read their last replies (client ports: ${localPort})`);
   });
 });
 
