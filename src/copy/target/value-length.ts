@@ -12,18 +12,32 @@ export const LENGTH_COMMANDS: Readonly<Record<PiecesType, string>> = {
   stream: "XLEN",
 };
 
-/** Returns the length that the commands add for good, which excludes the fields that can expire. */
-export function addedLength(requests: Uint8Array): number {
-  let length = 0;
-  for (const cursor = new CommandCursor(requests); cursor.nextCommand();) {
-    const name = cursor.text();
-    cursor.nextArgument(); // the key
-    if (name === "RPUSH" || name === "SADD") length += cursor.argumentsLeft;
-    else if (name === "HSET" || name === "ZADD") length += cursor.argumentsLeft / 2;
-    else if (name === "XADD") length++;
-    else if (name === "APPEND" && cursor.nextArgument()) length += cursor.to - cursor.from;
-    // The fields follow the time, the word FIELDS and their number.
-    else if (name === "HPEXPIREAT") length -= cursor.argumentsLeft - 3;
+export class ValueLength {
+  #added = 0;
+  /** The number of a hash's fields that expire in each second of Unix time. */
+  readonly #expiring = new Map<number, number>();
+
+  add(requests: Uint8Array): void {
+    for (const cursor = new CommandCursor(requests); cursor.nextCommand();) {
+      const name = cursor.text();
+      if (name === "HPEXPIREAT") {
+        const second = Math.floor(cursor.readFieldExpiryMs() / 1000);
+        // The fields follow the word FIELDS and their number.
+        this.#expiring.set(second, (this.#expiring.get(second) ?? 0) + cursor.argumentsLeft - 2);
+        continue;
+      }
+      cursor.nextArgument(); // the key
+      if (name === "RPUSH" || name === "SADD") this.#added += cursor.argumentsLeft;
+      else if (name === "HSET" || name === "ZADD") this.#added += cursor.argumentsLeft / 2;
+      else if (name === "XADD") this.#added++;
+      else if (name === "APPEND" && cursor.nextArgument()) this.#added += cursor.to - cursor.from;
+    }
   }
-  return length;
+
+  /** Returns the least length of the whole value at that time. */
+  leastAt(atMs: number): number {
+    let length = this.#added;
+    for (const [second, count] of this.#expiring) if (second * 1000 <= atMs) length -= count;
+    return length;
+  }
 }

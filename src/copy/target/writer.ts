@@ -18,7 +18,7 @@ import { refusalError } from "./routing/errors.ts";
 import { Router } from "./routing/router.ts";
 import { ANY_DATABASE, type TargetLink } from "./routing/target-link.ts";
 import { Tally } from "./tally.ts";
-import { addedLength, LENGTH_COMMANDS } from "./value-length.ts";
+import { LENGTH_COMMANDS, ValueLength } from "./value-length.ts";
 
 /**
  * The methods that write return at once and copy their arguments. `ready`, `flushed` and `failure` report their
@@ -140,10 +140,10 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
     const slot = this.slotOf(database, key);
     /** A hash vanishes with its last field, which cannot happen before its latest field expiry. */
     let lastFieldExpiryMs: number | undefined;
-    let length = 0;
+    const length = this.allowsEviction ? new ValueLength() : undefined;
     return {
       add: (requests) => {
-        if (this.allowsEviction) length += addedLength(requests);
+        length?.add(requests);
         const cursor = new CommandCursor(requests);
         for (let start = 0; cursor.nextCommand(); start = cursor.at) {
           if (cursor.is("HPEXPIREAT")) {
@@ -156,9 +156,10 @@ export class TargetWriter implements Omit<KeySink, "unsupported"> {
         }
       },
       end: () => {
-        if (this.allowsEviction)
+        if (length !== undefined)
           this.send(database, slot, encodeRequest([LENGTH_COMMANDS[type], key]), 1, ([found]) => {
-            if (typeof found !== "number" || found === 0 || found >= length) return;
+            if (typeof found !== "number" || found === 0 || found >= length.leastAt(this.clock.latestMs))
+              return;
             if (onShort === undefined) this.shortKeys.push({ ...source, key });
             else onShort();
           });

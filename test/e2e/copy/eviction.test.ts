@@ -161,6 +161,30 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
   );
 });
 
+test("allowed evictions leave no part of a hash whose fields expire", async () => {
+  const target = await startDeployment(scope);
+  await target.onMasters("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+  await fill(target, "own", 1, 1);
+  const usedBytes = Number(/used_memory:(\d+)/.exec(String(await target.onMasters("INFO", "memory")))![1]);
+  await target.onMasters("CONFIG", "SET", "maxmemory", usedBytes + 3e6);
+  await source.empty();
+  const fillHash = `for i = 1, ${LARGE_LENGTH} do
+    redis.call('HSETEX', 'hash', 'EX', 86400, 'FIELDS', 1, i, string.rep(redis.sha1hex(i), 25))
+  end`;
+  await source.onMasters("EVAL", fillHash, 0);
+  const options = {
+    replaces: true,
+    allowsEviction: true,
+    skipsMemoryCheck: true,
+    selection: new Selection(),
+  };
+  const path = await saveRdb(scope, source);
+  expect(await restore({ ...options, path, entry: target.target }, new RecordingUi())).toMatchObject({
+    ok: true,
+  });
+  expect(await target.onMasters("HLEN", "hash")).toEqual([0]);
+});
+
 test("import refuses a plan that would evict", async () => {
   const [target] = targets;
   await target!.onMasters("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "allkeys-lru");
