@@ -59,7 +59,9 @@ export function rotateLog(dir: string): void {
 /** Makes the files that an ordinary server has left private. A file of another user keeps its mode. */
 export function makeFilesPrivate(dir: string): void {
   const aof = join(dir, AOF_FOLDER);
-  const files = ["dump.rdb", "node.log", "nodes.conf", ...NODE_LOCKS].map((name) => join(dir, name));
+  const files = ["dump.rdb", "node.log", "node.log.1", "nodes.conf", ...NODE_LOCKS].map((name) =>
+    join(dir, name),
+  );
   for (const path of [...files, ...listDirectory(aof).map((name) => join(aof, name))])
     problemOf(() => setMode(path, 0o600));
   problemOf(() => setMode(aof, 0o700));

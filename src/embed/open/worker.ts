@@ -5,7 +5,7 @@ import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
 import type { Name } from "../../config/directives.ts";
 import { withStartError } from "../../config/start.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
-import { onUncaught } from "../../io/process.ts";
+import { onUncaught, printError } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
 import { socketsReleased } from "../../io/sockets.ts";
@@ -48,6 +48,7 @@ function createNode({ dir, config: directives, password, changes = {} }: StartMe
   for (const name of Object.keys(fixed)) config.fixed.add(name as Name);
   applyDirectives(config, changes);
   const created = withStartError(() => new Node(config));
+  created.log.fallback = printError; // standard output belongs to the application
   const { users } = created.layers.access.acl;
   if (users.default.rules.isPasswordless || !isAccepted(users, defaultLogin(config)))
     throw new StartError(

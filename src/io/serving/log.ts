@@ -19,6 +19,8 @@ export class Log {
   /** The lowest level that is logged. */
   level: LogLevel | "nothing" = "notice";
   role: keyof typeof ROLES = "M";
+  /** Receives the lines that cannot be written to the file. */
+  fallback: (line: string) => void = print;
 
   /** @param file absolute path; undefined for standard output */
   constructor(
@@ -53,7 +55,7 @@ export class Log {
     try {
       append(this.file, line);
     } catch {
-      print(line); // a full disk must not hide the message that explains the next failure
+      this.fallback(line); // a full disk must not hide the message that explains the next failure
     }
   }
 
