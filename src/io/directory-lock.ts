@@ -12,6 +12,7 @@ import { makePrivateDirectory, removeEmptyDirectory } from "./files/private-outp
 import {
   createEntry,
   entriesIn,
+  findDisplacedProcess,
   findLiveEntry,
   isOwnEntry,
   isSocketEntry,
@@ -96,8 +97,12 @@ export async function findLockOwner(folder: string): Promise<number | undefined>
 /** Records that this process uses the directory, whichever process owns the lock. Rejects with a DiskError. */
 export const addMember = (folder: string): Promise<OwnEntry> => createEntry(folder, MEMBER);
 
-/** Resolves to true if a member is running. Deletes the entries of the members that have exited. */
-export async function hasMembers(folder: string): Promise<boolean> {
+/** Resolves to true if a member is running, even if its entry was deleted. Rejects with a DiskError. */
+export const hasMembers = async (folder: string): Promise<boolean> =>
+  (await removeExitedMembers(folder)) || (await findDisplacedProcess(folder, MEMBER)) !== undefined;
+
+/** Resolves to true if an entry remains. */
+export async function removeExitedMembers(folder: string): Promise<boolean> {
   let isFound = false;
   for (const entry of entriesIn(folder).filter(isMember)) {
     const member = await findLiveEntry([entry]).catch(() => undefined); // for example, an entry of root

@@ -36,7 +36,8 @@ import { sendUnixDatagram } from "./unix-datagram.ts";
  * digits, 6 for a hash of the folder's path, then 1 if the process has a flock on the entry, and then the inode of the
  * folder's parent. The IDs of 0.4.0 have only 12 random digits.
  */
-const NAME = /^([a-z.]+)-(\d+)-(\d+)-[\da-f]{1,12}([01])?([\da-f]*)\.(?:sock|ref)$/;
+const NAME = /^([a-z.]+)-(\d+)-(\d+)-([\da-f]{1,12})([01])?([\da-f]*)\.(?:sock|ref)$/;
+const SOCKET_PREFIX = "slotmesh-";
 const MAX_SOCKET_PATH_BYTES = 107;
 const NETWORK_NAMESPACE = "/proc/self/ns/net";
 const UNKNOWN_NETWORK = "0";
@@ -62,7 +63,25 @@ export interface LiveEntry {
   stopWatching(): void;
 }
 
-type Watch = Pick<LiveEntry, "isWatched" | "released" | "stopWatching">;
+interface Watch extends Pick<LiveEntry, "isWatched" | "released" | "stopWatching"> {
+  /** Resolves if the process sends a byte, which means that it finds its entry in place. */
+  readonly confirmed: Promise<true>;
+}
+
+interface NameParts {
+  readonly purpose: string;
+  readonly processId: number;
+  readonly network: string;
+  /** The random digits and the hash. */
+  readonly id: string;
+  readonly hasFlock: boolean;
+  readonly inode: string;
+}
+
+function partsOf(entry: string): NameParts {
+  const [, purpose = "", processId, network = "", id = "", flock, inode = ""] = NAME.exec(basename(entry))!;
+  return { purpose, processId: Number(processId), network, id, hasFlock: flock === "1", inode };
+}
 
 /** Returns true if the folder contains the socket of this entry, and not only its name. */
 export const isSocketEntry = (path: string): boolean => path.endsWith(".sock");
@@ -72,7 +91,7 @@ export const entriesIn = (folder: string): string[] =>
     .filter((name) => NAME.test(name))
     .map((name) => join(folder, name));
 
-export const purposeOf = (entry: string): string => NAME.exec(basename(entry))![1]!;
+export const purposeOf = (entry: string): string => partsOf(entry).purpose;
 
 /** Returns true if this process has created the entry, or another process with the same ID. */
 export const isOwnEntry = (entry: string): boolean =>
@@ -104,13 +123,27 @@ const hashOf = (path: string): string =>
 const parentInodeOf = (folder: string): string =>
   attempt(folder, () => fs.statSync(dirname(folder)).ino).toString(16);
 
+const isAtOriginalPath = (entry: string): boolean => partsOf(entry).id.slice(6) === hashOf(dirname(entry));
+
 /** Returns true if another program has copied the entry from another directory. Its socket belongs to the original. */
 function isCopy(entry: string): boolean {
-  const [named, actual] = [NAME.exec(basename(entry))![5], parentInodeOf(dirname(entry))];
-  if (named === "" || named === actual) return false;
+  const { inode, hasFlock } = partsOf(entry);
+  if (inode === "") return false;
+  const actual = parentInodeOf(dirname(entry));
   let content = "";
-  problemOf(() => (content = readBeforeRewrite(entry)));
-  return content !== actual;
+  if (inode !== actual) problemOf(() => (content = readBeforeRewrite(entry)));
+  if (inode !== actual && content !== actual) return true;
+  // A snapshot of a file system has the same inode numbers. Unlike a second mount, it does not have the flock.
+  let isLocked: boolean | undefined;
+  if (hasFlock && !isAtOriginalPath(entry))
+    problemOf(() => (isLocked = attempt(entry, () => isFileLocked(entry))));
+  return isLocked === false;
+}
+
+function isInPlace(entry: string): boolean {
+  let result = false;
+  problemOf(() => (result = exists(entry) && !isCopy(entry)));
+  return result;
 }
 
 async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
@@ -118,6 +151,7 @@ async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
   const onWatcher = (socket: Socket): void => {
     watchers.add(socket);
     void untilClosed(socket).then(() => watchers.delete(socket));
+    if (isInPlace(path)) socket.write("+");
   };
   const server = await withAddress<Server>(path, (address, resolve, reject) => {
     const created = builtin("node:net").createServer(onWatcher).on("error", reject);
@@ -132,8 +166,8 @@ async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
     for (const socket of watchers) socket.destroy();
   };
   try {
-    if (isSocketEntry(path)) problemOf(() => setMode(path, 0o600));
-    else flock = writeEntry(path);
+    if (process.platform !== "win32") problemOf(() => setMode(socketOf(path), 0o600));
+    if (!isSocketEntry(path)) flock = writeEntry(path);
     if (needsFlock && flock?.isExclusive !== true)
       throw new DiskError(path, "flock is unavailable", "ENOLCK");
   } catch (error) {
@@ -148,10 +182,10 @@ async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
  * inode. Returns the flock, if the entry has one. Throws DiskError.
  */
 export function writeEntry(path: string): FileLock | undefined {
-  const [, , , , hasFlock, named] = NAME.exec(basename(path))!;
+  const { hasFlock, inode } = partsOf(path);
   const actual = parentInodeOf(dirname(path));
-  writePrivateFile(path, named === actual ? "" : actual);
-  return hasFlock === "1" ? attempt(path, () => lockFile(path)) : undefined;
+  writePrivateFile(path, inode === actual ? "" : actual);
+  return hasFlock ? attempt(path, () => lockFile(path)) : undefined;
 }
 
 /** Rethrows an error without a system's code, such as a missing permission of Deno. */
@@ -163,27 +197,40 @@ function ignoreSystemError(error: unknown): undefined {
 export async function findLiveEntry(entries: readonly string[]): Promise<LiveEntry | undefined> {
   for (const path of entries) {
     if (isCopy(path)) continue;
-    const [, purpose = "", id, network, hasFlock] = NAME.exec(basename(path))!;
-    const [processId, own] = [Number(id), networkId()];
+    const { purpose, processId, network, hasFlock } = partsOf(path);
+    const own = networkId();
     const isInOtherNetwork = network !== own && network !== UNKNOWN_NETWORK && own !== UNKNOWN_NETWORK;
-    const watch =
-      (await watchSocket(path)) ?? (hasFlock === "1" ? watchFlock(path, isInOtherNetwork) : undefined);
+    const watch = (await watchSocket(path)) ?? (hasFlock ? watchFlock(path, isInOtherNetwork) : undefined);
     if (watch !== undefined) return { path, purpose, processId, isInOtherNetwork, ...watch };
   }
   return undefined;
 }
 
-/** Resolves to the path of an entry that another program has deleted, although its process still listens in /tmp. */
-export async function findDeletedEntry(folder: string, purpose: string): Promise<string | undefined> {
-  const socketName = new RegExp(`^slotmesh-(${purpose}-\\d+-\\d+-[\\da-f]{6}${hashOf(folder)}[\\da-f]+)$`);
-  for (const name of canUseTmp() ? listDirectory("/tmp") : []) {
-    const stem = socketName.exec(name)?.[1];
-    const entry = stem && join(folder, `${stem}.ref`);
-    const watch = entry && !exists(entry) ? await watchSocket(entry) : undefined;
-    watch?.stopWatching();
-    if (watch !== undefined) return entry;
+/**
+ * Resolves to the ID of a running process whose entry another program has deleted, or replaced with a copy. Rejects with a
+ * DiskError.
+ */
+export async function findDisplacedProcess(folder: string, purpose: string): Promise<number | undefined> {
+  for (const entry of entriesOfSockets(folder)) {
+    if (purposeOf(entry) !== purpose || isInPlace(entry)) continue;
+    const watch = await watchSocket(entry);
+    if (watch === undefined) continue;
+    // In another container, the same path can lead to another volume, where the entry is in place.
+    const isConfirmed = await Promise.race([watch.confirmed, retryLater().released]);
+    watch.stopWatching();
+    if (isConfirmed !== true) return partsOf(entry).processId;
   }
   return undefined;
+}
+
+/** Returns the entries that belong to the sockets in /tmp which the folder's owner has created for its path. */
+function entriesOfSockets(folder: string): string[] {
+  const userOf = (path: string): number | undefined => fs.statSync(path, { throwIfNoEntry: false })?.uid;
+  return (canUseTmp() ? listDirectory("/tmp") : [])
+    .filter((name) => name.startsWith(SOCKET_PREFIX))
+    .map((name) => join(folder, `${name.slice(SOCKET_PREFIX.length)}.ref`))
+    .filter((entry) => NAME.test(basename(entry)) && isAtOriginalPath(entry))
+    .filter((entry) => exists(namedSocketOf(entry)) && userOf(namedSocketOf(entry)) === userOf(folder));
 }
 
 /** Resolves to undefined if no process listens on the entry's socket. */
@@ -195,6 +242,7 @@ async function watchSocket(entry: string): Promise<Watch | undefined> {
       socket.once("connect", () =>
         resolve({
           isWatched: true,
+          confirmed: new Promise((confirm) => socket.once("data", () => confirm(true))),
           released: untilClosed(socket),
           stopWatching: () => void socket.destroy(),
         }),
@@ -222,6 +270,7 @@ function watchFlock(entry: string, isInOtherNetwork: boolean): Watch | undefined
 
 const retryLater = (): Watch => ({
   isWatched: false,
+  confirmed: new Promise(() => {}),
   released: new Promise((resolve) => startTimeout(resolve, RETRY_MS).unref()),
   stopWatching: () => {},
 });
@@ -247,7 +296,7 @@ async function withAddress<T>(
   entry: string,
   open: (address: string, resolve: (opened: T) => void, reject: (error: Error) => void) => void,
 ): Promise<T> {
-  const path = isSocketEntry(entry) ? entry : namedSocketOf(entry);
+  const path = socketOf(entry);
   let folder: number | undefined;
   try {
     if (Buffer.byteLength(path) > MAX_SOCKET_PATH_BYTES) folder = fs.openSync(dirname(path), "r");
@@ -260,9 +309,11 @@ async function withAddress<T>(
   }
 }
 
+const socketOf = (entry: string): string => (isSocketEntry(entry) ? entry : namedSocketOf(entry));
+
 /** Does not use TMPDIR, which may differ between the processes. */
 const namedSocketOf = (entry: string): string =>
-  `${process.platform === "win32" ? "\\\\.\\pipe\\" : "/tmp/"}slotmesh-${basename(entry, ".ref")}`;
+  `${process.platform === "win32" ? "\\\\.\\pipe\\" : "/tmp/"}${SOCKET_PREFIX}${basename(entry, ".ref")}`;
 
 /** Deletes the entry of a process that has exited. */
 export function removeStaleEntry(entry: string): void {

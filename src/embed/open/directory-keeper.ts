@@ -1,5 +1,6 @@
 // Keeps the lock and the record of a serving node in its directory, whatever other programs delete or replace.
 import { closeSync, fstatSync, openSync } from "node:fs";
+import { join } from "node:path";
 import { every } from "../../io/clock.ts";
 import { restoreLock } from "../../io/directory-lock.ts";
 import { attempt, exists, pathAndReasonOf, problemOf } from "../../io/disk.ts";
@@ -9,7 +10,7 @@ import { writeBatch } from "../../io/output/write-batch.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
 import type { Node } from "../../server/node.ts";
 import { hideDirectory } from "./new-directory.ts";
-import { hasRecord, type ServerRecord, writeRecord } from "./record.ts";
+import { AOF_FOLDER, hasRecord, type ServerRecord, writeRecord } from "./record.ts";
 import type { ChangeTracker } from "./run-time-changes.ts";
 
 const CHECK_MS = 100;
@@ -90,9 +91,13 @@ export class DirectoryKeeper {
     this.#directory = undefined;
   }
 
-  /** A directory that was moved or unmounted still has the data, so the node must not write a second copy. */
-  get #isDeleted(): boolean {
-    return this.#directory !== undefined && fstatSync(this.#directory).nlink === 0;
+  /**
+   * A directory that was moved or unmounted still has the data, so the node must not write a second copy. Neither may it
+   * overwrite a backup that has taken the place of the deleted directory.
+   */
+  get #mayRecreateDirectory(): boolean {
+    const isDeleted = this.#directory !== undefined && fstatSync(this.#directory).nlink === 0;
+    return isDeleted && !exists(join(this.parts.dir, AOF_FOLDER));
   }
 
   /** Restores a missing lock only at the second check, because a program may still be deleting files. */
@@ -102,14 +107,17 @@ export class DirectoryKeeper {
     const isSameDirectory = inode === this.#inode;
     const isMissing = (this.#wasLockMissing = !exists(lockPath));
     // A test may delete its directory just before it closes the server.
-    if (isMissing && !isSameDirectory && (this.#isStopping || !this.#isDeleted)) return onLockLost();
+    if (isMissing && !isSameDirectory && (this.#isStopping || !this.#mayRecreateDirectory))
+      return onLockLost();
     // Another directory that has the entry is a copy from this node's lifetime, which the node brings up to date.
     if (isMissing ? !wasMissing : isSameDirectory) return;
     const restoring = restoreLock(lockPath).catch(() => false);
     this.#adoptDirectory();
     if (inode === undefined) hideDirectory(dir);
     node.log.warn(`${lockPath} was ${isMissing ? "deleted" : "replaced"} while in use: writing it again`);
-    if (!(await restoring)) onLockLost();
+    if (!(await restoring)) return onLockLost();
+    // A rewrite that has failed without the lock would otherwise wait for its next attempt.
+    if (node.aof.state === "waiting" && !node.aof.isRewriting) node.aof.scheduleRewrite();
   }
 
   #updateRecord(): void {

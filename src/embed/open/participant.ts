@@ -9,22 +9,19 @@ import {
   addMember,
   hasMembers,
   lockDirectory,
+  makeLockFolder,
   type OwnedLock,
+  removeExitedMembers,
   type TakenLock,
 } from "../../io/directory-lock.ts";
 import { exists } from "../../io/disk.ts";
-import { findDeletedEntry, type OwnEntry } from "../../io/lock-entry.ts";
+import { findDisplacedProcess, type OwnEntry } from "../../io/lock-entry.ts";
 import { withAddressSpaceAdvice } from "../../io/process.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { backoff } from "../../io/time/polling.ts";
 import { startTimeout } from "../../io/time/real-time.ts";
-import {
-  directoryInUse,
-  lockFolderOf,
-  recordPathOf,
-  SHARED_PURPOSE,
-} from "../../server/base/opened-directory.ts";
+import { directoryInUse, lockFolderOf, SHARED_PURPOSE } from "../../server/base/opened-directory.ts";
 import { rethrowWithPath } from "../start-errors.ts";
 import { LOCK_LOST } from "./messages.ts";
 import { requireSameSettings, type Settings } from "./options.ts";
@@ -36,7 +33,6 @@ const PASSWORD_BYTES = 24;
 const roundDelayMs = backoff(30, 2, 5000);
 /** A round that lasts this long resets the number of failures. */
 const STABLE_MS = 10_000;
-const [RESTORE_WAITS, RESTORE_WAIT_MS] = [40, 50];
 const probeDelayMs = backoff(20, 1.1, 500);
 
 export interface ParticipantListener {
@@ -114,19 +110,23 @@ export class Participant {
     // The application must not continue with an empty server, for example after its volume was unmounted.
     if (this.#record !== undefined && !exists(join(dir, AOF_FOLDER)))
       throw new StartError(`the data in ${dir} was deleted or moved: put it back, or restart this process`);
-    if (!exists(recordPathOf(dir))) await this.#awaitRestoredLock();
+    await this.#awaitRestoredLock();
+    if (this.#isClosed) return;
     const lock = await lockDirectory(lockFolderOf(dir), SHARED_PURPOSE);
     if (lock.kind === "owned") await this.#serve(lock).finally(lock.release);
     else await this.#standBy(lock).finally(lock.stopWatching);
   }
 
-  /** If all files were just deleted, a running server has the only copy of the data, and is about to write them again. */
+  /** If the files were just deleted or replaced, a running server has the only copy of the data, and writes them again. */
   async #awaitRestoredLock(): Promise<void> {
-    const entry = await findDeletedEntry(lockFolderOf(this.settings.dir), SHARED_PURPOSE).catch(
-      () => undefined,
-    );
-    if (entry === undefined) return;
-    for (let waits = 0; waits < RESTORE_WAITS && !exists(entry); waits++) await this.#sleep(RESTORE_WAIT_MS);
+    const folder = lockFolderOf(this.settings.dir);
+    for (let probes = 0; !this.#isClosed; probes++) {
+      makeLockFolder(folder);
+      const processId = await findDisplacedProcess(folder, SHARED_PURPOSE);
+      if (processId === undefined) return;
+      this.#checkDeadline(processId);
+      await this.#sleep(probeDelayMs(probes));
+    }
   }
 
   async #serve(lock: OwnedLock): Promise<void> {
@@ -165,7 +165,7 @@ export class Participant {
   }
 
   async #standBy(owner: TakenLock): Promise<void> {
-    const { dir, timeoutMs } = this.settings;
+    const { dir } = this.settings;
     if (owner.purpose !== SHARED_PURPOSE || owner.isInOtherNetwork) throw directoryInUse(dir, owner);
     const watch = { isReleased: false };
     void owner.released.then(() => (watch.isReleased = true));
@@ -175,13 +175,19 @@ export class Participant {
         this.#onAvailable(record);
         return await this.#waitFor(owner.isWatched ? owner.released : this.#untilDisconnected(record));
       }
-      if (this.#record === undefined && processMs() > this.#deadlineMs)
-        throw new StartError(
-          `process ${owner.processId} has ${dir} open, but its server has not answered for ${timeoutMs / 1000} s: ` +
-            "resume or restart that process, or raise timeoutMs if it is loading much data or running a long script",
-        );
+      this.#checkDeadline(owner.processId);
       await this.#sleep(probeDelayMs(probes));
     }
+  }
+
+  /** Throws a StartError if `openServer` has waited too long for the server of that process. */
+  #checkDeadline(processId: number): void {
+    const { dir, timeoutMs } = this.settings;
+    if (this.#record === undefined && processMs() > this.#deadlineMs)
+      throw new StartError(
+        `process ${processId} has ${dir} open, but its server has not answered for ${timeoutMs / 1000} s: ` +
+          "resume or restart that process, or raise timeoutMs if it is loading much data or running a long script",
+      );
   }
 
   /** Throws a StartError if a process with other options has started the server. */
@@ -197,7 +203,7 @@ export class Participant {
   /** Ignores errors: a process may use the server without being able to write to the directory. */
   async #join(): Promise<void> {
     const folder = lockFolderOf(this.settings.dir);
-    this.#member = await hasMembers(folder) // deletes stale entries
+    this.#member = await removeExitedMembers(folder)
       .then(() => addMember(folder))
       .catch(() => undefined);
     if (this.#isClosed) this.#member?.release();

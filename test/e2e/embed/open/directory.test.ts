@@ -48,6 +48,17 @@ test("only the owner can read the files", async () => {
   await eventually(() => sharedFiles(dir).length === 0); // the old AOF is deleted in the background
 });
 
+test("only the owner can connect to the sockets in /tmp, whatever the umask", async () => {
+  const prefix = ["sh", "-c", 'umask 0 && exec "$@"', "sh"];
+  const opener = new Opener(scope, { dir: tempDir(scope), port: await freePort() }, "node", prefix);
+  await opener.url;
+  const sockets = fs
+    .readdirSync("/tmp")
+    .filter((name) => name.match(`^slotmesh-[a-z.]+-${opener.child.pid}-`));
+  expect(sockets.map((name) => fs.statSync(`/tmp/${name}`).mode & 0o777)).toEqual([0o600, 0o600]);
+  await opener.finish();
+});
+
 test("the directory of an ordinary server is refused while it runs, and then opens with its data", async () => {
   const options = { dir: tempDir(scope), port: await freePort() };
   await using server = await startServer({ dir: options.dir });
@@ -188,11 +199,24 @@ test("a start replaces a long log, unless the application has named it", async (
   fs.appendFileSync(path, "old\n".repeat(100_000));
   expect(await readKey({ ...options, config: { logfile: "node.log" } })).toBe("value");
   expect(fs.existsSync(`${path}.1`)).toBe(false);
-  expect(await readKey(options)).toBe("value");
+  fs.chmodSync(path, 0o644);
+  expect([await readKey(options), sharedFiles(options.dir)]).toEqual(["value", []]);
   expect([path, `${path}.1`].map((each) => fs.readFileSync(each, "utf8").includes("old\n"))).toEqual([
     false,
     true,
   ]);
+});
+
+test("log lines that the file does not take stay out of the application's standard output", async () => {
+  const dir = tempDir(scope);
+  const toErrorFile = ["sh", "-c", 'exec "$@" 2>"$0"', `${dir}/errors`];
+  const opener = new Opener(scope, { dir, port: await freePort() }, "node", toErrorFile);
+  await opener.url;
+  fs.rmSync(`${dir}/node.log`);
+  fs.symlinkSync("/dev/full", `${dir}/node.log`);
+  await opener.command("SAVE");
+  await eventually(() => fs.readFileSync(`${dir}/errors`, "utf8").includes("DB saved on disk"));
+  await opener.finish();
 });
 
 test("Git ignores a new directory, but not one that had files", async () => {

@@ -1,6 +1,6 @@
 // Tests openServer with several processes: the election, takeovers, and the ways in which a process can end.
 import { describe, expect, test } from "bun:test";
-import { cpSync, existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { openServer } from "../../../../src/embed/index.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -136,7 +136,7 @@ test("a takeover reports a port that another program took, and succeeds once the
   expect(await waiting.command("GET", "key")).toBe("value");
 });
 
-describe.skipIf(!hasNamespaces)("with another /tmp", () => {
+describe.skipIf(!hasNamespaces)("in a container", () => {
   test.each([
     ["with", []],
     ["without", WITHOUT_FLOCK],
@@ -158,6 +158,20 @@ describe.skipIf(!hasNamespaces)("with another /tmp", () => {
     await first.command("SET", "key", "value");
     const second = new Opener(scope, options, "bun", prefix);
     expect(await second.command("GET", "key")).toBe("value");
+    await Promise.all([first.finish(), second.finish()]);
+  });
+
+  test("another volume at the same path gets its own server", async () => {
+    const options = await newOptions();
+    const first = new Opener(scope, options);
+    await first.command("SET", "key", "value");
+    const script = `cp -a "$0" "$0.clone" && mount --bind "$0.clone" "$0" && exec "$@"`;
+    const prefix = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, options.dir];
+    const second = new Opener(scope, { ...options, port: await freePort() }, "node", prefix);
+    expect([await second.servingPid(), await second.command("GET", "key")]).toEqual([
+      second.child.pid,
+      "value",
+    ]);
     await Promise.all([first.finish(), second.finish()]);
   });
 
@@ -188,48 +202,6 @@ test("a preloaded module and a second copy of the library share one worker threa
   const env = { NODE_OPTIONS: `--require ${preload}` };
   const { output } = await run(["node", "--input-type=module", "-e", program], { cwd: ROOT, env });
   expect(output).toBe("preload\ntrue\n");
-});
-
-test.each([
-  ["the directory", "rm -r $0"],
-  ["its files", "rm -r $0/*"],
-])(
-  "a process that opens right after the deletion of %s gets the running server's data",
-  async (_, script) => {
-    const options = await newOptions();
-    const owner = new Opener(scope, options);
-    await owner.command("SET", "key", "value");
-    owner.child.kill("SIGSTOP");
-    await run(["sh", "-c", script, options.dir]);
-    const opening = openServer({ dir: options.dir });
-    await eventually(() => existsSync(`${options.dir}/open-server.lock`));
-    owner.child.kill("SIGCONT");
-    await using second = await opening;
-    expect([second.url, await second.command("GET", "key")]).toEqual([await owner.url, "value"]);
-    await owner.finish();
-    expect(await second.command("GET", "key")).toBe("value");
-  },
-);
-
-test("a second process joins after a copy has replaced the directory", async () => {
-  const options = await newOptions();
-  const owner = new Opener(scope, options);
-  await owner.url;
-  cpSync(options.dir, `${options.dir}.new`, { recursive: true });
-  await owner.command("SET", "key", "value");
-  // A server that sees the gap between the renames restarts from the files.
-  owner.child.kill("SIGSTOP");
-  await eventually(() => readFileSync(`/proc/${owner.child.pid}/stat`, "latin1").includes(") T "));
-  renameSync(options.dir, `${options.dir}.old`);
-  renameSync(`${options.dir}.new`, options.dir);
-  owner.child.kill("SIGCONT");
-  await eventually(() => readFileSync(`${options.dir}/node.log`, "utf8").includes(".ref was replaced"));
-  await owner.command("PING");
-  const second = new Opener(scope, options);
-  expect(await second.servingPid()).toBe(owner.child.pid);
-  await owner.finish();
-  expect(await second.command("GET", "key")).toBe("value");
-  await second.finish();
 });
 
 test("a frozen process keeps the directory when the backlog of its lock is full", async () => {
