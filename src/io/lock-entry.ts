@@ -27,7 +27,7 @@ import { type FileLock, isFileLocked, lockFile, releaseAbandonedLock } from "./l
 import { essentialLibc } from "./native.ts";
 import { randomHex } from "./random.ts";
 import { codeOf, reasonOf } from "./reason.ts";
-import { builtin, isPermitted, runtimeName } from "./runtime.ts";
+import { builtin, isDenoBefore, isPermitted, runtimeName } from "./runtime.ts";
 import { startTimeout } from "./time/real-time.ts";
 import { sendUnixDatagram } from "./unix-datagram.ts";
 
@@ -130,20 +130,19 @@ function isCopy(entry: string): boolean {
   const { inode, hasFlock } = partsOf(entry);
   if (inode === "") return false;
   const actual = parentInodeOf(dirname(entry));
-  let content = "";
-  if (inode !== actual) problemOf(() => (content = readBeforeRewrite(entry)));
-  if (inode !== actual && content !== actual) return true;
+  if (inode !== actual && orElse(() => readBeforeRewrite(entry), "") !== actual) return true;
+  if (!hasFlock || isAtOriginalPath(entry)) return false;
   // A snapshot of a file system has the same inode numbers. Unlike a second mount, it does not have the flock.
-  let isLocked: boolean | undefined;
-  if (hasFlock && !isAtOriginalPath(entry))
-    problemOf(() => (isLocked = attempt(entry, () => isFileLocked(entry))));
-  return isLocked === false;
+  return orElse(() => attempt(entry, () => isFileLocked(entry)), undefined) === false;
 }
 
-function isInPlace(entry: string): boolean {
-  let result = false;
-  problemOf(() => (result = exists(entry) && !isCopy(entry)));
-  return result;
+const isInPlace = (entry: string): boolean => orElse(() => exists(entry) && !isCopy(entry), false);
+
+/** Returns `fallback` if `read` throws DiskError. */
+function orElse<T>(read: () => T, fallback: T): T {
+  let value = fallback;
+  problemOf(() => (value = read()));
+  return value;
 }
 
 async function announce(path: string, needsFlock: boolean): Promise<OwnEntry> {
@@ -225,12 +224,12 @@ export async function findDisplacedProcess(folder: string, purpose: string): Pro
 
 /** Returns the entries that belong to the sockets in /tmp which the folder's owner has created for its path. */
 function entriesOfSockets(folder: string): string[] {
-  const userOf = (path: string): number | undefined => fs.statSync(path, { throwIfNoEntry: false })?.uid;
-  return (canUseTmp() ? listDirectory("/tmp") : [])
+  const userOf = (path: string): number => attempt(path, () => fs.statSync(path).uid);
+  return orElse(() => (canUseTmp() ? listDirectory("/tmp") : []), [])
     .filter((name) => name.startsWith(SOCKET_PREFIX))
     .map((name) => join(folder, `${name.slice(SOCKET_PREFIX.length)}.ref`))
     .filter((entry) => NAME.test(basename(entry)) && isAtOriginalPath(entry))
-    .filter((entry) => exists(namedSocketOf(entry)) && userOf(namedSocketOf(entry)) === userOf(folder));
+    .filter((entry) => orElse(() => userOf(namedSocketOf(entry)) === userOf(folder), false));
 }
 
 /** Resolves to undefined if no process listens on the entry's socket. */
@@ -289,7 +288,17 @@ const untilClosed = (socket: Socket): Promise<void> =>
   new Promise((resolve) => {
     socket.on("error", () => {}).on("close", () => resolve());
     socket.resume().unref();
+    if (isDenoBefore("2.7")) unrefDenoConnection(socket);
   });
+
+/** These versions ignore `unref` on a Unix socket of node:net, but not on the Deno connection behind it. */
+function unrefDenoConnection(socket: Socket): void {
+  const handle = (Reflect.get(socket, "_handle") ?? {}) as Record<symbol, { unref?(): void } | undefined>;
+  const key = Object.getOwnPropertySymbols(handle).find(
+    ({ description }) => description === "kStreamBaseField",
+  );
+  if (key !== undefined) handle[key]?.unref?.();
+}
 
 /** Calls `open` with the address of an entry's socket. Rejects with a DiskError. */
 async function withAddress<T>(
@@ -320,7 +329,8 @@ export function removeStaleEntry(entry: string): void {
   problemOf(() => (isCopy(entry) ? remove(entry) : removeEntry(entry)));
 }
 
-function removeEntry(entry: string): void {
+/** Deletes an entry and its socket. Ignores errors. */
+export function removeEntry(entry: string): void {
   problemOf(() => remove(entry));
   if (!isSocketEntry(entry) && process.platform !== "win32") problemOf(() => remove(namedSocketOf(entry)));
 }

@@ -9,7 +9,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { provideRuntime } from "../../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
-import { run } from "../../../support/process.ts";
+import { run, spawn } from "../../../support/process.ts";
 import { ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -161,6 +161,17 @@ describe.skipIf(!hasNamespaces)("in a container", () => {
     await Promise.all([first.finish(), second.finish()]);
   });
 
+  test("a /tmp that cannot be listed is no obstacle", async () => {
+    const options = await newOptions();
+    const withoutListing = ["sh", "-c", 'chmod 300 /tmp && exec setpriv --bounding-set=-all "$@"', "sh"];
+    const opener = new Opener(scope, options, "node", [...inContainer(options.dir), ...withoutListing]);
+    await expect(opener.evaluate('process.getBuiltinModule("node:fs").readdirSync("/tmp")')).rejects.toThrow(
+      "EACCES",
+    );
+    expect(await opener.command("PING")).toBe("PONG");
+    await opener.finish();
+  });
+
   test("another volume at the same path gets its own server", async () => {
     const options = await newOptions();
     const first = new Opener(scope, options);
@@ -249,6 +260,25 @@ test.each([...RUNTIMES])(
 test("the oldest Deno serves, and exits by itself", async () => {
   const command = [provideRuntime("deno", "oldest"), "run", "-A", await scriptOf("await ping();")];
   expect(await run(command, { cwd: tempDir(scope) })).toMatchObject({ code: 0, output: "PONG\n" });
+});
+
+test("under the oldest Deno, a waiting process exits by itself, and so does a watched one", async () => {
+  const options = await newOptions();
+  const script = `${tempDir(scope)}/script.mjs`;
+  await Bun.write(
+    script,
+    `import { openServer } from "${ROOT}dist/index.js";
+    const server = await openServer(${JSON.stringify(options)});
+    console.log("open");
+    await server.command(...Deno.args);`,
+  );
+  const deno = [provideRuntime("deno", "oldest"), "run", "-A", script];
+  const owner = spawn(scope, [...deno, "BLPOP", "done", "0"]);
+  await owner.waitForOutput("open");
+  expect(await run([...deno, "PING"])).toMatchObject({ code: 0, output: "open\n" });
+  await using server = await openServer(options);
+  await server.command("RPUSH", "done", "yes");
+  expect((await owner.exited).code).toBe(0);
 });
 
 test("a directory in the build output of Next.js causes a warning", async () => {
