@@ -91,13 +91,15 @@ export class DirectoryKeeper {
     this.#directory = undefined;
   }
 
-  /**
-   * A directory that was moved or unmounted still has the data, so the node must not write a second copy. Neither may it
-   * overwrite a backup that has taken the place of the deleted directory.
-   */
+  /** A directory that was moved or unmounted still has the data, so the node must not write a second copy. */
   get #mayRecreateDirectory(): boolean {
-    const isDeleted = this.#directory !== undefined && fstatSync(this.#directory).nlink === 0;
-    return isDeleted && !exists(join(this.parts.dir, AOF_FOLDER));
+    const deleted = this.#directory === undefined ? undefined : fstatSync(this.#directory);
+    if (deleted?.nlink !== 0) return false;
+    // An AOF from before the deletion was moved here, and may be the only copy of a backup. A newer one is a copy that
+    // may still be incomplete.
+    const aof = join(this.parts.dir, AOF_FOLDER);
+    const changedAtMs = exists(aof) ? fs.statSync(aof, { throwIfNoEntry: false })?.ctimeMs : undefined;
+    return changedAtMs === undefined || changedAtMs >= deleted.ctimeMs;
   }
 
   /** Restores a missing lock only at the second check, because a program may still be deleting files. */

@@ -5,6 +5,7 @@ import { defaultLogin, isAccepted } from "../../admin/users/login.ts";
 import type { Name } from "../../config/directives.ts";
 import { withStartError } from "../../config/start.ts";
 import { DiskError, pathAndReasonOf } from "../../io/disk.ts";
+import { removeEntry } from "../../io/lock-entry.ts";
 import { onUncaught, printError } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { PortInUseError, StartError } from "../../io/serving/start-error.ts";
@@ -83,7 +84,11 @@ async function start(message: StartMessage): Promise<void> {
   });
   if (!shared.beginServing()) return finish("the process is exiting");
   const record = { port: started.port, password, config };
-  const onLockLost = (): void => finish(LOCK_LOST);
+  const onLockLost = (): void => {
+    finish(LOCK_LOST);
+    // The main thread may be busy, and new processes wait as long as they find the lock's socket.
+    void socketsReleased().then(() => removeEntry(lockPath));
+  };
   keeper = started.domain.within(
     () => new DirectoryKeeper({ node: started, dir, lockPath, record, tracker, onError, onLockLost }),
   );

@@ -60,7 +60,14 @@ test("a second process joins after a copy has replaced the directory", async () 
   await second.finish();
 });
 
-test("a backup that takes the place of the deleted directory is served, and not overwritten", async () => {
+test.each([
+  ["a backup that is moved to the deleted directory is served", "mv $1 $0", "backup"],
+  [
+    "an incomplete copy in the deleted directory is overwritten",
+    "cp -a $1 $0 && rm $0/*/*.incr.aof",
+    "newer",
+  ],
+])("%s", async (_, script, value) => {
   const [options, backup] = [await newOptions(), await newOptions()];
   {
     await using server = await openServer(backup);
@@ -69,9 +76,29 @@ test("a backup that takes the place of the deleted directory is served, and not 
   const owner = new Opener(scope, options);
   await owner.command("SET", "key", "newer");
   await freeze(owner);
-  await command("sh", "-c", "rm -r $0 && mv $1 $0", options.dir, backup.dir);
+  await command("sh", "-c", `rm -r $0 && ${script}`, options.dir, backup.dir);
   owner.child.kill("SIGCONT");
-  await eventually(async () => (await owner.command("GET", "key")) === "backup");
+  const entry = `open-${owner.child.pid}-`;
+  await eventually(() =>
+    fs.readdirSync(`${options.dir}/open-server.lock`).some((name) => name.startsWith(entry)),
+  );
+  await owner.finish();
+  await using server = await openServer(options);
+  expect(await server.command("GET", "key")).toBe(value);
+});
+
+test("the path of a moved directory opens while the serving process's application is blocked", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  await owner.url;
+  const wait = `console.log("blocked"); while (!process.getBuiltinModule("node:fs").existsSync("${options.dir}.done"));`;
+  const blocked = owner.evaluate(`(() => { ${wait} return server.close() })()`);
+  await owner.child.waitForOutput("blocked");
+  fs.renameSync(options.dir, `${options.dir}.old`);
+  await using server = await openServer({ dir: options.dir, port: await freePort() });
+  expect(await server.command("DBSIZE")).toBe(0);
+  fs.writeFileSync(`${options.dir}.done`, "");
+  await blocked;
   await owner.finish();
 });
 
