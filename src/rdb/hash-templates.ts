@@ -91,8 +91,9 @@ export class HashTemplates {
     const ownNames = hasFields ? yield* this.#fields(input, refuse) : undefined;
     this.#sizeBytes = definedBytes; // a value's own names are freed with it
     const packed = isPacked ? listpackElements(yield* input.string(this.codec), refuse) : undefined;
-    const packedId = packed && Number(byteText((packed.next().value ?? refuse()).subarray(0, MAX_ID_DIGITS)));
-    const names = ownNames ?? this.#referencedNames(packedId ?? (yield* input.length()), key);
+    const idText = packed && byteText((packed.next().value ?? refuse()).subarray(0, MAX_ID_DIGITS));
+    if (!hasFields && idText !== undefined && !/^\d+$/.test(idText)) refuse();
+    const names = ownNames ?? this.#referencedNames(Number(idText ?? (yield* input.length())), key);
     if (names.length === 0) refuse();
     let [parts, batchBytes]: [Uint8Array[], number] = [[lengthBytes(names.length)], 0];
     for (const name of names) {

@@ -14,7 +14,7 @@ import { ReplayingSink } from "../../support/copy/replaying-sink.ts";
 import { bareNode, loadDump, Peer } from "../../support/node.ts";
 import { pickSeed, Random } from "../../support/random.ts";
 import { plainCodec } from "../../support/rdb/rdbcodec.ts";
-import { length, payload, text } from "../../support/rdb/rdbforms.ts";
+import { length, listpack, payload, string, text } from "../../support/rdb/rdbforms.ts";
 import {
   keyRecord,
   referringForms,
@@ -148,6 +148,8 @@ test.each([
   ["key many is corrupt", [TEMPLATE, keyRecord("many", referringForms(3, [...VALUES, "1"])[0]!)]],
   ["key twice is corrupt", [keyRecord("twice", selfContainedForms(["a", "a"], ["1", "2"])[0]!)]],
   ["key none is corrupt", [keyRecord("none", selfContainedForms([], [])[1]!)]],
+  ["key blank is corrupt", [TEMPLATE, keyRecord("blank", [30, ...string(listpack(["", ...VALUES]))])]],
+  ["key hex is corrupt", [TEMPLATE, keyRecord("hex", [30, ...string(listpack(["0x3", ...VALUES]))])]],
   ["unknown format 2", [keyRecord("k", [31, 2, 0])]],
   ["a GCRA rate limiter (RDB type 33)", [keyRecord("k", [33, 0])]],
   ["unknown value type 34", [keyRecord("k", [34, 0])]],
