@@ -9,4 +9,4 @@ const redis = new Redis(url);
 await redis.multi().rpush("guests", process.argv[2]).incr("visits").exec();
 const guests = await redis.lrange("guests", 0, -1);
 console.log(`visit ${await redis.get("visits")}: ${guests.join(", ")}`);
-await redis.quit();
+redis.disconnect();

@@ -3,6 +3,7 @@
 import { steadyMs } from "../../io/clock.ts";
 import { ownTcpPorts } from "../../io/own-ports.ts";
 import { pollUntil } from "../../io/time/polling.ts";
+import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { Node } from "../../server/node.ts";
@@ -15,9 +16,56 @@ const LINGER = { intervalMs: 1, timeoutMs: 30 };
 /** The further wait for a busy client of another process. The clients of an exiting process would never close. */
 const BUSY_LINGER = { intervalMs: 2, timeoutMs: 1000 };
 
+/** The longest wait for WATCH, transactions and pipelines, during which the node keeps serving. */
+const SEQUENCES = { intervalMs: 1, timeoutMs: 1000 };
+
 /** A request that waits for a key, for replicas or for the end of a pause has changed nothing. */
 const isInRequest = ({ isRunning, state }: ClientConnection): boolean =>
   isRunning || (state.kind === "blocked" && state.on === "other");
+
+const isActive = ({ lastActiveAtMs }: ClientConnection): boolean =>
+  steadyMs() - lastActiveAtMs < BUSY_LINGER.timeoutMs;
+
+/** A change of a watched key removes the client's watches, and leaves only the flag. */
+const isWatching = ({ watchedCount, isDirty }: ClientConnection): boolean => watchedCount > 0 || isDirty;
+
+/** @param newBytes the input since the last check. A read in the middle of a pipeline can end with a whole request. */
+function isInSequence(client: ClientConnection, newBytes: number): boolean {
+  if (!client.authenticated || client.isReplica || client.name === COMMAND_CLIENT_NAME) return false;
+  if (client.isWaiting || client.isFinishing || !isActive(client)) return false;
+  const isInPipeline =
+    client.input.bufferedBytes + client.connection.backlogBytes > 0 || newBytes >= CHUNK_BYTES;
+  return isInPipeline || isWatching(client) || client.transaction !== undefined;
+}
+
+/**
+ * Waits until no client is inside WATCH, a transaction or a pipeline. On a new connection, ioredis would run a transaction
+ * without its WATCH, and drop the rest of a pipeline. A client that has finished its sequence may not begin another.
+ */
+export async function finishSequences({ clients, domain }: Node): Promise<void> {
+  const seenBytes = new Map([...clients.all()].map((client) => [client, client.traffic.inputBytes]));
+  const states = new Map<ClientConnection, "awaited" | "paused">();
+  let ownPorts: ReadonlySet<number> | undefined;
+  const isOwn = ({ connection }: ClientConnection): boolean =>
+    (ownPorts ??= ownTcpPorts() ?? new Set()).has(connection.remotePort);
+  let checks = 0; // the first check cannot measure new input
+  await pollUntil(() => {
+    let isDone = checks++ > 0;
+    for (const client of clients.all()) {
+      if (states.get(client) === "paused") continue;
+      const newBytes = client.traffic.inputBytes - (seenBytes.get(client) ?? 0);
+      seenBytes.set(client, client.traffic.inputBytes);
+      if (isInSequence(client, newBytes) && !isOwn(client)) {
+        states.set(client, "awaited");
+        isDone = false;
+      } else if (states.has(client)) {
+        states.set(client, "paused");
+        domain.within(() => client.connection.pauseInput());
+      }
+    }
+    return isDone;
+  }, SEQUENCES);
+}
 
 /** Refuses new connections, postpones new requests, and waits for the requests that have begun. */
 export async function finishRequests({ clients, domain, layers }: Node): Promise<void> {
@@ -32,8 +80,14 @@ export async function finishRequests({ clients, domain, layers }: Node): Promise
 /** Call it when the files contain all writes. */
 export async function disconnectClients({ clients, domain, layers }: Node): Promise<void> {
   const normal = [...clients.all()].filter((client) => !client.isReplica && !isInRequest(client));
-  const active = normal.filter(({ lastActiveAtMs }) => steadyMs() - lastActiveAtMs < BUSY_LINGER.timeoutMs);
+  const active = normal.filter(isActive);
+  const watching = normal.filter(isWatching);
   domain.within(() => {
+    if (watching.length > 0)
+      layers.base.log.warn(
+        `Stopping although clients watch keys (client ports: ${portsOf(watching)}). ` +
+          "If such a client reconnects, its next transaction runs without WATCH.",
+      );
     for (const client of normal) {
       if (client.name === COMMAND_CLIENT_NAME && !client.isFinishing) client.push(bytesOf(HANDOVER_NOTICE));
       client.end();
@@ -44,13 +98,16 @@ export async function disconnectClients({ clients, domain, layers }: Node): Prom
   const ownPorts = ownTcpPorts();
   const busy = active.filter(({ connection }) => ownPorts?.has(connection.remotePort) === false);
   if (await pollUntil(() => busy.every(isClosed), BUSY_LINGER)) return;
-  const ports = busy.filter((client) => !isClosed(client)).map(({ connection }) => connection.remotePort);
+  const ports = portsOf(busy.filter((client) => !isClosed(client)));
   domain.within(() =>
     layers.base.log.warn(
-      `Stopping although busy clients may not have read their last replies (client ports: ${ports.join(", ")}). ` +
+      `Stopping although busy clients may not have read their last replies (client ports: ${ports}). ` +
         "If such a client sends its requests again, they run twice.",
     ),
   );
 }
+
+const portsOf = (clients: readonly ClientConnection[]): string =>
+  clients.map(({ connection }) => connection.remotePort).join(", ");
 
 const isClosed = ({ connection }: ClientConnection): boolean => connection.isClosed;

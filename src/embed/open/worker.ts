@@ -18,7 +18,7 @@ import { LOCK_LOST, type ParentMessage, type StartMessage, type WorkerMessage } 
 import { FIXED_DIRECTIVES } from "./record.ts";
 import { applyDirectives, ChangeTracker, withoutListeners } from "./run-time-changes.ts";
 import { ThreadStatus } from "./thread-status.ts";
-import { disconnectClients, finishRequests } from "./worker-clients.ts";
+import { disconnectClients, finishRequests, finishSequences } from "./worker-clients.ts";
 import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem, rotateLog } from "./worker-files.ts";
 
 /** In a web worker, the global object is the port. */
@@ -123,7 +123,8 @@ async function stop(cause: string | undefined): Promise<void> {
   const running = node!;
   const { domain, shutdown } = running;
   if (!shutdown.isPrepared) {
-    await finishRequests(running);
+    await finishSequences(running);
+    if (!hasStopped) await finishRequests(running);
     if (!hasStopped) await keeper!.beforeStop();
     if (hasStopped) return;
     domain.within(() => shutdown.prepare({ save: undefined, now: true, force: false }));

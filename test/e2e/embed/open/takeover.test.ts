@@ -100,6 +100,71 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
   });
 });
 
+describe("an orderly end waits for a sequence of ioredis", () => {
+  /** Ends the serving process while `step` repeats, and returns the number of steps and the final counter. */
+  async function repeatThroughEnd(step: (client: Redis) => Promise<void>, clientCount: number) {
+    const options = await newOptions();
+    const owner = new Opener(scope, options);
+    const url = await owner.url;
+    const next = new Opener(scope, options);
+    await next.url;
+    const state = { steps: 0, isDone: false };
+    const running = counts(clientCount).map(async () => {
+      const client = new Redis(url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
+      scope.defer(() => client.disconnect());
+      client.on("error", () => {});
+      for (; !state.isDone; state.steps++) await step(client);
+      client.disconnect();
+    });
+    await eventually(() => state.steps > clientCount);
+    await owner.finish();
+    await eventually(async () => (await next.servingPid()) === next.child.pid);
+    state.isDone = true;
+    await Promise.all(running);
+    const counter = Number(await next.command("GET", "n"));
+    await next.finish();
+    return { steps: state.steps, counter, log: await Bun.file(`${options.dir}/node.log`).text() };
+  }
+
+  test("WATCH loses no update", async () => {
+    const { steps, counter, log } = await repeatThroughEnd(async (client) => {
+      for (let replies = null; replies === null;) {
+        await client.watch("n");
+        const value = Number(await client.get("n"));
+        replies = await client
+          .multi()
+          .set("n", value + 1)
+          .exec();
+      }
+    }, 4);
+    expect(counter).toBe(steps);
+    expect(log).not.toContain("Stopping although");
+  });
+
+  test("a large pipeline is not cut", async () => {
+    const requests = counts(10_000).map(() => ["incr", "n"]);
+    const errors: unknown[] = [];
+    const { steps, counter, log } = await repeatThroughEnd(async (client) => {
+      errors.push(...(await client.pipeline(requests).exec())!.flatMap(([error]) => error ?? []));
+    }, 1);
+    expect([errors.length, counter]).toEqual([0, steps * requests.length]);
+    expect(log).not.toContain("Stopping although");
+  });
+});
+
+test("the log names a client whose WATCH outlasts an orderly end", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  const client = new Redis(await owner.url, { retryStrategy: () => null }).on("error", () => {});
+  await client.watch("n");
+  await owner.command("SET", "n", 1);
+  const { localPort } = client.stream;
+  await owner.finish();
+  expect(await Bun.file(`${options.dir}/node.log`).text()).toContain(
+    `watch keys (client ports: ${localPort})`,
+  );
+});
+
 test("the log names a client that has not read its replies at an orderly end", async () => {
   const options = await newOptions();
   // The server waits only for recently active clients, so a stall of this process needs another attempt.
