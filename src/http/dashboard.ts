@@ -13,7 +13,7 @@ import { ActionRunner } from "./actions/runner.ts";
 import { type CallOptions, Calls } from "./calls.ts";
 import { EventStreams } from "./event-streams.ts";
 import { HttpError } from "./http-error.ts";
-import { READ_TIMEOUT_MS, readJson, sendFile, sendJson } from "./messages.ts";
+import { abortConnection, filterBody, READ_TIMEOUT_MS, readJson, sendFile, sendJson } from "./messages.ts";
 import { readPageFiles } from "./page-files.ts";
 import type { Api, ApiError } from "./protocol.ts";
 import { isCallName } from "./requests.ts";
@@ -22,6 +22,8 @@ const HOST = "127.0.0.1";
 const TOKEN_BYTES = 16;
 const MAX_CONNECTIONS = 128;
 const MAX_PENDING_REQUESTS = 16;
+/** Limit on the pieces of a body without the token. */
+const MAX_REFUSED_PIECES = 256;
 
 export interface DashboardOptions extends CallOptions {
   /** TCP port. Default: a free port. */
@@ -37,6 +39,7 @@ export class Dashboard {
   readonly #streams: EventStreams;
   readonly #server: Server;
   readonly #pending = new WeakMap<object, Set<ServerResponse>>();
+  readonly #authorized = new WeakSet<IncomingMessage>();
 
   private constructor(deployment: MonitorTarget, options: CallOptions) {
     const { canChange, injectFault, excludedFaults } = options;
@@ -91,11 +94,17 @@ export class Dashboard {
     await Promise.all([this.#monitor.stop(), closed]);
   }
 
-  /** Closes a connection that sends too many requests ahead, because the runtime starts them all at once. */
-  #admit({ socket }: IncomingMessage, response: ServerResponse): boolean {
+  /** Closes a connection that sends too many requests or pieces ahead, because the runtime takes them all at once. */
+  #admit(request: IncomingMessage, response: ServerResponse): boolean {
+    const { socket } = request;
+    let pieces = 0;
+    filterBody(request, () => {
+      if (!this.#authorized.has(request) && ++pieces > MAX_REFUSED_PIECES) socket.destroy();
+      return !socket.destroyed;
+    });
     const pending = this.#pending.get(socket) ?? new Set();
     if (pending.size >= MAX_PENDING_REQUESTS) {
-      socket.destroy();
+      abortConnection(socket);
       return false;
     }
     this.#pending.set(socket, pending.add(response));
@@ -105,6 +114,7 @@ export class Dashboard {
 
   async #route(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const path = authorize(request, this.#token);
+    this.#authorized.add(request);
     const call = path.replace(/^\/api\//, "");
     const method = isCallName(call) ? "POST" : "GET";
     if (request.method !== method) {

@@ -1,6 +1,7 @@
 // Reads request bodies and writes responses.
 import type { Buffer } from "node:buffer";
 import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
 import { after } from "../io/clock.ts";
 import { builtin } from "../io/runtime.ts";
 import { byteText, toUnicode } from "../resp/byte-text.ts";
@@ -11,6 +12,8 @@ import type { PageFiles } from "./page-files.ts";
 export const MAX_BODY_BYTES = 65_536;
 /** Time allowed for a request's headers, and again for its body. */
 export const READ_TIMEOUT_MS = 10_000;
+/** The result with which llhttp skips the body of a request and all further input. */
+const STOP_PARSING = 2;
 
 const CONTENT_TYPES: Readonly<Record<keyof PageFiles, string>> = {
   "index.html": "text/html; charset=utf-8",
@@ -42,6 +45,24 @@ function readBody(request: IncomingMessage): Promise<string> {
         else reject(new HttpError(413, `the request body is larger than ${MAX_BODY_BYTES} bytes`));
       }, reject);
   });
+}
+
+/**
+ * Drops each piece of a body that `isWanted` refuses, as the parser delivers it. A listener would run too late: Deno first
+ * buffers megabytes of one-byte chunks, each of which takes about 700 bytes.
+ */
+export function filterBody(request: IncomingMessage, isWanted: (piece: Uint8Array) => boolean): void {
+  const push = request.push.bind(request);
+  request.push = (piece: Uint8Array | null): boolean => (piece !== null && !isWanted(piece)) || push(piece);
+}
+
+/**
+ * Closes a connection, and stops its parser. Node and Deno would otherwise parse the rest of the input that they have read,
+ * and keep megabytes of requests for each connection until the end of the event loop's turn.
+ */
+export function abortConnection(socket: Socket & { parser?: { onIncoming: unknown } | null }): void {
+  if (socket.parser) socket.parser.onIncoming = (): number => STOP_PARSING;
+  socket.destroy();
 }
 
 /** Resolves to the body as a byte string, or to undefined as soon as the body is known to be too large. */

@@ -7,7 +7,7 @@ import { processMs } from "../../io/clock.ts";
 import { type BudgetClient, chargeLoginBudget } from "../../io/transport/login-budget.ts";
 import { LOGIN_STALL_MS } from "../../io/transport/login-guard.ts";
 import { HttpError } from "../http-error.ts";
-import { collectBody } from "../messages.ts";
+import { abortConnection, collectBody, filterBody } from "../messages.ts";
 import { errorResponse, type Response } from "./formats.ts";
 import type { Limits } from "./options.ts";
 
@@ -16,6 +16,12 @@ const IDLE_TIMEOUT_MS = 120_000;
 const KEEP_ALIVE = "timeout=60";
 /** Limit on the requests that a client sends ahead, while an earlier request runs. */
 const MAX_WAITING_REQUESTS = 128;
+/**
+ * A connection without a token is closed after this many requests and small pieces of bodies. The runtime would otherwise
+ * parse such input for as long as it arrives, and serve no other client. From half as many, a response announces the close.
+ */
+const MAX_ANONYMOUS_EVENTS = 256;
+const SMALL_PIECE_BYTES = 1024;
 /** Memory of a request and its response, beyond their text. */
 const EXCHANGE_BYTES = 1024;
 
@@ -43,6 +49,7 @@ export class HttpConnection implements BudgetClient {
   /** In real time, so advancing a test's clock does not end a request. */
   #deadlineAtMs: number;
   #isReadingBody = false;
+  #anonymousEvents = 0;
 
   constructor(
     private readonly socket: Socket,
@@ -58,7 +65,7 @@ export class HttpConnection implements BudgetClient {
     if (this.isClosed) return;
     this.isClosed = true;
     chargeLoginBudget(this, 0);
-    this.socket.destroy();
+    abortConnection(this.socket);
     this.handler.onClosed();
   }
 
@@ -74,7 +81,18 @@ export class HttpConnection implements BudgetClient {
     );
   }
 
+  #countIfAnonymous(): void {
+    if (this.handler.isAnonymous && ++this.#anonymousEvents > MAX_ANONYMOUS_EVENTS) this.close();
+  }
+
+  readonly #acceptsPiece = ({ length }: Uint8Array): boolean => {
+    if (length < SMALL_PIECE_BYTES) this.#countIfAnonymous();
+    return !this.isClosed;
+  };
+
   receive(exchange: Exchange): void {
+    this.#countIfAnonymous();
+    if (this.handler.isAnonymous) filterBody(exchange.request, this.#acceptsPiece);
     if (this.isClosed) return;
     const count = this.#exchanges.push(exchange);
     if (count === 1) this.#serve(exchange);
@@ -146,7 +164,8 @@ export class HttpConnection implements BudgetClient {
     this.#isReadingBody = false;
     const hasTimedOut = status === 408;
     headers["content-length"] = body.length;
-    if (hasTimedOut) headers.connection = "close";
+    const isOverused = this.handler.isAnonymous && this.#anonymousEvents >= MAX_ANONYMOUS_EVENTS / 2;
+    if (hasTimedOut || isOverused) headers.connection = "close";
     else headers["keep-alive"] = KEEP_ALIVE;
     if (!this.#writeHead(response, status, headers)) return;
     if (hasTimedOut || response.req.readableEnded) return this.#end(response, body);

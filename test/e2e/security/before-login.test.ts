@@ -9,7 +9,7 @@ import type { Child } from "../../support/process.ts";
 import { startProxy } from "../../support/proxy/proxy.ts";
 import { startSentinel } from "../../support/replication/sentinels.ts";
 import { encodeRequest } from "../../support/resp.ts";
-import { loopback, startRest } from "../../support/rest-client.ts";
+import { loopback, RawHttp, startRest } from "../../support/rest-client.ts";
 import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const MIB = 1024 * 1024;
@@ -157,4 +157,32 @@ test("the HTTP API closes clients without a token that never read", async () => 
     (all) => (results = all),
   );
   expect(await eventually(() => results, 60_000, "the connections are closed")).toEqual([true, true]);
+});
+
+test("the HTTP API limits the requests and the chunks of a connection without a token", async () => {
+  const { server, token } = await startRest(scope, { ...loopback(node.port), ...access });
+  const request = (header: string): string => `GET /ping HTTP/1.1\r\nHost: localhost\r\n${header}\r\n`;
+  /** Sends one request after the other, and returns the number of responses before the close. */
+  async function countResponses(header: string): Promise<number> {
+    const raw = new RawHttp(scope, server.port, request(header));
+    const count = (): number => raw.text.match(/HTTP\/1.1 \d+ [^}]*\}/g)?.length ?? 0;
+    let sent = 1;
+    raw.socket.on("data", () => count() === sent && sent++ < 300 && raw.socket.write(request(header)));
+    await eventually(() => raw.isClosed || count() === 300);
+    return count();
+  }
+  expect(await countResponses("")).toBe(128);
+  expect(await countResponses(`Authorization: Bearer ${token}\r\n`)).toBe(300);
+
+  const chunked = new RawHttp(
+    scope,
+    server.port,
+    request("Transfer-Encoding: chunked\r\n").replace("GET", "POST"),
+  );
+  await chunked.until("401");
+  await eventually(
+    () => (chunked.socket.write("1\r\nx\r\n".repeat(100)), chunked.isClosed),
+    10_000,
+    "the close",
+  );
 });
