@@ -43,6 +43,14 @@ describe.each(variants(CASES, 1, 4))("on %s with %s", (runtime, protocol) => {
   const untilBlocked = (count: number): Promise<boolean> =>
     eventually(async () => (await ask("INFO", "clients")).includes(`blocked_clients:${count}\r`));
 
+  test("one-byte chunks close a connection only if it has no token", async () => {
+    const [header, chunks] = ["Transfer-Encoding: chunked\r\n", "1\r\nx\r\n".repeat(2000)];
+    const anonymous = open(`POST /set/chunks HTTP/1.1\r\n${header}\r\n${chunks}`);
+    await eventually(() => anonymous.isClosed, 15_000, "a close before the timeout of the body");
+    await open(`${head("POST /set/chunks", header)}${chunks}0\r\n\r\n`).until('"OK"');
+    expect(await ask("STRLEN", "chunks")).toBe("2000");
+  });
+
   test("bytes arrive unchanged", async () => {
     const bytes = "\xff\xc3\xa9".repeat(300_000);
     const resp = "Upstash-Response-Format: resp2\r\n";

@@ -159,7 +159,7 @@ test("the HTTP API closes clients without a token that never read", async () => 
   expect(await eventually(() => results, 60_000, "the connections are closed")).toEqual([true, true]);
 });
 
-test("the HTTP API limits the requests and the chunks of a connection without a token", async () => {
+test("the HTTP API limits the requests of a connection without a token", async () => {
   const { server, token } = await startRest(scope, { ...loopback(node.port), ...access });
   const request = (header: string): string => `GET /ping HTTP/1.1\r\nHost: localhost\r\n${header}\r\n`;
   /** Sends one request after the other, and returns the number of responses before the close. */
@@ -173,16 +173,4 @@ test("the HTTP API limits the requests and the chunks of a connection without a 
   }
   expect(await countResponses("")).toBe(128);
   expect(await countResponses(`Authorization: Bearer ${token}\r\n`)).toBe(300);
-
-  const chunked = new RawHttp(
-    scope,
-    server.port,
-    request("Transfer-Encoding: chunked\r\n").replace("GET", "POST"),
-  );
-  await chunked.until("401");
-  await eventually(
-    () => (chunked.socket.write("1\r\nx\r\n".repeat(100)), chunked.isClosed),
-    10_000,
-    "the close",
-  );
 });
