@@ -5,6 +5,7 @@ import { ownTcpPorts } from "../../io/own-ports.ts";
 import { pollUntil } from "../../io/time/polling.ts";
 import { CHUNK_BYTES } from "../../io/transport/connection.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
+import { NEEDS_NO_HANDOVER } from "../../server/base/gates.ts";
 import type { ClientConnection } from "../../server/connections/client.ts";
 import type { Node } from "../../server/node.ts";
 import { COMMAND_CLIENT_NAME, HANDOVER_NOTICE } from "./handover.ts";
@@ -26,23 +27,21 @@ const isInRequest = ({ isRunning, state }: ClientConnection): boolean =>
 const isActive = ({ lastActiveAtMs }: ClientConnection): boolean =>
   steadyMs() - lastActiveAtMs < BUSY_LINGER.timeoutMs;
 
-/** A change of a watched key removes the client's watches, and leaves only the flag. */
-const isWatching = ({ watchedCount, isDirty }: ClientConnection): boolean => watchedCount > 0 || isDirty;
-
 /** @param newBytes the input since the last check. A read in the middle of a pipeline can end with a whole request. */
 function isInSequence(client: ClientConnection, newBytes: number): boolean {
   if (!client.authenticated || client.isReplica || client.name === COMMAND_CLIENT_NAME) return false;
   if (client.isWaiting || client.isFinishing || !isActive(client)) return false;
   const isInPipeline =
     client.input.bufferedBytes + client.connection.backlogBytes > 0 || newBytes >= CHUNK_BYTES;
-  return isInPipeline || isWatching(client) || client.transaction !== undefined;
+  return isInPipeline || client.isWatching || client.transaction !== undefined;
 }
 
 /**
  * Waits until no client is inside WATCH, a transaction or a pipeline. On a new connection, ioredis would run a transaction
  * without its WATCH, and drop the rest of a pipeline. A client that has finished its sequence may not begin another.
  */
-export async function finishSequences({ clients, domain }: Node): Promise<void> {
+export async function finishSequences({ clients, domain, layers }: Node): Promise<void> {
+  layers.base.gates.set(NEEDS_NO_HANDOVER, true);
   const seenBytes = new Map([...clients.all()].map((client) => [client, client.traffic.inputBytes]));
   const states = new Map<ClientConnection, "awaited" | "paused">();
   let ownPorts: ReadonlySet<number> | undefined;
@@ -81,7 +80,7 @@ export async function finishRequests({ clients, domain, layers }: Node): Promise
 export async function disconnectClients({ clients, domain, layers }: Node): Promise<void> {
   const normal = [...clients.all()].filter((client) => !client.isReplica && !isInRequest(client));
   const active = normal.filter(isActive);
-  const watching = normal.filter(isWatching);
+  const watching = normal.filter(({ isWatching }) => isWatching);
   domain.within(() => {
     if (watching.length > 0)
       layers.base.log.warn(

@@ -54,6 +54,8 @@ export const NEEDS_SETTINGS = 33554432;
 export const NEEDS_OWN_ADDRESS = 67108864;
 /** Closed while subscribers follow a pinned database to this node. See cluster/bound/subscriber-gate.ts. */
 export const NEEDS_SUBSCRIBERS = 134217728;
+/** Closed while a server of `openServer` waits for the end of its clients' watches. Needed by WATCH. */
+export const NEEDS_NO_HANDOVER = 268435456;
 /** Closed while faults are injected. */
 export const NEEDS_NO_FAULT = 262144;
 /** Closed while any of SCRIPT_FLAG_GATES is. A script's flags decide which of those it needs. */
@@ -120,6 +122,7 @@ export class Gates {
     return (
       needsOf(flags) |
       (mayCountSubscribers || fullName === "client|setinfo" ? NEEDS_SUBSCRIBERS : 0) |
+      (fullName === "watch" ? NEEDS_NO_HANDOVER : 0) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.waitsForFailover === true ? NEEDS_NO_FAILOVER : 0) |
       (command.preparation === undefined ? 0 : NEEDS_PREPARATION) |

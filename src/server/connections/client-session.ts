@@ -153,6 +153,11 @@ export abstract class ClientSession {
     this.closedGates = isClosed ? this.closedGates | gate : this.closedGates & ~gate;
   }
 
+  /** A change of a watched key removes the client's watches, and leaves only `isDirty`. */
+  get isWatching(): boolean {
+    return this.watchedCount > 0 || this.isDirty;
+  }
+
   get followsRedirects(): boolean {
     return (this.closedGates & REDIRECT_GATES) !== 0;
   }

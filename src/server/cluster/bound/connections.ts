@@ -52,8 +52,8 @@ interface BoundCluster {
   afterStep(work: () => void): void;
 }
 
-const needsTicket = ({ subscriptions, watchedCount, isDirty }: ClientConnection): boolean =>
-  subscriptions !== undefined || watchedCount > 0 || isDirty;
+const needsTicket = ({ subscriptions, isWatching }: ClientConnection): boolean =>
+  subscriptions !== undefined || isWatching;
 
 export class BoundConnections implements Bindings {
   /** Upward link. Undefined outside cluster mode. */

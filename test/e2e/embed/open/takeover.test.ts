@@ -141,6 +141,20 @@ describe("an orderly end waits for a sequence of ioredis", () => {
     expect(log).not.toContain("Stopping although");
   });
 
+  test("a client that has finished cannot begin another WATCH", async () => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options);
+    const url = await owner.url;
+    const client = new Redis(url, { retryStrategy: () => null }).on("error", () => {});
+    await client.watch("n");
+    const exited = owner.finish();
+    // The server reads both commands at once, so it never sees the client between two sequences.
+    const renew = () => client.pipeline().unwatch().watch("n").exec();
+    await eventually(async () => (await renew())!.some(([error]) => error !== null));
+    await exited;
+    expect(await Bun.file(`${options.dir}/node.log`).text()).not.toContain("watch keys");
+  });
+
   test("a large pipeline is not cut", async () => {
     const requests = counts(10_000).map(() => ["incr", "n"]);
     const errors: unknown[] = [];
