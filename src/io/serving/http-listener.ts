@@ -25,6 +25,8 @@ export async function listenHttp(
   tls: TlsListenOptions | undefined,
 ): Promise<HttpListener> {
   if (tls === undefined) return listenPlain(server, addressOf(host), port);
+  // Deno closes each connection after its response if the server is not listening.
+  Object.defineProperty(server, "listening", { value: true });
   const [listener] = await listenOnAll([host], port, { tls });
   listener!.serve((connection) => {
     connection.keepAlive(KEEP_ALIVE_S);
