@@ -28,6 +28,8 @@ const EXCHANGE_BYTES = 1024;
 export interface RequestHandler {
   /** True until the client has presented a valid token. */
   readonly isAnonymous: boolean;
+  /** Checks the token without logging in, because the request may still have to wait. */
+  hasValidToken(request: IncomingMessage): boolean;
   /** Resolves to undefined if the response is a stream. Rejects with an HttpError to refuse the request. */
   onRequest(request: IncomingMessage): Promise<Response | undefined>;
   onClosed(): void;
@@ -50,6 +52,8 @@ export class HttpConnection implements BudgetClient {
   #deadlineAtMs: number;
   #isReadingBody = false;
   #anonymousEvents = 0;
+  /** A later request must not run, because it would get no response. */
+  #hasAnnouncedClose = false;
 
   constructor(
     private readonly socket: Socket,
@@ -91,8 +95,10 @@ export class HttpConnection implements BudgetClient {
   };
 
   receive(exchange: Exchange): void {
-    this.#countIfAnonymous();
-    if (this.handler.isAnonymous) filterBody(exchange.request, this.#acceptsPiece);
+    if (this.handler.isAnonymous && !this.handler.hasValidToken(exchange.request)) {
+      this.#countIfAnonymous();
+      filterBody(exchange.request, this.#acceptsPiece);
+    }
     if (this.isClosed) return;
     const count = this.#exchanges.push(exchange);
     if (count === 1) this.#serve(exchange);
@@ -155,7 +161,7 @@ export class HttpConnection implements BudgetClient {
     this.#exchanges.shift();
     if (this.handler.isAnonymous) this.#deadlineAtMs = processMs() + IDLE_TIMEOUT_MS;
     const next = this.#exchanges[0];
-    if (next !== undefined && !this.isClosed) this.#serve(next);
+    if (next !== undefined && !this.isClosed && !this.#hasAnnouncedClose) this.#serve(next);
     this.#chargeWaitingRequests();
   };
 
@@ -165,7 +171,8 @@ export class HttpConnection implements BudgetClient {
     const hasTimedOut = status === 408;
     headers["content-length"] = body.length;
     const isOverused = this.handler.isAnonymous && this.#anonymousEvents >= MAX_ANONYMOUS_EVENTS / 2;
-    if (hasTimedOut || isOverused) headers.connection = "close";
+    this.#hasAnnouncedClose = hasTimedOut || isOverused;
+    if (this.#hasAnnouncedClose) headers.connection = "close";
     else headers["keep-alive"] = KEEP_ALIVE;
     if (!this.#writeHead(response, status, headers)) return;
     if (hasTimedOut || response.req.readableEnded) return this.#end(response, body);

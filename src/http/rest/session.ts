@@ -41,6 +41,9 @@ export interface SessionContext {
   syncToken: number;
 }
 
+const tokenOf = ({ headers }: IncomingMessage, urlToken: string | undefined): string =>
+  /^bearer +(.+)/i.exec(headers.authorization ?? "")?.[1] ?? urlToken ?? "";
+
 export class Session implements RequestHandler {
   readonly http: HttpConnection;
   #login: Login | undefined;
@@ -70,6 +73,14 @@ export class Session implements RequestHandler {
     this.#client?.close();
   }
 
+  hasValidToken(request: IncomingMessage): boolean {
+    try {
+      return this.context.tokens.find(tokenOf(request, parseUrl(request.url ?? "").token)) !== undefined;
+    } catch {
+      return false; // `onRequest` reports the invalid URL
+    }
+  }
+
   #authenticate(token: string): Login {
     const { tokens, sessions, anonymous, limits } = this.context;
     if (this.#login?.hasToken(token) === true) return this.#login;
@@ -83,12 +94,12 @@ export class Session implements RequestHandler {
 
   async onRequest(request: IncomingMessage): Promise<Response | undefined> {
     const { backend, planner, limits, origins } = this.context;
-    const { method = "", url = "", headers } = request;
+    const { method = "", url = "" } = request;
     this.http.extraHeaders = corsHeaders(request, origins);
     if (method === "OPTIONS") return preflightResponse(request);
     if (!METHODS.has(method)) throw new HttpError(405, "ERR the method must be GET, HEAD, POST or PUT");
     const { segments, parameters, token } = parseUrl(url);
-    const login = this.#authenticate(/^bearer +(.+)/i.exec(headers.authorization ?? "")?.[1] ?? token ?? "");
+    const login = this.#authenticate(tokenOf(request, token));
     const body = await this.http.readBody();
     this.#requireOpen();
     if (login.needsCheck && !(await login.isAccepted()))

@@ -20,7 +20,7 @@ const post = (path: string, body: string): string =>
   head(`POST ${path}`, `Content-Length: ${body.length}\r\n`) + body;
 
 // The other files cover plain HTTP on Bun.
-describe.each(variants(CASES, 1, 4))("on %s with %s", (runtime, protocol) => {
+describe.each(variants(CASES, 1, 3, 4))("on %s with %s", (runtime, protocol) => {
   let child: Child;
   let open: (request: string) => RawHttp;
   let ask: (...command: string[]) => Promise<string>;
@@ -47,8 +47,16 @@ describe.each(variants(CASES, 1, 4))("on %s with %s", (runtime, protocol) => {
     const [header, chunks] = ["Transfer-Encoding: chunked\r\n", "1\r\nx\r\n".repeat(2000)];
     const anonymous = open(`POST /set/chunks HTTP/1.1\r\n${header}\r\n${chunks}`);
     await eventually(() => anonymous.isClosed, 15_000, "a close before the timeout of the body");
-    await open(`${head("POST /set/chunks", header)}${chunks}0\r\n\r\n`).until('"OK"');
+    const preflight = "OPTIONS / HTTP/1.1\r\n\r\n";
+    await open(`${preflight}${head("POST /set/chunks", header)}${chunks}0\r\n\r\n`).until('"OK"');
     expect(await ask("STRLEN", "chunks")).toBe("2000");
+  });
+
+  test("a connection stays open for the next request", async () => {
+    const http = open(head("GET /echo/first"));
+    await http.until('"first"');
+    http.socket.write(head("GET /echo/second"));
+    expect(await http.until('"second"')).not.toContain("close");
   });
 
   test("bytes arrive unchanged", async () => {
