@@ -99,7 +99,7 @@ export class Dashboard {
     const { socket } = request;
     let pieces = 0;
     filterBody(request, () => {
-      if (!this.#authorized.has(request) && ++pieces > MAX_REFUSED_PIECES) socket.destroy();
+      if (!this.#authorized.has(request) && ++pieces > MAX_REFUSED_PIECES) abortConnection(socket);
       return !socket.destroyed;
     });
     const pending = this.#pending.get(socket) ?? new Set();
