@@ -51,6 +51,8 @@ export interface ImportPlan extends Sides {
   readonly text: string;
 }
 
+const PARTIAL_VALUES =
+  "With --follow and --allow-eviction, a later write to a key that the target has evicted creates a partial value.";
 const KEEP_OPEN =
   "The import fails if the process that serves the directory ends. Unless the application can stop writing without ending, first start a process that only calls openServer with the same options, and restart all other processes at once, so that it takes over.";
 
@@ -116,6 +118,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       : [`${shift.text} Expiry times are shifted, so that they keep their remaining time.`]),
     ...(method === "scan" ? denials : []),
     ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(surveyed, indexNames)] : []),
+    ...(options.follow && options.allowsEviction === true ? [PARTIAL_VALUES] : []),
     ...(isListed ? selection.matchWarnings(keys) : []),
     ...(sourceDirectory === undefined ? [] : await directiveWarnings(sourceDirectory, target)),
   ];

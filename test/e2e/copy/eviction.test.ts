@@ -185,6 +185,14 @@ test("allowed evictions leave no part of a hash whose fields expire", async () =
   expect(await target.onMasters("HLEN", "hash")).toEqual([0]);
 });
 
+test("import --follow warns that allowed evictions can leave partial values", async () => {
+  const target = await startDeployment(scope);
+  await source.empty();
+  const following = new Following(source, target, { allowsEviction: true });
+  await following.copied();
+  expect((await following.finish()).warnings).toEqual([expect.stringContaining("creates a partial value")]);
+});
+
 test("import refuses a plan that would evict", async () => {
   const [target] = targets;
   await target!.onMasters("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", "allkeys-lru");
