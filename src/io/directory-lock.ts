@@ -31,6 +31,8 @@ export interface OwnedLock extends OwnEntry {
   readonly kind: "owned";
   /** True if discarded code of this process was the previous owner, as after a restart by `deno --watch`. */
   readonly wasAbandonedHere: boolean;
+  /** True if a process has exited without releasing the lock. */
+  readonly hasStaleEntries: boolean;
   /** Deletes the entries of processes that have exited. */
   removeStaleEntries(): void;
 }
@@ -66,6 +68,7 @@ export async function lockDirectory(folder: string, purpose: string): Promise<Ow
         path,
         release,
         wasAbandonedHere,
+        hasStaleEntries: others.length > 0,
         removeStaleEntries: () => others.forEach(removeStaleEntry),
       };
     } finally {

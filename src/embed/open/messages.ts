@@ -10,6 +10,8 @@ export interface StartMessage extends Omit<ServerRecord, "port"> {
   readonly lockPath: string;
   /** See `OwnedLock.wasAbandonedHere`. */
   readonly wasAbandonedHere: boolean;
+  /** True if this is a takeover from a process that has not released the lock, and whose clients may reconnect. */
+  readonly followsKill: boolean;
   /** Undefined selects a free port. */
   readonly port: number | undefined;
   /** The memory of a ThreadStatus. */

@@ -137,9 +137,11 @@ export class Participant {
     const known = this.#record ?? readRecord(dir);
     const password = known?.password ?? randomHex(PASSWORD_BYTES);
     const port = this.settings.port ?? known?.port;
+    const { path: lockPath, wasAbandonedHere } = lock;
+    const followsKill = isTakeover && lock.hasStaleEntries;
     let servedPort: number | undefined;
     const thread = startThread(
-      { dir, config, password, changes, port, lockPath: lock.path, wasAbandonedHere: lock.wasAbandonedHere },
+      { dir, config, password, changes, port, lockPath, wasAbandonedHere, followsKill },
       timeoutMs,
       {
         onReady: (readyPort) => {

@@ -38,6 +38,8 @@ export interface RunTimeChanges {
   /** All users as lines of an ACL file, if any user was changed. */
   readonly users?: readonly string[];
   readonly scripts?: readonly string[];
+  /** The number of subscriptions at an orderly end. See subscribers.ts. */
+  readonly subscriptions?: number;
 }
 
 /** The URL names the user, because redis-cli would send an empty name. */

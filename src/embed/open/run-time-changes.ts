@@ -8,6 +8,7 @@ import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Node } from "../../server/node.ts";
 import type { RunTimeChanges } from "./record.ts";
+import { Subscribers } from "./subscribers.ts";
 
 /** Call it before the node is created, because the limits already apply while it loads its data. */
 export function applyDirectives(config: Config, { config: directives = {} }: RunTimeChanges): void {
@@ -27,6 +28,7 @@ export function withoutListeners(changes: RunTimeChanges): RunTimeChanges | unde
 export class ChangeTracker {
   /** Called after each change, before its reply is sent. */
   onChange: () => void = () => {};
+  readonly subscribers: Subscribers;
   readonly #directives: Record<string, readonly string[]>;
   #areUsersChanged: boolean;
 
@@ -36,6 +38,7 @@ export class ChangeTracker {
     previous: RunTimeChanges,
   ) {
     const { users } = node.layers.access.acl;
+    this.subscribers = new Subscribers(node);
     this.#directives = { ...previous.config };
     this.#areUsersChanged = previous.users !== undefined;
     if (previous.users !== undefined) {
@@ -67,14 +70,16 @@ export class ChangeTracker {
     this.onChange();
   }
 
-  /** @param hasScripts true when the node stops. After a crash, clients load their scripts again, as with Redis. */
-  changes(hasScripts: boolean): RunTimeChanges | undefined {
+  /** @param isStopping adds the scripts and subscriptions. After a crash, clients load their scripts again, as with Redis. */
+  changes(isStopping: boolean): RunTimeChanges | undefined {
     const { access, execution } = this.node.layers;
-    const scripts = hasScripts ? execution.scripting.loadedSources.map((code) => byteText(code)) : [];
+    const subscriptions = isStopping ? this.subscribers.countForHandover() : 0;
+    const scripts = isStopping ? execution.scripting.loadedSources.map((code) => byteText(code)) : [];
     const changes = {
       ...(Object.keys(this.#directives).length > 0 && { config: this.#directives }),
       ...(this.#areUsersChanged && { users: access.acl.users.all().map(formatUserLine) }),
       ...(scripts.length > 0 && { scripts }),
+      ...(subscriptions > 0 && { subscriptions }),
     };
     return Object.keys(changes).length > 0 ? changes : undefined;
   }

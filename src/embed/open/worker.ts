@@ -25,6 +25,10 @@ import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem, rotateLog } fro
 const parent = parentPort ?? (globalThis as unknown as MessagePort);
 const send = (message: WorkerMessage): void => parent.postMessage(message, []);
 
+const AFTER_KILL =
+  "The previous server's process ended abruptly. Clients that reconnect may repeat requests that have run, " +
+  "run a transaction without its WATCH, and miss messages.";
+
 let node: Node | undefined;
 /** Defined once the node is serving. */
 let keeper: DirectoryKeeper | undefined;
@@ -83,6 +87,8 @@ async function start(message: StartMessage): Promise<void> {
     return result;
   });
   if (!shared.beginServing()) return finish("the process is exiting");
+  if (changes.subscriptions !== undefined) void tracker.subscribers.pauseUntilReturned(changes.subscriptions);
+  if (message.followsKill) started.log.warn(AFTER_KILL);
   const record = { port: started.port, password, config };
   const onLockLost = (): void => {
     finish(LOCK_LOST);

@@ -213,11 +213,14 @@ export abstract class ClientSession {
     return this.isMaster || this.isExecuting;
   }
 
+  get subscriptionCount(): number {
+    const all = this.#subscriptions;
+    return all ? all.channel.size + all.pattern.size + all.shard.size : 0;
+  }
+
   /** Memory of the names, watched keys, subscriptions and tracking prefixes. */
   protected get sessionBytes(): number {
-    const all = this.#subscriptions;
-    const entryCount = this.watchedCount + (all ? all.channel.size + all.pattern.size + all.shard.size : 0);
-    let bytes = entryCount * ENTRY_BYTES + this.entryNameBytes;
+    let bytes = (this.watchedCount + this.subscriptionCount) * ENTRY_BYTES + this.entryNameBytes;
     for (const prefix of this.tracking?.prefixes ?? []) bytes += ENTRY_BYTES + prefix.length;
     return bytes + this.name.length + this.libraryName.length + this.libraryVersion.length;
   }

@@ -9,7 +9,14 @@ import type { NodeRole } from "../base/role.ts";
 import { NEEDS_NO_FAILOVER, NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../base/gates.ts";
 
 type PausePurpose =
-  "operator" | "failover" | "standalone failover" | "promotion" | "script" | "shutdown" | "aof";
+  | "operator"
+  | "failover"
+  | "standalone failover"
+  | "promotion"
+  | "script"
+  | "shutdown"
+  | "aof"
+  | "subscribers";
 type PauseMode = "all" | "write";
 
 interface Pause {

@@ -166,6 +166,57 @@ describe("an orderly end waits for a sequence of ioredis", () => {
   });
 });
 
+describe("after an orderly end with a subscriber", () => {
+  /** Publishes on the next server while `meanwhile` runs. Returns the number of receivers and the log. */
+  async function publishAfterEnd(meanwhile: (client: Redis) => Promise<unknown>) {
+    const options = await newOptions();
+    const owner = new Opener(scope, options);
+    const url = await owner.url;
+    await new Redis(url, { retryStrategy: () => null }).on("error", () => {}).subscribe("news");
+    const next = new Opener(scope, options);
+    await next.url;
+    await owner.finish();
+    const client = new Redis(url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
+    scope.defer(() => client.disconnect());
+    client.on("error", () => {});
+    const [receivers] = await Promise.all([next.command("PUBLISH", "news", "hello"), meanwhile(client)]);
+    client.disconnect();
+    await next.finish();
+    return { receivers, log: await Bun.file(`${options.dir}/node.log`).text() };
+  }
+
+  test("a publisher that reconnects first waits for it", async () => {
+    const subscribeLate = async (client: Redis) => {
+      await eventually(async () => String(await client.client("LIST")).includes("cmd=publish"));
+      await client.subscribe("news");
+    };
+    // The server waits only for a second, so a stall of this process needs another attempt.
+    const { log } = await eventually(async () => {
+      const result = await publishAfterEnd(subscribeLate);
+      return result.receivers === 1 && result;
+    });
+    expect(log).not.toMatch(/subscriptions are back|ended abruptly/);
+  });
+
+  test("writes continue if it has left, and the log reports that", async () => {
+    const { receivers, log } = await publishAfterEnd((client) => client.ping());
+    expect(receivers).toBe(0);
+    expect(log).toContain("Only 0 of the previous server's 1 subscriptions are back");
+  });
+});
+
+test("the log of a takeover after SIGKILL says what clients can lose", async () => {
+  const options = await newOptions();
+  const owner = new Opener(scope, options);
+  await owner.url;
+  const next = new Opener(scope, options);
+  await next.url;
+  await owner.child.stop("SIGKILL");
+  await next.command("PING");
+  await next.finish();
+  expect(await Bun.file(`${options.dir}/node.log`).text()).toContain("without its WATCH");
+});
+
 test("the log names a client whose WATCH outlasts an orderly end", async () => {
   const options = await newOptions();
   const owner = new Opener(scope, options);
