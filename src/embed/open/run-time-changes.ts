@@ -8,7 +8,7 @@ import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Node } from "../../server/node.ts";
 import type { RunTimeChanges } from "./record.ts";
-import { Subscribers } from "./subscribers.ts";
+import { countSubscriptions } from "./subscribers.ts";
 
 /** Call it before the node is created, because the limits already apply while it loads its data. */
 export function applyDirectives(config: Config, { config: directives = {} }: RunTimeChanges): void {
@@ -28,7 +28,6 @@ export function withoutListeners(changes: RunTimeChanges): RunTimeChanges | unde
 export class ChangeTracker {
   /** Called after each change, before its reply is sent. */
   onChange: () => void = () => {};
-  readonly subscribers: Subscribers;
   readonly #directives: Record<string, readonly string[]>;
   #areUsersChanged: boolean;
 
@@ -38,7 +37,6 @@ export class ChangeTracker {
     previous: RunTimeChanges,
   ) {
     const { users } = node.layers.access.acl;
-    this.subscribers = new Subscribers(node);
     this.#directives = { ...previous.config };
     this.#areUsersChanged = previous.users !== undefined;
     if (previous.users !== undefined) {
@@ -73,7 +71,7 @@ export class ChangeTracker {
   /** @param isStopping adds the scripts and subscriptions. After a crash, clients load their scripts again, as with Redis. */
   changes(isStopping: boolean): RunTimeChanges | undefined {
     const { access, execution } = this.node.layers;
-    const subscriptions = isStopping ? this.subscribers.countForHandover() : 0;
+    const subscriptions = isStopping ? countSubscriptions(this.node) : 0;
     const scripts = isStopping ? execution.scripting.loadedSources.map((code) => byteText(code)) : [];
     const changes = {
       ...(Object.keys(this.#directives).length > 0 && { config: this.#directives }),

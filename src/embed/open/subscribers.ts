@@ -12,37 +12,25 @@ const RETURN = { intervalMs: 5, timeoutMs: 1000 };
 const totalOf = (clients: Iterable<ClientConnection>): number =>
   [...clients].reduce((total, { subscriptionCount }) => total + subscriptionCount, 0);
 
-export class Subscribers {
-  /** The subscriptions of the previous server, while this server waits for them. */
-  #awaitedCount = 0;
+/** Counts the subscriptions that the next server waits for. Those of this process usually end with it. */
+export function countSubscriptions({ clients }: Node): number {
+  const subscribers = [...clients.all()].filter(({ subscriptionCount }) => subscriptionCount > 0);
+  const ownPorts = subscribers.length > 0 ? ownTcpPorts() : undefined;
+  return totalOf(subscribers.filter(({ connection }) => ownPorts?.has(connection.remotePort) !== true));
+}
 
-  constructor(private readonly node: Node) {}
-
-  /** Counts the subscriptions that the next server waits for. Those of this process usually end with it. */
-  countForHandover(): number {
-    const subscribers = [...this.node.clients.all()].filter(({ subscriptionCount }) => subscriptionCount > 0);
-    const ownPorts = subscribers.length > 0 ? ownTcpPorts() : undefined;
-    const others = subscribers.filter(({ connection }) => ownPorts?.has(connection.remotePort) !== true);
-    return Math.max(this.#awaitedCount, totalOf(others));
-  }
-
-  /** Call it before the node runs its first request. */
-  async pauseUntilReturned(count: number): Promise<void> {
-    const { clients, domain, layers } = this.node;
-    this.#awaitedCount = count;
-    domain.within(() =>
-      layers.writes.pauses.begin("subscribers", "write", steadyMs() + 2 * RETURN.timeoutMs),
-    );
-    const haveReturned = await pollUntil(() => totalOf(clients.all()) >= count, RETURN);
-    if (domain.hasEnded) return;
-    this.#awaitedCount = 0;
-    domain.within(() => {
-      layers.writes.pauses.end("subscribers");
-      if (haveReturned === undefined)
-        layers.base.log.warn(
-          `Only ${totalOf(clients.all())} of the previous server's ${count} subscriptions are back. ` +
-            "The others miss the messages that are published from now on.",
-        );
-    });
-  }
+/** Call it before the node runs its first request. Resolves when the pause has ended. */
+export async function pauseForSubscribers({ clients, domain, layers }: Node, count: number): Promise<void> {
+  const { pauses } = layers.writes;
+  domain.within(() => pauses.begin("subscribers", "write", steadyMs() + 2 * RETURN.timeoutMs));
+  const haveReturned = await pollUntil(() => totalOf(clients.all()) >= count, RETURN);
+  if (domain.hasEnded) return;
+  domain.within(() => {
+    pauses.end("subscribers");
+    if (haveReturned === undefined)
+      layers.base.log.warn(
+        `Only ${totalOf(clients.all())} of the previous server's ${count} subscriptions are back. ` +
+          "The others miss the messages that are published from now on.",
+      );
+  });
 }

@@ -17,6 +17,7 @@ import { DirectoryKeeper } from "./directory-keeper.ts";
 import { LOCK_LOST, type ParentMessage, type StartMessage, type WorkerMessage } from "./messages.ts";
 import { FIXED_DIRECTIVES } from "./record.ts";
 import { applyDirectives, ChangeTracker, withoutListeners } from "./run-time-changes.ts";
+import { pauseForSubscribers } from "./subscribers.ts";
 import { ThreadStatus } from "./thread-status.ts";
 import { disconnectClients, finishRequests, finishSequences } from "./worker-clients.ts";
 import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem, rotateLog } from "./worker-files.ts";
@@ -26,13 +27,14 @@ const parent = parentPort ?? (globalThis as unknown as MessagePort);
 const send = (message: WorkerMessage): void => parent.postMessage(message, []);
 
 const AFTER_KILL =
-  "The previous server's process ended abruptly. Clients that reconnect may repeat requests that have run, " +
+  "A process has exited without releasing the lock. If it was serving, its clients may repeat requests that have run, " +
   "run a transaction without its WATCH, and miss messages.";
 
 let node: Node | undefined;
 /** Defined once the node is serving. */
 let keeper: DirectoryKeeper | undefined;
 let status: ThreadStatus | undefined;
+let subscriberPause: Promise<void> | undefined;
 let isStopping = false;
 let hasStopped = false;
 
@@ -67,6 +69,8 @@ const startNode = (message: StartMessage): Promise<readonly [Node, ChangeTracker
   withFreePort(message.port, false, async (claim) => {
     const created = (node = createNode(message, claim.port));
     const tracker = created.domain.within(() => new ChangeTracker(created, message.changes ?? {}));
+    // The start runs an expiry cycle before a subscriber can be back. A pause must not begin before the AOF is loaded.
+    created.layers.writes.expiry.isEnabled = message.changes?.subscriptions === undefined;
     await created.startOpened(basename(message.lockPath));
     return [created, tracker] as const;
   });
@@ -87,7 +91,9 @@ async function start(message: StartMessage): Promise<void> {
     return result;
   });
   if (!shared.beginServing()) return finish("the process is exiting");
-  if (changes.subscriptions !== undefined) void tracker.subscribers.pauseUntilReturned(changes.subscriptions);
+  if (changes.subscriptions !== undefined)
+    subscriberPause = pauseForSubscribers(started, changes.subscriptions);
+  started.layers.writes.expiry.isEnabled = true;
   if (message.followsKill) started.log.warn(AFTER_KILL);
   const record = { port: started.port, password, config };
   const onLockLost = (): void => {
@@ -129,7 +135,8 @@ async function stop(cause: string | undefined): Promise<void> {
   const running = node!;
   const { domain, shutdown } = running;
   if (!shutdown.isPrepared) {
-    await finishSequences(running);
+    await subscriberPause; // it may have postponed a part of a sequence
+    if (!hasStopped) await finishSequences(running);
     if (!hasStopped) await finishRequests(running);
     if (!hasStopped) await keeper!.beforeStop();
     if (hasStopped) return;

@@ -195,7 +195,50 @@ describe("after an orderly end with a subscriber", () => {
       const result = await publishAfterEnd(subscribeLate);
       return result.receivers === 1 && result;
     });
-    expect(log).not.toMatch(/subscriptions are back|ended abruptly/);
+    expect(log).not.toMatch(/subscriptions are back|without releasing the lock/);
+  });
+
+  test("it is notified of a key that expired between the servers", async () => {
+    const channel = "__keyevent@0__:expired";
+    // As above, a stall of this process needs another attempt.
+    await eventually(async () => {
+      const options = { ...(await newOptions()), config: { "notify-keyspace-events": "Ex" } };
+      const owner = new Opener(scope, options);
+      const client = new Redis(await owner.url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
+      scope.defer(() => client.disconnect());
+      const keys: string[] = [];
+      client.on("error", () => {}).on("message", (_, key) => keys.push(key));
+      await client.subscribe(channel);
+      const frozen = new Opener(scope, options);
+      await frozen.url;
+      frozen.child.kill("SIGSTOP");
+      await owner.command("SET", "due", 1, "PX", 500);
+      const dueAtMs = Date.now() + 500;
+      await owner.finish();
+      await eventually(() => Date.now() > dueAtMs);
+      frozen.child.kill("SIGCONT");
+      await eventually(async () => (await frozen.command("DBSIZE")) === 0);
+      await client.ping();
+      client.disconnect();
+      await frozen.finish();
+      return keys.includes("due");
+    });
+  });
+
+  test("a second end waits for the transactions that the pause has postponed", async () => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options);
+    const url = await owner.url;
+    await new Redis(url, { retryStrategy: () => null }).on("error", () => {}).subscribe("news");
+    const next = new Opener(scope, options);
+    await next.url;
+    await owner.finish();
+    await next.command("PING");
+    const client = new Redis(url, { retryStrategy: () => null }).on("error", () => {});
+    await client.watch("n");
+    const replies = client.multi().incr("n").exec();
+    await next.finish();
+    expect(await replies).toEqual([[null, 1]]);
   });
 
   test("writes continue if it has left, and the log reports that", async () => {
