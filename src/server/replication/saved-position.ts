@@ -1,5 +1,6 @@
 // Carries a node's place in the replication history across a restart: decides whether the data on disk has
-// such a place, and restores it after loading.
+// such a place, and restores it after loading. A saved position means only that the files contain that history up to
+// that offset, which stays true whatever other nodes do meanwhile.
 import type { DataPosition } from "../../cluster/state/failover.ts";
 import type { DatabaseScope } from "../../commands/databases.ts";
 import type { Config } from "../../config/config.ts";
