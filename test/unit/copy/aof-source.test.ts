@@ -517,15 +517,46 @@ test.each<[string, string[], object]>([
   expect(await flushedKeys(logs)).toEqual(expected);
 });
 
-test("a FLUSHALL is undone after a rewrite has removed an earlier one from one AOF", async () => {
+/** Returns the choice that the last line of a refusal suggests. */
+async function suggestedChoice(refused: Promise<unknown>): Promise<StopPoint> {
+  const [, ids] = /ambiguous.*--flush-id (\S+)$/s.exec(await failureOf(refused))!;
+  return { flushIds: ids!.split(",") };
+}
+
+test.each([
+  [
+    "the times",
+    "@200; SET a 0; FLUSHALL; SET a 1; @300; FLUSHALL; SET a 2",
+    "@300; SET b 1; FLUSHALL; SET b 2",
+  ],
+  ["the counts", "SET a 1; FLUSHALL; SET a 2", "SET b 1; FLUSHALL; SET b 2"],
+  ["the times of the files", "SET a 0; FLUSHALL; SET a 1; FLUSHALL", "SET b 1; FLUSHALL"],
+])("a FLUSHALL needs no ID after one shard was added or rewritten, if %s agree", async (_, older, newer) => {
+  for (const files of [{}, { rewrittenAt: 250 }]) {
+    const paths = [nodeWith(older), nodeWith(newer, files)];
+    const source = await openPaths(paths, LAST_FLUSH, decoder, new RecordingUi());
+    expect(Object.fromEntries(await readStrings(source))).toEqual({ a: "1", b: "1" });
+    expect(source.flushDoubt).toBeUndefined();
+  }
+});
+
+test("a FLUSHALL needs IDs if neither the times nor the counts agree", async () => {
+  // The second shard's FLUSHALL belongs to either of the first shard's.
   const paths = [
-    nodeWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL; SET a 2"),
-    nodeWith("SET b 1; FLUSHALL; SET b 2", { rewrittenAt: 150 }),
+    nodeWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL; SET a 2", confOf("a", TWO_SHARDS)),
+    nodeWith("SET b 1; FLUSHALL; SET b 2", { rewrittenAt: 150, ...confOf("b", TWO_SHARDS) }),
   ];
-  expect(await read(paths, LAST_FLUSH)).toMatchObject({
-    keys: { a: "1", b: "1" },
-    warnings: [expect.stringContaining("--flush-id")],
-  });
+  expect(await keysOf(paths, await suggestedChoice(read(paths, LAST_FLUSH)))).toEqual({ a: "1", b: "1" });
+  expect(await keysOf(paths, { flushIds: ["1.2"] })).toEqual({ a: "1", b: "2" });
+});
+
+test("the times of two files that end with a flush agree for one minute", async () => {
+  const paths = [nodeWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL"), nodeWith("SET b 1; FLUSHALL")];
+  utimesSync(join(paths[0]!, INCREMENT), 1000, 1000);
+  utimesSync(join(paths[1]!, INCREMENT), 940, 940);
+  expect(await keysOf(paths, LAST_FLUSH)).toEqual({ a: "1", b: "1" });
+  utimesSync(join(paths[1]!, INCREMENT), 939, 939);
+  expect(await failureOf(read(paths, LAST_FLUSH))).toContain("ambiguous");
 });
 
 const REFILLED = `${FLUSH_3}; SET c live`;
@@ -564,20 +595,19 @@ test("a repeated flush does not hide that a shard was refilled before the last f
 test.each<[string, string[], StopPoint]>([
   ["was repeated", ["SET a 1; FLUSHDB", "SET b 1; FLUSHDB; FLUSHDB; SET b 2"], LAST_FLUSH],
   ["is 61 s older than a skipped one", [`@200; ${REFILLED}; @261; ${FLUSH_2}`], SKIP_2],
-  ["is one of three, with a skipped one", [`${FLUSH_1}; ${FLUSH_2}`, REFILLED], { ...SKIP_2, flushes: 2 }],
-  [
-    "is one of three, and 61 s older",
-    [`@200; ${REFILLED}; @260; ${FLUSH_1}`, `@261; ${FLUSH_2}`],
-    TWO_FLUSHES,
-  ],
-  [
-    "is one of four, and older",
-    [`@900; ${FLUSH_1}`, `@901; ${FLUSH_2}`, `@200; ${REFILLED}; ${REFILLED}`],
-    TWO_FLUSHES,
-  ],
-  ["is one of four without timestamps", [`${FLUSH_1}; ${FLUSH_2}`, `${REFILLED}; ${REFILLED}`], TWO_FLUSHES],
 ])("--replace needs an ID for a refilled flush that %s", async (_, logs, stop) => {
   expect((await flushedPart(logs, stop)).flushDoubt).toContain("--flush-id");
+});
+
+test.each<[string, string[], StopPoint]>([
+  ["a skipped one", [`${FLUSH_1}; ${FLUSH_2}`, REFILLED], { ...SKIP_2, flushes: 2 }],
+  ["one in the same second", [`@200; ${FLUSH_1}; ${FLUSH_2}`, `@200; ${REFILLED}`], TWO_FLUSHES],
+  ["one that is 61 s later", [`@200; ${REFILLED}; @260; ${FLUSH_1}`, `@261; ${FLUSH_2}`], TWO_FLUSHES],
+  ["two later ones", [`@900; ${FLUSH_1}`, `@901; ${FLUSH_2}`, `@200; ${REFILLED}; ${REFILLED}`], TWO_FLUSHES],
+  ["two without timestamps", [`${FLUSH_1}; ${FLUSH_2}`, `${REFILLED}; ${REFILLED}`], TWO_FLUSHES],
+])("--flushes 2 needs IDs to undo more than two, with a refilled flush and %s", async (_, logs, stop) => {
+  const choice = await suggestedChoice(flushedKeys(logs, stop));
+  expect(await flushedKeys(logs, choice)).toEqual({ "db1 a": "1", "db2 b": "2", "db3 c": "3" });
 });
 
 test.each<[string, string[], StopPoint]>([
@@ -597,14 +627,6 @@ test.each<[string, string[], StopPoint]>([
   ],
 ])("--replace needs no ID for a refilled flush that %s", async (_, logs, stop) => {
   expect((await flushedPart(logs, stop)).flushDoubt).toBeUndefined();
-});
-
-test("after a rewrite, --replace needs an ID only if the numbers of FLUSHALLs differ", async () => {
-  const rewritten = nodeWith("SET b old; FLUSHALL; SET b live", { rewrittenAt: 150 });
-  const doubtWith = async (log: string): Promise<string | undefined> =>
-    (await openPaths([nodeWith(log), rewritten], LAST_FLUSH, decoder, new RecordingUi())).flushDoubt;
-  expect(await doubtWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL")).toContain("--flush-id");
-  expect(await doubtWith("SET a 1; FLUSHALL")).toBeUndefined();
 });
 
 test("the plan lists the other flushes by time, and counts those that it omits", async () => {

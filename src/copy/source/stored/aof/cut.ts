@@ -1,11 +1,11 @@
 // Chooses one AOF of each shard, and the position at which its replay stops.
 import { count } from "../../../../admin/text/numbers.ts";
 import { OperatorError } from "../../../../client/errors.ts";
+import type { FlushRecord } from "./cluster-flushes.ts";
 import {
   ClusterFlushes,
   earliestSecond,
   type FlushChoice,
-  type FlushRecord,
   flushText,
   latestSecond,
   timeText,
@@ -70,9 +70,9 @@ export async function chooseCuts(
       const flushes = new ClusterFlushes(cuts.map(({ history }) => history));
       checkRewrites(cuts, stop, flushes, warnings);
       const chosen = flushes.choose(stop, warnings, notes);
-      cuts = cuts.flatMap((cut, i) => cutsBefore(cut, chosen.records[i]!));
+      cuts = cuts.flatMap((cut) => cutsBefore(cut, chosen.records));
       doubt = chosen.doubt;
-      const others = flushes.lines(chosen.records.flat());
+      const others = flushes.lines(new Set(chosen.records));
       if (others.length > 0) notes.push("Flushes that are not undone:", ...others);
       checkOtherShards(cuts, warnings);
     }
@@ -98,7 +98,8 @@ function cutOf(shard: AofShard, history: AofHistory): Cut {
 
 function cutsBefore(whole: Cut, flushes: readonly FlushRecord[]): Cut[] {
   const cuts: Cut[] = [];
-  for (const flush of flushes) {
+  const own = flushes.filter(({ history }) => history === whole.history);
+  for (const flush of own.toSorted((a, b) => a.writes - b.writes)) {
     const earlier = new Set(cuts.flatMap((cut) => cut.flushedDatabases));
     const flushedDatabases = flush.databases.filter((database) => !earlier.has(database));
     if (flushedDatabases.length > 0) cuts.push({ ...whole, end: flush, flush, flushedDatabases });
