@@ -66,7 +66,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "enable-protected-configs": "allow CONFIG SET to change dir and dbfilename: no, yes or local",
   "enable-debug-command": "allow the DEBUG command: no, yes or local",
   "enable-module-command": "loadable modules are not supported",
-  "shutdown-timeout": "maximum time in seconds that a shutdown waits for lagging replicas",
+  "shutdown-timeout": "maximum time in seconds that a shutdown waits for lagging replicas and migrating keys",
   "shutdown-on-sigint": "shutdown options for SIGINT: default, save, nosave, now, force, safe, failover",
   "shutdown-on-sigterm": "shutdown options for SIGTERM: default, save, nosave, now, force, safe, failover",
   "ignore-warnings": "slotmesh has no startup checks to suppress",
@@ -87,7 +87,8 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "locale-collate": "always `C`: SORT ALPHA compares bytes",
   "availability-zone":
     "zone reported in HELLO, INFO, CLUSTER SLOTS and CLUSTER SHARDS; letters, digits and `_-.:/` only",
-  "extended-redis-compatibility": "the server always identifies itself as Redis 7.0",
+  "extended-redis-compatibility":
+    "the server always identifies itself as Redis; `compat-version` chooses the version",
 
   maxmemory: "memory limit for keys and values; 0 = up to memory-ceiling",
   "memory-ceiling": "size of the engine's memory, including its reserve; from 16mb to 4gb",
@@ -180,20 +181,20 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "repl-ping-replica-period": "interval in seconds between the PINGs that a master sends to its replicas",
   "repl-backlog-size": "size of the replication backlog, which allows a partial resync after a disconnection",
   "repl-backlog-ttl": "seconds without replicas after which the backlog is freed; 0 = never",
-  "repl-disable-tcp-nodelay": SET_BY_RUNTIME,
+  "repl-disable-tcp-nodelay": "replication links always use TCP_NODELAY",
   "repl-diskless-sync": "a master never uses its dump.rdb for a full sync",
   "repl-diskless-sync-delay":
     "seconds that a full sync waits for more replicas; a replica can also join a full sync that has just started",
   "repl-diskless-sync-max-replicas":
     "start a delayed full sync as soon as this many replicas are waiting; 0 = wait for the whole delay",
   "repl-diskless-load":
-    "after a full sync, a replica saves dump.rdb always (disabled), only if it had keys (on-empty-db), or never (other values)",
+    "after a full sync, a replica without an AOF saves dump.rdb always (disabled), only if it had keys (on-empty-db), or never (other values)",
   "dual-channel-replication-enabled": "the RDB transfer and the replication stream share one connection",
   "min-replicas-to-write": "reject writes if fewer replicas than this are online; 0 = disabled",
   "min-replicas-max-lag":
     "maximum seconds since a replica's last acknowledgement for it to count towards min-replicas-to-write",
   "propagation-error-behavior":
-    "a replica that cannot apply its master's stream closes the link and requests a full sync",
+    "a replica logs and skips most commands that fail; after an unknown command, it requests a full sync",
 
   "cluster-enabled": "run in cluster mode",
   "cluster-host-state": "set by `slotmesh host`, which shares its state with the other hosts through it",
@@ -251,7 +252,7 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   rdbchecksum: "write a checksum to RDB files and verify it when loading",
   "rdb-del-sync-files": "delete the RDB file after a full sync if the replica has persistence disabled",
   "rdb-dialect":
-    "whose RDB format holds expiring hash fields in files, and for replicas that announce no version",
+    "redis or valkey: the RDB format above version 11 for files, backups and replicas that announce no version",
   "rdb-key-save-delay": "delay in microseconds per key during a background save, for tests",
   "key-load-delay": "loading cannot be slowed down for tests",
   "loading-process-events-interval-bytes": "clients get replies every few milliseconds during loading",
@@ -291,10 +292,11 @@ export const DESCRIPTIONS: Readonly<Record<Name, string>> = {
   "tls-session-cache-size": "has no effect: sessions are stored in tickets",
   "tls-session-cache-timeout": "seconds for which a session can be resumed (Bun and Node)",
 
-  lookahead: "the keys of a pipeline are always prefetched, 16 requests at a time",
+  lookahead: "the keys of pipelined commands are always prefetched",
   "io-threads-always-active": ONE_THREAD,
   "min-io-threads-avoid-copy-reply": ONE_THREAD,
-  "min-string-size-avoid-copy-reply": "replies are always copied to the output buffer",
+  "min-string-size-avoid-copy-reply":
+    "large strings are sent without a copy where possible, from a fixed size",
   "min-string-size-avoid-copy-reply-threaded": ONE_THREAD,
   mptcp: SET_BY_RUNTIME,
   "repl-mptcp": SET_BY_RUNTIME,
