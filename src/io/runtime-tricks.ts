@@ -1,22 +1,24 @@
 // Decides which runtime tricks may run. A trick uses FFI or an undocumented part of the runtime, and has a
-// fallback. `SLOTMESH_RUNTIME_TRICKS=off` selects the fallbacks. docs/operators/runtimes.md lists them.
+// fallback. `SLOTMESH_RUNTIME_TRICKS=off` selects the fallbacks.
+// Uses of internals that protect data or access ignore the variable: file locks without the `flock` program,
+// F_FULLFSYNC, a certificate's verification result, and the lock and worker of `openServer`.
 import { isPermitted, runtime, runtimeName, type RuntimeName } from "./runtime.ts";
 import { StartError } from "./serving/start-error.ts";
 
 /** Before you add a version, run the tests of sockets, garbage and append files with it. */
 const KNOWN_VERSIONS = /^(Bun 1\.(4\.5|5\.0)$|Deno 2\.\d\.|Node 2[0-6]\.)/;
 
-/** The tricks that rely on internals, and their runtimes. These tricks run only on a known version. */
+/** The tricks that rely on internals, with their runtimes, modules and fallbacks. They run only on a known version. */
 const RUNTIMES_OF = {
-  concurrentCollection: ["Bun"], // memory/garbage.ts
+  concurrentCollection: ["Bun"], // memory/garbage.ts; otherwise blocking collections
   discardCompiledCode: ["Bun"], // process.ts
   jitThreadPriority: ["Bun"], // scheduling.ts
-  poller: ["Bun"], // poller/
-  sendmsg: ["Bun"], // output/socket-message.ts
-  asyncFdatasync: ["Bun"], // append-file/limited-sync.ts
-  sharedReadBuffer: ["Node"], // transport/node-input.ts
-  socketDescriptor: ["Node", "Deno"], // transport/node.ts, transport/node-output.ts
-  systemTimers: ["Deno"], // time/deno-timers.ts
+  poller: ["Bun"], // poller/; otherwise Bun's sockets
+  sendmsg: ["Bun"], // output/socket-message.ts; otherwise Bun's sockets
+  asyncFdatasync: ["Bun"], // append-file/limited-sync.ts; otherwise fdatasync
+  sharedReadBuffer: ["Node"], // transport/node-input.ts; otherwise node:net streams
+  socketDescriptor: ["Node", "Deno"], // transport/node.ts, transport/node-output.ts; otherwise node:net streams
+  systemTimers: ["Deno"], // time/deno-timers.ts; otherwise timers that leak checks report
 } satisfies Record<string, RuntimeName[]>;
 
 const VARIABLE = "SLOTMESH_RUNTIME_TRICKS";
