@@ -1,6 +1,5 @@
 // The public API of the slotmesh library. This file is published as the package's type declarations, so it must not
 // depend on other files. test/unit/embed/api.test.ts checks that index.ts matches it.
-// oxlint-disable typescript/no-explicit-any -- SlotList must suit programs from before and after pinned databases
 /// <reference lib="esnext.disposable" />
 
 /**
@@ -38,6 +37,14 @@ export declare class StartError extends Error {
    * are loaded.
    */
   override readonly name = "StartError";
+}
+
+/** An error reply. The message starts with the error code, as in `WRONGTYPE Operation against a key`. */
+export declare class ReplyError extends Error {
+  /** Creates an error, for example for a mock of `command`. */
+  constructor(message: string);
+  /** Always `"ReplyError"`. The errors of ioredis have the same name, but another class. */
+  override readonly name = "ReplyError";
 }
 
 /** ACL rules by user name, as in `ACL SETUSER`: `{ app: "on >secret ~app:* +@all" }`. */
@@ -185,7 +192,7 @@ export type CommandArgument = string | number | bigint | Uint8Array;
 
 /**
  * A RESP2 reply. A string is decoded as UTF-8, and is a Uint8Array if it is not valid UTF-8. An integer is a
- * bigint if a number cannot represent it exactly. An error inside an array is an Error.
+ * bigint if a number cannot represent it exactly. An error inside an array is a ReplyError.
  */
 export type CommandReply = string | number | bigint | Uint8Array | null | Error | CommandReply[];
 
@@ -196,7 +203,7 @@ export type ReplyAs<T> = [T][T extends unknown ? 0 : never];
  * An embedded node with methods for fault injection. Clients and other nodes see the same effects as if the
  * node had its own process.
  */
-export interface BreakableNode {
+export interface NodeHandle {
   /** Host address to connect to. */
   readonly host: string;
   /** TCP port for clients. */
@@ -211,7 +218,7 @@ export interface BreakableNode {
   readonly nodeRedisOptions: NodeRedisConnection & { readonly url: string };
   /**
    * Runs one request on this node, and resolves with its reply. A replica serves reads of its master's keys.
-   * Rejects with an Error that has the text of an error reply, including a redirect, or if the node is stopped or
+   * Rejects with a ReplyError for an error reply, including a redirect, and with an Error if the node is stopped or
    * paused. Otherwise like `command` of a cluster.
    */
   command<T = CommandReply>(name: string, ...args: CommandArgument[]): Promise<ReplyAs<T>>;
@@ -272,16 +279,37 @@ export interface BreakableNode {
 }
 
 /**
- * A method that slotmesh's own objects always have. It is optional, so that your own implementation of the interface
- * still compiles, and it is `any`, so that you can call it without a check.
+ * Members that an object may omit, but that code can use without a check. TypeScript adds no `undefined` to a mapped
+ * optional member whose type mentions `void`. Because `number & void` is `never`, a number uses `Members & void`,
+ * which the intersection with `Partial` removes again.
  */
-export type AddedMethod<Signature> = Signature & any;
+export type AssumedPresent<Members> = Partial<Members> & {
+  [Name in keyof Partial<Members>]:
+    Members[Name] | ((Members[Name] extends number ? Members : Members[Name]) & void);
+};
+
+/** The methods that replace the time source of the clock. Your own `EmbeddedClock` may omit them. */
+export interface FakeTime {
+  /**
+   * Stops the time that keys, streams and `TIME` see, so that TTLs are exact. `advance` still moves that time.
+   * Heartbeats and timeouts keep running. Takes effect at once, or after any `advance` in progress.
+   */
+  freeze(): Promise<void>;
+  /**
+   * Like `freeze`, but reads the time from `now` and adds later advances, so that fake timers expire keys. A command
+   * that is blocked on keys also times out when that time reaches its timeout. Rejects unless `now` is a function.
+   *
+   * `now` returns Unix milliseconds. Default: the global `Date.now()`, looked up at each call. While `now` throws or
+   * returns no time between the years 1970 and 4199, the last valid time applies.
+   */
+  follow(now?: () => number): Promise<void>;
+}
 
 /**
  * The clock that all embedded nodes in this process share, whichever function started them. It does not
  * affect the process's own `Date` and timers, and a test runner's fake timers affect it only after `follow`.
  */
-export interface EmbeddedClock {
+export interface EmbeddedClock extends AssumedPresent<FakeTime> {
   /**
    * Advances the clock by `ms` milliseconds: keys expire, timeouts fire, and unresponsive nodes are detected
    * and failed over. The last 60 seconds are simulated in small steps, which takes about one real second. If
@@ -294,19 +322,6 @@ export interface EmbeddedClock {
    * it advances the shared clock again.
    */
   advance(ms: number): Promise<void>;
-  /**
-   * Stops the time that keys, streams and `TIME` see, so that TTLs are exact. `advance` still moves that time.
-   * Heartbeats and timeouts keep running. Takes effect at once, or after any `advance` in progress.
-   */
-  freeze?: AddedMethod<() => Promise<void>>;
-  /**
-   * Like `freeze`, but reads the time from `now` and adds later advances, so that fake timers expire keys. A command
-   * that is blocked on keys also times out when that time reaches its timeout. Rejects unless `now` is a function.
-   *
-   * `now` returns Unix milliseconds. Default: the global `Date.now()`, looked up at each call. While `now` throws or
-   * returns no time between the years 1970 and 4199, the last valid time applies.
-   */
-  follow?: AddedMethod<(now?: () => number) => Promise<void>>;
   /**
    * Returns the clock to real time, after any `advance` in progress, and ends `freeze` and `follow`. The nodes keep
    * running, and their timeouts are not affected. Stored expiry times and stream IDs do not change, so a key that
@@ -367,7 +382,7 @@ export interface EmbeddedDeployment extends TlsAccess {
    *
    * The request has all permissions and uses database 0. `failOn`, `slowOn` and `CLIENT PAUSE` apply to it. Calls
    * run in order, and before a later `reset`, `snapshot` or `restore`. A blocked or paused request does not delay
-   * later calls. Rejects with an Error that has the text of an error reply. Also rejects for a command that changes
+   * later calls. Rejects with a ReplyError for an error reply. Also rejects for a command that changes
    * the state of a connection, such as `SELECT`, `MULTI` or `SUBSCRIBE`, and if a node that it needs is stopped or
    * paused: it does not wait for a failover.
    */
@@ -446,7 +461,7 @@ export interface EmbeddedDeployment extends TlsAccess {
 }
 
 /** A single server that runs in this process. Returned by `startServer`. */
-export interface EmbeddedServer extends BreakableNode, EmbeddedDeployment {
+export interface EmbeddedServer extends NodeHandle, EmbeddedDeployment {
   /** `port` as an array, for code that accepts either a server or a cluster. */
   readonly ports: [number];
   /**
@@ -515,7 +530,7 @@ export interface OpenedServer {
    * Runs one request on database 0, and resolves with its reply. Calls run in order, except that later calls do not wait
    * for a command that can block, such as `BLPOP`. During a takeover, a call waits for the next server.
    *
-   * Rejects with an Error that has the text of an error reply. Also rejects for a command that changes the state of a
+   * Rejects with a ReplyError for an error reply. Also rejects for a command that changes the state of a
    * connection, such as `SELECT`, and if the server crashes or its process is killed before it replies. The command may
    * have run in that case.
    */
@@ -586,7 +601,7 @@ export interface SlotRange {
  * A node of an embedded cluster. The properties are live and show the node's own view of the cluster; for a
  * stopped node, its last view.
  */
-export interface ClusterMember extends BreakableNode {
+export interface ClusterMember extends NodeHandle {
   /** Node ID, as shown by `CLUSTER NODES`. */
   readonly id: string;
   /** Current role. A failover changes it. */
@@ -653,16 +668,16 @@ export interface ResetOptions {
 }
 
 /** Options for `addNode`. */
-export interface AddedNode {
+export interface AddNodeOptions {
   /** The master that the new node replicates. Default: none; the new node is a master without slots. */
   readonly replicaOf?: ClusterMember | undefined;
 }
 
 /**
- * A list of slot ranges and pinned databases. Its elements are checked when you create the list, and are `any` when you
- * read them, so code that uses only ranges needs no type guard.
+ * A list of slot ranges and pinned databases. Code that uses only ranges can read `start` and `end` without a check.
+ * `"database" in element` narrows an element to a PinnedDatabase or a SlotRange.
  */
-export type SlotList = readonly any[] & readonly (SlotRange | PinnedDatabase)[];
+export type SlotList = readonly (SlotRange | (PinnedDatabase & AssumedPresent<SlotRange>))[];
 
 /** The slot migration that `reshard` performs. */
 export interface SlotMove {
@@ -747,7 +762,7 @@ export interface EmbeddedCluster extends EmbeddedDeployment {
    * then, a new master has the cluster's function libraries, and a new replica has finished its full sync.
    * Rejects with an Error if the node cannot start or join, or if `replicaOf` is not a master.
    */
-  addNode(options?: AddedNode): Promise<ClusterMember>;
+  addNode(options?: AddNodeOptions): Promise<ClusterMember>;
   /**
    * Migrates slots and their keys to another master while the cluster keeps serving clients. Resolves when
    * all running nodes know the new owner. Rejects with an Error if the migration is refused, fails, or takes
@@ -852,11 +867,11 @@ export interface SentinelsOptions extends SecurityOptions, InterceptOptions {
  * A master that sentinels monitor, with its replicas. The object describes the roles at startup and is not
  * updated after a failover.
  */
-export interface WatchedMaster extends BreakableNode {
+export interface SentinelMaster extends NodeHandle {
   /** The name under which sentinels monitor this master, such as `mymaster`. */
   readonly name: string;
   /** The nodes that started as replicas of this master. */
-  readonly replicas: readonly BreakableNode[];
+  readonly replicas: readonly NodeHandle[];
   /** Client ports of `replicas`, in the same order. */
   readonly replicaPorts: readonly number[];
 }
@@ -870,9 +885,9 @@ export interface EmbeddedSentinels extends EmbeddedDeployment {
    * The sentinels. Each has `host` and `port`, so the array can be passed to a client library:
    * `new Redis({ sentinels, name: "mymaster" })`.
    */
-  readonly sentinels: BreakableNode[];
+  readonly sentinels: NodeHandle[];
   /** The monitored masters, with their replicas. */
-  readonly masters: readonly WatchedMaster[];
+  readonly masters: readonly SentinelMaster[];
   /** For ioredis: `new Redis(set.ioredisOptions)` connects to the master of `mymaster`. */
   readonly ioredisOptions: IoredisConnection & {
     readonly name: string;
@@ -903,3 +918,15 @@ export interface EmbeddedSentinels extends EmbeddedDeployment {
  * stopped and their files are deleted.
  */
 export declare function startSentinels(options?: SentinelsOptions): Promise<EmbeddedSentinels>;
+
+/** @deprecated Use `AddNodeOptions`. */
+export type AddedNode = AddNodeOptions;
+
+/** @deprecated Use `NodeHandle`. */
+export type BreakableNode = NodeHandle;
+
+/** @deprecated Use `SentinelMaster`. */
+export type WatchedMaster = SentinelMaster;
+
+/** @deprecated Use the signature itself. */
+export type AddedMethod<Signature> = Signature;

@@ -1,10 +1,10 @@
 // The options for ioredis and node-redis that each handle has.
 import type {
-  BreakableNode,
   ClientLogin,
   EmbeddedCluster,
   EmbeddedSentinels,
   IoredisConnection,
+  NodeHandle,
   NodeRedisConnection,
   TlsCredentials,
 } from "./api.ts";
@@ -35,9 +35,9 @@ const nodeRedisConnection = ({ tls, login }: ClientAccess): NodeRedisConnection 
 });
 
 export const nodeClientOptions = (
-  { host, port, url }: Pick<BreakableNode, "host" | "port" | "url">,
+  { host, port, url }: Pick<NodeHandle, "host" | "port" | "url">,
   access: ClientAccess,
-): Pick<BreakableNode, ClientOptionName> => ({
+): Pick<NodeHandle, ClientOptionName> => ({
   ioredisOptions: { host, port, ...ioredisConnection(access) },
   nodeRedisOptions: { url, ...nodeRedisConnection(access) },
 });
@@ -60,7 +60,7 @@ export const clusterClientOptions = (
 
 export function sentinelClientOptions(
   name: string,
-  nodes: readonly BreakableNode[],
+  nodes: readonly NodeHandle[],
   access: ClientAccess,
 ): Pick<EmbeddedSentinels, ClientOptionName> {
   const sentinels = nodes.map(({ host, port }) => ({ host, port }));

@@ -4,7 +4,7 @@
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault, RequestFaults } from "../server/execution/faults.ts";
-import type { BreakableNode, EmbeddedServer } from "./api.ts";
+import type { EmbeddedServer, NodeHandle } from "./api.ts";
 import { readAmount, readHookFlag, readNumber, readOptions, readString } from "./validation/arguments.ts";
 import { invalid, type Options, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, nodeClientOptions } from "./client-options.ts";
@@ -19,7 +19,7 @@ const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
 const PATTERN_OPTIONS = ["command", "key", "times"] as const;
 
-type Address = Pick<BreakableNode, "host" | "port" | "url" | "dir">;
+type Address = Pick<NodeHandle, "host" | "port" | "url" | "dir">;
 
 /**
  * Creates a handle from public state and methods.
@@ -62,10 +62,10 @@ export const addressOf = ({ publicHost, port, url, dir }: EmbeddedNode): Address
   dir,
 });
 
-export const clientOptionsOf = (node: EmbeddedNode): Pick<BreakableNode, ClientOptionName> =>
+export const clientOptionsOf = (node: EmbeddedNode): Pick<NodeHandle, ClientOptionName> =>
   nodeClientOptions(addressOf(node), node.clientAccess);
 
-export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address | ClientOptionName> {
+export function nodeMethods(node: EmbeddedNode): Omit<NodeHandle, keyof Address | ClientOptionName> {
   const faults = (): RequestFaults => node.running.layers.execution.faults;
   return {
     command: (...request) => runCommandOn(node, request),
@@ -103,5 +103,5 @@ function readPattern({ command, key, times = Infinity }: Options): Omit<RequestF
 export const createNodeHandle = <State extends Address>(
   node: EmbeddedNode,
   state: State,
-): State & BreakableNode =>
+): State & NodeHandle =>
   addClientOptions(createHandle(state, nodeMethods(node)), () => clientOptionsOf(node), false);

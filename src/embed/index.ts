@@ -13,6 +13,7 @@ import type { OpenedServer, OpenOptions } from "./api.ts";
 import { rethrowAsStartError } from "./start-errors.ts";
 
 export { StartError } from "../io/serving/start-error.ts";
+export { ReplyError } from "../resp/errors.ts";
 export type * from "./api.ts";
 export { startCluster, startSentinels, startServer } from "./start.ts";
 

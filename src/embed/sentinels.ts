@@ -10,7 +10,7 @@ import { healthOf, isInSync } from "../admin/health/health.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
 import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilSentinelsReady } from "../admin/sentinel-queries.ts";
-import type { BreakableNode, EmbeddedSentinels, SentinelsOptions, TlsAccess, WatchedMaster } from "./api.ts";
+import type { EmbeddedSentinels, NodeHandle, SentinelMaster, SentinelsOptions, TlsAccess } from "./api.ts";
 import { addClientOptions, sentinelClientOptions } from "./client-options.ts";
 import type { SentinelSet, WatchedShard } from "./deployment.ts";
 import { addressOf, createNodeHandle, createRootHandle } from "./handle.ts";
@@ -66,9 +66,9 @@ export async function launchSentinels(
   }
 }
 
-const createPlainHandle = (node: EmbeddedNode): BreakableNode => createNodeHandle(node, addressOf(node));
+const createPlainHandle = (node: EmbeddedNode): NodeHandle => createNodeHandle(node, addressOf(node));
 
-function createMasterHandle({ name, nodes }: WatchedShard): WatchedMaster {
+function createMasterHandle({ name, nodes }: WatchedShard): SentinelMaster {
   const [node, replicas] = [nodes[0]!, nodes.slice(1)];
   const state = {
     name,

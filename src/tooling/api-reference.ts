@@ -59,7 +59,8 @@ const membersOf = (code: string): Declaration[] =>
   parseDeclarations(code.slice(code.indexOf("{") + 1, -1).replaceAll(/^ {2}/gm, ""));
 
 /** Returns a sentence that links to a parent and names its members. */
-function renderParent(parent: string, all: readonly Declaration[]): string {
+function renderParent(type: string, all: readonly Declaration[]): string {
+  const parent = type.replace(/^AssumedPresent<(\w+)>$/, "$1");
   const declaration = all.find(({ code }) => code.startsWith(`interface ${parent} `));
   if (declaration === undefined) return `Extends \`${parent}\`.`;
   const names = membersOf(declaration.code).map(({ code }) => nameOf(code));
@@ -69,7 +70,7 @@ function renderParent(parent: string, all: readonly Declaration[]): string {
 function render({ doc, code }: Declaration, all: readonly Declaration[]): string {
   const [, kind, name] = /^(\w+) (\w+)/.exec(code)!;
   if (kind === "function" || kind === "type") return `### ${name}\n\n${codeBlock(code)}\n${doc}\n`;
-  const parents = /^\w+ \w+ extends ([\w, ]+) \{/.exec(code)?.[1]?.split(", ") ?? [];
+  const parents = /^\w+ \w+ extends ([\w<>, ]+) \{/.exec(code)?.[1]?.split(", ") ?? [];
   const intro = `### ${name}\n\n${[doc, ...parents.map((parent) => renderParent(parent, all))].join(" ")}\n`;
   return [intro, ...renderMembers(name!, membersOf(code))].join("\n");
 }

@@ -1,5 +1,5 @@
 // Stores a release's type declarations, and turns them into a program that compiles only if the current declarations
-// are compatible with them.
+// keep the promise: a program can still read, call and implement each exported type. A function may return a richer type.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { CHECKOUT, type Release, RELEASES } from "./subject.ts";
@@ -40,16 +40,28 @@ const HANDLES = new Set([
   "EmbeddedServer",
 ]);
 
+const isBefore = (release: Release, other: Release): boolean =>
+  RELEASES.indexOf(release) < RELEASES.indexOf(other);
+
+/**
+ * Returns the type of the values that a program reads. Since c039e5f9, the slots of a migration may be pinned databases.
+ * An earlier program can read `start` and `end` of each element, but cannot pass an element on as a SlotRange.
+ */
+function readType(release: Release, name: string): string {
+  if (name !== "SlotMove" || !isBefore(release, "c039e5f9")) return name;
+  const element = 'SlotMove["slots"][number]';
+  return `Omit<SlotMove, "slots"> & { slots: { start: ${element}["start"]; end: ${element}["end"] }[] }`;
+}
+
 /**
  * Returns the type that a program's own implementation of an interface must satisfy. The handles gained required
  * members until c039e5f9, and e0e89448 made their arrays mutable. Programs of those releases rely on both changes, so
  * neither can be undone. Add no exception: a new member of a released interface must be optional.
  */
 function implementedType(release: Release, name: string): string {
-  const isBefore = (other: Release): boolean => RELEASES.indexOf(release) < RELEASES.indexOf(other);
-  if (!HANDLES.has(name) || !isBefore("c039e5f9")) return name;
+  if (!HANDLES.has(name) || !isBefore(release, "c039e5f9")) return name;
   const known = `Pick<${name}, keyof Released_${name}>`;
-  return isBefore("e0e89448") ? `Omit<${known}, "ports" | "nodes" | "sentinels">` : known;
+  return isBefore(release, "e0e89448") ? `Omit<${known}, "ports" | "nodes" | "sentinels">` : known;
 }
 
 /** Returns the pairs of types that must be assignable for one declaration. */
@@ -65,9 +77,9 @@ function checksOf(release: Release, kind: string, current: string): [from: strin
     ];
   // TypeScript compares the parameters of methods in both directions, so they need a check of their own.
   const parametersOf = (type: string): string =>
-    `{ [Name in keyof ${released}]: ParametersOf<${type}[Name]> }`;
+    `{ [Name in keyof ${released}]: ParametersOf<Required<${type}>[Name]> }`;
   return [
-    [current, released], // a program reads a value
+    [readType(release, current), released], // a program reads a value
     [released, implementedType(release, current)], // it creates a value
     [`keyof ${released}`, `keyof ${current}`], // it names an optional member
     [parametersOf(released), parametersOf(current)], // it calls a method

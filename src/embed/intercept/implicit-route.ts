@@ -9,7 +9,6 @@ import { untilNextTask } from "../../io/time/tasks.ts";
 import type { Dialer } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
 import type { EmbeddedServer } from "../api.ts";
-import type { Clock } from "../nodes/clock.ts";
 import { DEFAULT_PORT, IMPLICIT_HOST } from "../validation/redis-url.ts";
 import { Addresses } from "./addresses.ts";
 import { loadLibrary } from "./library.ts";
@@ -107,7 +106,7 @@ export class ImplicitRoute implements Route {
       users,
       onCrash: printCrash,
     });
-    await this.clock.onServerStarted(server.clock as Clock);
+    await this.clock.onServerStarted(server.clock);
     return Object.assign(server, { clock: this.clock.methods });
   }
 

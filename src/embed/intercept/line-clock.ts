@@ -1,6 +1,6 @@
 // The clock of `slotmesh/intercept`. It works before the server has started, and applies the `clock` setting.
 import { wallMs } from "../../io/time/real-time.ts";
-import type { Clock } from "../nodes/clock.ts";
+import type { EmbeddedClock } from "../api.ts";
 import type { Settings } from "./settings.ts";
 
 interface LazyServer {
@@ -17,14 +17,14 @@ const readDate = (): number => (Object.getOwnPropertyDescriptor(Date, "now")?.ge
 
 export class LineClock {
   /** The library's clock. Undefined until the server has started. */
-  #inner: Clock | undefined;
+  #inner: EmbeddedClock | undefined;
   /** The frozen time that `now` has returned before the start. */
   #frozenAtMs: number | undefined;
 
   constructor(private readonly server: LazyServer) {}
 
   /** The methods need no receiver, so that they can be a runner's hooks. */
-  readonly methods: Clock = {
+  readonly methods: Required<EmbeddedClock> = {
     advance: (ms) => this.#use((clock) => clock.advance(ms)),
     freeze: () => this.#use((clock) => clock.freeze()),
     follow: (now = readDate) => this.#use((clock) => clock.follow(now)),
@@ -42,13 +42,13 @@ export class LineClock {
     },
   };
 
-  async onServerStarted(clock: Clock): Promise<void> {
+  async onServerStarted(clock: EmbeddedClock): Promise<void> {
     this.#inner = clock;
     await this.#applySetting();
   }
 
   /** Calls `change` synchronously if the server has started. */
-  async #use(change: (clock: Clock) => Promise<void>): Promise<void> {
+  async #use(change: (clock: EmbeddedClock) => Promise<void>): Promise<void> {
     if (this.#inner === undefined) await this.server.start();
     await change(this.#inner!);
   }

@@ -24,13 +24,7 @@ const MAX_FOLLOWED_MS = 2 ** 46 - 1;
 const advances = new Set<Promise<void>>();
 const switches = new Set<Promise<void>>();
 
-/** `EmbeddedClock`, with the exact types of its added methods. */
-export interface Clock extends EmbeddedClock {
-  freeze(): Promise<void>;
-  follow(now?: () => number): Promise<void>;
-}
-
-export const clock: Clock = {
+export const clock: Required<EmbeddedClock> = {
   now: () => Math.floor(keyTimeMs()),
   async advance(ms) {
     const amountMs = readAmount("ms", ms);

@@ -47,7 +47,7 @@ export function withGuardedClock<Fixture extends Handle>(handle: Fixture): Fixtu
     ...handle.clock,
     advance: (ms) => guard("advance", () => handle.clock.advance(ms)),
     freeze: () => guard("freeze", () => handle.clock.freeze()),
-    follow: (now?: () => number) => guard("follow", () => handle.clock.follow(now)),
+    follow: (now) => guard("follow", () => handle.clock.follow(now)),
   };
   const fixture: Fixture = extend(handle, { clock });
   return fixture;

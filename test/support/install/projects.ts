@@ -229,7 +229,7 @@ const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeReso
 `;
 
 const TYPES = `
-import { openServer, startCluster, startServer, StartError } from "slotmesh";
+import { openServer, ReplyError, startCluster, startServer, StartError } from "slotmesh";
 import type { ClusterOptions, CommandReply, DirectiveName, Directives, DirectiveValue } from "slotmesh";
 import type { EmbeddedCluster, EmbeddedServer, OpenedServer, OpenOptions } from "slotmesh";
 import { server as intercepting } from "slotmesh/intercept";
@@ -268,6 +268,13 @@ export const guessed: Promise<number> = intercepting.command("INCR", "visits");
 export const ping = (handle: EmbeddedServer | EmbeddedCluster): Promise<CommandReply> => handle.command("PING");
 export const replyOf = (result: ReturnType<EmbeddedServer["command"]>): Promise<CommandReply> => result;
 export const mocked = (real: EmbeddedServer): EmbeddedServer => ({ ...real, command: async (name) => name.trim() });
+export const replyError = (error: unknown): ReplyError | undefined => (error instanceof ReplyError ? error : undefined);
+
+export const frozen: Promise<void> = intercepting.clock.freeze();
+export const ownClock: EmbeddedServer["clock"] = { advance: async () => {}, reset: async () => {}, now: () => 0 };
+export const firstSlot = (move: Parameters<EmbeddedCluster["reshard"]>[0]): number => move.slots[0].start;
+// @ts-expect-error the method has no parameter
+void intercepting.clock.freeze("yesterday");
 `;
 
 const FIXTURE_TYPES = `
