@@ -74,6 +74,8 @@ export async function buildEntries(outdir: string): Promise<void> {
       ...options,
     });
   await build("vitest", { naming: "vitest.js", plugins: [withSharedLibrary] });
+  // Vitest exists only as an ES module, so this file needs a runtime that can `require` one.
+  writeFileSync(`${outdir}/vitest.cjs`, 'module.exports = require("./vitest.js");\n');
   for (const [format, naming] of [
     ["esm", "intercept.js"],
     ["cjs", "intercept.cjs"],
@@ -90,8 +92,8 @@ export async function buildEntries(outdir: string): Promise<void> {
 }
 
 /**
- * Each api.ts has only declarations, so it serves as a declaration file. Vitest cannot be loaded with `require`. But it
- * runs the tests of a CommonJS project as ES modules, and TypeScript looks for CommonJS declarations there.
+ * Each api.ts has only declarations, so it serves as a declaration file. Vitest runs the tests of a CommonJS project
+ * as ES modules, but TypeScript looks for CommonJS declarations there.
  */
 function writeDeclarations(outdir: string): void {
   const names = [...spellings(), ...OTHER_LINES].toSorted().map((name) => `\n  | "${name}"`);
