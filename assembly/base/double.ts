@@ -48,7 +48,7 @@ const MAX_EXPONENT: i32 = 1 << 28;
 /** An exponent in the text stops growing here. No text has enough digits to compensate for it. */
 const MAX_WRITTEN_EXPONENT: i64 = 0x10000000000;
 
-/** Result of the last parse. */
+/** Set when `parseDouble` or `parseBound` returns true. Valid until the next float is parsed. */
 export let parsedDouble: f64 = 0;
 /** True if the last number overflowed to infinity or underflowed to zero. */
 let isOutOfRange: bool = false;

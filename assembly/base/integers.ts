@@ -7,11 +7,11 @@ const TENS: usize = memory.data<u64>([
   1000000000000000000, 10000000000000000000,
 ]);
 
-/** Result of the last successful `parse`. */
-export let parsed: i64 = 0;
+/** Set when `parse` returns true. Valid until the next `parse`, which many functions call, so copy it at once. */
+export let parsedInteger: i64 = 0;
 
 /**
- * Parses a signed 64-bit integer into `parsed`. Returns false unless the form is canonical: no plus sign, no
+ * Parses a signed 64-bit integer into `parsedInteger`. Returns false unless the form is canonical: no plus sign, no
  * leading zeros, no "-0".
  */
 export function parse(ptr: usize, length: u32): bool {
@@ -25,7 +25,7 @@ export function parse(ptr: usize, length: u32): bool {
   }
   const first = <u32>load<u8>(at) - 48;
   if (first == 0) {
-    parsed = 0;
+    parsedInteger = 0;
     return length == 1;
   }
   if (first > 9) return false;
@@ -38,10 +38,10 @@ export function parse(ptr: usize, length: u32): bool {
   }
   if (negative) {
     if (value > 0x8000000000000000) return false;
-    parsed = 0 - value;
+    parsedInteger = 0 - value;
   } else {
     if (value > 0x7fffffffffffffff) return false;
-    parsed = value;
+    parsedInteger = value;
   }
   return true;
 }

@@ -2,7 +2,7 @@
 // computed from 32-bit halves.
 const HALF: u64 = 0xffffffff;
 
-/** Upper 64 bits of the last product. */
+/** The upper 64 bits of the product. Set by `multiply`, and valid until its next call. */
 export let productHigh: u64 = 0;
 
 /** Returns the lower 64 bits of a * b and stores the upper 64 bits in `productHigh`. */

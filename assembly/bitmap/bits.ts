@@ -13,7 +13,7 @@ import { DIGITS, createZeros, extendString } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { NewAddress } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
@@ -30,7 +30,7 @@ export function parseBitOffset(index: u32, unit: u32): i64 {
   const length = Args.length(index);
   const hasHashPrefix = unit != 0 && length != 0 && load<u8>(ptr) == 0x23;
   if (!parse(ptr + usize(hasHashPrefix), length - u32(hasHashPrefix))) return INVALID_OFFSET;
-  const bitOffset = hasHashPrefix ? parsed * <i64>unit : parsed;
+  const bitOffset = hasHashPrefix ? parsedInteger * <i64>unit : parsedInteger;
   return <u64>bitOffset < (<u64>load<u32>(STATE_STRING_MAX)) << 3 ? bitOffset : INVALID_OFFSET;
 }
 
@@ -53,8 +53,8 @@ export function getbit(): i32 {
 export function setbit(): i32 {
   const bitOffset = parseBitOffset(2, 0);
   if (bitOffset == INVALID_OFFSET) return REFUSED_BIT_OFFSET;
-  if (!parse(Args.ptr(3), Args.length(3)) || <u64>parsed > 1) return REFUSED_BIT_VALUE;
-  const bit = <u32>parsed;
+  if (!parse(Args.ptr(3), Args.length(3)) || <u64>parsedInteger > 1) return REFUSED_BIT_VALUE;
+  const bit = <u32>parsedInteger;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;

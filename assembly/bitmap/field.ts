@@ -20,7 +20,7 @@ import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { INVALID_OFFSET, parseBitOffset, growToByte } from "./bits";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
 const GET: u32 = 0;
@@ -95,7 +95,7 @@ function readOperation(at: u32): i32 {
   bitOffset = found;
   if (operation == GET) return 0;
   if (!parse(Args.ptr(at + 3), Args.length(at + 3))) return REFUSED_NOT_INTEGER;
-  amount = parsed;
+  amount = parsedInteger;
   return 0;
 }
 
@@ -109,8 +109,8 @@ function readType(index: u32): bool {
   if (length == 0 || !parse(ptr + 1, length - 1)) return false;
   const sign = <u32>load<u8>(ptr);
   isSigned = sign == 0x69;
-  width = <u32>parsed;
-  return (isSigned || sign == 0x75) && parsed > 0 && parsed <= (isSigned ? 64 : 63);
+  width = <u32>parsedInteger;
+  return (isSigned || sign == 0x75) && parsedInteger > 0 && parsedInteger <= (isSigned ? 64 : 63);
 }
 
 function readFields(replies: u32): i32 {

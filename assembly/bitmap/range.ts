@@ -12,7 +12,7 @@ import { isCompat8 } from "../wire/compat";
 import { DIGITS } from "../keyspace/stringvalue";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
 /** The selected range as inclusive bit offsets. The range is empty if `last < first`. */
@@ -46,8 +46,8 @@ export function bitcount(): i32 {
 /** BITPOS key bit [start [end [BYTE | BIT]]] */
 export function bitpos(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  if (<u64>parsed > 1) return REFUSED_BITPOS_VALUE;
-  const bit = <u32>parsed;
+  if (<u64>parsedInteger > 1) return REFUSED_BITPOS_VALUE;
+  const bit = <u32>parsedInteger;
   const refused = readPositionRange();
   if (refused < 0 && isCompat8()) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
@@ -103,14 +103,14 @@ function resetRange(): void {
 function readStart(index: u32): bool {
   if (index >= Args.count()) return true;
   if (!parse(Args.ptr(index), Args.length(index))) return false;
-  startIndex = parsed;
+  startIndex = parsedInteger;
   return true;
 }
 
 function readEnd(index: u32): bool {
   if (index >= Args.count()) return true;
   if (!parse(Args.ptr(index), Args.length(index))) return false;
-  endIndex = parsed;
+  endIndex = parsedInteger;
   return true;
 }
 

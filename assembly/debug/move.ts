@@ -1,4 +1,7 @@
 // Lets tests move every block that defragmentation and compaction could move, however full the pages are.
+//
+// Defragmentation empties the slabs (pages of equal blocks) that are in quarantine: the allocator does not use them,
+// and a pass over the keyspace moves their blocks elsewhere (heap/quarantine.ts). Normally, only sparse slabs qualify.
 import { CLASS_SIZE } from "../heap/classes";
 import { USED } from "../heap/heap";
 import { CLASS, Page } from "../heap/pages";
@@ -15,7 +18,7 @@ export function beginFullDefrag(): void {
   beginDefrag();
 }
 
-/** Returns the size of the blocks that the pass has not moved. */
+/** Returns the size of the blocks that are still in quarantined slabs, because the pass has not moved them. */
 export function quarantinedBytes(): u32 {
   let bytes: u32 = 0;
   for (let page = nextQuarantined(0); page != 0; page = nextQuarantined(page + Page.span(page))) {

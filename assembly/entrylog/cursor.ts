@@ -211,7 +211,7 @@ function readHead(at: usize): void {
 
 // --- Fields and values of the current entry ----------------------------------------------------------------
 
-/** Addresses of the listpack elements of the current field and its value. */
+/** Addresses of the listpack elements of a field and its value. Set by `nextField`, and valid until its next call. */
 export let fieldAt: usize = 0;
 export let valueAt: usize = 0;
 let nextName: usize = 0;

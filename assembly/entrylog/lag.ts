@@ -47,25 +47,25 @@ export function estimateRead(stream: usize, ms: u64, seq: u64): i64 {
 }
 
 /** The number of entries that a group has not read yet. Valid only after `computeLag` has returned true. */
-export let lag: i64 = 0;
+export let computedLag: i64 = 0;
 
 export function computeLag(stream: usize, group: usize): bool {
   const added = <i64>Stream.added(stream);
-  lag = 0;
+  computedLag = 0;
   if (added == 0) return true;
   const ms = Group.lastMs(group);
   const seq = Group.lastSeq(group);
   if (isCompat8()) {
-    lag = Stream.length(stream);
+    computedLag = Stream.length(stream);
     const hasNoGap = isBeforeFirst(stream, Stream.deletedMs(stream), Stream.deletedSeq(stream));
-    if (lag == 0 || (hasNoGap && isBeforeFirst(stream, ms, seq))) return true;
+    if (computedLag == 0 || (hasNoGap && isBeforeFirst(stream, ms, seq))) return true;
   }
   let read = Group.read(group);
   if (read == UNKNOWN || hasGapFrom(stream, ms, seq)) {
     read = estimateRead(stream, ms, seq);
     if (read == UNKNOWN) return false;
   }
-  lag = added - read;
+  computedLag = added - read;
   return true;
 }
 

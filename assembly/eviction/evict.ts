@@ -7,7 +7,7 @@ import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
 import { record as recordEvent } from "../keyspace/events";
 import { Candidate, clearCandidates, takeCandidate } from "./pool";
-import { candidatesIn, evictionRule, isVolatile, samples, scoreOf } from "./rule";
+import { candidatesIn, evictionRule, isVolatile, evictionSamples, scoreOf } from "./rule";
 import { sampleKeys } from "./sample";
 import { shrink } from "../table/growth";
 import { hashOf } from "../base/siphash";
@@ -70,7 +70,7 @@ function evictBest(): bool {
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
     if (candidatesIn(index) == 0) continue;
     hasCandidates = true;
-    sampleKeys(index, samples);
+    sampleKeys(index, evictionSamples);
   }
   return hasCandidates && evictFromPool();
 }

@@ -10,7 +10,7 @@ export let evictionRule: u32 = EVICT_NONE;
 /** True if only keys with an expiry may be evicted (the volatile-* policies). */
 export let isVolatile: bool = false;
 /** Number of keys sampled per database for each eviction (maxmemory-samples). */
-export let samples: u32 = 5;
+export let evictionSamples: u32 = 5;
 /** Bit n is set if no key of database n may be evicted (maxmemory-exempt-databases). */
 let exemptDatabases: u32 = 0;
 
@@ -21,7 +21,7 @@ let exemptDatabases: u32 = 0;
 export function setEviction(which: u32, onlyVolatile: bool, count: u32, exempt: u32): void {
   evictionRule = which;
   isVolatile = onlyVolatile;
-  samples = count;
+  evictionSamples = count;
   exemptDatabases = exempt;
   clearCandidates();
 }

@@ -11,7 +11,7 @@
 // A string that is a canonical decimal integer is stored as an integer, so reading an element yields either a
 // string or a number.
 import { equal, Bytes } from "../base/bytes";
-import { parse, parsed, render, width } from "../base/integers";
+import { parse, parsedInteger, render, width } from "../base/integers";
 
 const FORM_12: u32 = 0xe0;
 const FORM_32: u32 = 0xf0;
@@ -24,7 +24,7 @@ export const ELEMENT_OVERHEAD: u32 = 10;
 
 const DIGITS: usize = memory.data(24);
 
-/** Results of `readElement` and `readText`. */
+/** Set by `readElement` and `readText`. Valid until the next call of either, or until the listpack changes. */
 export let elementPtr: usize = 0;
 export let elementLength: u32 = 0;
 export let elementInteger: i64 = 0;
@@ -75,7 +75,7 @@ function integerBody(value: i64): u32 {
 
 /** Returns the encoded size of an element with the given contents. */
 export function elementSize(ptr: usize, length: u32): u32 {
-  if (parse(ptr, length)) return integerBody(parsed) + 1;
+  if (parse(ptr, length)) return integerBody(parsedInteger) + 1;
   const body = length + (length < 64 ? 1 : length < 4096 ? 2 : 5);
   return body + backlenBytes(body);
 }
@@ -89,7 +89,7 @@ export function integerSize(value: i64): u32 {
  * Writes an element at `at` and returns the address after it. The source must not overlap the destination.
  */
 export function writeElement(at: usize, ptr: usize, length: u32): usize {
-  if (parse(ptr, length)) return writeInteger(at, parsed);
+  if (parse(ptr, length)) return writeInteger(at, parsedInteger);
   let data = at + 1;
   if (length < 64) {
     store<u8>(at, <u8>(0x80 | length));
@@ -196,7 +196,7 @@ export function textLength(at: usize): u32 {
 /** Sets the search value for later `elementIs` calls, so that it is parsed as an integer only once. */
 export function setSearchText(ptr: usize, length: u32): void {
   searchIsInteger = parse(ptr, length);
-  searchInteger = parsed;
+  searchInteger = parsedInteger;
 }
 
 /**

@@ -11,9 +11,9 @@ export const MAX_LATITUDE: f64 = 85.05112878;
 const LATITUDE_BITS: u64 = 0x5555555555555555;
 const LONGITUDE_BITS: u64 = 0xaaaaaaaaaaaaaaaa;
 
-/** The coordinates that `decodeScore` decoded last, in degrees. */
-export let longitude: f64 = 0;
-export let latitude: f64 = 0;
+/** In degrees. Set by `decodeScore`, and valid until its next call. */
+export let decodedLongitude: f64 = 0;
+export let decodedLatitude: f64 = 0;
 
 /** Returns true if longitude `x` and latitude `y` are within the supported range. */
 export function isOnMap(x: f64, y: f64): bool {
@@ -40,11 +40,11 @@ export function cellOfScore(score: f64): u64 {
   return score > 0 && score < 18446744073709551616.0 ? <u64>score : score > 0 ? 0 : 1 << 63;
 }
 
-/** Sets `longitude` and `latitude` to the centre of the cell that a score encodes. */
+/** Sets `decodedLongitude` and `decodedLatitude` to the centre of the cell that a score encodes. */
 export function decodeScore(score: f64): void {
   Area.read(cellOfScore(score), MAX_STEP);
-  longitude = max(-MAX_LONGITUDE, min(MAX_LONGITUDE, (Area.west + Area.east) / 2));
-  latitude = max(-MAX_LATITUDE, min(MAX_LATITUDE, (Area.south + Area.north) / 2));
+  decodedLongitude = max(-MAX_LONGITUDE, min(MAX_LONGITUDE, (Area.west + Area.east) / 2));
+  decodedLatitude = max(-MAX_LATITUDE, min(MAX_LATITUDE, (Area.south + Area.north) / 2));
 }
 
 /** Bounding box, in degrees, of the cell last passed to `read`. */

@@ -1,6 +1,7 @@
 // GEOADD, GEODIST, GEOHASH and GEOPOS. A geospatial index is a sorted set whose scores are geohashes
 // (cells.ts).
 import {
+  REFUSED_GEO_UNIT,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
   REFUSED_WRONG_TYPE,
@@ -16,10 +17,10 @@ import { RECORD_HEAD, Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
 import { Zset, findScore, foundScore } from "../zset/zset";
 import { zadd } from "../zset/zsets";
-import { MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, latitude, longitude } from "./cells";
+import { MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, decodedLatitude, decodedLongitude } from "./cells";
 import { distance } from "./distance";
 import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
-import { parsedLatitude, parsedLongitude, readCoordinates, readUnit, unit } from "./request";
+import { parsedLatitude, parsedLongitude, readCoordinates, readUnit } from "./request";
 
 const SCORE_ROOM: u32 = 20;
 
@@ -89,9 +90,8 @@ function addPairs(argv: usize, count: u32): i32 {
 /** GEODIST key member1 member2 [M | KM | FT | MI] */
 export function geodist(): i32 {
   if (Args.count() > 5) return REFUSED_SYNTAX;
-  const refused = Args.count() == 5 ? readUnit(4) : 0;
-  if (refused < 0) return refused;
-  const metres = Args.count() == 5 ? unit : 1;
+  const metres: f64 = Args.count() == 5 ? readUnit(4) : 1;
+  if (metres == 0) return REFUSED_GEO_UNIT;
   if (!Reply.reserve(GEO_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
@@ -99,10 +99,10 @@ export function geodist(): i32 {
     replyNull();
     return 0;
   }
-  const fromLongitude = longitude;
-  const fromLatitude = latitude;
+  const fromLongitude = decodedLongitude;
+  const fromLatitude = decodedLatitude;
   if (findPosition(zset, 3))
-    replyDistance(distance(fromLongitude, fromLatitude, longitude, latitude) / metres);
+    replyDistance(distance(fromLongitude, fromLatitude, decodedLongitude, decodedLatitude) / metres);
   else replyNull();
   return 0;
 }
@@ -120,8 +120,8 @@ export function geopos(): i32 {
       continue;
     }
     replyArray(2);
-    replyCoordinate(longitude);
-    replyCoordinate(latitude);
+    replyCoordinate(decodedLongitude);
+    replyCoordinate(decodedLatitude);
   }
   return 0;
 }
@@ -145,7 +145,7 @@ export function geohash(): i32 {
     }
     // Standard geohashes span latitudes up to ±90, so re-encode the point. The 52 bits fill ten characters;
     // the eleventh is always "0".
-    const cell = cellOf(longitude, latitude, MAX_STEP, 90);
+    const cell = cellOf(decodedLongitude, decodedLatitude, MAX_STEP, 90);
     for (let n: u32 = 0; n < HASH_LETTERS; n++) {
       const letter = n == HASH_LETTERS - 1 ? 0 : (<u32>(cell >> (47 - n * 5))) & 31;
       store<u8>(HASH + n, load<u8>(changetype<usize>(LETTERS) + (letter << 1)));
@@ -156,8 +156,8 @@ export function geohash(): i32 {
 }
 
 /**
- * Sets `longitude` and `latitude` to the position of the member named by argument `index`. Returns false if
- * the member does not exist.
+ * Sets `decodedLongitude` and `decodedLatitude` to the position of the member named by argument `index`.
+ * Returns false if the member does not exist.
  */
 function findPosition(zset: usize, index: u32): bool {
   Zset.open(zset);

@@ -16,14 +16,12 @@ import {
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { parseDouble, parsedDouble } from "../base/double";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { findScore, foundScore } from "../zset/zset";
-import { decodeScore, isOnMap, latitude, longitude } from "./cells";
+import { decodeScore, isOnMap, decodedLatitude, decodedLongitude } from "./cells";
 import { Polygon } from "./polygon";
 import { BOX, CIRCLE, POLYGON, Shape } from "./shape";
 
-/** The unit that `readUnit` parsed last, in metres. */
-export let unit: f64 = 1;
 /** The coordinates that `readCoordinates` parsed last. */
 export let parsedLongitude: f64 = 0;
 export let parsedLatitude: f64 = 0;
@@ -41,13 +39,12 @@ export function readCoordinates(index: u32): i32 {
   return isOnMap(parsedLongitude, parsedLatitude) ? 0 : REFUSED_GEO_COORDINATES_AT - <i32>index;
 }
 
-export function readUnit(index: u32): i32 {
-  if (isWord(index, "M")) unit = 1;
-  else if (isWord(index, "KM")) unit = 1000;
-  else if (isWord(index, "FT")) unit = 0.3048;
-  else if (isWord(index, "MI")) unit = 1609.34;
-  else return REFUSED_GEO_UNIT;
-  return 0;
+/** Returns the length of a unit in metres, or 0 if the argument is not a unit. */
+export function readUnit(index: u32): f64 {
+  if (isWord(index, "M")) return 1;
+  if (isWord(index, "KM")) return 1000;
+  if (isWord(index, "FT")) return 0.3048;
+  return isWord(index, "MI") ? 1609.34 : 0;
 }
 
 /** Parses a longitude and a latitude, and makes them the centre of the search. */
@@ -65,8 +62,8 @@ export function readCentre(index: u32): i32 {
 export function readCentreMember(index: u32): i32 {
   if (!findScore(Args.ptr(index), Args.length(index))) return REFUSED_GEO_MEMBER;
   decodeScore(foundScore);
-  Shape.longitude = longitude;
-  Shape.latitude = latitude;
+  Shape.longitude = decodedLongitude;
+  Shape.latitude = decodedLatitude;
   return 0;
 }
 
@@ -92,10 +89,11 @@ export function readBox(index: u32): i32 {
 
 /** Parses a vertex count and the vertices. The caller must release `Polygon`, also after a refusal. */
 export function readPolygon(index: u32): i32 {
-  if (!parse(Args.ptr(index), Args.length(index)) || parsed != <i64>(<i32>parsed))
+  if (!parse(Args.ptr(index), Args.length(index)) || parsedInteger != <i64>(<i32>parsedInteger))
     return REFUSED_GEO_VERTEX_COUNT;
-  if (parsed < 3 || parsed > <i64>((Args.count() - index - 1) / 2)) return REFUSED_GEO_VERTICES_MISSING;
-  const count = <u32>parsed;
+  if (parsedInteger < 3 || parsedInteger > <i64>((Args.count() - index - 1) / 2))
+    return REFUSED_GEO_VERTICES_MISSING;
+  const count = <u32>parsedInteger;
   if (!Polygon.allocate(count)) return REFUSED_OUT_OF_MEMORY;
   for (let i: u32 = 0; i < count; i++) {
     const refused = readCoordinates(index + 1 + i * 2);
@@ -110,7 +108,6 @@ export function readPolygon(index: u32): i32 {
 }
 
 function readShapeUnit(index: u32): i32 {
-  const refused = readUnit(index);
-  Shape.unit = unit;
-  return refused;
+  Shape.unit = readUnit(index);
+  return Shape.unit == 0 ? REFUSED_GEO_UNIT : 0;
 }

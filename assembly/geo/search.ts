@@ -25,7 +25,7 @@ import { Notation } from "../base/double";
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { lookupRead } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger } from "../wire/reply";
 import {
   Zset,
@@ -37,7 +37,7 @@ import {
   readCell,
   seekCell,
 } from "../zset/zset";
-import { MAX_STEP, cellOfScore, decodeScore, latitude, longitude } from "./cells";
+import { MAX_STEP, cellOfScore, decodeScore, decodedLatitude, decodedLongitude } from "./cells";
 import { Points, addPoint, sortPoints } from "./points";
 import { Polygon } from "./polygon";
 import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
@@ -173,8 +173,8 @@ function readOptions(zset: usize, from: u32, flags: u32): i32 {
     else if (isWord(i, "COUNT") && i + 1 < count) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      if (parsed <= 0) return REFUSED_GEO_COUNT;
-      limit = parsed;
+      if (parsedInteger <= 0) return REFUSED_GEO_COUNT;
+      limit = parsedInteger;
     } else if (!isSearch) {
       isDistanceStored = isWord(i, "STOREDIST");
       if (!isStore || i + 1 >= count || !(isDistanceStored || isWord(i, "STORE"))) return REFUSED_SYNTAX;
@@ -311,8 +311,8 @@ function replyPoints(count: u32): i32 {
     if (!withCoordinates) continue;
     decodeScore(Points.score(i));
     replyArray(2);
-    replyCoordinate(longitude);
-    replyCoordinate(latitude);
+    replyCoordinate(decodedLongitude);
+    replyCoordinate(decodedLatitude);
   }
   return 0;
 }

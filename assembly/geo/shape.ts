@@ -7,8 +7,8 @@ import {
   MAX_LONGITUDE,
   cellOf,
   decodeScore,
-  latitude,
-  longitude,
+  decodedLatitude,
+  decodedLongitude,
   neighbour,
 } from "./cells";
 import { EARTH_RADIUS_M, degrees, distance, meridianDistance, radians } from "./distance";
@@ -57,14 +57,19 @@ let isEastUseless: bool = false;
  */
 export function distanceWithin(score: f64): f64 {
   decodeScore(score);
-  if (Shape.kind == POLYGON) return testPoint(longitude, latitude) ? distanceTo(longitude, latitude) : -1;
+  if (Shape.kind == POLYGON)
+    return testPoint(decodedLongitude, decodedLatitude) ? distanceTo(decodedLongitude, decodedLatitude) : -1;
   if (Shape.kind == CIRCLE) {
-    const metres = distanceTo(longitude, latitude);
+    const metres = distanceTo(decodedLongitude, decodedLatitude);
     return metres > Shape.radius * Shape.unit ? -1 : metres;
   }
-  if (meridianDistance(latitude, Shape.latitude) > (Shape.height * Shape.unit) / 2) return -1;
-  if (distance(longitude, latitude, Shape.longitude, latitude) > (Shape.width * Shape.unit) / 2) return -1;
-  return distanceTo(longitude, latitude);
+  if (meridianDistance(decodedLatitude, Shape.latitude) > (Shape.height * Shape.unit) / 2) return -1;
+  if (
+    distance(decodedLongitude, decodedLatitude, Shape.longitude, decodedLatitude) >
+    (Shape.width * Shape.unit) / 2
+  )
+    return -1;
+  return distanceTo(decodedLongitude, decodedLatitude);
 }
 
 function distanceTo(x: f64, y: f64): f64 {

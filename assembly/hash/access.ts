@@ -4,7 +4,7 @@ import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, STATE_RESULT_LENGTH, STATE_R
 import { slotOf } from "../base/crc16";
 import { lookup, lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";
-import { findField, isHash, readValue, textLength, textPtr, fieldTime } from "./value";
+import { findField, isHash, readValue, lastReadLength, lastReadPtr, fieldTime } from "./value";
 import { KEEP_TIME, NEVER } from "../base/fieldtime";
 import { LazyExpiry } from "./expired";
 import { Live } from "./live";
@@ -22,8 +22,8 @@ export function fieldOf(key: usize, length: u32, field: usize, fieldLength: u32)
   const position = Live.find(entry, field, fieldLength);
   if (position == 0) return 0;
   readValue(entry, position);
-  store<u32>(STATE_RESULT_PTR, <u32>textPtr);
-  store<u32>(STATE_RESULT_LENGTH, textLength);
+  store<u32>(STATE_RESULT_PTR, <u32>lastReadPtr);
+  store<u32>(STATE_RESULT_LENGTH, lastReadLength);
   return 1;
 }
 

@@ -13,8 +13,8 @@ import {
 import { Args } from "../wire/args";
 import { lookupPeek, lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";
-import { findField, isHash, readValue, textLength, textPtr } from "./value";
-import { parse, parsed, render } from "../base/integers";
+import { findField, isHash, readValue, lastReadLength, lastReadPtr } from "./value";
+import { parse, parsedInteger, render } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger } from "../wire/reply";
 import { KEEP_TIME } from "../base/fieldtime";
 import { addDecimals, SUM } from "../base/longdouble";
@@ -30,7 +30,7 @@ const DIGITS: usize = memory.data(24);
 export function hincrby(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
-  const by = parsed;
+  const by = parsedInteger;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   const entry = LazyExpiry.beforeWrite(found, Args.ptr(2), Args.length(2));
   let value: i64 = 0;
@@ -39,8 +39,8 @@ export function hincrby(): i32 {
     const position = findField(entry, Args.ptr(2), Args.length(2));
     if (position != 0) {
       readValue(entry, position);
-      if (!parse(textPtr, textLength)) return REFUSED_FIELD_NOT_INTEGER;
-      value = parsed;
+      if (!parse(lastReadPtr, lastReadLength)) return REFUSED_FIELD_NOT_INTEGER;
+      value = parsedInteger;
     }
   }
   const sum = value + by;
@@ -61,7 +61,7 @@ export function hincrbyfloat(): i32 {
   if (old != 0 && (!isHash(old) || TimedHash.is(old))) return LEFT_TO_HANDLER;
   const position: usize = old == 0 ? 0 : findField(old, Args.ptr(2), Args.length(2));
   if (position != 0) readValue(old, position);
-  const length = addDecimals(position == 0 ? 0 : textPtr, textLength, Args.ptr(3), Args.length(3));
+  const length = addDecimals(position == 0 ? 0 : lastReadPtr, lastReadLength, Args.ptr(3), Args.length(3));
   if (length == 0) return LEFT_TO_HANDLER;
   const refused = prepareRewrite(Args.length(2));
   if (refused < 0) return refused;

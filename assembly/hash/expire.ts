@@ -39,8 +39,8 @@ import {
   readValue,
   removeField,
   setFieldTime,
-  textLength,
-  textPtr,
+  lastReadLength,
+  lastReadPtr,
 } from "./value";
 
 /** Replies for one field. */
@@ -136,7 +136,7 @@ function valueBytes(): u64 {
     const position = findArgument(i);
     if (position == 0) continue;
     readValue(hash, position);
-    bytes += textLength;
+    bytes += lastReadLength;
   }
   return bytes;
 }
@@ -160,7 +160,7 @@ function changeFields(repliesValues: bool, deletes: bool): i32 {
 function replyValue(position: usize): void {
   if (position == 0) return replyNull();
   readValue(hash, position);
-  replyBulk(textPtr, textLength);
+  replyBulk(lastReadPtr, lastReadLength);
 }
 
 /** As in Redis, HEXPIRE can extend an expired field that has not been deleted yet, but HPERSIST cannot. */

@@ -26,8 +26,8 @@ import {
   isListpack,
   readField,
   removeField,
-  textLength,
-  textPtr,
+  lastReadLength,
+  lastReadPtr,
   shrinkHash,
 } from "./value";
 
@@ -58,7 +58,7 @@ function canDeleteOnRead(entry: usize): bool {
 /** Deletes the field that `findField` has just found. */
 function expire(entry: usize, position: usize): void {
   readField(entry, position);
-  record(EVENT_FIELD_EXPIRED, textPtr, textLength);
+  record(EVENT_FIELD_EXPIRED, lastReadPtr, lastReadLength);
   removeField(entry, position);
   deleted++;
 }

@@ -19,11 +19,11 @@ import {
   isListpack,
   readField,
   readValue,
-  textLength,
-  textPtr,
+  lastReadLength,
+  lastReadPtr,
   fieldWidth,
 } from "./value";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { seekElement, skipElements } from "../formats/listpack";
 import { drawMember } from "../table/members";
 import { MemberIterator } from "../table/memberiterator";
@@ -94,7 +94,7 @@ function replyOne(): i32 {
 
 function replySeveral(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const count = parsed;
+  const count = parsedInteger;
   if (count == i64.MIN_VALUE) return REFUSED_COUNT_RANGE;
   withValues = Args.count() > 3;
   if (Args.count() > 4 || (withValues && !isWord(3, "WITHVALUES"))) return REFUSED_SYNTAX;
@@ -120,13 +120,13 @@ function replyHead(count: u32): bool {
 
 function replyField(entry: usize, position: usize): bool {
   readField(entry, position);
-  if (!Reply.reserve(textLength + 2 * MAX_LINE_BYTES)) return false;
+  if (!Reply.reserve(lastReadLength + 2 * MAX_LINE_BYTES)) return false;
   if (withValues && load<u32>(STATE_PROTOCOL) == 3) replyArray(2);
-  replyBulk(textPtr, textLength);
+  replyBulk(lastReadPtr, lastReadLength);
   if (!withValues) return true;
   readValue(entry, position);
-  if (!Reply.reserve(textLength + MAX_LINE_BYTES)) return false;
-  replyBulk(textPtr, textLength);
+  if (!Reply.reserve(lastReadLength + MAX_LINE_BYTES)) return false;
+  replyBulk(lastReadPtr, lastReadLength);
   return true;
 }
 

@@ -2,7 +2,7 @@
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
-import { countFields, isHash, readValue, textLength, textPtr } from "./value";
+import { countFields, isHash, readValue, lastReadLength, lastReadPtr } from "./value";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger, replyNull } from "../wire/reply";
 import { Members } from "../prefetch/members";
 import { LazyExpiry } from "./expired";
@@ -47,7 +47,7 @@ export function hstrlen(): i32 {
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   const position: usize = entry == 0 ? 0 : Live.find(entry, Args.ptr(2), Args.length(2));
   if (position != 0) readValue(entry, position);
-  replyInteger(position == 0 ? 0 : textLength);
+  replyInteger(position == 0 ? 0 : lastReadLength);
   return 0;
 }
 
@@ -72,7 +72,7 @@ function replyFieldOf(entry: usize, index: u32): bool {
     return true;
   }
   readValue(entry, position);
-  if (!Reply.reserve(textLength + MAX_LINE_BYTES)) return false;
-  replyBulk(textPtr, textLength);
+  if (!Reply.reserve(lastReadLength + MAX_LINE_BYTES)) return false;
+  replyBulk(lastReadPtr, lastReadLength);
   return true;
 }

@@ -27,7 +27,7 @@ import {
   STATE_RESULT_PTR,
 } from "../abi";
 import { KEEP_TIME, NEVER, REDIS_MAX_TIME, currentMs } from "../base/fieldtime";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { Args, isWord } from "../wire/args";
 
@@ -89,10 +89,10 @@ function take(word: string): bool {
 export function parseFieldsOnly(): i32 {
   begin(NEVER);
   if (!isWord(2, "FIELDS") && !isReplayed()) return REFUSED_FIELDS_MISPLACED;
-  if (!parse(Args.ptr(3), Args.length(3)) || parsed < 1) return REFUSED_FIELDS_COUNT;
+  if (!parse(Args.ptr(3), Args.length(3)) || parsedInteger < 1) return REFUSED_FIELDS_COUNT;
   Request.from = 4;
   Request.to = Args.count();
-  return parsed == <i64>(Args.count() - 4) ? 0 : REFUSED_FIELDS_COUNT_MISMATCH;
+  return parsedInteger == <i64>(Args.count() - 4) ? 0 : REFUSED_FIELDS_COUNT_MISMATCH;
 }
 
 /** key time, then conditions and fields in any order. As in Valkey, XX can be combined with GT or LT. */
@@ -164,10 +164,10 @@ function takeExpiry(isSet: bool, unitMs: u64, baseMs: u64): i32 {
 function takeTime(unitMs: u64, baseMs: u64): i32 {
   if (!parse(Args.ptr(next), Args.length(next))) return REFUSED_NOT_INTEGER;
   next++;
-  if (parsed < 0) return REFUSED_FIELD_TIME_NEGATIVE;
+  if (parsedInteger < 0) return REFUSED_FIELD_TIME_NEGATIVE;
   const limitMs = isReplayed() ? <u64>i64.MAX_VALUE : REDIS_MAX_TIME;
-  if (baseMs > limitMs || <u64>parsed > (limitMs - baseMs) / unitMs) return REFUSED_FIELD_TIME_RANGE;
-  Request.requestedMs = baseMs + <u64>parsed * unitMs;
+  if (baseMs > limitMs || <u64>parsedInteger > (limitMs - baseMs) / unitMs) return REFUSED_FIELD_TIME_RANGE;
+  Request.requestedMs = baseMs + <u64>parsedInteger * unitMs;
   Request.atMs = max<u64>(1, Request.requestedMs);
   return 0;
 }
@@ -176,10 +176,11 @@ function takeTime(unitMs: u64, baseMs: u64): i32 {
 function takeFields(width: u32, countRefusal: i32): i32 {
   if (Request.from != 0) return REFUSED_FIELDS_TWICE;
   if (next == Args.count()) return REFUSED_ARITY;
-  if (!parse(Args.ptr(next), Args.length(next)) || parsed < 1 || parsed > i32.MAX_VALUE) return countRefusal;
+  if (!parse(Args.ptr(next), Args.length(next)) || parsedInteger < 1 || parsedInteger > i32.MAX_VALUE)
+    return countRefusal;
   Request.from = next + 1;
-  if (<u32>parsed * width > Args.count() - Request.from) return REFUSED_FIELDS_TOO_FEW;
-  Request.to = Request.from + <u32>parsed * width;
+  if (<u32>parsedInteger * width > Args.count() - Request.from) return REFUSED_FIELDS_TOO_FEW;
+  Request.to = Request.from + <u32>parsedInteger * width;
   next = Request.to;
   return 0;
 }

@@ -1,7 +1,7 @@
 // Worst-case memory estimates for hash commands that allocate several times. A command checks its estimate
 // before the first write, so that it cannot fail halfway. `entry` is the hash, or 0 if it does not exist yet.
 import { MAX_TIME_BYTES } from "../formats/listpackex";
-import { WIDE_FROM, basicClasses } from "../heap/classes";
+import { WIDE_FROM, basicClassCount } from "../heap/classes";
 import { canAllocate, roundUp, sizeOf } from "../heap/heap";
 import { Members } from "../prefetch/members";
 import { INDEX_BYTES } from "../table/deadlines";
@@ -70,7 +70,7 @@ function addBlock(bytes: u32): void {
 function addListpack(entry: usize, steps: u32, growth: f64): void {
   const bytes: f64 = entry == 0 ? 0 : <f64>Entry.valueLength(entry);
   if (entry != 0) small += 3 * bytes + <f64>countFields(entry) * ITEM_OVERHEAD_BYTES;
-  small += <f64>min(steps, basicClasses) * PAGE;
+  small += <f64>min(steps, basicClassCount) * PAGE;
   const entryBytes = bytes + growth + Args.length(1);
   if (entryBytes > LARGE) large += 2 * entryBytes;
   // Two versions of the listpack, and the long fields that it already has.

@@ -1,7 +1,7 @@
 // HSCAN. Option parsing and hashtable scanning are shared with SSCAN and ZSCAN in keyspace/memberscan.ts.
 import { TYPE_HASH } from "../abi";
 import { Entry } from "../table/entry";
-import { isListpack, readField, readValue, textLength, textPtr, fieldWidth } from "./value";
+import { isListpack, readField, readValue, lastReadLength, lastReadPtr, fieldWidth } from "./value";
 import { Listpack, skipElements } from "../formats/listpack";
 import { Scan, beginScan, endScan, scanTable } from "../keyspace/memberscan";
 import { Live } from "./live";
@@ -14,11 +14,11 @@ export function hscan(): i32 {
   if (!isListpack(hash)) return scanTable(Entry.value(hash));
   for (let at = Live.first(hash); !Listpack.isEnd(at); at = skipElements(at, fieldWidth(hash))) {
     readField(hash, at);
-    if (!Scan.matches(textPtr, textLength)) continue;
-    if (!Scan.append(textPtr, textLength)) return Scan.fail();
+    if (!Scan.matches(lastReadPtr, lastReadLength)) continue;
+    if (!Scan.append(lastReadPtr, lastReadLength)) return Scan.fail();
     if (!Scan.withValues()) continue;
     readValue(hash, at);
-    if (!Scan.append(textPtr, textLength)) return Scan.fail();
+    if (!Scan.append(lastReadPtr, lastReadLength)) return Scan.fail();
   }
   return endScan(0);
 }

@@ -42,9 +42,9 @@ import { removeFound } from "../keyspace/slottable";
 /** Maximum size of a listpack in bytes. */
 export const LISTPACK_LIMIT: u32 = 1 << 30;
 
-/** The result of `readField` or `readValue`. Valid until the next read or write. */
-export let textPtr: usize = 0;
-export let textLength: u32 = 0;
+/** The text that `readField` or `readValue` has read. Valid until the next read of a listpack, or the next write. */
+export let lastReadPtr: usize = 0;
+export let lastReadLength: u32 = 0;
 
 /** True if the last `setField` added a field instead of updating one. */
 export let fieldIsNew: bool = false;
@@ -91,14 +91,14 @@ export function findField(entry: usize, field: usize, length: u32): usize {
 
 export function readField(entry: usize, position: usize): void {
   if (isListpack(entry)) return readElementText(position);
-  textPtr = Item.key(position);
-  textLength = Item.keyLength(position);
+  lastReadPtr = Item.key(position);
+  lastReadLength = Item.keyLength(position);
 }
 
 export function readValue(entry: usize, position: usize): void {
   if (isListpack(entry)) return readElementText(Listpack.next(position));
-  textPtr = Item.value(position);
-  textLength = Item.valueLength(position);
+  lastReadPtr = Item.value(position);
+  lastReadLength = Item.valueLength(position);
 }
 
 /** Returns a field's expiry time, or NEVER. */
@@ -109,8 +109,8 @@ export function fieldTime(entry: usize, position: usize): u64 {
 
 function readElementText(at: usize): void {
   readText(at);
-  textPtr = elementPtr;
-  textLength = elementLength;
+  lastReadPtr = elementPtr;
+  lastReadLength = elementLength;
 }
 
 /**

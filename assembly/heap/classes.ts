@@ -52,8 +52,8 @@ const COARSE: usize = memory.data(520);
 const DENSE: usize = memory.data(8200);
 
 /** Number of size classes, at most 128. The basic classes come first. */
-export let classes: u32 = 0;
-export let basicClasses: u32 = 0;
+export let sizeClassCount: u32 = 0;
+export let basicClassCount: u32 = 0;
 let fineEnd: u32 = 0;
 let coarseEnd: u32 = (FINE_LIMIT >> 6) + 1;
 
@@ -90,7 +90,7 @@ export function initClasses(): void {
     addBasicClass((PAGE / blocks) & ~63);
     blocks -= blocks > 40 ? 6 : blocks > 28 ? 4 : blocks > 18 ? 3 : blocks > 12 ? 2 : 1;
   }
-  basicClasses = classes;
+  basicClassCount = sizeClassCount;
   memory.fill(DENSE, <u8>NO_CLASS, (DENSE_LIMIT >> 6) + 1);
   memory.copy(DENSE, COARSE, coarseEnd);
   for (let i = 0; i < NARROW_BLOCKS.length; i++) addDenseClass((PAGE / unchecked(NARROW_BLOCKS[i])) & ~63, 1);
@@ -118,11 +118,11 @@ function step(size: u32): u32 {
 }
 
 function addClass(size: u32, pages: u32): u32 {
-  assert(classes < 128, "too many size classes");
-  store<u32>(CLASS_SIZE + (classes << 2), size);
-  store<u32>(CLASS_CAPACITY + (classes << 2), (pages * PAGE) / size);
-  store<u8>(CLASS_PAGES + classes, <u8>pages);
-  return classes++;
+  assert(sizeClassCount < 128, "too many size classes");
+  store<u32>(CLASS_SIZE + (sizeClassCount << 2), size);
+  store<u32>(CLASS_CAPACITY + (sizeClassCount << 2), (pages * PAGE) / size);
+  store<u8>(CLASS_PAGES + sizeClassCount, <u8>pages);
+  return sizeClassCount++;
 }
 
 function addBasicClass(size: u32): void {
@@ -149,7 +149,7 @@ export function basicSize(size: u32): u32 {
 /** Returns the maximum number of partly filled one-page slabs that blocks totalling `bytes` can need. */
 export function narrowPagesFor(bytes: f64): u32 {
   let index: u32 = 0;
-  for (let left = bytes; index < basicClasses; index++) {
+  for (let left = bytes; index < basicClassCount; index++) {
     left -= <f64>Class.size(index);
     if (left < 0) break;
   }

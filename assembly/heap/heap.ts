@@ -24,7 +24,7 @@ import {
   NO_CLASS,
   OWNER_BYTES,
   SMALL_LIMIT,
-  classes,
+  sizeClassCount,
   initClasses,
   narrowPagesFor,
   widePagesFor,
@@ -229,7 +229,7 @@ export function freeSlab(page: u32): void {
 
 /** Releases the empty slabs that `free` has kept. */
 export function freeEmptySlabs(): void {
-  for (let head = CLASS_SLAB; head < CLASS_SLAB + (classes << 2); head += 4) {
+  for (let head = CLASS_SLAB; head < CLASS_SLAB + (sizeClassCount << 2); head += 4) {
     const page = load<u32>(head);
     if (page == 0 || load<u16>(Page.record(page), USED) != 0) continue;
     unlink(head, Page.record(page));
@@ -309,9 +309,9 @@ export function canAllocate(small: f64, large: f64, wideBlocks: f64 = Infinity):
   const estimate = large / <f64>PAGE + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES;
   let pages = <u32>Math.ceil(min(estimate, 1e6));
   // Counting the size classes takes time, and matters only if memory is nearly full.
-  const isAmple = hasRun((pages + classes) << 3);
+  const isAmple = hasRun((pages + sizeClassCount) << 3);
   const widePages = isAmple ? 0 : widePagesFor(small + large, wideBlocks);
-  const classPages = isAmple ? classes : narrowPagesFor(small) + widePages;
+  const classPages = isAmple ? sizeClassCount : narrowPagesFor(small) + widePages;
   // One-page slabs fit anywhere, and take the shortest runs first. Large blocks need a run that is long enough for
   // everything.
   const run = large > <f64>PAGE ? pages + classPages : widePages != 0 ? pages + widePages : 1;

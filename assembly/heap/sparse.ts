@@ -4,7 +4,7 @@
 // Deletions leave many slabs with only a few blocks in use. If the blocks of a size class would fit into
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
 // host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
-import { CLASS_CAPACITY, CLASS_SIZE, Class, classes } from "./classes";
+import { CLASS_CAPACITY, CLASS_SIZE, Class, sizeClassCount } from "./classes";
 import { CLASS_SLAB, NewAddress, USED, allocInClass, free, freeSlab, sizeOf } from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 import { CLASS, KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
@@ -104,7 +104,7 @@ export function sparseBytes(): f64 {
  */
 export function beginQuarantine(): u32 {
   endQuarantine();
-  memory.fill(TALLY, 0, classes << 7);
+  memory.fill(TALLY, 0, sizeClassCount << 7);
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
     if (!isPartlyUsed(record)) continue;
@@ -116,7 +116,8 @@ export function beginQuarantine(): u32 {
     store<u32>(blocks, load<u32>(blocks) + load<u16>(record, USED));
   }
   // Reuse each class's first histogram word for its threshold: slabs below this level are quarantined.
-  for (let index: u32 = 0; index < classes; index++) store<u32>(Tally.slabs(index, 0), thresholdLevel(index));
+  for (let index: u32 = 0; index < sizeClassCount; index++)
+    store<u32>(Tally.slabs(index, 0), thresholdLevel(index));
   let count: u32 = 0;
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
@@ -130,7 +131,7 @@ export function beginQuarantine(): u32 {
 
 /** Returns the pages of the slabs that would be free if each size class were packed tightly. Scans every page. */
 export function surplusSlabs(): u32 {
-  memory.fill(FREE_BLOCKS, 0, classes << 2);
+  memory.fill(FREE_BLOCKS, 0, sizeClassCount << 2);
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
     if (load<u8>(record, KIND) != SLAB) continue;
@@ -139,7 +140,7 @@ export function surplusSlabs(): u32 {
     store<u32>(FREE_BLOCKS + at, load<u32>(FREE_BLOCKS + at) + unused);
   }
   let count: u32 = 0;
-  for (let at: u32 = 0; at < classes << 2; at += 4)
+  for (let at: u32 = 0; at < sizeClassCount << 2; at += 4)
     count += (load<u32>(FREE_BLOCKS + at) / load<u32>(CLASS_CAPACITY + at)) * Class.pages(at >> 2);
   return count;
 }

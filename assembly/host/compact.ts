@@ -1,5 +1,6 @@
 // Compaction: moves data when enough memory is unused, but not in a form that an allocation can take. It runs
 // whole defragmentation passes (defrag.ts) without a pause, so it frees more than is needed at once.
+// A pass empties the slabs that are in quarantine, which the allocator does not use (heap/quarantine.ts).
 //
 // Values move, so the host calls it only between commands.
 import { STATE_NOW_MS, STATE_RESERVE_PAGES } from "../abi";

@@ -36,7 +36,7 @@ import { find, movedFound } from "../keyspace/slottable";
 import { Element } from "../kinds/element";
 import { beginElements, externalBytes, freeEntry, isInlineValue, nextElement } from "../kinds/kind";
 import { TimedHash } from "../kinds/timedhash";
-import { built, resumeBuild, siblingOf, siblingWithRecord, trimBuilt } from "../rdb/builder";
+import { builtEntry, resumeBuild, siblingOf, siblingWithRecord, trimBuilt } from "../rdb/builder";
 import { addElementField, expectFields, finishFields } from "../rdb/hash/builder";
 import { addToSet, finishMembers } from "../rdb/setbuilder";
 import { fitsPacked, packedCopy } from "../rdb/zsetbuilder";
@@ -170,9 +170,9 @@ function intsetCopy(set: usize): usize {
 
 /** Returns the entry under construction. Frees it and returns 0 if it is incomplete. */
 function takeBuilt(isComplete: bool): usize {
-  if (!isComplete) freeEntry(built);
-  else if (isInlineValue(built)) trimBuilt();
-  return isComplete ? built : 0;
+  if (!isComplete) freeEntry(builtEntry);
+  else if (isInlineValue(builtEntry)) trimBuilt();
+  return isComplete ? builtEntry : 0;
 }
 
 /** Like `otherHash`. */

@@ -12,7 +12,7 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { CLASS_CAPACITY, CLASS_SIZE, classes } from "../heap/classes";
+import { CLASS_CAPACITY, CLASS_SIZE, sizeClassCount } from "../heap/classes";
 import { USED, sizeOf } from "../heap/heap";
 import { CLASS, FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
 import { Database } from "../keyspace/database";
@@ -46,9 +46,9 @@ function add(at: usize, n: u32): void {
  * - then for each size class: block size, pages, used blocks, total capacity in blocks.
  */
 export function heapStats(): void {
-  const length = CLASS_WORDS * WORD * (classes + 1);
+  const length = CLASS_WORDS * WORD * (sizeClassCount + 1);
   memory.fill(HEAP, 0, length);
-  for (let i: u32 = 0; i < classes; i++) store<u32>(classAt(i), load<u32>(CLASS_SIZE + (i << 2)));
+  for (let i: u32 = 0; i < sizeClassCount; i++) store<u32>(classAt(i), load<u32>(CLASS_SIZE + (i << 2)));
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
     const kind = load<u8>(record, KIND);

@@ -13,7 +13,7 @@ import {
   STATE_RESULT_NUMBER,
 } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
-import { Cell, removedLine } from "../table/chain";
+import { Cell, hasFreedLine } from "../table/chain";
 import { Database, Slot } from "./database";
 import { Entry } from "../table/entry";
 import { recordExpired } from "./expiry";
@@ -116,7 +116,7 @@ function sweepChain(db: usize, first: usize): f64 {
         dispose(removeAt(db, slot, first, Cell.of(line, index)));
         expired++;
         cost += DELETE_COST;
-        if (removedLine && isLast) return cost;
+        if (hasFreedLine && isLast) return cost;
         // The bucket's last key has moved into this position, so examine the position again.
         lanes = Bucket.expiring(line) & (-1 << index);
       } else {

@@ -1,6 +1,6 @@
 // Reads the expiry time of a request, for the shortcuts of SET, GETEX and EXPIRE.
 import { STATE_COMMAND_MS } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Args, isWord } from "../wire/args";
 
 /** The units of a time argument: milliseconds per unit, negated for a Unix time. */
@@ -13,9 +13,10 @@ const MAX_EXACT_TIME: i64 = 0x40000000000;
 
 /** Returns the expiry time that an argument gives, or 0 if the argument is not a time in the future. */
 export function futureTimeAt(index: u32, unit: i64): f64 {
-  if (!parse(Args.ptr(index), Args.length(index)) || parsed <= 0 || parsed > MAX_EXACT_TIME) return 0;
+  if (!parse(Args.ptr(index), Args.length(index)) || parsedInteger <= 0 || parsedInteger > MAX_EXACT_TIME)
+    return 0;
   const nowMs = load<f64>(STATE_COMMAND_MS);
-  const atMs = <f64>(parsed * abs(unit)) + (unit < 0 ? 0 : nowMs);
+  const atMs = <f64>(parsedInteger * abs(unit)) + (unit < 0 ? 0 : nowMs);
   return atMs > nowMs ? atMs : 0;
 }
 

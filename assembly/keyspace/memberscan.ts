@@ -33,7 +33,7 @@ import { cursorOfGroup, groupOfCursor } from "./cursortag";
 import { lookupRead } from "./expiry";
 import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/scangroups";
 import { matchesGlob } from "../base/glob";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Item } from "../table/item";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 import { ItemExpiry } from "../table/itemexpiry";
@@ -166,7 +166,7 @@ function readOptions(type: u32): i32 {
     if (hasValue && isWord(i, "COUNT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      count = parsed;
+      count = parsedInteger;
       if (count < 1) return REFUSED_SYNTAX;
     } else if (hasValue && isWord(i, "MATCH")) {
       i++;
@@ -192,7 +192,7 @@ function readCursor(ptr: usize, length: u32): bool {
   while (end < ptr + length && load<u8>(end) != 0) end++;
   let at = ptr;
   if (isCompat8()) {
-    if (end == ptr || (parse(ptr, <u32>(end - ptr)) && parsed < 0)) return false;
+    if (end == ptr || (parse(ptr, <u32>(end - ptr)) && parsedInteger < 0)) return false;
     while (at < end && (load<u8>(at) == 32 || <u32>load<u8>(at) - 9 < 5)) at++;
   }
   const sign: u8 = at < end ? load<u8>(at) : 0;

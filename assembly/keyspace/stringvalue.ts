@@ -4,7 +4,7 @@ import { EMBSTR_LIMIT, ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, STATE_LFU, T
 import { Bytes } from "../base/bytes";
 import { Entry, createEntry, entrySize, canHoldValue, stringBytes, stringLength } from "../table/entry";
 import { NewAddress, resize, roundUp, sizeOf } from "../heap/heap";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { isCompat8 } from "../wire/compat";
 import { dispose } from "./lazyfree";
 import { foundHash, insert, isFound, movedFound, replaceFound } from "./slottable";
@@ -45,7 +45,7 @@ export function storeString(
   length: u32,
   expireAtMs: f64,
 ): bool {
-  if (parse(value, length)) return storeInteger(slot, key, keyLength, entry, parsed, expireAtMs);
+  if (parse(value, length)) return storeInteger(slot, key, keyLength, entry, parsedInteger, expireAtMs);
   return storePlain(slot, key, keyLength, entry, value, length, expireAtMs);
 }
 
@@ -54,7 +54,7 @@ export function createString(key: usize, keyLength: u32, value: usize, length: u
   const isInteger = parse(value, length);
   const encoding = isInteger ? ENCODING_INT : length <= <u32>EMBSTR_LIMIT ? ENCODING_EMBSTR : ENCODING_RAW;
   const size = isInteger ? 8 : length;
-  store<i64>(INTEGER, parsed);
+  store<i64>(INTEGER, parsedInteger);
   const entry = createEntry(key, keyLength, TYPE_STRING, encoding, size, size, expireAtMs);
   if (entry != 0) Bytes.copy(Entry.value(entry), isInteger ? INTEGER : value, size);
   return entry;

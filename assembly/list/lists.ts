@@ -3,7 +3,7 @@ import { REFUSED_ARITY, REFUSED_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY } from "../a
 import { Args } from "../wire/args";
 import { lookupWrite } from "../keyspace/expiry";
 import { canAllocate } from "../heap/heap";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { open, openToRead, openToWrite, replyOne, notifyPop, notifyPush } from "./access";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 import { convertBeforeGrowth } from "./encoding";
@@ -112,8 +112,8 @@ export function rpop(): i32 {
 function pop(fromFront: bool): i32 {
   if (Args.count() > 3) return REFUSED_ARITY;
   const hasCount = Args.count() == 3;
-  if (hasCount && !(parse(Args.ptr(2), Args.length(2)) && parsed >= 0)) return REFUSED_NOT_POSITIVE;
-  const requested = hasCount ? parsed : 1;
+  if (hasCount && !(parse(Args.ptr(2), Args.length(2)) && parsedInteger >= 0)) return REFUSED_NOT_POSITIVE;
+  const requested = hasCount ? parsedInteger : 1;
   const found = openToWrite();
   if (found < 0) return found;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;

@@ -10,7 +10,7 @@ import { Args, isWord } from "../wire/args";
 import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { open, replyOne, notifyPop, notifyPush } from "./access";
 import { elementLength, readText } from "../formats/listpackelement";
 import { convertBeforeGrowth } from "./encoding";
@@ -111,17 +111,18 @@ function pushPopped(ptr: usize, length: u32, atFront: bool): bool {
 
 /** LMPOP numkeys key [key ...] LEFT|RIGHT [COUNT count] */
 export function lmpop(): i32 {
-  if (!parse(Args.ptr(1), Args.length(1)) || parsed <= 0) return REFUSED_NUMKEYS_NOT_POSITIVE;
-  if (parsed >= <i64>Args.count() - 2) return REFUSED_SYNTAX;
-  const keys = <u32>parsed;
+  if (!parse(Args.ptr(1), Args.length(1)) || parsedInteger <= 0) return REFUSED_NUMKEYS_NOT_POSITIVE;
+  if (parsedInteger >= <i64>Args.count() - 2) return REFUSED_SYNTAX;
+  const keys = <u32>parsedInteger;
   const fromFront = isWord(keys + 2, "LEFT");
   if (!fromFront && !isWord(keys + 2, "RIGHT")) return REFUSED_SYNTAX;
   let count: i64 = 1;
   if (Args.count() > keys + 3) {
     if (Args.count() == keys + 4 || !isWord(keys + 3, "COUNT")) return REFUSED_SYNTAX;
-    if (!parse(Args.ptr(keys + 4), Args.length(keys + 4)) || parsed <= 0) return REFUSED_COUNT_NOT_POSITIVE;
+    if (!parse(Args.ptr(keys + 4), Args.length(keys + 4)) || parsedInteger <= 0)
+      return REFUSED_COUNT_NOT_POSITIVE;
     if (Args.count() > keys + 5) return REFUSED_SYNTAX;
-    count = parsed;
+    count = parsedInteger;
   }
   return popFromFirst(keys, count, fromFront);
 }

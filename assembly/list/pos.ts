@@ -11,7 +11,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { openToRead } from "./access";
 import { Listpack } from "../formats/listpack";
 import { elementIs, setSearchText } from "../formats/listpackelement";
@@ -49,14 +49,14 @@ function readOptions(): i32 {
     const isInteger = parse(Args.ptr(i + 1), Args.length(i + 1));
     if (option == 1) {
       if (!isInteger) return REFUSED_NOT_INTEGER;
-      rank = parsed;
+      rank = parsedInteger;
       if (rank == i64.MIN_VALUE && isCompat8()) return REFUSED_COUNT_RANGE;
       if (rank == 0) return REFUSED_LPOS_RANK;
     } else if (option == 2) {
-      matchCount = parsed;
+      matchCount = parsedInteger;
       if (!isInteger || matchCount < 0) return REFUSED_LPOS_COUNT;
     } else {
-      maxCompared = parsed;
+      maxCompared = parsedInteger;
       if (!isInteger || maxCompared < 0) return REFUSED_LPOS_MAXLEN;
     }
   }

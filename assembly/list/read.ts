@@ -1,7 +1,7 @@
 // LRANGE and LINDEX: the commands that read a list by index.
 import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Args } from "../wire/args";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { ELEMENT_REPLY_ROOM, openToRead, replyElement, replyOne } from "./access";
 import { Listpack, seekElement } from "../formats/listpack";
 import { Chunk, List, foundChunk, foundIndex, seekChunk } from "./value";
@@ -9,35 +9,35 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 
 /** An inclusive index range of a list, in which negative indexes count from the end. */
 export abstract class Range {
-  /**
-   * Clamps the range to a list of `count` elements. Returns the number of elements in the range, and sets
-   * `rangeStart`.
-   */
-  static clamp(start: i64, stop: i64, count: u32): u32 {
-    const from = start < 0 ? max(start + count, 0) : start;
+  /** Returns the index at which the range begins in a list of `count` elements. It may be past the end. */
+  @inline static first(start: i64, count: u32): i64 {
+    return start < 0 ? max(start + count, 0) : start;
+  }
+
+  /** Returns the number of elements that the range has in a list of `count` elements. */
+  static size(start: i64, stop: i64, count: u32): u32 {
+    const from = Range.first(start, count);
     const to = min(stop < 0 ? stop + count : stop, <i64>count - 1);
-    rangeStart = <u32>from;
     return from > to ? 0 : <u32>(to - from + 1);
   }
 }
-export let rangeStart: u32 = 0;
 
 /** LRANGE key start stop */
 export function lrange(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const start = parsed;
+  const start = parsedInteger;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
-  const stop = parsed;
+  const stop = parsedInteger;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToRead();
   if (found < 0) return found;
-  const count = found == 0 ? 0 : Range.clamp(start, stop, List.count());
+  const count = found == 0 ? 0 : Range.size(start, stop, List.count());
   if (count == 0) {
     replyArray(0);
     return 0;
   }
   const written = Reply.written();
-  if (replyRange(rangeStart, count)) return 0;
+  if (replyRange(<u32>Range.first(start, List.count()), count)) return 0;
   Reply.truncate(written);
   return REFUSED_OUT_OF_MEMORY;
 }
@@ -122,7 +122,7 @@ export function lindex(): i32 {
   }
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const count = List.count();
-  const index = parsed < 0 ? parsed + count : parsed;
+  const index = parsedInteger < 0 ? parsedInteger + count : parsedInteger;
   if (index < 0 || index >= <i64>count) {
     replyNull();
     return 0;

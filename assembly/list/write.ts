@@ -16,7 +16,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { Events } from "../keyspace/events";
 import { canAllocate } from "../heap/heap";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { openToWrite, endRemoval } from "./access";
 import { convertAfterShrink, convertBeforeGrowth } from "./encoding";
@@ -33,7 +33,7 @@ import {
   writeElement,
 } from "../formats/listpackelement";
 import { canAddElement, needsOwnNode } from "../quicklist/limit";
-import { Range, rangeStart } from "./read";
+import { Range } from "./read";
 import {
   Chunk,
   List,
@@ -68,7 +68,7 @@ export function lset(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const count = List.count();
   // A Redis 8 master truncates the index to 32 bits, and its replica must change the same element.
-  const given = isReplayed() ? <i64>(<i32>parsed) : parsed;
+  const given = isReplayed() ? <i64>(<i32>parsedInteger) : parsedInteger;
   const index = given < 0 ? given + count : given;
   if (!convertBeforeGrowth(Args.length(3), 1)) return REFUSED_OUT_OF_MEMORY;
   if (index < 0 || index >= <i64>count) return REFUSED_INDEX;
@@ -161,12 +161,12 @@ function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
 /** LREM key count element */
 export function lrem(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const isMinimum = parsed == i64.MIN_VALUE;
+  const isMinimum = parsedInteger == i64.MIN_VALUE;
   // A replayed request may have succeeded under compat-version 7.0.
   if (isMinimum && isCompat8() && !isReplayed()) return REFUSED_COUNT_RANGE;
   if (isMinimum && !recordRemoveAll()) return REFUSED_OUT_OF_MEMORY;
-  const fromFront = parsed >= 0;
-  const limit = fromFront ? parsed : 0 - parsed;
+  const fromFront = parsedInteger >= 0;
+  const limit = fromFront ? parsedInteger : 0 - parsedInteger;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
@@ -277,18 +277,18 @@ function removeAt(chunk: usize, offset: u32, bytes: u32): bool {
 /** LTRIM key start stop */
 export function ltrim(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const start = parsed;
+  const start = parsedInteger;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
-  const stop = parsed;
+  const stop = parsedInteger;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
   let removed: u32 = 0;
   if (found != 0) {
     const count = List.count();
-    const kept = Range.clamp(start, stop, count);
-    const before = kept == 0 ? count : rangeStart;
-    const after = kept == 0 ? 0 : count - rangeStart - kept;
+    const kept = Range.size(start, stop, count);
+    const before = kept == 0 ? count : <u32>Range.first(start, count);
+    const after = count - before - kept;
     if (!prepareRemoval(0, before) || !prepareRemoval(count - after, after)) return REFUSED_OUT_OF_MEMORY;
     removeElements(count - after, after);
     removeElements(0, before);

@@ -30,8 +30,8 @@ import {
   readDouble,
   readLength,
   readString,
-  textLength,
-  textPtr,
+  stringReadLength,
+  stringRead,
 } from "./read";
 import { hasFieldTimes, headCount, readHead } from "./hash/in";
 import { appendFieldCommands } from "./hash/commands";
@@ -130,10 +130,10 @@ function finishCommand(): u32 {
 function addElement(type: u32): bool {
   if (type == RDB_TYPE_LIST_QUICKLIST_2) return addNode();
   if (!readString(0)) return false;
-  const ptr = textPtr;
-  const length = textLength;
+  const ptr = stringRead;
+  const length = stringReadLength;
   if (type == RDB_TYPE_SET) return add(ptr, length);
-  if (type == RDB_TYPE_HASH) return readString(1) && addPair(ptr, length, textPtr, textLength);
+  if (type == RDB_TYPE_HASH) return readString(1) && addPair(ptr, length, stringRead, stringReadLength);
   if (type != RDB_TYPE_ZSET_2) unreachable();
   return readDouble() && addPair(DIGITS, renderDouble(doubleRead, DIGITS), ptr, length);
 }
@@ -157,12 +157,12 @@ function addNode(): bool {
   if (!readLength()) return false;
   const form = lengthRead;
   if (!readString(0)) return false;
-  if (form == RDB_NODE_PLAIN) return add(textPtr, textLength);
-  if (form != RDB_NODE_PACKED || !isListpack(textPtr, textLength)) {
+  if (form == RDB_NODE_PLAIN) return add(stringRead, stringReadLength);
+  if (form != RDB_NODE_PACKED || !isListpack(stringRead, stringReadLength)) {
     Input.refuse(false);
     return false;
   }
-  for (let at = Listpack.first(textPtr); !Listpack.isEnd(at); at = Listpack.next(at)) {
+  for (let at = Listpack.first(stringRead); !Listpack.isEnd(at); at = Listpack.next(at)) {
     readText(at);
     if (!add(elementPtr, elementLength)) return false;
   }

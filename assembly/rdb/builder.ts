@@ -2,8 +2,8 @@
 // "entry", the heap block that contains a key and its value. The entry stays outside the keyspace until the
 // value is complete, and is then inserted in one step.
 //
-// The builders work on one entry at a time, `built`. A caller that builds a value over several steps must
-// call `resumeBuild` before each step. After the step, the caller must save `built`, because the entry may
+// The builders work on one entry at a time, `builtEntry`. A caller that builds a value over several steps must
+// call `resumeBuild` before each step. After the step, the caller must save `builtEntry`, because the entry may
 // have moved.
 //
 // Builder functions return true on success. On failure they set `buildError`. The value can then still be
@@ -16,13 +16,13 @@ import { releaseRecord } from "../kinds/kind";
 
 const MIN_SPARE_BYTES: u32 = 512;
 
-/** The entry under construction. */
-export let built: usize = 0;
+/** The entry under construction. `resumeBuild` sets it, and any builder function may move it. */
+export let builtEntry: usize = 0;
 /** The reason for the last failure: REFUSED_OUT_OF_MEMORY or RDB_PAYLOAD_DAMAGED. */
 export let buildError: i32 = 0;
 
 export function resumeBuild(entry: usize): void {
-  built = entry;
+  builtEntry = entry;
 }
 
 /** Records an out-of-memory failure and returns false. */
@@ -61,7 +61,7 @@ export function siblingWithRecord(entry: usize, record: usize, length: u32): usi
 
 /** Replaces an inline value with a record, as in `siblingWithRecord`. */
 export function convertToRecord(record: usize, length: u32): bool {
-  const fresh = siblingWithRecord(built, record, length);
+  const fresh = siblingWithRecord(builtEntry, record, length);
   if (fresh == 0) return failOutOfMemory();
   replaceBuilt(fresh);
   return true;
@@ -72,33 +72,36 @@ export function convertToRecord(record: usize, length: u32): bool {
  * memory allows: 50%, and at least MIN_SPARE_BYTES.
  */
 export function growBuilt(length: u32): bool {
-  if (canHoldValue(built, length)) {
-    Entry.setValueLength(built, length);
+  if (canHoldValue(builtEntry, length)) {
+    Entry.setValueLength(builtEntry, length);
     return true;
   }
-  const oldLength = Entry.valueLength(built);
-  const encoding = Entry.encoding(built);
-  let fresh = siblingOf(built, encoding, length, length + max(length >> 1, MIN_SPARE_BYTES));
-  if (fresh == 0) fresh = siblingOf(built, encoding, length, length);
+  const oldLength = Entry.valueLength(builtEntry);
+  const encoding = Entry.encoding(builtEntry);
+  let fresh = siblingOf(builtEntry, encoding, length, length + max(length >> 1, MIN_SPARE_BYTES));
+  if (fresh == 0) fresh = siblingOf(builtEntry, encoding, length, length);
   if (fresh == 0) return failOutOfMemory();
-  memory.copy(Entry.value(fresh), Entry.value(built), oldLength);
+  memory.copy(Entry.value(fresh), Entry.value(builtEntry), oldLength);
   replaceBuilt(fresh);
   return true;
 }
 
 /** Releases the value's spare capacity if the entry would fit in a smaller heap block. */
 export function trimBuilt(): void {
-  const length = Entry.valueLength(built);
-  if (roundUp(entrySize(Entry.keyLength(built), length, Entry.expires(built))) == sizeOf(built)) return;
-  const fresh = siblingOf(built, Entry.encoding(built), length, length);
+  const length = Entry.valueLength(builtEntry);
+  if (
+    roundUp(entrySize(Entry.keyLength(builtEntry), length, Entry.expires(builtEntry))) == sizeOf(builtEntry)
+  )
+    return;
+  const fresh = siblingOf(builtEntry, Entry.encoding(builtEntry), length, length);
   if (fresh == 0) return;
-  memory.copy(Entry.value(fresh), Entry.value(built), length);
+  memory.copy(Entry.value(fresh), Entry.value(builtEntry), length);
   replaceBuilt(fresh);
 }
 
 /** Replaces the value with a copy of the bytes at `ptr`. */
 export function fillBuilt(encoding: u32, ptr: usize, length: u32): bool {
-  const fresh = siblingOf(built, encoding, length, length);
+  const fresh = siblingOf(builtEntry, encoding, length, length);
   if (fresh == 0) return failOutOfMemory();
   memory.copy(Entry.value(fresh), ptr, length);
   replaceBuilt(fresh);
@@ -110,6 +113,6 @@ export function fillBuilt(encoding: u32, ptr: usize, length: u32): bool {
  * points to.
  */
 export function replaceBuilt(fresh: usize): void {
-  free(built);
-  built = fresh;
+  free(builtEntry);
+  builtEntry = fresh;
 }

@@ -39,7 +39,7 @@ import { WriteCursor, endWriting, isWriting, rdbTypeOf, writeMore, writeValue } 
 import {
   Out,
   beginWriting,
-  compresses,
+  compressesStrings,
   endPayload,
   publishWritten,
   reserve,
@@ -101,7 +101,7 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32, version: u32
   store<u32>(dump, database);
   store<u32>(dump, slot, 4);
   store<u32>(dump, keyLength, 8);
-  store<u8>(dump, <u8>compresses, 13);
+  store<u8>(dump, <u8>compressesStrings, 13);
   store<u16>(dump, <u16>version, VERSION);
   Bytes.copy(dump + KEY, key, keyLength);
   Shape.save(dump, entry);
@@ -176,7 +176,7 @@ function extentOf(entry: usize): u64 {
 export function rdbDumpMore(dump: usize, budget: u32): i32 {
   const entry = entryOf(load<u32>(dump), load<u32>(dump, 4), dump + KEY, load<u32>(dump, 8));
   if (entry == 0 || !Shape.matches(dump, entry)) return RDB_DUMP_GONE;
-  const compressed = compresses;
+  const compressed = compressesStrings;
   setRdbCompression(load<u8>(dump, 13) != 0);
   beginWriting(u32.MAX_VALUE, load<u16>(dump, VERSION));
   const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : continueWriting(dump, entry, budget);

@@ -20,7 +20,7 @@ import {
   TYPE_SET,
 } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
-import { built, buildError, fillBuilt, failCorrupt } from "./builder";
+import { builtEntry, buildError, fillBuilt, failCorrupt } from "./builder";
 import { addNode, addToList } from "./listbuilder";
 import {
   addElementField,
@@ -34,7 +34,7 @@ import { takeListpack } from "./listpackbuilder";
 import { addToSet, expectMembers, finishMembers, takeIntset, takeSetListpack } from "./setbuilder";
 import { addScored, packScored, takeScoredListpack } from "./zsetbuilder";
 import { Entry } from "../table/entry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Intset } from "../formats/intset";
 import { Listpack } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
@@ -66,8 +66,8 @@ import {
   readLength,
   readString,
   readTextDouble,
-  textLength,
-  textPtr,
+  stringReadLength,
+  stringRead,
 } from "./read";
 import { beginZiplist, nextInZiplist, ziplistIsValid, ziplistLength, ziplistPtr } from "../formats/ziplist";
 import {
@@ -114,12 +114,12 @@ function checked(isAdded: bool): bool {
 
 /** Chooses the encoding and the table size for a value of `count` elements. Returns false if out of memory. */
 export function expectElements(type: u32, count: u64): bool {
-  if (Entry.type(built) == TYPE_LIST || isTriplesType(type)) return true;
+  if (Entry.type(builtEntry) == TYPE_LIST || isTriplesType(type)) return true;
   if (type == RDB_TYPE_SET && !checked(expectMembers(count))) return false;
-  if (Entry.type(built) == TYPE_HASH && !checked(expectFields(count, hasFieldTimes(type)))) return false;
+  if (Entry.type(builtEntry) == TYPE_HASH && !checked(expectFields(count, hasFieldTimes(type)))) return false;
   // A false count must not make a short payload expensive. Each element takes at least one byte.
   const likelyCount = min<u64>(count, max<u32>(Input.left(), 1024));
-  if (Entry.encoding(built) == ENCODING_RECORD) presize(Entry.value(built), likelyCount);
+  if (Entry.encoding(builtEntry) == ENCODING_RECORD) presize(Entry.value(builtEntry), likelyCount);
   return true;
 }
 
@@ -130,11 +130,11 @@ export function expectElements(type: u32, count: u64): bool {
 export function addElement(type: u32, isKept: bool): bool {
   if (type == RDB_TYPE_LIST_QUICKLIST || type == RDB_TYPE_LIST_QUICKLIST_2) return addListNode(type, isKept);
   if (!readString(0)) return false;
-  const ptr = textPtr;
-  const length = textLength;
+  const ptr = stringRead;
+  const length = stringReadLength;
   if (type == RDB_TYPE_HASH) {
     if (!readString(1)) return false;
-    return !isKept || checked(addField(ptr, length, textPtr, textLength));
+    return !isKept || checked(addField(ptr, length, stringRead, stringReadLength));
   }
   if (type == RDB_TYPE_ZSET || type == RDB_TYPE_ZSET_2) {
     const isRead = type == RDB_TYPE_ZSET ? readTextDouble() : readDouble();
@@ -147,7 +147,7 @@ export function addElement(type: u32, isKept: bool): bool {
 
 /** Like `addElement`, for a hash with expiring fields. `earliestMs` is the time in the value's head. */
 export function addTimedElement(type: u32, earliestMs: u64, isKept: bool): bool {
-  if (isTriplesType(type)) return readTriples() && checked(takeTriples(textPtr, textLength));
+  if (isTriplesType(type)) return readTriples() && checked(takeTriples(stringRead, stringReadLength));
   return readTimedField(type, earliestMs) && (!isKept || checked(addElementField()));
 }
 
@@ -160,16 +160,16 @@ function addListNode(type: u32, isKept: bool): bool {
   }
   if (!readString(0)) return false;
   if (form == RDB_NODE_PLAIN)
-    return !isKept || checked(textLength > 0 ? addToList(textPtr, textLength) : failCorrupt());
+    return !isKept || checked(stringReadLength > 0 ? addToList(stringRead, stringReadLength) : failCorrupt());
   if (form != RDB_NODE_PACKED) return checked(failCorrupt());
-  if (type == RDB_TYPE_LIST_QUICKLIST) return checked(takeZiplist(textPtr, textLength));
-  if (!isKept) return checked(isListpack(textPtr, textLength) || failCorrupt());
-  return checked(addNode(textPtr, textLength));
+  if (type == RDB_TYPE_LIST_QUICKLIST) return checked(takeZiplist(stringRead, stringReadLength));
+  if (!isKept) return checked(isListpack(stringRead, stringReadLength) || failCorrupt());
+  return checked(addNode(stringRead, stringReadLength));
 }
 
 /** Reads the single string that contains the whole value. The result is as for `addElement`. */
 export function takeBlob(type: u32): bool {
-  return readString(0) && checked(takeText(type, textPtr, textLength));
+  return readString(0) && checked(takeText(type, stringRead, stringReadLength));
 }
 
 function takeText(type: u32, ptr: usize, length: u32): bool {
@@ -197,7 +197,7 @@ function takeText(type: u32, ptr: usize, length: u32): bool {
 
 function takeString(ptr: usize, length: u32): bool {
   if (parse(ptr, length)) {
-    store<i64>(INTEGER, parsed);
+    store<i64>(INTEGER, parsedInteger);
     return fillBuilt(ENCODING_INT, INTEGER, 8);
   }
   return fillBuilt(length <= <u32>EMBSTR_LIMIT ? ENCODING_EMBSTR : ENCODING_RAW, ptr, length);
@@ -214,7 +214,7 @@ function takeZipmap(ptr: usize, bytes: u32): bool {
 /** Loads a ziplist that contains list elements, or the pairs of a hash or sorted set. */
 function takeZiplist(ptr: usize, bytes: u32): bool {
   if (!beginZiplist(ptr, bytes)) return failCorrupt();
-  if (Entry.type(built) == TYPE_LIST) {
+  if (Entry.type(builtEntry) == TYPE_LIST) {
     while (nextInZiplist()) if (!addToList(ziplistPtr, ziplistLength)) return false;
     return ziplistIsValid || failCorrupt();
   }
@@ -228,19 +228,19 @@ function takeZiplist(ptr: usize, bytes: u32): bool {
 }
 
 function addPair(first: usize, length: u32, second: usize, secondLength: u32): bool {
-  if (Entry.type(built) == TYPE_HASH) return addField(first, length, second, secondLength);
-  if (Entry.type(built) != TYPE_ZSET) unreachable();
+  if (Entry.type(builtEntry) == TYPE_HASH) return addField(first, length, second, secondLength);
+  if (Entry.type(builtEntry) != TYPE_ZSET) unreachable();
   return parseDouble(second, secondLength) ? addScored(first, length, parsedDouble) : failCorrupt();
 }
 
 /** Returns true if the value under construction is an empty collection, which must not be stored. */
 export function isBuiltEmpty(): bool {
-  switch (Entry.type(built)) {
+  switch (Entry.type(builtEntry)) {
     case TYPE_LIST:
     case TYPE_SET:
     case TYPE_HASH:
     case TYPE_ZSET:
-      return hasNoElements(Entry.value(built), Entry.encoding(built));
+      return hasNoElements(Entry.value(builtEntry), Entry.encoding(builtEntry));
     // An empty stream is valid: it still has its last ID and its groups.
     case TYPE_STRING:
     case TYPE_STREAM:
@@ -260,7 +260,7 @@ function hasNoElements(value: usize, encoding: u32): bool {
 
 /** Runs the checks that need all elements, and converts the value to the encoding that suits its size. */
 export function finishBuilt(type: u32): bool {
-  switch (Entry.type(built)) {
+  switch (Entry.type(builtEntry)) {
     case TYPE_HASH:
       return (
         (type == RDB_TYPE_HASH_LISTPACK || isTriplesType(type) || finishFields()) && convertHashIfLarge()

@@ -3,7 +3,7 @@
 // Quicklist nodes are kept as they arrive, without merging or splitting, so saving the list again produces
 // the same nodes.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
-import { built, fillBuilt, failOutOfMemory, failCorrupt } from "./builder";
+import { builtEntry, fillBuilt, failOutOfMemory, failCorrupt } from "./builder";
 import { appendText } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { fitsListpack, isWithinLimit, needsOwnNode } from "../quicklist/limit";
@@ -25,12 +25,12 @@ const RECORD: usize = memory.data(16);
 
 /** Appends an element. */
 export function addToList(ptr: usize, length: u32): bool {
-  if (Entry.encoding(built) == ENCODING_LISTPACK) {
-    if (fitsInline(Entry.value(built), elementSize(ptr, length), length)) return appendText(ptr, length);
+  if (Entry.encoding(builtEntry) == ENCODING_LISTPACK) {
+    if (fitsInline(Entry.value(builtEntry), elementSize(ptr, length), length)) return appendText(ptr, length);
     if (!convertToQuicklist()) return false;
   }
-  if (needsOwnNode(length)) Quicklist.setConverted(Entry.value(built), true);
-  return pushQuicklist(Entry.value(built), ptr, length, false) || failOutOfMemory();
+  if (needsOwnNode(length)) Quicklist.setConverted(Entry.value(builtEntry), true);
+  return pushQuicklist(Entry.value(builtEntry), ptr, length, false) || failOutOfMemory();
 }
 
 /** Validates an untrusted listpack and appends it as a node. An empty listpack is skipped. */
@@ -39,21 +39,21 @@ export function addNode(lp: usize, bytes: u32): bool {
   if (Listpack.isEmpty(lp)) return true;
   const count = countElements(lp);
   const fits = fitsListpack(bytes, count);
-  if (Entry.encoding(built) == ENCODING_LISTPACK) {
-    const isFirst = Listpack.isEmpty(Entry.value(built));
+  if (Entry.encoding(builtEntry) == ENCODING_LISTPACK) {
+    const isFirst = Listpack.isEmpty(Entry.value(builtEntry));
     if (isFirst && fits && bytes <= MAX_INLINE_BYTES) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
     if (!convertToQuicklist()) return false;
   }
   const node = copyNode(lp, count);
   if (node == 0) return failOutOfMemory();
-  appendNode(Entry.value(built), node);
-  if (!isWithinLimit(bytes, count)) Quicklist.setConverted(Entry.value(built), true);
+  appendNode(Entry.value(builtEntry), node);
+  if (!isWithinLimit(bytes, count)) Quicklist.setConverted(Entry.value(builtEntry), true);
   return true;
 }
 
 /** Converts the list from a single listpack to a quicklist. A non-empty listpack becomes the first node. */
 function convertToQuicklist(): bool {
-  const lp = Entry.value(built);
+  const lp = Entry.value(builtEntry);
   emptyQuicklist(RECORD);
   let node: usize = 0;
   if (!Listpack.isEmpty(lp)) {

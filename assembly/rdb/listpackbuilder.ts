@@ -1,6 +1,6 @@
 // Builds listpack-encoded values from RDB data (see builder.ts).
 import { ENCODING_LISTPACK } from "../abi";
-import { built, fillBuilt, growBuilt } from "./builder";
+import { builtEntry, fillBuilt, growBuilt } from "./builder";
 import { Entry } from "../table/entry";
 import { Listpack, appendElement } from "../formats/listpack";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
@@ -8,19 +8,19 @@ import { validateTuples } from "./tuples";
 
 /** Appends an element. */
 export function appendText(ptr: usize, length: u32): bool {
-  const oldLength = Entry.valueLength(built);
+  const oldLength = Entry.valueLength(builtEntry);
   if (!growBuilt(oldLength + length + ELEMENT_OVERHEAD)) return false;
-  Entry.setValueLength(built, oldLength + appendElement(Entry.value(built), ptr, length));
+  Entry.setValueLength(builtEntry, oldLength + appendElement(Entry.value(builtEntry), ptr, length));
   return true;
 }
 
 /** Appends two elements. */
 export function appendPair(first: usize, firstLength: u32, second: usize, secondLength: u32): bool {
-  const oldLength = Entry.valueLength(built);
+  const oldLength = Entry.valueLength(builtEntry);
   if (!growBuilt(oldLength + firstLength + secondLength + 2 * ELEMENT_OVERHEAD)) return false;
-  const lp = Entry.value(built);
+  const lp = Entry.value(builtEntry);
   const size = appendElement(lp, first, firstLength) + appendElement(lp, second, secondLength);
-  Entry.setValueLength(built, oldLength + size);
+  Entry.setValueLength(builtEntry, oldLength + size);
   return true;
 }
 
@@ -34,6 +34,6 @@ export function takeListpack(lp: usize, bytes: u32, width: u32): bool {
 
 /** Checks that the listpack under construction has no duplicate field or member. */
 export function validateBuilt(width: u32): bool {
-  const lp = Entry.value(built);
+  const lp = Entry.value(builtEntry);
   return validateTuples(lp, Listpack.bytes(lp), width);
 }

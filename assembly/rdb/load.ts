@@ -35,7 +35,7 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { placeAsNew } from "../keyspace/access";
-import { built, buildError, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
+import { builtEntry, buildError, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
 import { Entry, createEntry } from "../table/entry";
 import { alloc, free } from "../heap/heap";
 import { dispose } from "../keyspace/lazyfree";
@@ -273,7 +273,7 @@ function readNext(value: usize): bool {
   if (hasFieldTimes(type))
     isRead = addTimedElement(type, load<u64>(value, EARLIEST_TIME), Value.isKept(value));
   else isRead = isBlob(type) ? takeBlob(type) : addElement(type, Value.isKept(value));
-  Value.setBuilt(value, built);
+  Value.setBuilt(value, builtEntry);
   if (isRead) Value.setLeft(value, Value.left(value) - 1);
   return isRead;
 }
@@ -285,7 +285,7 @@ function readElements(value: usize): usize {
   let left = Value.left(value);
   let taken = Input.at();
   for (; left != 0 && addElement(type, isKept); left--) taken = Input.at();
-  Value.setBuilt(value, built);
+  Value.setBuilt(value, builtEntry);
   Value.setLeft(value, left);
   return taken;
 }
@@ -300,7 +300,7 @@ function readCount(value: usize, type: u32): bool {
   Value.setLeft(value, headCount);
   store<u64>(value, headTimeMs, EARLIEST_TIME);
   const isPrepared = !Value.isKept(value) || expectElements(type, headCount);
-  Value.setBuilt(value, built);
+  Value.setBuilt(value, builtEntry);
   return isPrepared;
 }
 
@@ -314,7 +314,7 @@ function readNextStreamPart(value: usize): bool {
 function readNextModulePart(value: usize): bool {
   resumeBuild(Value.built(value));
   if (!readModulePart(value + PART_STATE, Value.isKept(value))) return false;
-  Value.setBuilt(value, built);
+  Value.setBuilt(value, builtEntry);
   if (Field.isEnd()) Value.setLeft(value, 0);
   return true;
 }
@@ -328,7 +328,7 @@ function finishValue(value: usize): i32 {
   if (isBuiltEmpty()) return RDB_VALUE_EMPTY;
   const isFinished = finishBuilt(Value.type(value));
   if (isFinished) trimBuilt();
-  Value.setBuilt(value, built);
+  Value.setBuilt(value, builtEntry);
   return isFinished ? RDB_VALUE_WHOLE : buildError;
 }
 
@@ -338,8 +338,8 @@ function finishValue(value: usize): i32 {
  */
 function resumeLongString(value: usize, size: u32): bool {
   resumeBuild(Value.built(value));
-  if (Entry.valueLength(built) == size) return true;
-  const fresh = siblingOf(built, ENCODING_RAW, size, size);
+  if (Entry.valueLength(builtEntry) == size) return true;
+  const fresh = siblingOf(builtEntry, ENCODING_RAW, size, size);
   if (fresh == 0) return false;
   replaceBuilt(fresh);
   Value.setBuilt(value, fresh);
@@ -356,7 +356,7 @@ function resumeLongString(value: usize, size: u32): bool {
 export function rdbFeedBytes(value: usize, ptr: usize, length: u32, size: u32): i32 {
   if (!resumeLongString(value, size)) return REFUSED_OUT_OF_MEMORY;
   const written = Value.written(value);
-  memory.copy(Entry.value(built) + written, ptr, length);
+  memory.copy(Entry.value(builtEntry) + written, ptr, length);
   Value.setProgress(value, 0, written + length);
   return written + length == size ? RDB_VALUE_WHOLE : RDB_VALUE_OPEN;
 }
@@ -372,7 +372,7 @@ export function rdbFeedText(value: usize, ptr: usize, length: u32, budget: u32):
   if (!readRaw()) return RDB_PAYLOAD_DAMAGED;
   if (rawSize <= WHOLE_TEXT) return RDB_VALUE_SHORT;
   if (!resumeLongString(value, rawSize)) return REFUSED_OUT_OF_MEMORY;
-  const text = Entry.value(built);
+  const text = Entry.value(builtEntry);
   const done = Value.written(value);
   if (rawPacked == 0) {
     const piece = min(budget, rawSize - done);

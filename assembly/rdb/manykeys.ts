@@ -21,7 +21,7 @@ import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
 import { RDB_EXPIRE_MS, RDB_SLOT_INFO, RDB_TYPE_STRING, RDB_VALUE_WHOLE } from "./format";
 import { detachEntry, hasPlainElements, rdbClose, rdbFeed, rdbOpen } from "./load";
-import { Input, lengthRead, readLength, readString, textLength, textPtr } from "./read";
+import { Input, lengthRead, readLength, readString, stringReadLength, stringRead } from "./read";
 import { rdbTypeOfByte } from "./versions";
 
 const BATCH_KEYS: u32 = 16;
@@ -126,11 +126,11 @@ function buildKey(from: usize, length: u32, liveFromMs: f64, version: u32): usiz
     type = load<u8>(typeAt);
   }
   if (type >= <u32>RDB_SLOT_INFO || !readString(0)) return 0;
-  const key = textPtr;
-  const keyLength = textLength;
+  const key = stringRead;
+  const keyLength = stringReadLength;
   if (type != RDB_TYPE_STRING)
     return buildCollection(rdbTypeOfByte(type, version), key, keyLength, expireAtMs, from + length);
-  return readString(1) ? createString(key, keyLength, textPtr, textLength, expireAtMs) : 0;
+  return readString(1) ? createString(key, keyLength, stringRead, stringReadLength, expireAtMs) : 0;
 }
 
 function buildCollection(type: u32, key: usize, keyLength: u32, expireAtMs: f64, end: usize): usize {

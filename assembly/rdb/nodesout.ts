@@ -5,7 +5,7 @@ import { Node, nodeGeneration } from "../quicklist/node";
 import { readNode } from "../quicklist/compression";
 import { Quicklist } from "../quicklist/quicklist";
 import { LongText, writeText } from "./text";
-import { Out, compresses, reserve, writeCompressed } from "./write";
+import { Out, compressesStrings, reserve, writeCompressed } from "./write";
 
 /** The next node to write (0 when done), and its index in the list. */
 let node: usize = 0;
@@ -35,7 +35,7 @@ export abstract class NodesOut {
         Out.byte(RDB_NODE_PACKED);
         isInside = true;
       }
-      if (Node.isCompressed(node) && compresses) {
+      if (Node.isCompressed(node) && compressesStrings) {
         if (!writeCompressed(Node.block(node), Node.compressedBytes(node), Node.bytes(node))) return false;
       } else {
         const lp = readNode(node);

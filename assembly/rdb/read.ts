@@ -52,9 +52,9 @@ let isUnsupported: bool = false;
  */
 const BLOCKS: usize = memory.data(8);
 const DIGITS: usize = memory.data(48);
-/** The result of `readString`. It points into the input, or into a decompression or digit buffer. */
-export let textPtr: usize = 0;
-export let textLength: u32 = 0;
+/** Set by `readString`. Points into the input, or into a buffer that the next call with the same `which` overwrites. */
+export let stringRead: usize = 0;
+export let stringReadLength: u32 = 0;
 /** The result of `readDouble` or `readTextDouble`. */
 export let doubleRead: f64 = 0;
 /** The result of `readLength`. */
@@ -151,7 +151,7 @@ function takeCounted(first: u32): usize {
 }
 
 /**
- * Reads a string into `textPtr` and `textLength`.
+ * Reads a string into `stringRead` and `stringReadLength`.
  * @param which the buffer to use, 0 or 1; the string previously read into that buffer becomes invalid
  */
 export function readString(which: u32): bool {
@@ -161,8 +161,8 @@ export function readString(which: u32): bool {
   if (first >> 6 == RDB_ENCODED) return readEncoded(first & 63, which);
   const ptr = takeCounted(first);
   if (ptr == 0) return false;
-  textPtr = ptr;
-  textLength = <u32>lengthRead;
+  stringRead = ptr;
+  stringReadLength = <u32>lengthRead;
   return true;
 }
 
@@ -174,8 +174,8 @@ function readEncoded(encoding: u32, which: u32): bool {
   let value: i64 = load<i8>(ptr);
   if (encoding == RDB_ENCODED_INT16) value = load<i16>(ptr);
   else if (encoding == RDB_ENCODED_INT32) value = load<i32>(ptr);
-  textPtr = DIGITS + which * 24;
-  textLength = render(value, textPtr);
+  stringRead = DIGITS + which * 24;
+  stringReadLength = render(value, stringRead);
   return true;
 }
 
@@ -239,8 +239,8 @@ function expand(ptr: usize, packed: u32, size: u32, which: u32): bool {
     isOutOfMemory = true;
     return failCorrupt();
   }
-  textPtr = block;
-  textLength = size;
+  stringRead = block;
+  stringReadLength = size;
   return lzfDecompress(ptr, packed, block, size) || failCorrupt();
 }
 
@@ -301,7 +301,7 @@ export function rdbExpand(ptr: usize, packed: u32, size: u32): i32 {
   Input.begin(ptr, packed);
   if (<u64>size > <u64>packed * MAX_LZF_RATIO) return RDB_PAYLOAD_DAMAGED;
   if (!expand(ptr, packed, size, 0)) return isOutOfMemory ? REFUSED_OUT_OF_MEMORY : RDB_PAYLOAD_DAMAGED;
-  store<u32>(STATE_RESULT_PTR, <u32>textPtr);
-  store<u32>(STATE_RESULT_LENGTH, textLength);
+  store<u32>(STATE_RESULT_PTR, <u32>stringRead);
+  store<u32>(STATE_RESULT_LENGTH, stringReadLength);
   return 0;
 }

@@ -17,7 +17,7 @@ import { Args, isWord } from "../wire/args";
 import { crc64 } from "../base/crc64";
 import { Events } from "../keyspace/events";
 import { hasExpired } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { rdbCheckPayload } from "./payload";
 import {
@@ -28,7 +28,7 @@ import {
   RDB_VERSION,
 } from "./format";
 import { rdbClose, rdbFeed, rdbOpen, rdbStore } from "./load";
-import { Input, readString, textLength, textPtr } from "./read";
+import { Input, readString, stringReadLength, stringRead } from "./read";
 import { Record, RECORD_HEAD } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyOk } from "../wire/reply";
 import { storeString } from "../keyspace/stringvalue";
@@ -67,9 +67,9 @@ export function restore(): i32 {
     else if (isWord(i, "ABSTTL")) isAbsolute = true;
     else return LEFT_TO_HANDLER;
   }
-  if (!parse(Args.ptr(TTL), Args.length(TTL)) || <u64>parsed > MAX_TTL_MS) return LEFT_TO_HANDLER;
+  if (!parse(Args.ptr(TTL), Args.length(TTL)) || <u64>parsedInteger > MAX_TTL_MS) return LEFT_TO_HANDLER;
   const now = <i64>load<f64>(STATE_COMMAND_MS);
-  const expireAtMs = parsed == 0 || isAbsolute ? parsed : now + parsed;
+  const expireAtMs = parsedInteger == 0 || isAbsolute ? parsedInteger : now + parsedInteger;
   if (expireAtMs != 0 && expireAtMs <= now) return LEFT_TO_HANDLER;
   const type = typeOfPayload();
   if (type < 0) return LEFT_TO_HANDLER;
@@ -109,7 +109,7 @@ function putString(expireAtMs: f64): bool {
   Input.begin(Args.ptr(PAYLOAD) + 1, Args.length(PAYLOAD) - 1 - RDB_PAYLOAD_FOOTER);
   return (
     readString(0) &&
-    storeString(Args.slot(), Args.ptr(KEY), Args.length(KEY), 0, textPtr, textLength, expireAtMs)
+    storeString(Args.slot(), Args.ptr(KEY), Args.length(KEY), 0, stringRead, stringReadLength, expireAtMs)
   );
 }
 

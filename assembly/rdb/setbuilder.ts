@@ -3,7 +3,7 @@
 // Members are appended to an intset or a listpack without a search. Integers are sorted, and duplicates are
 // detected, in one pass at the end.
 import { ENCODING_INTSET, ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
-import { built, failCorrupt, failOutOfMemory, fillBuilt, growBuilt, resumeBuild } from "./builder";
+import { builtEntry, failCorrupt, failOutOfMemory, fillBuilt, growBuilt, resumeBuild } from "./builder";
 import { appendText, validateBuilt } from "./listpackbuilder";
 import { INTSET_HEAD, Intset, bytesWith, insertInteger, isIntset } from "../formats/intset";
 import { Listpack, countElements } from "../formats/listpack";
@@ -33,30 +33,30 @@ export function expectMembers(count: u64): bool {
 /** Adds a member. A duplicate member means that the input is corrupt. End with `finishMembers`. */
 export function addToSet(ptr: usize, length: u32): bool {
   Member.fromText(ptr, length);
-  const count = SetValue.count(built);
-  if (SetValue.isIntset(built)) {
+  const count = SetValue.count(builtEntry);
+  if (SetValue.isIntset(builtEntry)) {
     if (Member.isInteger() && count < maxMembers(ENCODING_INTSET)) return appendInteger(count);
     if (!sortIntegers()) return false;
   }
-  const maxBytes = Entry.valueLength(built) + length + ELEMENT_OVERHEAD;
-  if (SetValue.isListpack(built) && fitsSetListpack(count + 1, length, maxBytes))
+  const maxBytes = Entry.valueLength(builtEntry) + length + ELEMENT_OVERHEAD;
+  if (SetValue.isListpack(builtEntry) && fitsSetListpack(count + 1, length, maxBytes))
     return appendText(ptr, length);
-  const added = addMember(built, false, true);
+  const added = addMember(builtEntry, false, true);
   resumeBuild(changedSet);
   if (added == NO_MEMORY) return failOutOfMemory();
   // A conversion to a hashtable drops the duplicates of the listpack.
-  return SetValue.count(built) == count + 1 || failCorrupt();
+  return SetValue.count(builtEntry) == count + 1 || failCorrupt();
 }
 
 /** @param areDistinct true if the members were already checked for duplicates */
 export function finishMembers(areDistinct: bool = false): bool {
-  if (SetValue.isIntset(built)) return sortIntegers();
-  return areDistinct || SetValue.isTable(built) || validateBuilt(1);
+  if (SetValue.isIntset(builtEntry)) return sortIntegers();
+  return areDistinct || SetValue.isTable(builtEntry) || validateBuilt(1);
 }
 
 function appendInteger(index: u32): bool {
-  if (!growBuilt(bytesWith(Entry.value(built), Member.integer()))) return false;
-  insertInteger(Entry.value(built), index, Member.integer());
+  if (!growBuilt(bytesWith(Entry.value(builtEntry), Member.integer()))) return false;
+  insertInteger(Entry.value(builtEntry), index, Member.integer());
   return true;
 }
 
@@ -70,14 +70,14 @@ class Integer<T extends number> {
 }
 
 function sortIntegers(): bool {
-  const set = Entry.value(built);
+  const set = Entry.value(builtEntry);
   const count = Intset.count(set);
-  if (count == 0 || isIntset(set, Entry.valueLength(built))) return true;
+  if (count == 0 || isIntset(set, Entry.valueLength(builtEntry))) return true;
   let isSorted: bool;
   if (Intset.width(set) == 2) isSorted = sortRecords<Integer<i16>>(set + INTSET_HEAD, count);
   else if (Intset.width(set) == 4) isSorted = sortRecords<Integer<i32>>(set + INTSET_HEAD, count);
   else isSorted = sortRecords<Integer<i64>>(set + INTSET_HEAD, count);
-  return isSorted ? isIntset(set, Entry.valueLength(built)) || failCorrupt() : failOutOfMemory();
+  return isSorted ? isIntset(set, Entry.valueLength(builtEntry)) || failCorrupt() : failOutOfMemory();
 }
 
 /**
@@ -124,7 +124,7 @@ function isFinalListpack(lp: usize, bytes: u32): bool {
 }
 
 function convertTo(encoding: u32): bool {
-  const converted = convertSet(built, encoding, false);
+  const converted = convertSet(builtEntry, encoding, false);
   if (converted == 0) return failOutOfMemory();
   resumeBuild(converted);
   return true;

@@ -3,7 +3,7 @@
 //
 // Those elements are entered in an open-addressing table with linear probing, at most a quarter full. A cell is a
 // u32 with the element's offset in its low bits, and bits of the element's hash in the others. 0 means empty.
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { ShortHash } from "../base/shorthash";
 import { LISTPACK_HEAD, Listpack, countElements } from "../formats/listpack";
 import { Untrusted, isListpack } from "../formats/listpackcheck";
@@ -72,7 +72,7 @@ function areDistinctTuples(lp: usize, count: u32, width: u32, table: usize, mask
 /** An integer has the same hash in every encoding, including text. */
 function hashOfElement(at: usize): u64 {
   if (readElement(at)) return ShortHash.ofInteger(elementInteger);
-  if (parse(elementPtr, elementLength)) return ShortHash.ofInteger(parsed);
+  if (parse(elementPtr, elementLength)) return ShortHash.ofInteger(parsedInteger);
   return ShortHash.ofText(elementPtr, elementLength);
 }
 

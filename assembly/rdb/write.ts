@@ -8,7 +8,7 @@ import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { crc64 } from "../base/crc64";
 import { resizeBuffer } from "../heap/buffers";
 import { free, sizeOf } from "../heap/heap";
-import { parse, parsed, render } from "../base/integers";
+import { parse, parsedInteger, render } from "../base/integers";
 import { lzfCompress } from "../base/lzf";
 import {
   RDB_ENCODED,
@@ -38,7 +38,7 @@ let block: usize = 0;
 let capacity: u32 = 0;
 let length: u32 = 0;
 /** True if strings are compressed (rdbcompression). */
-export let compresses: bool = true;
+export let compressesStrings: bool = true;
 /** Longest string to compress, in bytes. */
 let compressUpTo: u32 = u32.MAX_VALUE;
 /**
@@ -48,7 +48,7 @@ let compressUpTo: u32 = u32.MAX_VALUE;
 export let readerVersion: u32 = RDB_VERSION;
 
 export function setRdbCompression(on: bool): void {
-  compresses = on;
+  compressesStrings = on;
 }
 
 export abstract class Out {
@@ -92,7 +92,7 @@ export abstract class Out {
 
 /** Returns true if compression should be attempted for a string of this size. */
 export function shouldCompress(size: u32): bool {
-  return compresses && size > <u32>RDB_UNCOMPRESSED_LIMIT && size <= compressUpTo;
+  return compressesStrings && size > <u32>RDB_UNCOMPRESSED_LIMIT && size <= compressUpTo;
 }
 
 /**
@@ -215,7 +215,7 @@ export function writeInteger(value: i64): bool {
 /** Writes a string in the encoding that Redis would choose. Returns false if out of memory. */
 export function writeString(ptr: usize, size: u32): bool {
   if (!reserve(HEAD_ROOM + size)) return false;
-  if (size <= INTEGER_LIMIT && parse(ptr, size) && writeEncoded(parsed)) return true;
+  if (size <= INTEGER_LIMIT && parse(ptr, size) && writeEncoded(parsedInteger)) return true;
   if (shouldCompress(size) && compress(ptr, size)) return true;
   writeLength(size);
   memory.copy(block + length, ptr, size);

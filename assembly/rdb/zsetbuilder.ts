@@ -1,4 +1,4 @@
-// Builds a sorted set from its RDB elements. The key being loaded is `built` (see builder.ts). The functions
+// Builds a sorted set from its RDB elements. The key being loaded is `builtEntry` (see builder.ts). The functions
 // that build it return false if the input is corrupt or memory runs out; `failCorrupt` and `failOutOfMemory`
 // record the cause.
 //
@@ -6,7 +6,14 @@
 // converted to a listpack at the end if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
-import { built, failOutOfMemory, failCorrupt, replaceBuilt, siblingOf, convertToRecord } from "./builder";
+import {
+  builtEntry,
+  failOutOfMemory,
+  failCorrupt,
+  replaceBuilt,
+  siblingOf,
+  convertToRecord,
+} from "./builder";
 import { takeListpack } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { Item } from "../table/item";
@@ -26,7 +33,7 @@ const LONGEST_INTEGER: u32 = 20;
 
 /** Adds a member. A duplicate member or a NaN score means that the input is corrupt. */
 export function addScored(ptr: usize, length: u32, score: f64): bool {
-  const record = Entry.value(built);
+  const record = Entry.value(builtEntry);
   if (score != score || findMember(record, ptr, length) != 0) return failCorrupt();
   return addToRecord(record, ptr, length, score) || failOutOfMemory();
 }
@@ -37,7 +44,7 @@ export function addScored(ptr: usize, length: u32, score: f64): bool {
  */
 export function takeScoredListpack(lp: usize, bytes: u32): bool {
   if (!takeListpack(lp, bytes, 2)) return false;
-  const own = Entry.value(built);
+  const own = Entry.value(builtEntry);
   if (!isInOrder(own)) return failCorrupt();
   return fitsPack(Pack.count(own), 0) || convertToTree();
 }
@@ -69,15 +76,15 @@ function isMemberAfter(at: usize, before: usize): bool {
 
 /** Converts the listpack, which must be sorted and free of duplicates, to a hashtable plus a tree. */
 function convertToTree(): bool {
-  return convertToRecord(recordFrom(Entry.value(built)), ZSET_RECORD);
+  return convertToRecord(recordFrom(Entry.value(builtEntry)), ZSET_RECORD);
 }
 
 /** Converts a completed sorted set to a listpack if it is within the configured limits. */
 export function packScored(): bool {
-  if (Entry.encoding(built) != ENCODING_RECORD || !fitsPacked(Entry.value(built))) return true;
-  const fresh = packedCopy(built);
+  if (Entry.encoding(builtEntry) != ENCODING_RECORD || !fitsPacked(Entry.value(builtEntry))) return true;
+  const fresh = packedCopy(builtEntry);
   if (fresh == 0) return failOutOfMemory();
-  releaseRecord(Entry.value(built));
+  releaseRecord(Entry.value(builtEntry));
   replaceBuilt(fresh);
   return true;
 }

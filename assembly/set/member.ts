@@ -4,7 +4,7 @@
 // A member can arrive as text or as an integer, and a set can store either form. The other form and the hash
 // code are computed on first use and cached, so looking up a member in many sets converts it only once.
 import { hashOf } from "../base/siphash";
-import { parse, parsed, render } from "../base/integers";
+import { parse, parsedInteger, render } from "../base/integers";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
 import { Item } from "../table/item";
 import { MAX_LINE_BYTES, Reply, replyBulk } from "../wire/reply";
@@ -72,7 +72,7 @@ export abstract class Member {
 
 function readInteger(): void {
   isInteger = parse(text, textLength) ? YES : NO;
-  integer = parsed;
+  integer = parsedInteger;
 }
 
 function writeText(): void {

@@ -19,7 +19,7 @@ import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithSet, openReply } from "../wire/deferred";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { dispose } from "../keyspace/lazyfree";
 import { MAX_LINE_BYTES, Reply, replyInteger, replySet } from "../wire/reply";
 import {
@@ -185,14 +185,14 @@ function storeEmpty(): i32 {
 
 /** SINTERCARD numkeys key … [LIMIT limit] */
 export function sintercard(): i32 {
-  if (!parse(Args.ptr(1), Args.length(1)) || parsed < 1) return REFUSED_NUMKEYS_NOT_POSITIVE;
-  if (parsed > <i64>(Args.count() - 2)) return REFUSED_NUMKEYS_TOO_MANY;
-  const number = <u32>parsed;
+  if (!parse(Args.ptr(1), Args.length(1)) || parsedInteger < 1) return REFUSED_NUMKEYS_NOT_POSITIVE;
+  if (parsedInteger > <i64>(Args.count() - 2)) return REFUSED_NUMKEYS_TOO_MANY;
+  const number = <u32>parsedInteger;
   let limit: i64 = 0;
   for (let i = number + 2; i < Args.count(); i += 2) {
     if (!isWord(i, "LIMIT") || i + 1 == Args.count()) return REFUSED_SYNTAX;
-    if (!parse(Args.ptr(i + 1), Args.length(i + 1)) || parsed < 0) return REFUSED_NEGATIVE_LIMIT;
-    limit = parsed;
+    if (!parse(Args.ptr(i + 1), Args.length(i + 1)) || parsedInteger < 0) return REFUSED_NEGATIVE_LIMIT;
+    limit = parsedInteger;
   }
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, number);

@@ -19,7 +19,7 @@ import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupInspected, lookupWrite } from "../keyspace/expiry";
 import { free } from "../heap/heap";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Intset, moveInteger } from "../formats/intset";
 import { Listpack, replaceBytes } from "../formats/listpack";
 import { elementBytes } from "../formats/listpackelement";
@@ -49,8 +49,9 @@ const REBUILD_RATIO: i64 = 5;
 /** SPOP key [count] */
 export function spop(): i32 {
   if (Args.count() > 3) return REFUSED_SYNTAX;
-  if (Args.count() == 3 && (!parse(Args.ptr(2), Args.length(2)) || parsed < 0)) return REFUSED_NOT_POSITIVE;
-  const count = parsed;
+  if (Args.count() == 3 && (!parse(Args.ptr(2), Args.length(2)) || parsedInteger < 0))
+    return REFUSED_NOT_POSITIVE;
+  const count = parsedInteger;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const set = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;

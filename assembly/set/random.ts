@@ -8,7 +8,7 @@ import {
 } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 import { beginDraws, drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
@@ -26,7 +26,7 @@ const REPLY_LIMIT: i64 = 1 << 32;
 export function srandmember(): i32 {
   if (Args.count() > 3) return REFUSED_SYNTAX;
   if (Args.count() == 3 && !parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const count = parsed;
+  const count = parsedInteger;
   if (Args.count() == 3 && count == i64.MIN_VALUE) return REFUSED_COUNT_RANGE;
   const set = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;

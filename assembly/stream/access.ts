@@ -18,10 +18,13 @@ export const ID_TEXT: u32 = 44;
 export const ID_ROOM: u32 = ID_TEXT + MAX_LINE_BYTES;
 const TEXT: usize = memory.data(48);
 
-/** The current stream, set by the `open…` functions. 0 if the key does not exist. */
-export let stream: usize = 0;
+/**
+ * The stream that `openToRead`, `openToWrite`, `open` or `peek` has found, or 0 if the key does not exist. Valid until
+ * the next of these calls, and at most until the command ends.
+ */
+export let openedStream: usize = 0;
 
-/** Looks up a key and sets `stream`. Returns 0 or REFUSED_WRONG_TYPE. */
+/** Looks up a key and sets `openedStream`. Returns 0 or REFUSED_WRONG_TYPE. */
 export function openToRead(slot: u32, key: usize, length: u32): i32 {
   return open(lookupRead(slot, key, length));
 }
@@ -38,20 +41,20 @@ export let planBeforeWrite: u32 = 0;
 
 /** Call before changing the current stream or its groups, which invalidates a trim plan (trimplan.ts). */
 export function beginWrite(): void {
-  planBeforeWrite = stream == 0 ? 0 : Stream.plan(stream);
-  if (planBeforeWrite != 0) Stream.setPlan(stream, 0);
+  planBeforeWrite = openedStream == 0 ? 0 : Stream.plan(openedStream);
+  if (planBeforeWrite != 0) Stream.setPlan(openedStream, 0);
 }
 
-/** Sets `stream` without counting an access or deleting an expired key. Returns true if the key is a stream. */
+/** Sets `openedStream` without counting an access or deleting an expired key. Returns true if the key is a stream. */
 export function peek(key: usize, length: u32): bool {
-  return open(lookupPeek(slotOf(key, length), key, length)) == 0 && stream != 0;
+  return open(lookupPeek(slotOf(key, length), key, length)) == 0 && openedStream != 0;
 }
 
 export function open(entry: usize): i32 {
-  stream = 0;
+  openedStream = 0;
   if (entry == 0) return 0;
   if (Entry.type(entry) != TYPE_STREAM) return REFUSED_WRONG_TYPE;
-  stream = Entry.value(entry);
+  openedStream = Entry.value(entry);
   return 0;
 }
 

@@ -26,7 +26,7 @@ import {
   STATE_COMMAND_MS,
   TYPE_STREAM,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { MAX_PACK_BYTES, appendEntry, resetLastId } from "../entrylog/append";
 import { dropTimeIndexes } from "../entrylog/claimorder";
@@ -41,8 +41,8 @@ import { Entry } from "../table/entry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
-import { ID_ROOM, openToWrite, renderId, stream, writesLikeRedis8 } from "./access";
-import { areIds, idMs, idSeq, readId, rereadId } from "./id";
+import { ID_ROOM, openToWrite, renderId, openedStream, writesLikeRedis8 } from "./access";
+import { areIds, parsedMs, parsedSeq, readId, rereadId } from "./id";
 import { trimByPolicy } from "./policytrim";
 import { appendArgument, appendId } from "./propagate";
 import {
@@ -55,7 +55,7 @@ import {
   trimsByPolicy,
 } from "./trimming";
 
-/** The ID of the entry being added. */
+/** The ID of the entry that XADD adds. Set by `chooseId`, and valid until the command ends. */
 let newMs: u64 = 0;
 let newSeq: u64 = 0;
 /** The new ID as text, for the reply and for propagation. */
@@ -69,9 +69,9 @@ export function xadd(): i32 {
   const count = Args.count();
   if (count < first + 2 || ((count - first) & 1) != 0) return REFUSED_ARITY;
   const isGiven = Trimming.hasId && Trimming.hasSequence;
-  // If the request gives an ID for the new entry, `readTrimming` has left that ID in `idMs` and `idSeq`.
-  const ms = idMs;
-  const seq = idSeq;
+  // If the request gives an ID for the new entry, `readTrimming` has left that ID in `parsedMs` and `parsedSeq`.
+  const ms = parsedMs;
+  const seq = parsedSeq;
   if (isGiven && ms == 0 && seq == 0) return REFUSED_ID_ZERO;
   let bytes: u64 = 0;
   for (let i = first; i < count; i++) bytes += Args.length(i);
@@ -80,17 +80,17 @@ export function xadd(): i32 {
   if (!Reply.reserve(ID_ROOM)) return REFUSED_OUT_OF_MEMORY;
   // Redis also propagates an XADD that it has rejected as a duplicate. Only then is the ID still `*`.
   const isDuplicate = Trimming.isIdempotent && !Trimming.hasId;
-  if (isDuplicate || (stream == 0 && Trimming.hasNoMkStream)) {
+  if (isDuplicate || (openedStream == 0 && Trimming.hasNoMkStream)) {
     replyNull();
     return 0;
   }
-  const chosen = chooseId(stream, ms, seq);
+  const chosen = chooseId(openedStream, ms, seq);
   if (chosen < 0) return chosen;
   if (bytes > MAX_PACK_BYTES) return REFUSED_ENTRY_TOO_LONG;
   const isRewritten = !isGiven || isTrimRewritten();
   if (isRewritten && !reserveResolved()) return REFUSED_OUT_OF_MEMORY;
-  const isNew = stream == 0;
-  const to = isNew ? createStream(Args.slot(), Args.ptr(1), Args.length(1)) : stream;
+  const isNew = openedStream == 0;
+  const to = isNew ? createStream(Args.slot(), Args.ptr(1), Args.length(1)) : openedStream;
   if (to == 0) return REFUSED_OUT_OF_MEMORY;
   if (!appendEntry(to, newMs, newSeq, first, (count - first) >> 1, <u32>bytes)) {
     if (isNew) removeStream(Args.slot(), Args.ptr(1), Args.length(1));
@@ -174,13 +174,13 @@ export function xtrim(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const isRewritten = isTrimRewritten();
   if (isRewritten && !reserveResolved()) return REFUSED_OUT_OF_MEMORY;
-  const removed = stream == 0 ? 0 : trimsByPolicy() ? trimByPolicy(stream) : trim(stream);
+  const removed = openedStream == 0 ? 0 : trimsByPolicy() ? trimByPolicy(openedStream) : trim(openedStream);
   replyInteger(removed);
   if (removed == 0) return 0;
   Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
   const changes = <i32>min<u64>(removed, RECORDED - 1);
   if (!isRewritten) return changes;
-  if (!trimsByPolicy()) propagateResolved(stream, 0, NEW_ID, 0);
+  if (!trimsByPolicy()) propagateResolved(openedStream, 0, NEW_ID, 0);
   return changes + RECORDED;
 }
 
@@ -189,7 +189,7 @@ export function xdel(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  if (stream == 0) {
+  if (openedStream == 0) {
     replyInteger(0);
     return 0;
   }
@@ -197,7 +197,7 @@ export function xdel(): i32 {
   let removed: i32 = 0;
   for (let i: u32 = 2; i < Args.count(); i++) {
     rereadId(i);
-    if (removeEntry(stream, idMs, idSeq)) removed++;
+    if (removeEntry(openedStream, parsedMs, parsedSeq)) removed++;
   }
   replyInteger(removed);
   if (removed == 0) return 0;
@@ -208,8 +208,8 @@ export function xdel(): i32 {
 /** XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id] */
 export function xsetid(): i32 {
   if (!readId(2)) return REFUSED_STREAM_ID;
-  const ms = idMs;
-  const seq = idSeq;
+  const ms = parsedMs;
+  const seq = parsedSeq;
   let added: i64 = -1;
   let deletedMs: u64 = 0;
   let deletedSeq: u64 = 0;
@@ -217,12 +217,12 @@ export function xsetid(): i32 {
     const hasValue = i + 1 < Args.count();
     if (hasValue && isWord(i, "ENTRIESADDED")) {
       if (!parse(Args.ptr(i + 1), Args.length(i + 1))) return REFUSED_NOT_INTEGER;
-      added = parsed;
+      added = parsedInteger;
       if (added < 0) return REFUSED_NEGATIVE_ADDED;
     } else if (hasValue && isWord(i, "MAXDELETEDID")) {
       if (!readId(i + 1)) return REFUSED_STREAM_ID;
-      deletedMs = idMs;
-      deletedSeq = idSeq;
+      deletedMs = parsedMs;
+      deletedSeq = parsedSeq;
       if (isIdBefore(ms, seq, deletedMs, deletedSeq)) return REFUSED_SETID_DELETED;
     } else {
       return REFUSED_SYNTAX;
@@ -230,18 +230,22 @@ export function xsetid(): i32 {
   }
   const refused = openToWrite();
   if (refused < 0) return refused;
-  if (stream == 0) return REFUSED_NO_SUCH_KEY;
+  if (openedStream == 0) return REFUSED_NO_SUCH_KEY;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  if (writesLikeRedis8() && isIdBefore(ms, seq, Stream.deletedMs(stream), Stream.deletedSeq(stream)))
+  if (
+    writesLikeRedis8() &&
+    isIdBefore(ms, seq, Stream.deletedMs(openedStream), Stream.deletedSeq(openedStream))
+  )
     return REFUSED_SETID_BELOW_DELETED;
-  if (Stream.length(stream) != 0) {
-    if (seekNewest(stream) && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;
-    if (added != -1 && Stream.length(stream) > <u64>added) return REFUSED_SETID_ADDED;
+  if (Stream.length(openedStream) != 0) {
+    if (seekNewest(openedStream) && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;
+    if (added != -1 && Stream.length(openedStream) > <u64>added) return REFUSED_SETID_ADDED;
   }
-  if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) dropTimeIndexes(stream);
-  resetLastId(stream, ms, seq);
-  if (added != -1) Stream.setAdded(stream, added);
-  if ((deletedMs | deletedSeq) != 0) Stream.setDeleted(stream, deletedMs, deletedSeq);
+  if (isIdBefore(ms, seq, Stream.lastMs(openedStream), Stream.lastSeq(openedStream)))
+    dropTimeIndexes(openedStream);
+  resetLastId(openedStream, ms, seq);
+  if (added != -1) Stream.setAdded(openedStream, added);
+  if ((deletedMs | deletedSeq) != 0) Stream.setDeleted(openedStream, deletedMs, deletedSeq);
   replyOk();
   Events.emit(EVENT_XSETID, Args.ptr(1), Args.length(1));
   return 1;

@@ -14,7 +14,7 @@ import {
   REFUSED_STREAM_ID,
   REFUSED_SYNTAX,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { seekEntry } from "../entrylog/cursor";
 import { acknowledge, assign, countDelivery, hasRoomForIds } from "../entrylog/groups";
 import { IdCell, findId, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
@@ -30,13 +30,13 @@ import {
   openToRead,
   replyEntry,
   replyId,
-  stream,
+  openedStream,
   writesLikeRedis8,
 } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
-import { idMs, idSeq, readId, readStart, rereadId } from "./id";
+import { parsedMs, parsedSeq, readId, readStart, rereadId } from "./id";
 import { IdList } from "./idlist";
-import { openGroup, ownerLength, refused, requestedGroup } from "./pending";
+import { openGroup, ownerLength, groupRefusal, requestedGroup } from "./pending";
 import {
   propagateAck,
   propagateClaim,
@@ -120,7 +120,7 @@ function finishClaims(group: usize, claimed: u32, changes: u32): i32 {
  */
 function claim(group: usize, ms: u64, seq: u64, minIdleMs: i64, isForced: bool): i32 {
   const existing = findId(Group.pending(group), ms, seq);
-  if (!seekEntry(stream, ms, seq)) {
+  if (!seekEntry(openedStream, ms, seq)) {
     if (existing == 0) return SKIPPED;
     if (Pending.isNacked(existing)) propagateAck(group, ms, seq);
     else propagateOwner(group, existing);
@@ -179,17 +179,17 @@ function readOptions(from: u32): i32 {
       isIdOnly = true;
     } else if (hasMore && isWord(i, "IDLE")) {
       if (!readNumber(++i)) return REFUSED_CLAIM_IDLE_OPTION;
-      deliveredAt = now - parsed;
+      deliveredAt = now - parsedInteger;
     } else if (hasMore && isWord(i, "TIME")) {
       if (!readNumber(++i)) return REFUSED_CLAIM_TIME;
-      deliveredAt = parsed;
+      deliveredAt = parsedInteger;
     } else if (hasMore && isWord(i, "RETRYCOUNT")) {
       if (!readNumber(++i)) return REFUSED_CLAIM_RETRIES;
-      deliveries = parsed;
+      deliveries = parsedInteger;
     } else if (hasMore && isWord(i, "LASTID")) {
       if (!readId(++i)) return REFUSED_STREAM_ID;
-      lastMs = idMs;
-      lastSeq = idSeq;
+      lastMs = parsedMs;
+      lastSeq = parsedSeq;
     } else {
       return refuseWithArguments(REFUSED_CLAIM_OPTION, i, 0);
     }
@@ -207,9 +207,9 @@ function readNumber(argument: u32): bool {
 export function xclaim(): i32 {
   const group = openGroup();
   beginWrite();
-  if (group == 0) return refused;
+  if (group == 0) return groupRefusal;
   if (!readNumber(IDLE)) return REFUSED_CLAIM_IDLE;
-  const minIdleMs = max(parsed, 0);
+  const minIdleMs = max(parsedInteger, 0);
   let idsEnd: u32 = IDLE + 1;
   while (idsEnd < Args.count() && readId(idsEnd)) idsEnd++;
   const parseError = readOptions(idsEnd);
@@ -217,7 +217,10 @@ export function xclaim(): i32 {
   beginClaims();
   for (let i = IDLE + 1; i < idsEnd; i++) {
     rereadId(i);
-    expectClaim(findId(Group.pending(group), idMs, idSeq), seekEntry(stream, idMs, idSeq));
+    expectClaim(
+      findId(Group.pending(group), parsedMs, parsedSeq),
+      seekEntry(openedStream, parsedMs, parsedSeq),
+    );
   }
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
@@ -231,7 +234,7 @@ export function xclaim(): i32 {
   let changes: i32 = 0;
   for (let i = IDLE + 1; i < idsEnd; i++) {
     rereadId(i);
-    const outcome = claim(group, idMs, idSeq, minIdleMs, isForced);
+    const outcome = claim(group, parsedMs, parsedSeq, minIdleMs, isForced);
     if (outcome == SKIPPED) continue;
     if (outcome == CLAIMED) claimed++;
     changes++;
@@ -263,7 +266,7 @@ export function xautoclaim(): i32 {
   const wrongType = openToRead(Args.slot(), Args.ptr(KEY), Args.length(KEY));
   beginWrite();
   if (!readNumber(IDLE)) return REFUSED_AUTOCLAIM_IDLE;
-  const minIdleMs = max(parsed, 0);
+  const minIdleMs = max(parsedInteger, 0);
   const parseError = readStart(5);
   if (parseError < 0) return parseError;
   let count = DEFAULT_COUNT;
@@ -271,8 +274,8 @@ export function xautoclaim(): i32 {
   for (let i: u32 = 6; i < Args.count(); i++) {
     if (i + 1 < Args.count() && isWord(i, "COUNT")) {
       i++;
-      if (!readNumber(i) || parsed < 1 || parsed > MAX_COUNT) return REFUSED_AUTOCLAIM_COUNT;
-      count = parsed;
+      if (!readNumber(i) || parsedInteger < 1 || parsedInteger > MAX_COUNT) return REFUSED_AUTOCLAIM_COUNT;
+      count = parsedInteger;
     } else if (isWord(i, "JUSTID")) {
       isIdOnly = true;
     } else {
@@ -281,11 +284,11 @@ export function xautoclaim(): i32 {
   }
   if (wrongType < 0) return wrongType;
   const group = requestedGroup();
-  if (group == 0) return refused;
+  if (group == 0) return groupRefusal;
   if (count > MAX_ALLOCATABLE_COUNT) return REFUSED_AUTOCLAIM_MEMORY;
   deliveredAt = nowMs();
   deliveries = -1;
-  return claimFrom(group, idMs, idSeq, minIdleMs, count);
+  return claimFrom(group, parsedMs, parsedSeq, minIdleMs, count);
 }
 
 /**
@@ -302,7 +305,7 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, li
   for (; cell != 0 && attempts > 0 && <i64>IdList.count < limit && isCollected; attempts--) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
-    const hasEntry = seekEntry(stream, ms, seq);
+    const hasEntry = seekEntry(openedStream, ms, seq);
     if (!hasEntry || !isTooFresh(cell, minIdleMs)) {
       expectClaim(cell, hasEntry);
       isCollected = IdList.add(ms, seq);

@@ -6,7 +6,7 @@ import { IdTree } from "../entrylog/idtree";
 import { Group } from "../entrylog/stream";
 import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
-import { peek, stream } from "./access";
+import { peek, openedStream } from "./access";
 import { readingGroup } from "./delivery";
 import { GREATER, ReadOptions, isSingleChar, parseReadOptions } from "./read";
 
@@ -34,6 +34,6 @@ export function readGroupArgument(): u32 {
 
 /** Indexes the next pending IDs of a group. Returns true if more remain and memory has sufficed. */
 export function indexPendingIds(key: usize, length: u32, name: usize, nameLength: u32): bool {
-  const group = peek(key, length) ? findGroup(stream, name, nameLength) : 0;
-  return group != 0 && indexByTime(stream, group, STEP_ITEMS) && !isTimeIndexComplete(group);
+  const group = peek(key, length) ? findGroup(openedStream, name, nameLength) : 0;
+  return group != 0 && indexByTime(openedStream, group, STEP_ITEMS) && !isTimeIndexComplete(group);
 }

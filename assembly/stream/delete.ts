@@ -15,8 +15,8 @@ import { Events } from "../keyspace/events";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger } from "../wire/reply";
-import { beginWrite, openToRead, openToWrite, stream } from "./access";
-import { idMs, idSeq, readId, rereadId } from "./id";
+import { beginWrite, openToRead, openToWrite, openedStream } from "./access";
+import { parsedMs, parsedSeq, readId, rereadId } from "./id";
 import { IdBlock, readIdBlock, startsIdBlock } from "./idblock";
 import { requestedGroup } from "./pending";
 import { propagateAck, propagateDelete, removalBytes, reserveRecords } from "./propagate";
@@ -45,7 +45,7 @@ export function xdelex(): i32 {
   let refused = openToWrite();
   if (refused == 0) refused = readOptions(2);
   if (refused < 0) return refused;
-  return stream == 0 ? replyNoneFound() : deleteAll(0);
+  return openedStream == 0 ? replyNoneFound() : deleteAll(0);
 }
 
 /** XACKDEL key group [KEEPREF|DELREF|ACKED] IDS numids id [id ...] */
@@ -95,18 +95,18 @@ function deleteAll(group: usize): i32 {
   for (let i = IdBlock.from; i < IdBlock.end; i++) {
     if (!readId(i)) return REFUSED_STREAM_ID;
     bytes += removalBytes(0);
-    if (policy == DELREF) bytes += referenceBytes(stream, idMs, idSeq);
+    if (policy == DELREF) bytes += referenceBytes(openedStream, parsedMs, parsedSeq);
     else if (group != 0) bytes += removalBytes(Name.length(group));
   }
   Record.begin();
   if (!reserveRecords(bytes) || !beginResults()) return REFUSED_OUT_OF_MEMORY;
-  const oldLength = Stream.length(stream);
+  const oldLength = Stream.length(openedStream);
   changes = 0;
   for (let i = IdBlock.from; i < IdBlock.end; i++) {
     rereadId(i);
-    replyInteger(deleteOne(group, idMs, idSeq));
+    replyInteger(deleteOne(group, parsedMs, parsedSeq));
   }
-  if (Stream.length(stream) != oldLength) Events.changed(EVENT_XDEL, Args.ptr(1), Args.length(1));
+  if (Stream.length(openedStream) != oldLength) Events.changed(EVENT_XDEL, Args.ptr(1), Args.length(1));
   return changes == 0 ? 0 : RECORDED + changes;
 }
 
@@ -116,9 +116,10 @@ function deleteOne(group: usize, ms: u64, seq: u64): i32 {
     propagateAck(group, ms, seq);
     changes++;
   }
-  if (policy == ACKED && (isUnread(stream, ms, seq) || isPending(stream, ms, seq))) return STILL_REFERENCED;
-  const wasPending = policy == DELREF && dropReferences(stream, ms, seq, true);
-  const isRemoved = removeEntry(stream, ms, seq);
+  if (policy == ACKED && (isUnread(openedStream, ms, seq) || isPending(openedStream, ms, seq)))
+    return STILL_REFERENCED;
+  const wasPending = policy == DELREF && dropReferences(openedStream, ms, seq, true);
+  const isRemoved = removeEntry(openedStream, ms, seq);
   if (isRemoved) propagateDelete(ms, seq);
   if (group != 0) return DELETED;
   if (isRemoved || wasPending) changes++;

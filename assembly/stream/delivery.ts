@@ -12,7 +12,7 @@ import { Consumer, Pending } from "../entrylog/stream";
 import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { Record } from "../wire/record";
-import { beginWrite, stream } from "./access";
+import { beginWrite, openedStream } from "./access";
 import { beginConsumers, consumerFor, consumersCreated, nowMs } from "./groups";
 import { IdList } from "./idlist";
 import { propagateClaim, propagateCreateConsumer, propagateSetId, reservePropagation } from "./propagate";
@@ -40,7 +40,7 @@ export function deliveryChanges(): i32 {
 
 /** Returns the request's group in the current stream, or 0. */
 export function readingGroup(): usize {
-  return findGroup(stream, Args.ptr(ReadOptions.groupAt), Args.length(ReadOptions.groupAt));
+  return findGroup(openedStream, Args.ptr(ReadOptions.groupAt), Args.length(ReadOptions.groupAt));
 }
 
 /** Completes the last batch, whose header at `head` has only the key index. Returns its number of IDs. */
@@ -96,7 +96,7 @@ function deliverBatch(head: u32): void {
   if (isHistory) return deliverHistory(group, consumer, head + 1, end);
   for (let i = head + 1; i < end; i++) {
     const isNew = i >= firstNew;
-    if (isNew) advanceGroup(stream, group, IdList.ms(i), IdList.seq(i));
+    if (isNew) advanceGroup(openedStream, group, IdList.ms(i), IdList.seq(i));
     if (isNew && ReadOptions.isNoAck) continue;
     const cell = assign(group, consumer, IdList.ms(i), IdList.seq(i), nowMs());
     if (isNew) Pending.setDeliveries(cell, 1);
@@ -113,6 +113,6 @@ function deliverHistory(group: usize, consumer: usize, from: u32, end: u32): voi
   for (let i = from; i < end; i++) {
     const ms = IdList.ms(i);
     const seq = IdList.seq(i);
-    if (seekEntry(stream, ms, seq)) countDelivery(group, assign(group, consumer, ms, seq, nowMs()));
+    if (seekEntry(openedStream, ms, seq)) countDelivery(group, assign(group, consumer, ms, seq, nowMs()));
   }
 }

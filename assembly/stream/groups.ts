@@ -21,7 +21,7 @@ import {
   STATE_RESULT_PTR,
   TYPE_STREAM,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import {
   acknowledge,
   addConsumer,
@@ -39,9 +39,9 @@ import { lookupWrite } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
-import { beginWrite, open, openToRead, stream, writesLikeRedis8 } from "./access";
+import { beginWrite, open, openToRead, openedStream, writesLikeRedis8 } from "./access";
 import { createStream, removeStream } from "./change";
-import { areIds, idMs, idSeq, readAnyId, readId } from "./id";
+import { areIds, parsedMs, parsedSeq, readAnyId, readId } from "./id";
 import { appendArgument, requestBytes, reserveRecords } from "./propagate";
 
 const DOLLAR: u8 = 0x24;
@@ -100,8 +100,8 @@ function readOptions(isCreate: bool): i32 {
     } else if (i + 1 < Args.count() && isWord(i, "ENTRIESREAD")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      if (parsed < UNKNOWN) return REFUSED_NEGATIVE_READ;
-      entriesRead = parsed;
+      if (parsedInteger < UNKNOWN) return REFUSED_NEGATIVE_READ;
+      entriesRead = parsedInteger;
     } else {
       return REFUSED_SUBCOMMAND_SYNTAX;
     }
@@ -113,14 +113,14 @@ function readOptions(isCreate: bool): i32 {
 function openGroups(allowsMissingKey: bool): i32 {
   const refused = open(lookupWrite(Args.slot(), Args.ptr(2), Args.length(2)));
   if (refused < 0) return refused;
-  if (stream == 0 && !allowsMissingKey) return REFUSED_GROUP_NEEDS_KEY;
+  if (openedStream == 0 && !allowsMissingKey) return REFUSED_GROUP_NEEDS_KEY;
   beginWrite();
   return Reply.reserve(MAX_LINE_BYTES) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 /** Returns the group named by argument 3, or 0 if it does not exist. */
 function groupNamed(): usize {
-  return findGroup(stream, Args.ptr(3), Args.length(3));
+  return findGroup(openedStream, Args.ptr(3), Args.length(3));
 }
 
 /** The last delivered ID to set for the group. */
@@ -133,13 +133,13 @@ let groupSeq: u64 = 0;
  */
 function readPosition(allowsMinMax: bool): i32 {
   if (Args.length(4) == 1 && load<u8>(Args.ptr(4)) == DOLLAR) {
-    groupMs = stream == 0 ? 0 : Stream.lastMs(stream);
-    groupSeq = stream == 0 ? 0 : Stream.lastSeq(stream);
+    groupMs = openedStream == 0 ? 0 : Stream.lastMs(openedStream);
+    groupSeq = openedStream == 0 ? 0 : Stream.lastSeq(openedStream);
     return 0;
   }
   if (!(allowsMinMax ? readAnyId(4) : readId(4))) return REFUSED_STREAM_ID;
-  groupMs = idMs;
-  groupSeq = idSeq;
+  groupMs = parsedMs;
+  groupSeq = parsedSeq;
   return 0;
 }
 
@@ -148,7 +148,7 @@ function readPosition(allowsMinMax: bool): i32 {
  * @returns the result of the command if it succeeds, or REFUSED_OUT_OF_MEMORY
  */
 function limitEntriesRead(): i32 {
-  const added = stream == 0 ? 0 : Stream.added(stream);
+  const added = openedStream == 0 ? 0 : Stream.added(openedStream);
   if (entriesRead == UNKNOWN || <u64>entriesRead <= added || !writesLikeRedis8()) return 1;
   entriesRead = added;
   Record.begin();
@@ -170,11 +170,11 @@ export function xgroupcreate(): i32 {
   if (Args.count() > 8) return REFUSED_SUBCOMMAND_SYNTAX;
   refused = readPosition(false);
   if (refused < 0) return refused;
-  const isNew = stream == 0;
+  const isNew = openedStream == 0;
   if (!isNew && groupNamed() != 0) return REFUSED_GROUP_EXISTS;
   const outcome = limitEntriesRead();
   if (outcome < 0) return outcome;
-  const to = isNew ? createStream(Args.slot(), Args.ptr(2), Args.length(2)) : stream;
+  const to = isNew ? createStream(Args.slot(), Args.ptr(2), Args.length(2)) : openedStream;
   if (to == 0) return REFUSED_OUT_OF_MEMORY;
   findGroup(to, Args.ptr(3), Args.length(3));
   if (addGroup(to, Args.ptr(3), Args.length(3), groupMs, groupSeq, entriesRead) == 0) {
@@ -214,7 +214,7 @@ export function xgroupdestroy(): i32 {
   const group = groupNamed();
   replyInteger(u32(group != 0));
   if (group == 0) return 0;
-  dropGroup(stream);
+  dropGroup(openedStream);
   Events.emit(EVENT_XGROUP_DESTROY, Args.ptr(2), Args.length(2));
   // Wake the clients that are blocked on this group, so that they get an error.
   Events.emit(EVENT_READY + TYPE_STREAM, Args.ptr(2), Args.length(2));
@@ -255,7 +255,7 @@ export function xack(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  const group: usize = stream == 0 ? 0 : findGroup(stream, Args.ptr(2), Args.length(2));
+  const group: usize = openedStream == 0 ? 0 : findGroup(openedStream, Args.ptr(2), Args.length(2));
   if (group == 0) {
     replyInteger(0);
     return 0;
@@ -266,7 +266,7 @@ export function xack(): i32 {
   let done: i32 = 0;
   for (let i: u32 = 3; i < count; i++) {
     if (!readId(i)) return REFUSED_STREAM_ID;
-    if (acknowledge(group, idMs, idSeq)) done++;
+    if (acknowledge(group, parsedMs, parsedSeq)) done++;
   }
   replyInteger(done);
   return done;

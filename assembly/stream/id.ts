@@ -1,15 +1,15 @@
 // Parses stream IDs: `milliseconds-sequence`, or only `milliseconds`. In ranges, `-` and `+` are the smallest
 // and greatest ID. As in redis-server, a number that is not plain decimal (for example "+5" or "007") is
 // parsed by the rules of C's strtoull.
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Args } from "../wire/args";
 import { REFUSED_END_ID, REFUSED_START_ID, REFUSED_STREAM_ID } from "../abi";
 
-/** The most recently parsed ID. */
-export let idMs: u64 = 0;
-export let idSeq: u64 = 0;
+/** The ID that a `read…` function or `setId` has set. Valid until the next call of a function in this file. */
+export let parsedMs: u64 = 0;
+export let parsedSeq: u64 = 0;
 /** False if the sequence was `*`, which asks the server to generate it. */
-export let hasSequence: bool = true;
+export let hasParsedSeq: bool = true;
 
 /** Maximum length of an ID in bytes. */
 const MAX_ID_LENGTH: u32 = 127;
@@ -19,12 +19,12 @@ const STAR: u8 = 0x2a;
 const OPENING: u8 = 0x28;
 
 /** The result of `readNumber`. */
-let number: u64 = 0;
+let parsedIdPart: u64 = 0;
 
 function readNumber(ptr: usize, length: u32): bool {
   if (parse(ptr, length)) {
-    number = parsed;
-    return parsed >= 0;
+    parsedIdPart = parsedInteger;
+    return parsedInteger >= 0;
   }
   const end = ptr + length;
   let at = ptr;
@@ -38,7 +38,7 @@ function readNumber(ptr: usize, length: u32): bool {
     if (digit > 9 || value > 1844674407370955161 || (value == 1844674407370955161 && digit > 5)) return false;
     value = value * 10 + digit;
   }
-  number = isNegative ? 0 - value : value;
+  parsedIdPart = isNegative ? 0 - value : value;
   return true;
 }
 
@@ -52,27 +52,27 @@ function textEnd(ptr: usize, length: u32): u32 {
 function read(ptr: usize, all: u32, defaultSeq: u64, allowsMinMax: bool, allowsStar: bool): bool {
   if (all > MAX_ID_LENGTH) return false;
   const length = textEnd(ptr, all);
-  hasSequence = true;
+  hasParsedSeq = true;
   if (length == 1 && (load<u8>(ptr) == MINUS || load<u8>(ptr) == PLUS)) {
-    idMs = load<u8>(ptr) == PLUS ? u64.MAX_VALUE : 0;
-    idSeq = idMs;
+    parsedMs = load<u8>(ptr) == PLUS ? u64.MAX_VALUE : 0;
+    parsedSeq = parsedMs;
     return allowsMinMax;
   }
   let middle: u32 = 0;
   while (middle < length && load<u8>(ptr + middle) != MINUS) middle++;
   if (!readNumber(ptr, middle)) return false;
-  idMs = number;
-  idSeq = defaultSeq;
+  parsedMs = parsedIdPart;
+  parsedSeq = defaultSeq;
   if (middle == length) return true;
   const rest = ptr + middle + 1;
   const restLength = length - middle - 1;
   if (allowsStar && restLength == 1 && load<u8>(rest) == STAR) {
-    hasSequence = false;
-    idSeq = 0;
+    hasParsedSeq = false;
+    parsedSeq = 0;
     return true;
   }
   if (!readNumber(rest, restLength)) return false;
-  idSeq = number;
+  parsedSeq = parsedIdPart;
   return true;
 }
 
@@ -93,8 +93,8 @@ export function rereadId(argument: u32): void {
 }
 
 export function setId(ms: u64, seq: u64): void {
-  idMs = ms;
-  idSeq = seq;
+  parsedMs = ms;
+  parsedSeq = seq;
 }
 
 /** Like `readId`, for bytes that are not an argument of the request. */
@@ -107,25 +107,25 @@ export function readAnyId(argument: u32): bool {
   return read(Args.ptr(argument), Args.length(argument), 0, true, false);
 }
 
-/** Like `readId`, but also accepts `*` as the sequence, and then clears `hasSequence`. */
+/** Like `readId`, but also accepts `*` as the sequence, and then clears `hasParsedSeq`. */
 export function readNewId(argument: u32): bool {
   return read(Args.ptr(argument), Args.length(argument), 0, false, true);
 }
 
 /** Increments the most recently parsed ID. Returns false if it was the greatest possible ID. */
 export function toNextId(): bool {
-  idSeq++;
-  if (idSeq != 0) return true;
-  idMs++;
-  return idMs != 0;
+  parsedSeq++;
+  if (parsedSeq != 0) return true;
+  parsedMs++;
+  return parsedMs != 0;
 }
 
 /** Decrements the most recently parsed ID. Returns false if it was 0-0. */
 export function toPreviousId(): bool {
-  idSeq--;
-  if (idSeq != u64.MAX_VALUE) return true;
-  idMs--;
-  return idMs != u64.MAX_VALUE;
+  parsedSeq--;
+  if (parsedSeq != u64.MAX_VALUE) return true;
+  parsedMs--;
+  return parsedMs != u64.MAX_VALUE;
 }
 
 /** Parses the start of a range. A leading `(` makes it exclusive. Returns 0 or a REFUSED_ code. */

@@ -5,7 +5,7 @@ import {
   REFUSED_NACK_IDS_COUNT,
   REFUSED_NACK_IDS_TOO_FEW,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Args, isWord } from "../wire/args";
 
 /** The IDs are the arguments from `from` up to `end`. `from` is 0 until a block has been parsed. */
@@ -22,13 +22,13 @@ export function startsIdBlock(argument: u32): bool {
 export function readIdBlock(argument: u32, isNack: bool): i32 {
   if (
     !parse(Args.ptr(argument + 1), Args.length(argument + 1)) ||
-    parsed < 1 ||
-    (isNack && parsed > i32.MAX_VALUE)
+    parsedInteger < 1 ||
+    (isNack && parsedInteger > i32.MAX_VALUE)
   )
     return isNack ? REFUSED_NACK_IDS_COUNT : REFUSED_IDS_COUNT;
   IdBlock.from = argument + 2;
-  if (parsed > <i64>(Args.count() - IdBlock.from))
+  if (parsedInteger > <i64>(Args.count() - IdBlock.from))
     return isNack ? REFUSED_NACK_IDS_TOO_FEW : REFUSED_IDS_TOO_FEW;
-  IdBlock.end = IdBlock.from + <u32>parsed;
+  IdBlock.end = IdBlock.from + <u32>parsedInteger;
   return 0;
 }

@@ -6,11 +6,11 @@ import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SUBCOMMAND_SYNTAX,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { beginAll, beginEntries, nextEntry } from "../entrylog/cursor";
 import { findGroup } from "../entrylog/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter } from "../entrylog/idtree";
-import { UNKNOWN, computeLag, lag } from "../entrylog/lag";
+import { UNKNOWN, computeLag, computedLag } from "../entrylog/lag";
 import { Name, Names } from "../entrylog/names";
 import { Consumer, Group, IDMP_SECONDS, IDMP_SIZE, NEVER_ACTIVE, Pending, Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
@@ -26,7 +26,7 @@ import {
   replyMap,
   replyNull,
 } from "../wire/reply";
-import { ID_ROOM, openToRead, replyEntries, replyEntry, replyId, stream } from "./access";
+import { ID_ROOM, openToRead, replyEntries, replyEntry, replyId, openedStream } from "./access";
 import { nowMs, refuseWithArguments } from "./groups";
 import { ownerLength, replyOwner } from "./pending";
 
@@ -46,12 +46,12 @@ function replyField(name: string, value: i64): void {
 export function xinfostream(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(2), Args.length(2));
   if (refused < 0) return refused;
-  if (stream == 0) return REFUSED_NO_SUCH_KEY;
+  if (openedStream == 0) return REFUSED_NO_SUCH_KEY;
   if (Args.count() > 3) return replyAll();
   const written = Reply.written();
   if (!Reply.reserve(FIXED_ROOM)) return REFUSED_OUT_OF_MEMORY;
   replyCommonFields(3);
-  replyField("groups", Names.count(Stream.groups(stream)));
+  replyField("groups", Names.count(Stream.groups(openedStream)));
   replyBulkText("first-entry");
   if (replyEnd(false)) {
     replyBulkText("last-entry");
@@ -72,7 +72,7 @@ function replyAll(): i32 {
   if (count == 6) {
     if (!isWord(4, "COUNT")) return REFUSED_SUBCOMMAND_SYNTAX;
     if (!parse(Args.ptr(5), Args.length(5))) return REFUSED_NOT_INTEGER;
-    if (parsed >= 0) limit = parsed;
+    if (parsedInteger >= 0) limit = parsedInteger;
   }
   const written = Reply.written();
   if (Reply.reserve(FIXED_ROOM)) {
@@ -87,7 +87,7 @@ function replyAll(): i32 {
 function replyFirst(limit: u64): bool {
   const start = openReply();
   if (start == NOT_OPEN) return false;
-  beginAll(stream);
+  beginAll(openedStream);
   const count = replyEntries(limit);
   if (count == u32.MAX_VALUE) return false;
   closeWithArray(start, count);
@@ -95,7 +95,7 @@ function replyFirst(limit: u64): bool {
 }
 
 function replyAllGroups(limit: u64): bool {
-  const groups = Stream.groups(stream);
+  const groups = Stream.groups(openedStream);
   if (!Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyBulkText("groups");
   replyArray(Names.count(groups));
@@ -172,7 +172,7 @@ function replyPosition(group: usize): void {
   if (Group.read(group) == UNKNOWN) replyNull();
   else replyInteger(Group.read(group));
   replyBulkText("lag");
-  if (computeLag(stream, group)) replyInteger(lag);
+  if (computeLag(openedStream, group)) replyInteger(computedLag);
   else replyNull();
 }
 
@@ -180,8 +180,8 @@ function replyPosition(group: usize): void {
 export function xinfogroups(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(2), Args.length(2));
   if (refused < 0) return refused;
-  if (stream == 0) return REFUSED_NO_SUCH_KEY;
-  const groups = Stream.groups(stream);
+  if (openedStream == 0) return REFUSED_NO_SUCH_KEY;
+  const groups = Stream.groups(openedStream);
   const written = Reply.written();
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(Names.count(groups));
@@ -205,8 +205,8 @@ export function xinfogroups(): i32 {
 export function xinfoconsumers(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(2), Args.length(2));
   if (refused < 0) return refused;
-  if (stream == 0) return REFUSED_NO_SUCH_KEY;
-  const group = findGroup(stream, Args.ptr(3), Args.length(3));
+  if (openedStream == 0) return REFUSED_NO_SUCH_KEY;
+  const group = findGroup(openedStream, Args.ptr(3), Args.length(3));
   if (group == 0) return refuseWithArguments(REFUSED_NO_GROUP_OF_KEY, 3, 2);
   const consumers = Group.consumers(group);
   const written = Reply.written();
@@ -235,17 +235,17 @@ export function xinfoconsumers(): i32 {
  */
 function replyCommonFields(moreFields: u32): void {
   replyMap((isCompat8() ? 13 : 7) + moreFields);
-  const index = Stream.index(stream);
-  replyField("length", Stream.length(stream));
+  const index = Stream.index(openedStream);
+  replyField("length", Stream.length(openedStream));
   replyField("radix-tree-keys", IdTree.count(index));
   replyField("radix-tree-nodes", radixNodes(index));
   replyBulkText("last-generated-id");
-  replyId(Stream.lastMs(stream), Stream.lastSeq(stream));
+  replyId(Stream.lastMs(openedStream), Stream.lastSeq(openedStream));
   replyBulkText("max-deleted-entry-id");
-  replyId(Stream.deletedMs(stream), Stream.deletedSeq(stream));
-  replyField("entries-added", Stream.added(stream));
+  replyId(Stream.deletedMs(openedStream), Stream.deletedSeq(openedStream));
+  replyField("entries-added", Stream.added(openedStream));
   replyBulkText("recorded-first-entry-id");
-  replyId(Stream.firstMs(stream), Stream.firstSeq(stream));
+  replyId(Stream.firstMs(openedStream), Stream.firstSeq(openedStream));
   if (!isCompat8()) return;
   replyField("idmp-duration", IDMP_SECONDS);
   replyField("idmp-maxsize", IDMP_SIZE);
@@ -259,7 +259,7 @@ function replyCommonFields(moreFields: u32): void {
  * Replies with the first or last entry, or with null if the stream is empty. Returns false if out of memory.
  */
 function replyEnd(isLast: bool): bool {
-  beginEntries(stream, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, isLast);
+  beginEntries(openedStream, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, isLast);
   if (nextEntry()) return replyEntry() && Reply.reserve(NAME_ROOM + MAX_LINE_BYTES);
   if (!Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyNull();

@@ -10,7 +10,7 @@ import {
   REFUSED_STREAM_ID,
   TYPE_STREAM,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { seekEntry } from "../entrylog/cursor";
 import { assign, hasRoomForIds } from "../entrylog/groups";
 import { findId } from "../entrylog/idtree";
@@ -18,11 +18,11 @@ import { Group, Pending } from "../entrylog/stream";
 import { Events } from "../keyspace/events";
 import { Args, isWord } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
-import { openToWrite, stream } from "./access";
+import { openToWrite, openedStream } from "./access";
 import { refuseWithArguments } from "./groups";
-import { areIds, idMs, idSeq, rereadId } from "./id";
+import { areIds, parsedMs, parsedSeq, rereadId } from "./id";
 import { IdBlock, readIdBlock, startsIdBlock } from "./idblock";
-import { refused, requestedGroup } from "./pending";
+import { groupRefusal, requestedGroup } from "./pending";
 
 const MODE: u32 = 3;
 
@@ -43,7 +43,7 @@ export function xnack(): i32 {
   const wrongType = openToWrite();
   if (wrongType < 0) return wrongType;
   const group = requestedGroup();
-  if (group == 0) return refused;
+  if (group == 0) return groupRefusal;
   const parseError = readOptions();
   if (parseError < 0) return parseError;
   const count = IdBlock.end - IdBlock.from;
@@ -52,7 +52,7 @@ export function xnack(): i32 {
   let released: i32 = 0;
   for (let i = IdBlock.from; i < IdBlock.end; i++) {
     rereadId(i);
-    if (release(group, idMs, idSeq)) released++;
+    if (release(group, parsedMs, parsedSeq)) released++;
   }
   releasedTotal += released;
   replyInteger(released);
@@ -78,8 +78,8 @@ function readOptions(): i32 {
     } else if (i + 1 < Args.count() && isWord(i, "RETRYCOUNT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      if (parsed < 0) return REFUSED_NACK_RETRIES;
-      deliveries = parsed;
+      if (parsedInteger < 0) return REFUSED_NACK_RETRIES;
+      deliveries = parsedInteger;
     } else {
       return refuseWithArguments(REFUSED_NACK_OPTION, i, 0);
     }
@@ -90,7 +90,8 @@ function readOptions(): i32 {
 
 /** Returns false if the ID is not pending, unless FORCE was given and the entry exists. */
 function release(group: usize, ms: u64, seq: u64): bool {
-  if (findId(Group.pending(group), ms, seq) == 0 && !(isForced && seekEntry(stream, ms, seq))) return false;
+  if (findId(Group.pending(group), ms, seq) == 0 && !(isForced && seekEntry(openedStream, ms, seq)))
+    return false;
   const cell = assign(group, 0, ms, seq, 0);
   if (deliveries >= 0) Pending.setDeliveries(cell, deliveries);
   else if (isSilent && Pending.deliveries(cell) != 0)

@@ -5,7 +5,7 @@ import { IdCell, nextCell, seekId } from "../entrylog/idtree";
 import { Name, Names } from "../entrylog/names";
 import { Group, Pending, Stream } from "../entrylog/stream";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { ID_TEXT, stream } from "./access";
+import { ID_TEXT, openedStream } from "./access";
 import { IdList } from "./idlist";
 import { appendId, reserveRecords } from "./propagate";
 import { ACKED, PendingScan } from "./references";
@@ -49,7 +49,7 @@ export function examinePack(key: usize, length: u32, cell: usize, next: usize): 
   Examined.removed = IdCell.weight(cell);
   Examined.work = 0;
   const hasPending = PendingScan.hasAny(
-    stream,
+    openedStream,
     IdCell.ms(cell),
     IdCell.seq(cell),
     IdCell.ms(next),
@@ -58,14 +58,14 @@ export function examinePack(key: usize, length: u32, cell: usize, next: usize): 
   if (!hasPending && !(Examined.hasKept && writesRecords)) return DROPPED;
   Examined.work = IdCell.weight(cell);
   IdList.begin();
-  beginPack(stream, cell);
+  beginPack(openedStream, cell);
   return policy == ACKED ? examineAcked(key, length, cell) : examineReferences(key, length, cell, next);
 }
 
 /** A plain XTRIM removes the entries before the first kept entry, so only the later ones need an XDEL. */
 function examineAcked(key: usize, length: u32, cell: usize): u32 {
   while (nextInPack()) {
-    if (PendingScan.has(stream, Found.ms, Found.seq)) {
+    if (PendingScan.has(openedStream, Found.ms, Found.seq)) {
       Examined.hasKept = true;
       Examined.removed--;
     } else if (Examined.hasKept && !IdList.add(Found.ms, Found.seq)) {
@@ -89,7 +89,7 @@ let hasException: bool = false;
 function examineReferences(key: usize, length: u32, cell: usize, next: usize): u32 {
   while (nextInPack()) if (!IdList.add(Found.ms, Found.seq)) return FAILED;
   hasException = false;
-  const groups = Stream.groups(stream);
+  const groups = Stream.groups(openedStream);
   for (let i: u32 = 0; i < Names.count(groups); i++) {
     const group = Names.at(groups, i);
     const count = matchReferences(group, cell, next, false);

@@ -1,6 +1,6 @@
 // XPENDING: lists the entries that were delivered to a consumer group and not yet acknowledged.
 import { REFUSED_NOT_INTEGER, REFUSED_NO_GROUP, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { findConsumer, findGroup } from "../entrylog/groups";
 import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../entrylog/idtree";
 import { Name, Names } from "../entrylog/names";
@@ -17,27 +17,23 @@ import {
   replyNull,
   replyNullArray,
 } from "../wire/reply";
-import { ID_ROOM, openToRead, replyId, stream } from "./access";
+import { ID_ROOM, openToRead, replyId, openedStream } from "./access";
 import { nowMs, refuseWithArguments } from "./groups";
-import { idMs, idSeq, readEnd, readStart } from "./id";
+import { parsedMs, parsedSeq, readEnd, readStart } from "./id";
 
-/**
- * Opens the stream at the key in argument 1 and returns the group named by argument 2. On failure, returns 0
- * and sets `refused` to the error code.
- */
+/** The REFUSED_ code after `openGroup` or `requestedGroup` has returned 0. */
+export let groupRefusal: i32 = 0;
+
+/** Opens the stream at the key in argument 1, and returns the group named by argument 2, or 0. */
 export function openGroup(): usize {
-  refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
-  return refused < 0 ? 0 : requestedGroup();
+  groupRefusal = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
+  return groupRefusal < 0 ? 0 : requestedGroup();
 }
-export let refused: i32 = 0;
 
-/**
- * Returns the group named by argument 2 in the current stream. On failure, returns 0 and sets `refused` to
- * the error code.
- */
+/** Returns the group named by argument 2 in the opened stream, or 0. */
 export function requestedGroup(): usize {
-  const group: usize = stream == 0 ? 0 : findGroup(stream, Args.ptr(2), Args.length(2));
-  if (group == 0) refused = refuseWithArguments(REFUSED_NO_GROUP, 1, 2);
+  const group: usize = openedStream == 0 ? 0 : findGroup(openedStream, Args.ptr(2), Args.length(2));
+  if (group == 0) groupRefusal = refuseWithArguments(REFUSED_NO_GROUP, 1, 2);
   return group;
 }
 
@@ -60,23 +56,23 @@ export function xpending(): i32 {
   const count = Args.count();
   if (count == 3) {
     const group = openGroup();
-    return group == 0 ? refused : replySummary(group);
+    return group == 0 ? groupRefusal : replySummary(group);
   }
   if (count < 6 || count > 9) return REFUSED_SYNTAX;
   let minIdleMs: i64 = 0;
   let at: u32 = 3;
   if (isWord(3, "IDLE")) {
     if (!parse(Args.ptr(4), Args.length(4))) return REFUSED_NOT_INTEGER;
-    minIdleMs = parsed;
+    minIdleMs = parsedInteger;
     if (count < 8) return REFUSED_SYNTAX;
     at = 5;
   }
   if (!parse(Args.ptr(at + 2), Args.length(at + 2))) return REFUSED_NOT_INTEGER;
-  const limit = <u64>max(parsed, 0);
+  const limit = <u64>max(parsedInteger, 0);
   const parseError = readRange(at);
   if (parseError < 0) return parseError;
   const group = openGroup();
-  if (group == 0) return refused;
+  if (group == 0) return groupRefusal;
   let own: usize = 0;
   if (at + 3 < count) {
     const consumer = findConsumer(group, Args.ptr(at + 3), Args.length(at + 3));
@@ -93,11 +89,11 @@ export function xpending(): i32 {
 function readRange(at: u32): i32 {
   let parseError = readStart(at);
   if (parseError < 0) return parseError;
-  startMs = idMs;
-  startSeq = idSeq;
+  startMs = parsedMs;
+  startSeq = parsedSeq;
   parseError = readEnd(at + 1);
-  endMs = idMs;
-  endSeq = idSeq;
+  endMs = parsedMs;
+  endSeq = parsedSeq;
   return parseError;
 }
 

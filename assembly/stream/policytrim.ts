@@ -13,7 +13,7 @@ import { IdCell, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
 import { accountDeleted, updateFirstId } from "../entrylog/remove";
 import { Stream } from "../entrylog/stream";
 import { Record } from "../wire/record";
-import { idMs, idSeq, setId, toNextId } from "./id";
+import { parsedMs, parsedSeq, setId, toNextId } from "./id";
 import {
   appendArgument,
   appendId,
@@ -72,7 +72,7 @@ function propagateWithPolicy(stream: usize): void {
   appendArgument(1);
   if (isAllPlanned || toNextId()) {
     Record.text("MINID");
-    appendId(idMs, idSeq);
+    appendId(parsedMs, parsedSeq);
   } else {
     Record.text("MAXLEN");
     Record.integer(0);

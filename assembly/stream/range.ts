@@ -1,20 +1,20 @@
 // XLEN, XRANGE and XREVRANGE.
 import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { beginEntries } from "../entrylog/cursor";
 import { Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";
-import { openToRead, replyEntries, stream } from "./access";
-import { idMs, idSeq, readEnd, readStart } from "./id";
+import { openToRead, replyEntries, openedStream } from "./access";
+import { parsedMs, parsedSeq, readEnd, readStart } from "./id";
 
 /** XLEN key */
 export function xlen(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  replyInteger(stream == 0 ? 0 : Stream.length(stream));
+  replyInteger(openedStream == 0 ? 0 : Stream.length(openedStream));
   return 0;
 }
 
@@ -31,23 +31,23 @@ export function xrevrange(): i32 {
 function range(startAt: u32, endAt: u32, isBackward: bool): i32 {
   let refused = readStart(startAt);
   if (refused < 0) return refused;
-  const startMs = idMs;
-  const startSeq = idSeq;
+  const startMs = parsedMs;
+  const startSeq = parsedSeq;
   refused = readEnd(endAt);
   if (refused < 0) return refused;
-  const endMs = idMs;
-  const endSeq = idSeq;
+  const endMs = parsedMs;
+  const endSeq = parsedSeq;
   // -1 means no limit.
   let count: i64 = -1;
   for (let i: u32 = 4; i < Args.count(); i += 2) {
     if (i + 1 == Args.count() || !isWord(i, "COUNT")) return REFUSED_SYNTAX;
     if (!parse(Args.ptr(i + 1), Args.length(i + 1))) return REFUSED_NOT_INTEGER;
-    count = max(parsed, 0);
+    count = max(parsedInteger, 0);
   }
   refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  if (stream == 0) replyArray(0);
+  if (openedStream == 0) replyArray(0);
   else if (count == 0) replyNullArray();
   else return replyRange(startMs, startSeq, endMs, endSeq, isBackward, <u64>max(count, 0));
   return 0;
@@ -56,7 +56,7 @@ function range(startAt: u32, endAt: u32, isBackward: bool): i32 {
 function replyRange(startMs: u64, startSeq: u64, endMs: u64, endSeq: u64, isBackward: bool, limit: u64): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
-  beginEntries(stream, startMs, startSeq, endMs, endSeq, isBackward);
+  beginEntries(openedStream, startMs, startSeq, endMs, endSeq, isBackward);
   const count = replyEntries(limit);
   if (count == u32.MAX_VALUE) {
     Reply.truncate(start);

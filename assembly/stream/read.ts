@@ -22,7 +22,7 @@ import {
   STATE_RESULT_PTR,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { Found, beginEntries, seekNewest } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
 import { Stream } from "../entrylog/stream";
@@ -31,9 +31,9 @@ import { Args, isWord } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, closeWithMap, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
-import { open, openToRead, renderId, replyEntries, stream } from "./access";
+import { open, openToRead, renderId, replyEntries, openedStream } from "./access";
 import { nowMs } from "./groups";
-import { idMs, idSeq, readId, readIdText, setId, toNextId } from "./id";
+import { parsedMs, parsedSeq, readId, readIdText, setId, toNextId } from "./id";
 
 export const DOLLAR: u8 = 0x24;
 export const PLUS: u8 = 0x2b;
@@ -69,13 +69,13 @@ export function parseReadOptions(isGroup: bool): i32 {
     if (more != 0 && isWord(i, "BLOCK")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_TIMEOUT;
-      if (parsed < 0) return REFUSED_NEGATIVE_TIMEOUT;
-      if (isCompat8() && parsed > i64.MAX_VALUE - nowMs()) return REFUSED_TIMEOUT_RANGE;
+      if (parsedInteger < 0) return REFUSED_NEGATIVE_TIMEOUT;
+      if (isCompat8() && parsedInteger > i64.MAX_VALUE - nowMs()) return REFUSED_TIMEOUT_RANGE;
       ReadOptions.isBlocking = true;
     } else if (more != 0 && isWord(i, "COUNT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      ReadOptions.count = <u64>max(parsed, 0);
+      ReadOptions.count = <u64>max(parsedInteger, 0);
     } else if (more != 0 && isWord(i, "STREAMS")) {
       if ((more & 1) != 0)
         return isGroup && isCompat8() ? REFUSED_UNBALANCED_GROUP : REFUSED_UNBALANCED_STREAMS;
@@ -93,8 +93,8 @@ export function parseReadOptions(isGroup: bool): i32 {
       if (!isGroup) return isCompat8() ? REFUSED_READ_CLAIM : REFUSED_SYNTAX;
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_MIN_IDLE;
-      if (parsed < 0) return REFUSED_NEGATIVE_MIN_IDLE;
-      ReadOptions.minIdleMs = parsed;
+      if (parsedInteger < 0) return REFUSED_NEGATIVE_MIN_IDLE;
+      ReadOptions.minIdleMs = parsedInteger;
     } else {
       return REFUSED_SYNTAX;
     }
@@ -140,7 +140,7 @@ export function xread(): i32 {
   for (let i: u32 = 0; i < keys; i++) {
     const idAt = ReadOptions.keysAt + keys + i;
     assert(openKey(i) == 0);
-    if (stream == 0 || !seekStart(Args.ptr(idAt), Args.length(idAt))) continue;
+    if (openedStream == 0 || !seekStart(Args.ptr(idAt), Args.length(idAt))) continue;
     served++;
     if (replyStream(ReadOptions.keysAt + i, ReadOptions.count)) continue;
     Reply.truncate(start);
@@ -158,8 +158,8 @@ export function xread(): i32 {
 
 /** Makes the first ID to read the most recently parsed ID. Returns false if there is nothing to read. */
 function seekStart(id: usize, length: u32): bool {
-  if (readIdText(id, length)) return hasEntryAfter(stream, idMs, idSeq) && toNextId();
-  if (load<u8>(id) != PLUS || !seekNewest(stream)) return false;
+  if (readIdText(id, length)) return hasEntryAfter(openedStream, parsedMs, parsedSeq) && toNextId();
+  if (load<u8>(id) != PLUS || !seekNewest(openedStream)) return false;
   setId(Found.ms, Found.seq);
   return true;
 }
@@ -196,7 +196,7 @@ function replyStream(keyAt: u32, limit: u64): bool {
   if (!replyKey(keyAt)) return false;
   const start = openReply();
   if (start == NOT_OPEN) return false;
-  beginEntries(stream, idMs, idSeq, u64.MAX_VALUE, u64.MAX_VALUE, false);
+  beginEntries(openedStream, parsedMs, parsedSeq, u64.MAX_VALUE, u64.MAX_VALUE, false);
   const count = replyEntries(limit);
   if (count == u32.MAX_VALUE) return false;
   closeWithArray(start, count);
@@ -219,8 +219,8 @@ export function replyKey(keyAt: u32): bool {
 export function lastIdOf(key: usize, length: u32): i32 {
   const refused = open(lookup(slotOf(key, length), key, length));
   if (refused < 0) return refused;
-  const ms = stream == 0 ? 0 : Stream.lastMs(stream);
-  store<u32>(STATE_RESULT_LENGTH, renderId(ms, stream == 0 ? 0 : Stream.lastSeq(stream), TEXT));
+  const ms = openedStream == 0 ? 0 : Stream.lastMs(openedStream);
+  store<u32>(STATE_RESULT_LENGTH, renderId(ms, openedStream == 0 ? 0 : Stream.lastSeq(openedStream), TEXT));
   store<u32>(STATE_RESULT_PTR, <u32>TEXT);
   return 0;
 }
@@ -232,7 +232,7 @@ export function lastIdOf(key: usize, length: u32): i32 {
 export function hasNewEntries(key: usize, length: u32, id: usize, idLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0) return true;
   setBlocked(true);
-  const hasReply = stream != 0 && seekStart(id, idLength);
+  const hasReply = openedStream != 0 && seekStart(id, idLength);
   setBlocked(false);
   return hasReply;
 }

@@ -26,7 +26,7 @@ import { Args } from "../wire/args";
 import { isCompat8 } from "../wire/compat";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";
-import { ID_ROOM, open, replyEntry, replyId, stream, writesLikeRedis8 } from "./access";
+import { ID_ROOM, open, replyEntry, replyId, openedStream, writesLikeRedis8 } from "./access";
 import {
   beginDelivery,
   closeBatch,
@@ -36,7 +36,7 @@ import {
   readingGroup,
 } from "./delivery";
 import { nowMs, refuseWithArguments } from "./groups";
-import { idMs, idSeq, readId, rereadId, toNextId } from "./id";
+import { parsedMs, parsedSeq, readId, rereadId, toNextId } from "./id";
 import { IdList } from "./idlist";
 import {
   DOLLAR,
@@ -121,7 +121,7 @@ function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
   const keyAt = ReadOptions.keysAt + index;
-  if (stream == 0 || readingGroup() == 0) {
+  if (openedStream == 0 || readingGroup() == 0) {
     return wasBlocked
       ? REFUSED_GROUP_GONE
       : refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
@@ -164,21 +164,21 @@ function replyFor(index: u32): bool {
 
 /** Returns true for the greatest possible ID, which is equivalent to `>`, as in Redis. */
 function isMaxId(idAt: u32): bool {
-  return readId(idAt) && idMs == u64.MAX_VALUE && idSeq == u64.MAX_VALUE;
+  return readId(idAt) && parsedMs == u64.MAX_VALUE && parsedSeq == u64.MAX_VALUE;
 }
 
 function hasMore(group: usize): bool {
-  return hasEntryAfter(stream, Group.lastMs(group), Group.lastSeq(group));
+  return hasEntryAfter(openedStream, Group.lastMs(group), Group.lastSeq(group));
 }
 
 /** Returns true if CLAIM finds an entry, or fails for lack of memory. */
 function mayClaim(group: usize, minIdleMs: i64): bool {
-  return minIdleMs >= 0 && (!beginClaimable(stream, group) || nextIdle(group, minIdleMs) != 0);
+  return minIdleMs >= 0 && (!beginClaimable(openedStream, group) || nextIdle(group, minIdleMs) != 0);
 }
 
 /** Without a minimum, also finds IDs whose delivery time is ahead of this node's clock. */
 function nextIdle(group: usize, minIdleMs: i64): usize {
-  return nextClaimable(stream, group, minIdleMs == 0 ? i64.MAX_VALUE : nowMs() - minIdleMs);
+  return nextClaimable(openedStream, group, minIdleMs == 0 ? i64.MAX_VALUE : nowMs() - minIdleMs);
 }
 
 /**
@@ -201,7 +201,7 @@ function takeEntry(idleMs: i64, deliveries: u64): bool {
 /** Replies with the pending entries that CLAIM takes. Returns false if out of memory. */
 function replyClaimed(group: usize): bool {
   if (ReadOptions.minIdleMs < 0) return true;
-  if (!beginClaimable(stream, group)) return false;
+  if (!beginClaimable(openedStream, group)) return false;
   const head = IdList.count;
   while (!isEnough(head)) {
     const cell = nextIdle(group, ReadOptions.minIdleMs);
@@ -222,7 +222,7 @@ function replyNew(group: usize, head: u32): bool {
   let ms = Group.lastMs(group);
   const seq = Group.lastSeq(group) + 1;
   if (seq == 0) ms++;
-  beginEntries(stream, ms, seq, u64.MAX_VALUE, u64.MAX_VALUE, false);
+  beginEntries(openedStream, ms, seq, u64.MAX_VALUE, u64.MAX_VALUE, false);
   while (!isEnough(head) && nextEntry()) if (!takeEntry(0, 0)) return false;
   const count = IdList.count - first;
   if (count != 0 && last != 0 && !IdCell.isBefore(last, IdList.ms(first), IdList.seq(first)))
@@ -240,12 +240,12 @@ function replyPending(group: usize): bool {
   if (consumer == 0 || !toNextId()) return true;
   const head = IdList.count;
   const own = Consumer.pending(consumer);
-  let cell = seekId(own, idMs, idSeq);
+  let cell = seekId(own, parsedMs, parsedSeq);
   while (cell != 0 && !isEnough(head)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     if (!IdList.add(ms, seq)) return false;
-    if (seekEntry(stream, ms, seq)) {
+    if (seekEntry(openedStream, ms, seq)) {
       if (!replyEntry()) return false;
     } else {
       if (!Reply.reserve(ID_ROOM + 2 * MAX_LINE_BYTES)) return false;
@@ -284,8 +284,8 @@ export function hasEntriesForGroup(
   nameLength: u32,
   minIdleMs: f64,
 ): bool {
-  if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return true;
-  const group = findGroup(stream, name, nameLength);
+  if (open(lookup(slotOf(key, length), key, length)) < 0 || openedStream == 0) return true;
+  const group = findGroup(openedStream, name, nameLength);
   setBlocked(minIdleMs < 0);
   const hasReply = group == 0 || hasMore(group) || mayClaim(group, <i64>min(minIdleMs, f64.MAX_SAFE_INTEGER));
   setBlocked(false);

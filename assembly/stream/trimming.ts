@@ -13,7 +13,7 @@ import {
   REFUSED_TWO_STRATEGIES,
   STATE_STREAM_MAX_ENTRIES,
 } from "../abi";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { isReplayed } from "../base/replay";
 import { Found, beginAll, includeDeleted, nextEntry } from "../entrylog/cursor";
 import { trimToId, trimToLength } from "../entrylog/remove";
@@ -21,7 +21,7 @@ import { Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { Record } from "../wire/record";
 import { renderId } from "./access";
-import { hasSequence, idMs, idSeq, readId, readNewId } from "./id";
+import { hasParsedSeq, parsedMs, parsedSeq, readId, readNewId } from "./id";
 import { removalBytes, requestBytes, reserveRecords } from "./propagate";
 import { ACKED, DELREF, NO_POLICY, readPolicy } from "./references";
 
@@ -107,14 +107,14 @@ export function readTrimming(isAdd: bool): i32 {
     } else if (more != 0 && isWord(i, "LIMIT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      if (parsed < 0) return REFUSED_TRIM_LIMIT;
-      Trimming.limit = parsed;
+      if (parsedInteger < 0) return REFUSED_TRIM_LIMIT;
+      Trimming.limit = parsedInteger;
       hasLimit = true;
     } else if (isAdd && isWord(i, "NOMKSTREAM")) {
       Trimming.hasNoMkStream = true;
     } else if (isAdd && readNewId(i)) {
       Trimming.hasId = true;
-      Trimming.hasSequence = hasSequence;
+      Trimming.hasSequence = hasParsedSeq;
       break;
     } else if (Trimming.policy == NO_POLICY && readPolicy(i) != NO_POLICY) {
       Trimming.policy = readPolicy(i);
@@ -133,14 +133,14 @@ export function readTrimming(isAdd: bool): i32 {
 
 function readLength(argument: u32): i32 {
   if (!parse(Args.ptr(argument), Args.length(argument))) return REFUSED_NOT_INTEGER;
-  Trimming.length = parsed;
-  return parsed < 0 ? REFUSED_TRIM_LENGTH : 0;
+  Trimming.length = parsedInteger;
+  return parsedInteger < 0 ? REFUSED_TRIM_LENGTH : 0;
 }
 
 function readMinId(argument: u32): i32 {
   if (!readId(argument)) return REFUSED_STREAM_ID;
-  Trimming.ms = idMs;
-  Trimming.seq = idSeq;
+  Trimming.ms = parsedMs;
+  Trimming.seq = parsedSeq;
   return 0;
 }
 

@@ -30,7 +30,7 @@ import { Group, Stream } from "../entrylog/stream";
 import { STEP_ITEMS } from "../keyspace/steps";
 import { Args } from "../wire/args";
 import { Record } from "../wire/record";
-import { peek, planBeforeWrite, stream } from "./access";
+import { peek, planBeforeWrite, openedStream } from "./access";
 import { IdList } from "./idlist";
 import { DROPPED, FAILED, Examined, THINNED, beginExamining, examinePack } from "./packexam";
 import { ACKED, DELREF, PendingScan, dropReferences, isUnread } from "./references";
@@ -83,7 +83,7 @@ export function beginTrimPlan(isLogged: bool): void {
   dropTrimPlan();
   IdTree.init(SEGMENTS, TREATMENT_BYTES);
   number = (number % 0xffff) + 1;
-  Stream.setPlan(stream, number);
+  Stream.setPlan(openedStream, number);
   Request.keyHash = hashOf(Args.ptr(1), Args.length(1));
   Request.policy = Trimming.policy;
   Request.strategy = Trimming.strategy;
@@ -104,8 +104,8 @@ export function beginTrimPlan(isLogged: bool): void {
  */
 export function continueTrimPlan(key: usize, length: u32): bool {
   Record.begin();
-  if (!peek(key, length) || Stream.plan(stream) != number) return false;
-  const index = Stream.index(stream);
+  if (!peek(key, length) || Stream.plan(openedStream) != number) return false;
+  const index = Stream.index(openedStream);
   PendingScan.begin();
   for (let work: u32 = 0; work < STEP_ITEMS; work += PACK_COST + Examined.work) {
     const cell = seekId(index, nextMs, nextSeq);
@@ -127,9 +127,9 @@ export function continueTrimPlan(key: usize, length: u32): bool {
 function isWhollyInRange(cell: usize, next: usize): bool {
   const removed = removedEntries + IdCell.weight(cell);
   if (Request.limit != 0 && removed > <u64>Request.limit) return false;
-  if (Request.policy == ACKED && isUnread(stream, IdCell.ms(next), IdCell.seq(next))) return false;
+  if (Request.policy == ACKED && isUnread(openedStream, IdCell.ms(next), IdCell.seq(next))) return false;
   return Request.strategy == BY_LENGTH
-    ? Stream.length(stream) - removed > <u64>Request.length
+    ? Stream.length(openedStream) - removed > <u64>Request.length
     : IdCell.isUpTo(next, Request.ms, Request.seq);
 }
 
@@ -150,7 +150,7 @@ export function dropTrimPlan(): void {
 
 /** Returns true if the plan is complete and valid for the current request, directly after `isLongTrim`. */
 export function hasTrimPlan(): bool {
-  return isPlanFor(Stream.plan(stream));
+  return isPlanFor(Stream.plan(openedStream));
 }
 
 function isPlanFor(streamPlan: u32): bool {

@@ -15,7 +15,7 @@ import { Args } from "../wire/args";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupPeek, lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger } from "../wire/reply";
 import { addDecimals, SUM } from "../base/longdouble";
 import { Record } from "../wire/record";
@@ -35,14 +35,14 @@ export function decr(): i32 {
 
 /** INCRBY key increment */
 export function incrby(): i32 {
-  return parse(Args.ptr(2), Args.length(2)) ? add(parsed) : REFUSED_NOT_INTEGER;
+  return parse(Args.ptr(2), Args.length(2)) ? add(parsedInteger) : REFUSED_NOT_INTEGER;
 }
 
 /** DECRBY key decrement */
 export function decrby(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   // -2^63 cannot be negated.
-  return parsed == i64.MIN_VALUE ? REFUSED_DECREMENT_OVERFLOW : add(-parsed);
+  return parsedInteger == i64.MIN_VALUE ? REFUSED_DECREMENT_OVERFLOW : add(-parsedInteger);
 }
 
 function add(by: i64): i32 {
@@ -53,7 +53,7 @@ function add(by: i64): i32 {
   if (entry != 0) {
     if (!isString(entry)) return REFUSED_WRONG_TYPE;
     if (Entry.encoding(entry) == ENCODING_INT) value = Entry.integer(entry);
-    else if (parse(Entry.value(entry), Entry.valueLength(entry))) value = parsed;
+    else if (parse(Entry.value(entry), Entry.valueLength(entry))) value = parsedInteger;
     else return REFUSED_NOT_INTEGER;
   }
   const sum = value + by;

@@ -13,7 +13,7 @@ import { Args } from "../wire/args";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger } from "../wire/reply";
 import { storeArg } from "./strings";
 import { DIGITS, createZeros, extendString } from "../keyspace/stringvalue";
@@ -44,7 +44,7 @@ export function append(): i32 {
 /** SETRANGE key offset value */
 export function setrange(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const offset = parsed;
+  const offset = parsedInteger;
   if (offset < 0) return REFUSED_OFFSET;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
@@ -69,9 +69,9 @@ export function setrange(): i32 {
 /** GETRANGE key start end, and SUBSTR */
 export function getrange(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  let start = parsed;
+  let start = parsedInteger;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
-  let end = parsed;
+  let end = parsedInteger;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
   const length: i64 = entry == 0 ? 0 : stringLength(entry);

@@ -69,7 +69,7 @@ export function appendToChain(first: usize, element: usize, tag: u8, spare: usiz
 }
 
 /** True if the last `takeFromChain` freed the chain's last overflow line. */
-export let removedLine: bool = false;
+export let hasFreedLine: bool = false;
 
 /**
  * Removes and returns the element in `cell` of the chain that starts at `first`. The chain's last element is
@@ -86,8 +86,8 @@ export function takeFromChain(first: usize, cell: usize): usize {
   const end = 31 - clz(Bucket.taken(last));
   Bucket.put(Cell.line(cell), Cell.index(cell), Bucket.entry(last, end), Bucket.tag(last, end));
   store<u8>(last + end, 0, TAGS);
-  removedLine = end == 0 && before != 0;
-  if (removedLine) {
+  hasFreedLine = end == 0 && before != 0;
+  if (hasFreedLine) {
     store<u32>(before, 0, NEXT);
     free(last);
   }

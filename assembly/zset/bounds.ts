@@ -6,7 +6,7 @@ import { rankOfScore } from "./zset";
 
 const OPEN: u8 = 0x28;
 
-/** The most recently computed rank range: `firstRank` is inclusive and `endRank` is exclusive. */
+/** The result of `scoreRanks`, `lexRanks` or `setRanks`, until the sorted set changes. `endRank` is exclusive. */
 export let firstRank: u32 = 0;
 export let endRank: u32 = 0;
 

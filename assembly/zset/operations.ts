@@ -12,7 +12,7 @@ import {
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { Notation, parseDouble, parsedDouble } from "../base/double";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { Zset } from "./zset";
 import {
@@ -124,9 +124,9 @@ function begin(which: u32, at: u32, isStore: bool, isCardinality: bool): i32 {
   isStored = isStore;
   isCounted = isCardinality;
   if (!parse(Args.ptr(at), Args.length(at))) return REFUSED_NOT_INTEGER;
-  if (parsed < 1) return REFUSED_NO_INPUT_KEYS;
-  if (parsed > <i64>(Args.count() - at - 1)) return REFUSED_SYNTAX;
-  const number = <u32>parsed;
+  if (parsedInteger < 1) return REFUSED_NO_INPUT_KEYS;
+  if (parsedInteger > <i64>(Args.count() - at - 1)) return REFUSED_SYNTAX;
+  const number = <u32>parsedInteger;
   let refused = gatherSources(at + 1, number);
   if (refused < 0) return refused;
   refused = readOptions(at + 1 + number);
@@ -153,8 +153,8 @@ function readOptions(first: u32): i32 {
       withScores = true;
     } else if (isCounted && remaining >= 1 && isWord(i, "LIMIT")) {
       i++;
-      if (!parse(Args.ptr(i), Args.length(i)) || parsed < 0) return REFUSED_NEGATIVE_LIMIT;
-      limit = parsed;
+      if (!parse(Args.ptr(i), Args.length(i)) || parsedInteger < 0) return REFUSED_NEGATIVE_LIMIT;
+      limit = parsedInteger;
     } else {
       return REFUSED_SYNTAX;
     }

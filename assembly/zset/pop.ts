@@ -16,7 +16,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
 import { Zset } from "./zset";
@@ -46,8 +46,8 @@ function pop(isMax: bool): i32 {
   let count: i64 = 1;
   const isCounted = Args.count() == 3;
   if (isCounted) {
-    if (!parse(Args.ptr(2), Args.length(2)) || parsed < 0) return REFUSED_NOT_POSITIVE;
-    count = parsed;
+    if (!parse(Args.ptr(2), Args.length(2)) || parsedInteger < 0) return REFUSED_NOT_POSITIVE;
+    count = parsedInteger;
   }
   const start = Reply.written();
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
@@ -72,8 +72,8 @@ function pop(isMax: bool): i32 {
  * Propagated as ZPOPMIN or ZPOPMAX on the key that was popped from.
  */
 export function zmpop(): i32 {
-  if (!parse(Args.ptr(1), Args.length(1)) || parsed < 1) return REFUSED_NUMKEYS_NOT_POSITIVE;
-  const keys = parsed;
+  if (!parse(Args.ptr(1), Args.length(1)) || parsedInteger < 1) return REFUSED_NUMKEYS_NOT_POSITIVE;
+  const keys = parsedInteger;
   if (keys >= <i64>(Args.count() - 2)) return REFUSED_SYNTAX;
   const where: u32 = 2 + <u32>keys;
   const isMax = isWord(where, "MAX");
@@ -81,8 +81,9 @@ export function zmpop(): i32 {
   let count: i64 = 1;
   if (Args.count() > where + 1) {
     if (Args.count() == where + 2 || !isWord(where + 1, "COUNT")) return REFUSED_SYNTAX;
-    if (!parse(Args.ptr(where + 2), Args.length(where + 2)) || parsed < 1) return REFUSED_COUNT_NOT_POSITIVE;
-    count = parsed;
+    if (!parse(Args.ptr(where + 2), Args.length(where + 2)) || parsedInteger < 1)
+      return REFUSED_COUNT_NOT_POSITIVE;
+    count = parsedInteger;
     if (Args.count() > where + 3) return REFUSED_SYNTAX;
   }
   for (let i: u32 = 2; i < where; i++) {

@@ -11,7 +11,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { randomBelow } from "../base/random";
 import { lookupRead } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 import { Zset, nextCell, seekCell } from "./zset";
@@ -47,7 +47,7 @@ function replyOne(): i32 {
 
 function replySeveral(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const count = parsed;
+  const count = parsedInteger;
   if (count == i64.MIN_VALUE) return REFUSED_COUNT_RANGE;
   withScores = Args.count() > 3;
   if (Args.count() > 4 || (withScores && !isWord(3, "WITHSCORES"))) return REFUSED_SYNTAX;

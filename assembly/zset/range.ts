@@ -20,7 +20,7 @@ import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { Notation } from "../base/double";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { parse, parsed } from "../base/integers";
+import { parse, parsedInteger } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger } from "../wire/reply";
 import { Zset, cellLength, cellMember, cellScore, nextCell, previousCell, readCell, seekCell } from "./zset";
 import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
@@ -167,9 +167,9 @@ function readOptions(first: u32, allowsKind: bool, allowsScores: bool): i32 {
       withScores = true;
     } else if (i + 2 < Args.count() && isWord(i, "LIMIT")) {
       if (!parse(Args.ptr(i + 1), Args.length(i + 1))) return REFUSED_NOT_INTEGER;
-      offset = parsed;
+      offset = parsedInteger;
       if (!parse(Args.ptr(i + 2), Args.length(i + 2))) return REFUSED_NOT_INTEGER;
-      limit = parsed;
+      limit = parsedInteger;
       i += 2;
     } else if (allowsKind && !isReverse && isWord(i, "REV")) {
       isReverse = true;
@@ -194,9 +194,9 @@ function readOptions(first: u32, allowsKind: bool, allowsScores: bool): i32 {
 function readRange(first: u32): i32 {
   if (kind == BY_RANK) {
     if (!parse(Args.ptr(first), Args.length(first))) return REFUSED_NOT_INTEGER;
-    lowRank = parsed;
+    lowRank = parsedInteger;
     if (!parse(Args.ptr(first + 1), Args.length(first + 1))) return REFUSED_NOT_INTEGER;
-    highRank = parsed;
+    highRank = parsedInteger;
     return 0;
   }
   const low = isReverse ? first + 1 : first;

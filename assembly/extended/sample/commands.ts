@@ -8,7 +8,7 @@ import {
   STATE_DB,
 } from "../../abi";
 import { parseDouble, parsedDouble } from "../../base/double";
-import { parse, parsed } from "../../base/integers";
+import { parse, parsedInteger } from "../../base/integers";
 import { placeIn } from "../../keyspace/access";
 import { Events } from "../../keyspace/events";
 import { lookupRead, lookupWrite } from "../../keyspace/expiry";
@@ -43,7 +43,7 @@ export function logAppend(): i32 {
 /** LOG.LINE key index: replies with the line, or with null if there is none. */
 export function logLine(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  const index = <u64>parsed;
+  const index = <u64>parsedInteger;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !LOG.isKindOf(entry)) return REFUSED_WRONG_TYPE;
   const line = entry != 0 && index < recordOf<Log>(entry).count ? recordOf<Log>(entry).line(<u32>index) : 0;

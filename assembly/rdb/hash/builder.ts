@@ -4,7 +4,7 @@
 // pass at the end.
 import { STATE_HASH_MAX_ENTRIES, ENCODING_LISTPACK_EX } from "../../abi";
 import {
-  built,
+  builtEntry,
   failOutOfMemory,
   failCorrupt,
   growBuilt,
@@ -34,14 +34,14 @@ export function expectFields(count: u64, isTimed: bool): bool {
 
 /** Adds a field. A duplicate field means that the input is corrupt. End with `finishFields`. */
 export function addField(field: usize, fieldLength: u32, value: usize, length: u32, atMs: u64 = NEVER): bool {
-  if (isListpack(built)) {
+  if (isListpack(builtEntry)) {
     if (staysSmall(fieldLength, length) && fitsListpack(atMs)) {
       if (!appendPair(field, fieldLength, value, length)) return false;
-      return !TimedHash.is(built) || completeTriple(atMs);
+      return !TimedHash.is(builtEntry) || completeTriple(atMs);
     }
     if (!validateFields() || !convertToHashtable()) return false;
   }
-  if (!setItem(Entry.value(built), field, fieldLength, value, length, atMs)) return failOutOfMemory();
+  if (!setItem(Entry.value(builtEntry), field, fieldLength, value, length, atMs)) return failOutOfMemory();
   return itemIsNew || failCorrupt();
 }
 
@@ -51,7 +51,7 @@ export function addElementField(): bool {
 }
 
 export function finishFields(): bool {
-  return !isListpack(built) || (validateFields() && (!TimedHash.is(built) || sortTriples()));
+  return !isListpack(builtEntry) || (validateFields() && (!TimedHash.is(builtEntry) || sortTriples()));
 }
 
 /** Makes a listpack from `readTriples` the whole value. */
@@ -61,18 +61,18 @@ export function takeTriples(lp: usize, bytes: u32): bool {
 
 /** Makes the listpack, which must be empty or consist of triples, that of a timed hash. */
 function markAsTriples(): bool {
-  Entry.setEncoding(built, ENCODING_LISTPACK_EX);
-  return growBuilt(Entry.valueLength(built) + INDEX_BYTES);
+  Entry.setEncoding(builtEntry, ENCODING_LISTPACK_EX);
+  return growBuilt(Entry.valueLength(builtEntry) + INDEX_BYTES);
 }
 
 function completeTriple(atMs: u64): bool {
-  if (!growBuilt(Entry.valueLength(built) + timeBytes(atMs))) return false;
-  appendTime(Entry.value(built), atMs);
+  if (!growBuilt(Entry.valueLength(builtEntry) + timeBytes(atMs))) return false;
+  appendTime(Entry.value(builtEntry), atMs);
   return true;
 }
 
 function validateFields(): bool {
-  return validateBuilt(fieldWidth(built));
+  return validateBuilt(fieldWidth(builtEntry));
 }
 
 @unmanaged
@@ -88,10 +88,10 @@ class Triple {
 }
 
 function sortTriples(): bool {
-  const count = countFields(built);
+  const count = countFields(builtEntry);
   const triples = alloc(count * <u32>offsetof<Triple>());
   if (triples == 0) return failOutOfMemory();
-  for (let i: u32 = 0, at = Listpack.first(Entry.value(built)); i < count; i++) {
+  for (let i: u32 = 0, at = Listpack.first(Entry.value(builtEntry)); i < count; i++) {
     const triple = changetype<Triple>(triples + i * offsetof<Triple>());
     triple.atMs = tripleTime(at);
     triple.start = at;
@@ -104,10 +104,10 @@ function sortTriples(): bool {
 
 /** Replaces the listpack with a copy in the order of `triples`. Returns false if out of memory. */
 function reorderTriples(triples: usize, count: u32): bool {
-  const length = Entry.valueLength(built);
-  const fresh = siblingOf(built, ENCODING_LISTPACK_EX, length, length);
+  const length = Entry.valueLength(builtEntry);
+  const fresh = siblingOf(builtEntry, ENCODING_LISTPACK_EX, length, length);
   if (fresh == 0) return false;
-  memory.copy(Entry.value(fresh), Entry.value(built), length);
+  memory.copy(Entry.value(fresh), Entry.value(builtEntry), length);
   for (let i: u32 = 0, to = Entry.value(fresh) + LISTPACK_HEAD; i < count; i++) {
     const triple = changetype<Triple>(triples + i * offsetof<Triple>());
     memory.copy(to, triple.start, triple.end - triple.start);
@@ -120,16 +120,16 @@ function reorderTriples(triples: usize, count: u32): bool {
 /** Ignores the number of fields, because a listpack of 65 535 elements or more has to be scanned for it. */
 function staysSmall(fieldLength: u32, length: u32): bool {
   if (!isSmallPair(fieldLength, length, 0)) return false;
-  return <u64>Entry.valueLength(built) + fieldLength + length <= <u64>LISTPACK_LIMIT;
+  return <u64>Entry.valueLength(builtEntry) + fieldLength + length <= <u64>LISTPACK_LIMIT;
 }
 
 /** Converts the listpack, which must not have duplicate fields, to a hashtable. */
 function convertToHashtable(): bool {
-  return convertToRecord(tableFrom(built), recordBytesFor(built));
+  return convertToRecord(tableFrom(builtEntry), recordBytesFor(builtEntry));
 }
 
 /** Converts a loaded listpack to a hashtable if it has more than hash-max-listpack-entries fields. */
 export function convertHashIfLarge(): bool {
-  if (!isListpack(built)) return true;
-  return countFields(built) <= load<u32>(STATE_HASH_MAX_ENTRIES) || convertToHashtable();
+  if (!isListpack(builtEntry)) return true;
+  return countFields(builtEntry) <= load<u32>(STATE_HASH_MAX_ENTRIES) || convertToHashtable();
 }

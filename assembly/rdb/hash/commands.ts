@@ -4,7 +4,7 @@ import { NEVER } from "../../base/fieldtime";
 import { Element } from "../../kinds/element";
 import { ListpackKind } from "../../kinds/listpack";
 import { RECORD_HEAD, Record } from "../../wire/record";
-import { Input, textPtr } from "../read";
+import { Input, stringRead } from "../read";
 import { isTriplesType, readTimedField, readTriples } from "./in";
 
 /** Upper bound on the two commands of one field, without the key, the field and the value. */
@@ -17,7 +17,7 @@ const FRAMING_BYTES: u64 = 12 * RECORD_HEAD;
 export function appendFieldCommands(type: u32, earliestMs: u64, key: usize, keyLength: u32): bool {
   if (!isTriplesType(type)) return readTimedField(type, earliestMs) && appendField(key, keyLength);
   if (!readTriples()) return false;
-  for (ListpackKind.begin(textPtr); ListpackKind.nextTriple();)
+  for (ListpackKind.begin(stringRead); ListpackKind.nextTriple();)
     if (!appendField(key, keyLength)) return false;
   return true;
 }

@@ -20,7 +20,7 @@ import {
   RDB_TYPE_HASH_METADATA_PRE_GA,
   RDB_TYPE_HASH_VALKEY,
 } from "../format";
-import { Input, lengthRead, readLength, readString, textLength, textPtr } from "../read";
+import { Input, lengthRead, readLength, readString, stringReadLength, stringRead } from "../read";
 
 /** The latest time that Redis's types can contain. */
 const MAX_STORED_TIME: u64 = 0xffffffffffff;
@@ -75,11 +75,11 @@ export function readTimedField(type: u32, earliestMs: u64): bool {
 
 function readPair(): bool {
   if (!readString(0)) return false;
-  Element.text = textPtr;
-  Element.textLength = textLength;
+  Element.text = stringRead;
+  Element.textLength = stringReadLength;
   if (!readString(1)) return false;
-  Element.value = textPtr;
-  Element.valueLength = textLength;
+  Element.value = stringRead;
+  Element.valueLength = stringReadLength;
   return true;
 }
 
@@ -90,9 +90,9 @@ function readValkeyTime(): bool {
   return load<i64>(at) >= -1 || refuse();
 }
 
-/** Reads a listpack of triples into `textPtr` and `textLength`. Does not check for duplicate fields. */
+/** Reads a listpack of triples into `stringRead` and `stringReadLength`. Does not check for duplicate fields. */
 export function readTriples(): bool {
-  return readString(0) && (areTriples(textPtr, textLength) || refuse());
+  return readString(0) && (areTriples(stringRead, stringReadLength) || refuse());
 }
 
 /** Returns true for a valid listpack of triples whose times are in range and in order. */

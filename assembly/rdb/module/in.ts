@@ -6,7 +6,7 @@ import { REFUSED_OUT_OF_MEMORY, REFUSED_WITH_TEXT } from "../../abi";
 import { Extended, VERSION_MASK, kindAt, kindOfModule } from "../../kinds/extended";
 import { isInlineValue } from "../../kinds/kind";
 import { Entry } from "../../table/entry";
-import { built, replaceBuilt } from "../builder";
+import { builtEntry, replaceBuilt } from "../builder";
 import { RDB_MODULE_DOUBLE, RDB_MODULE_END, RDB_MODULE_INTEGER, RDB_MODULE_TEXT } from "../format";
 import {
   Input,
@@ -15,8 +15,8 @@ import {
   readDouble,
   readLength,
   readString,
-  textLength,
-  textPtr,
+  stringReadLength,
+  stringRead,
 } from "../read";
 import { Field } from "./field";
 
@@ -29,13 +29,13 @@ const CURSOR: usize = 8;
  * @param isKept false to validate only the framing
  */
 export function readModulePart(state: usize, isKept: bool): bool {
-  if (isInlineValue(built)) return readId(state);
+  if (isInlineValue(builtEntry)) return readId(state);
   if (!readField()) return false;
   if (!isKept) return true;
   Field.version = load<u32>(state);
   Field.index = load<u32>(state, INDEX);
   store<u32>(state, Field.index + 1, INDEX);
-  const value = Entry.value(built);
+  const value = Entry.value(builtEntry);
   const status = Extended.kind(value).load(Extended.record(value), state + CURSOR);
   if (status == REFUSED_WITH_TEXT) Input.markUnsupported();
   return status == 0 || refuse(status == REFUSED_OUT_OF_MEMORY);
@@ -47,8 +47,8 @@ function readId(state: usize): bool {
   const index = kindOfModule(lengthRead);
   if (index < 0) return refuse(false);
   store<u32>(state, (<u32>lengthRead) & VERSION_MASK);
-  const expireAtMs = Entry.expires(built) ? Entry.expireAt(built) : 0;
-  const fresh = kindAt(index).createEntry(Entry.key(built), Entry.keyLength(built), expireAtMs);
+  const expireAtMs = Entry.expires(builtEntry) ? Entry.expireAt(builtEntry) : 0;
+  const fresh = kindAt(index).createEntry(Entry.key(builtEntry), Entry.keyLength(builtEntry), expireAtMs);
   if (fresh == 0) return refuse(true);
   replaceBuilt(fresh);
   return true;
@@ -65,7 +65,7 @@ function readField(): bool {
     Field.setDouble(doubleRead);
   } else if (opcode == RDB_MODULE_TEXT) {
     if (!readString(0)) return false;
-    Field.setText(textPtr, textLength);
+    Field.setText(stringRead, stringReadLength);
   } else if (opcode == RDB_MODULE_END) {
     Field.setEnd();
   } else {

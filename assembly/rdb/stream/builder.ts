@@ -23,9 +23,9 @@ import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
 import { isListpack } from "../../formats/listpackcheck";
 import { free } from "../../heap/heap";
 import { Entry } from "../../table/entry";
-import { built } from "../builder";
+import { builtEntry } from "../builder";
 import { RDB_TYPE_STREAM, RDB_TYPE_STREAM_3, RDB_TYPE_STREAM_4, RDB_TYPE_STREAM_5 } from "../format";
-import { Input, lengthRead, readLength, readString, textLength, textPtr } from "../read";
+import { Input, lengthRead, readLength, readString, stringReadLength, stringRead } from "../read";
 
 /**
  * The states, each named after the next part to read. In order: listpack count, a listpack, stream metadata,
@@ -152,7 +152,7 @@ function readLongId(): bool {
  * @param isKept false to only validate the part
  */
 export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
-  const stream = Entry.value(built);
+  const stream = Entry.value(builtEntry);
   switch (LoadState.part(state)) {
     case PACKS:
       if (!readCount()) return false;
@@ -203,17 +203,17 @@ function countDown(state: usize, next: u32): bool {
 
 function readPack(stream: usize, isKept: bool): bool {
   if (!readString(0)) return false;
-  if (textLength != 16) return failCorrupt();
-  ms = bswap(load<u64>(textPtr));
-  seq = bswap(load<u64>(textPtr, 8));
+  if (stringReadLength != 16) return failCorrupt();
+  ms = bswap(load<u64>(stringRead));
+  seq = bswap(load<u64>(stringRead, 8));
   if (!readString(1)) return false;
-  if (!isListpack(textPtr, textLength) || !isEntryPack(textPtr, ms, seq)) return failCorrupt();
-  const live = <u32>EntryPack.live(textPtr);
+  if (!isListpack(stringRead, stringReadLength) || !isEntryPack(stringRead, ms, seq)) return failCorrupt();
+  const live = <u32>EntryPack.live(stringRead);
   Stream.setLength(stream, Stream.length(stream) + live);
   if (!isKept) return true;
   const index = Stream.index(stream);
   if (findId(index, ms, seq) != 0) return failCorrupt();
-  const lp = copyPack(textPtr, 0);
+  const lp = copyPack(stringRead, 0);
   if (lp == 0) return failOutOfMemory();
   const cell = insertId(index, ms, seq);
   if (cell == 0) {
@@ -273,7 +273,7 @@ function readGroup(state: usize, stream: usize, type: u32, isKept: bool): bool {
   if (!readCount()) return false;
   if (isKept) {
     seekNamesEnd(Stream.groups(stream));
-    const group = addGroup(stream, textPtr, textLength, ms, seq, read);
+    const group = addGroup(stream, stringRead, stringReadLength, ms, seq, read);
     if (group == 0) return failOutOfMemory();
     LoadState.setGroup(state, group);
   }
@@ -306,7 +306,7 @@ function readConsumer(state: usize, type: u32, isKept: bool): bool {
   if (isKept) {
     const group = LoadState.group(state);
     seekNamesEnd(Group.consumers(group));
-    const consumer = addConsumer(group, textPtr, textLength, load<i64>(timeAt));
+    const consumer = addConsumer(group, stringRead, stringReadLength, load<i64>(timeAt));
     if (consumer == 0) return failOutOfMemory();
     Consumer.setActiveAt(consumer, load<i64>(hasActiveTime ? timeAt + 8 : timeAt));
     LoadState.setConsumer(state, consumer);
@@ -367,7 +367,7 @@ function endGroup(state: usize, type: u32): bool {
   LoadState.setPart(state, left == 0 ? partAfterGroups(type) : GROUP);
   const group = LoadState.group(state); // 0 if the stream is only validated
   if (group != 0 && !finishNames(Group.consumers(group))) return false;
-  return left != 0 || finishNames(Stream.groups(Entry.value(built)));
+  return left != 0 || finishNames(Stream.groups(Entry.value(builtEntry)));
 }
 
 /** Groups and consumers are sorted at the end, because inserting each in order can take quadratic time. */

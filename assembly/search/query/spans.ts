@@ -5,8 +5,8 @@ import {
   MAX_STEP,
   cellOf,
   decodeScore,
-  latitude,
-  longitude,
+  decodedLatitude,
+  decodedLongitude,
 } from "../../geo/cells";
 import { EARTH_RADIUS_M, degrees, distance, radians } from "../../geo/distance";
 import { Scratch } from "../../heap/scratch";
@@ -45,7 +45,7 @@ export function geohashOf(x: f64, y: f64): f64 {
 
 export function isInCircle(node: RadiusNode, geohash: f64): bool {
   decodeScore(geohash);
-  return distance(node.longitude, node.latitude, longitude, latitude) <= node.meters;
+  return distance(node.longitude, node.latitude, decodedLongitude, decodedLatitude) <= node.meters;
 }
 
 /** Finds the span of a range. Returns its number of cells. */

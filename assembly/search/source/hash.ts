@@ -11,8 +11,8 @@ import {
   isListpack,
   readField,
   readValue,
-  textLength,
-  textPtr,
+  lastReadLength,
+  lastReadPtr,
 } from "../../hash/value";
 import { Entry } from "../../table/entry";
 import { ItemExpiry } from "../../table/itemexpiry";
@@ -45,12 +45,12 @@ export function sourceNextField(entry: usize, previous: usize): usize {
 export function sourcePackFields(entry: usize): bool {
   let used: u32 = 0;
   for (let at = sourceNextField(entry, 0); at != 0; at = sourceNextField(entry, at))
-    for (let part = 0; part < 2; part++, used += 1 + textLength) {
+    for (let part = 0; part < 2; part++, used += 1 + lastReadLength) {
       if (part == 0) readField(entry, at);
       else readValue(entry, at);
-      if (textLength > 255 || used + textLength >= <u32>SOURCE_BUFFER_BYTES) return false;
-      store<u8>(sourceBuffer() + used, textLength);
-      Bytes.copy(sourceBuffer() + used + 1, textPtr, textLength);
+      if (lastReadLength > 255 || used + lastReadLength >= <u32>SOURCE_BUFFER_BYTES) return false;
+      store<u8>(sourceBuffer() + used, lastReadLength);
+      Bytes.copy(sourceBuffer() + used + 1, lastReadPtr, lastReadLength);
     }
   setResult(sourceBuffer(), used);
   return true;
@@ -58,12 +58,12 @@ export function sourcePackFields(entry: usize): bool {
 
 export function sourceFieldName(entry: usize, position: usize): void {
   readField(entry, position);
-  setResult(textPtr, textLength);
+  setResult(lastReadPtr, lastReadLength);
 }
 
 export function sourceFieldValue(entry: usize, position: usize): void {
   readValue(entry, position);
-  setResult(textPtr, textLength);
+  setResult(lastReadPtr, lastReadLength);
 }
 
 /** Returns a field's expiry time in Unix milliseconds, or Infinity. */
@@ -77,7 +77,7 @@ export function sourceFieldFingerprint(entry: usize, position: usize, previous: 
   FINGERPRINT.begin(previous);
   if (position != 0) {
     readValue(entry, position);
-    FINGERPRINT.addText(textPtr, textLength);
+    FINGERPRINT.addText(lastReadPtr, lastReadLength);
   }
   return FINGERPRINT.end();
 }

@@ -1,7 +1,7 @@
 // BF.SCANDUMP and BF.LOADCHUNK. The first chunk is the header (header.ts), and its iterator is 1. The other chunks
 // are pieces of the bitmaps, from the oldest. Their iterator is 1 plus the offset of their end in all bitmaps.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
-import { parse, parsed } from "../../../base/integers";
+import { parse, parsedInteger } from "../../../base/integers";
 import { recordOf } from "../../../kinds/extended";
 import { Args } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
@@ -42,7 +42,7 @@ export function bfScandump(): i32 {
   const entry = findForRead();
   if (!isFilter(entry)) return refuseKey(entry);
   if (!parse(Args.ptr(2), Args.length(2))) return refuse("Second argument must be numeric");
-  const iterator = parsed;
+  const iterator = parsedInteger;
   const chain = recordOf<Chain>(entry);
   if (iterator == 0) return replyChunk(HEADER_ITERATOR, encodeHeader(chain), headerBytes(chain));
   if (!seek(chain, iterator)) return replyChunk(0, 0, 0);
@@ -61,7 +61,7 @@ function replyChunk(iterator: i64, ptr: usize, length: u32): i32 {
 /** BF.LOADCHUNK key iterator data */
 export function bfLoadchunk(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return refuse("ERR Second argument must be numeric");
-  const iterator = parsed;
+  const iterator = parsedInteger;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = findForWrite();
   const isNew = entry == 0 && iterator == HEADER_ITERATOR;

@@ -6,7 +6,7 @@ import {
   STATE_BLOOM_EXPANSION,
 } from "../../../abi";
 import { parseDouble, parsedDouble } from "../../../base/double";
-import { parse, parsed } from "../../../base/integers";
+import { parse, parsedInteger } from "../../../base/integers";
 import { Args } from "../../../wire/args";
 import { RECORD_HEAD, Record } from "../../../wire/record";
 import { refuse } from "../../../wire/refusal";
@@ -50,14 +50,14 @@ export class Parameters {
 
   parseCapacity(index: u32): i32 {
     if (!parse(Args.ptr(index), Args.length(index))) return MALFORMED;
-    this.capacity = <u32>parsed;
-    return <u64>parsed - 1 < MAX_INITIAL_CAPACITY ? VALID : OUT_OF_RANGE;
+    this.capacity = <u32>parsedInteger;
+    return <u64>parsedInteger - 1 < MAX_INITIAL_CAPACITY ? VALID : OUT_OF_RANGE;
   }
 
   parseExpansion(index: u32): i32 {
     if (!parse(Args.ptr(index), Args.length(index))) return MALFORMED;
-    this.expansion = <u32>parsed;
-    return <u64>parsed <= MAX_EXPANSION ? VALID : OUT_OF_RANGE;
+    this.expansion = <u32>parsedInteger;
+    return <u64>parsedInteger <= MAX_EXPANSION ? VALID : OUT_OF_RANGE;
   }
 
   /**

@@ -7,7 +7,7 @@ import {
   REFUSED_ARITY,
   REFUSED_OUT_OF_MEMORY,
 } from "../../../abi";
-import { parsed } from "../../../base/integers";
+import { parsedInteger } from "../../../base/integers";
 import { isReplayed } from "../../../base/replay";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
@@ -37,7 +37,7 @@ export function jsonArrappend(): i32 {
 export function jsonArrinsert(): i32 {
   return run((request: Request): i32 => {
     if (!parseInteger(3)) return refuseInteger();
-    request.start = parsed;
+    request.start = parsedInteger;
     const status = parseItems(request.operand, 4);
     return status != 0 ? status : editArrays(request, insert, replyCount, true);
   }, EVENT_JSON_ARRINSERT);
@@ -53,7 +53,7 @@ export function jsonArrpop(): i32 {
     if (hasFormat && !isResp3() && !isReplayed()) return refuseFormatInResp2();
     const pathIndex: u32 = hasFormat ? 4 : 2;
     request.setPath(pathIndex);
-    request.start = pathIndex + 1 < Args.count() && parseInteger(pathIndex + 1) ? parsed : -1;
+    request.start = pathIndex + 1 < Args.count() && parseInteger(pathIndex + 1) ? parsedInteger : -1;
     if (request.option != FORMAT_TEXT && request.isLegacy())
       return refuse("Legacy paths are supported only with FORMAT STRINGS");
     return editArrays(request, pop, replyFormatted, true);
@@ -64,9 +64,9 @@ export function jsonArrpop(): i32 {
 export function jsonArrtrim(): i32 {
   return run((request: Request): i32 => {
     if (!parseInteger(3)) return refuseInteger();
-    request.start = parsed;
+    request.start = parsedInteger;
     if (!parseInteger(4)) return refuseInteger();
-    request.stop = parsed;
+    request.stop = parsedInteger;
     return editArrays(request, trim, replyCount, true);
   }, EVENT_JSON_ARRTRIM);
 }

@@ -1,7 +1,7 @@
 // The commands that describe values: JSON.TYPE, STRLEN, ARRLEN, OBJLEN, OBJKEYS, ARRINDEX, RESP and DEBUG. They
 // differ in how they treat a missing key, and a legacy path without a suitable match.
 import { REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../../../abi";
-import { parsed } from "../../../base/integers";
+import { parsedInteger } from "../../../base/integers";
 import { Args, isWord } from "../../../wire/args";
 import { refuse } from "../../../wire/refusal";
 import {
@@ -99,8 +99,8 @@ export function jsonArrindex(): i32 {
     for (let i: u32 = 4; i < Args.count(); i++) {
       if (i > 5) return REFUSED_ARITY;
       if (!parseInteger(i)) return refuseInteger();
-      if (i == 4) request.start = parsed;
-      else request.stop = parsed;
+      if (i == 4) request.start = parsedInteger;
+      else request.stop = parsedInteger;
     }
     let status = request.parseOperand(3, "ERR ");
     if (status == 0) status = inspect(request, isArray, replyIndex);

@@ -2,7 +2,7 @@
 // reply. A `$` path gets an array with one element per match, which is null for a value of the wrong type. A legacy
 // path gets a single value or an error.
 //
-// The functions and their callbacks return 0 or a refusal.
+// The functions and their callbacks return 0 or a refusal. A `slot` is the offset of a value's cell in its document.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../../../wire/reply";
 import { Budget } from "../budget";

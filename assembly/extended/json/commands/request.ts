@@ -130,7 +130,7 @@ export function isResp3(): bool {
   return load<u32>(STATE_PROTOCOL) == 3;
 }
 
-/** Returns true if the argument is an integer, which is then in `parsed`. */
+/** Returns true if the argument is an integer, which is then in `parsedInteger`. */
 export function parseInteger(index: u32): bool {
   return parse(Args.ptr(index), Args.length(index));
 }

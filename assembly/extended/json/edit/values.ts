@@ -1,7 +1,8 @@
 // Replaces values in a document. Like all edits, each function needs a tracked document (journal.ts), and returns
 // 0 or a refusal. After a refusal, the document is valid only once `Journal.finish` has undone the edits.
 //
-// A new value is a cell of another document, `source`. `depth` is the number of containers around the slot.
+// `slot` is the offset of the edited value's cell in the document's block (tree/document.ts), and `depth` is the
+// number of containers around it. A new value is a cell of another document, `source`.
 import { REFUSED_OUT_OF_MEMORY } from "../../../abi";
 import { Bytes } from "../../../base/bytes";
 import { MAX_DEPTH, MAX_TEXT_BYTES, refuseDepth, refuseSize } from "../limits";

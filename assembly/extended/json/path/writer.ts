@@ -2,7 +2,7 @@
 // literals. The caller reserves the room. The functions that return an i32 return 0 or a refusal.
 import { Bytes } from "../../../base/bytes";
 import { parseBound, parsedDouble } from "../../../base/double";
-import { parse, parsed } from "../../../base/integers";
+import { parse, parsedInteger } from "../../../base/integers";
 import { isUtf8 } from "../../../base/utf8";
 import { Char } from "../characters";
 import {
@@ -128,7 +128,7 @@ export class Writer extends Scanner {
     }
     if (parse(start, <u32>(this.at - start))) {
       this.put<Cell>(Cells.make(TAG_INTEGER, CELL_BYTES));
-      this.put<i64>(parsed);
+      this.put<i64>(parsedInteger);
       this.put<bool>(false);
     } else {
       parseBound(start, <u32>(this.at - start));

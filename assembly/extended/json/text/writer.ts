@@ -3,8 +3,8 @@
 //   writer.begin(cell);
 //   while (!writer.isDone()) send(buffer, writer.write(document, buffer, size));
 //
-// The state contains only cells and slots. Between two pieces, the writer and the document may move, but the
-// document must not change.
+// The state contains only cells and slots (offsets of cells in the document's block). Between two pieces, the writer
+// and the document may move, but the document must not change.
 import { Bytes } from "../../../base/bytes";
 import { Char } from "../characters";
 import { MAX_DEPTH } from "../limits";

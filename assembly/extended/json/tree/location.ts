@@ -1,7 +1,9 @@
-// Locations: where the values that a path matched are in their document. A write can move a container's node or
-// reorder its members, so a command with several matches looks up each slot just before it uses the slot.
+// A location identifies a value that a path has matched, by its key or index and the location of its parent. All
+// locations are in one list, which `Location.clear` empties.
 //
-// Each location refers to the location of its parent. All are in one list, which `Location.clear` empties.
+// An edit needs the value's "slot": the offset of its cell in the document's block (document.ts), not a hash slot.
+// An edit can move a container's node or reorder its members, which changes the slots of other values. A command
+// with several matches therefore keeps locations, and converts each to a slot just before it edits that value.
 import { Scratch } from "../../../heap/scratch";
 import { Cell, Cells, NO_CELL } from "./cell";
 import { Document, NO_SLOT, ROOT_SLOT } from "./document";
