@@ -1,8 +1,12 @@
 // Keeps a new solo node from serving the clients of a cluster member that had its address before.
 //
-// The members of a cluster keep connecting to a dead peer. A node that starts without nodes.conf therefore waits
-// for such a connection before it serves keys. The check ends with the first request for keys, or after the node
-// timeout. The node is then established, and no packet makes it refuse requests.
+// The members of a cluster keep connecting to a dead peer. A node that starts without nodes.conf therefore watches
+// for such a connection, in these phases:
+//
+//   waiting    Requests for keys are postponed for a short time.
+//   watching   The first request for keys runs and ends the check, as does the node timeout. After that, no packet
+//              makes the node refuse requests.
+//   conflict   A member has connected in one of the other phases. Requests for keys are refused.
 //
 // A node in conflict does not answer the PINGs. A reply would make the peers drop the address. They would then not
 // contact the next empty node there, and Redis peers would never fail the dead member over.
@@ -28,8 +32,8 @@ export function advanceAddressCheck(step: StepContext): void {
   const check = state.addressCheck;
   if (check === undefined || check.phase === "conflict" || nowMs < check.untilMs) return;
   if (check.phase === "waiting") step.saveNow(); // a restart must not repeat the check once keys are served
-  state.addressCheck =
-    check.phase === "waiting" ? { phase: "unused", untilMs: nowMs + state.options.nodeTimeoutMs } : undefined;
+  const untilMs = nowMs + state.options.nodeTimeoutMs;
+  state.addressCheck = check.phase === "waiting" ? { phase: "watching", untilMs } : undefined;
   step.markTopologyChanged();
 }
 

@@ -149,12 +149,9 @@ export class PersistedState {
   size = 0;
   /** True in solo mode, in which a node without peers serves every key (see solo.ts). */
   solo = false;
-  /**
-   * Set while a solo node's address may belong to a cluster (see address-check.ts). Requests for keys are postponed
-   * while `waiting`, end the check while `unused`, and are refused in a `conflict`.
-   */
+  /** Set while a solo node's address may belong to a cluster. address-check.ts defines the phases. */
   addressCheck:
-    | { readonly phase: "waiting" | "unused"; readonly untilMs: number }
+    | { readonly phase: "waiting" | "watching"; readonly untilMs: number }
     | { readonly phase: "conflict" }
     | undefined = undefined;
   /**

@@ -69,21 +69,14 @@ export class Launcher {
     file: string,
     ownDirectives: () => Readonly<Record<string, string>> = () => ({}),
   ): Member {
-    // The files are read again for each use, because `slotmesh acl apply` and CONFIG REWRITE change them.
-    const load = (flags: readonly string[]): Config => withShared(configure([fromUnicode(file), ...flags]));
     const metrics = this.plan.metricsPorts?.[this.plan.ports.indexOf(port)];
-    const currentFlags = (): string[] => {
-      const own = { ...(metrics && { "metrics-port": String(metrics.port) }), ...ownDirectives(), dir };
-      const complete = (directives: readonly string[]): string[] => [
-        ...this.#flags(directives, port),
-        ...flagsOf(own),
-      ];
-      const flags = complete(this.#unreplacedDirectives((directives) => load(complete(directives))));
-      return [...flags, ...this.#impliedMasterAuth(load(flags))];
-    };
-    const flags = withLastValid(currentFlags);
-    const login = withLastValid(() => supervisorLogin(load(flags())));
-    if (this.plan.replicas > 0) requireReplicationAccess(load(flags()));
+    const metricsPort = metrics && { "metrics-port": String(metrics.port) };
+    // The files are read again for each use, because the files and the cluster's settings can change.
+    const flags = withLastValid(() =>
+      this.#serverFlags(file, port, { ...metricsPort, ...ownDirectives(), dir }),
+    );
+    const login = withLastValid(() => supervisorLogin(loadConfig(file, flags())));
+    if (this.plan.replicas > 0) requireReplicationAccess(loadConfig(file, flags()));
     return this.#member(port, dir, () => ["server", file, ...this.#hideSecrets(flags(), dir)], login);
   }
 
@@ -119,13 +112,22 @@ export class Launcher {
     ];
   }
 
-  /** Omits the flags that repeat a TLS line of the file, if a later `slotmesh config set` has replaced that line. */
-  #unreplacedDirectives(load: (directives: readonly string[]) => Config): readonly string[] {
+  /**
+   * Returns the plan's flags and the node's own, with two corrections that depend on the node's files:
+   * 1. The plan repeats the file's TLS lines as flags. Such a flag is omitted once `slotmesh config set` has replaced it.
+   * 2. If the resulting configuration has `requirepass`, but no credentials for replication, `--masterauth` is added.
+   */
+  #serverFlags(file: string, port: number, own: Readonly<Record<string, string>>): string[] {
     const { directives, tls } = this.plan;
-    const isFromFile = (flag: string): boolean => tls?.fromFile.includes(flag) === true;
-    if (!directives.some(isFromFile)) return directives;
-    const { shared } = load(directives.filter((flag) => !isFromFile(flag)));
-    return directives.filter((flag) => !(isFromFile(flag) && shared?.usesEntry(nameOfFlag(flag) as Name)));
+    const flagsWithout = (omitted: readonly string[]): string[] => {
+      const kept = directives.filter((flag) => !omitted.includes(flag));
+      return [...this.#flags(kept, port), ...flagsOf(own)];
+    };
+    const repeated = directives.filter((flag) => tls?.fromFile.includes(flag));
+    // A flag overrides the cluster's value, so only a configuration without these flags shows which value applies.
+    const shared = repeated.length === 0 ? undefined : loadConfig(file, flagsWithout(repeated)).shared;
+    const flags = flagsWithout(repeated.filter((flag) => shared?.usesEntry(nameOfFlag(flag) as Name)));
+    return [...flags, ...this.#impliedMasterAuth(loadConfig(file, flags))];
   }
 
   /** Replicas authenticate with `requirepass`, unless they have their own credentials. */
@@ -152,6 +154,10 @@ export class Launcher {
     return [...flags.filter((flag) => !isSecretFlag(flag)), ...flagsOf({ include: escapePattern(path) })];
   }
 }
+
+/** Returns the configuration that a node would have if it started with this file and these flags. */
+const loadConfig = (file: string, flags: readonly string[]): Config =>
+  withShared(configure([fromUnicode(file), ...flags]));
 
 /**
  * Calls `read` now, and returns a function that calls it again. If a file has become invalid in the meantime,

@@ -1,8 +1,9 @@
 // Collects the shards' answers to one query, in rounds, until they cover every slot exactly once.
 //
 // An owner cannot always know that it lacks keys of a slot: a source that is promoted during a key-by-key migration
-// has lost the MIGRATING state. Every master therefore reports the slots that it holds, and an answer counts only if
-// no other master held one of its slots when the answer was computed. There are two ways to establish that:
+// has lost the MIGRATING state. Every master therefore reports the slots that it "holds": those that it owns, imports
+// or has keys in. An answer counts only if no other master held one of its slots when the answer was computed.
+// There are two ways to establish that:
 //
 // - All masters reported in the previous round, and the question left out the slots that others held.
 // - All masters report in the same or a later round, and their slots have not changed since the question was sent.

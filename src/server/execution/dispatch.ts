@@ -1,6 +1,11 @@
-// The request loop. Each chunk from a socket is one batch: its requests are decoded in place, up to 32 ahead, and run in
-// order. The replies collect in the arena and go out in one write. A request that an engine command serves allocates no
+// The request loop. Each chunk from a socket is one batch, which runs in one execution frame (writes/frame.ts). Its
+// requests run in order, and its replies go out in one write. A request that an engine command serves allocates no
 // object, string or closure.
+//
+// The lookahead decodes up to 32 requests in place, and prefetches their keys. A request takes the first path that fits:
+// 1. The fast path runs consecutive engine commands in one call, and a short transaction runs without being queued.
+// 2. The request processor admits, routes and runs one request of the lookahead.
+// 3. The client's decoder reads a request that the lookahead omits, such as an inline one, for the request processor.
 import { STATE_DB } from "../../../assembly/abi.ts";
 import type { GroupListener } from "../../io/poller/socket-group.ts";
 import { copyBytes } from "../../resp/copies.ts";
@@ -68,7 +73,7 @@ export class Dispatcher implements GroupListener {
     this.#runChunk(client, length);
   }
 
-  /** As for one pipeline, prefetches the keys of the group's requests together, and merges their pushes. */
+  /** A group is the chunks of all sockets that were ready together. Prefetches their keys, and merges their pushes. */
   beginGroup(input: Uint8Array, length: number): void {
     const { lookahead, pushes, requests } = this.parts;
     const { memory, ptr } = requests;
@@ -93,7 +98,7 @@ export class Dispatcher implements GroupListener {
     if (!client.authenticated) client.chargeInput();
   }
 
-  /** Moves input into the engine's memory once the decoder can continue. Returns true if the input can run. */
+  /** Spilled input waits on the JavaScript heap while memory is short. Returns true once it is in the engine, and can run. */
   #loadSpilled(client: ClientConnection): boolean {
     const { errors, frame, memoryCeiling, replies, requests } = this.parts;
     const { decoder, input } = client;
@@ -114,7 +119,7 @@ export class Dispatcher implements GroupListener {
     return true;
   }
 
-  /** Runs every complete request in the client's input and sends the replies. */
+  /** Runs the complete requests in the client's input, while the client is READY, and sends the replies. */
   run(client: ClientConnection): void {
     const { blocking, frame, lookahead, output, requests, replies } = this.parts;
     const { runner } = this;

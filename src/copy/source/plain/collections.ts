@@ -1,4 +1,5 @@
 // Reads a small string, list, set, sorted set or hash. One command returns all elements, so they are from one moment.
+// Each function yields its requests, receives their replies, and returns a function that passes the value to a sink.
 import { bulkOf, itemsOf } from "../../../client/replies.ts";
 import { addition, fieldsIn, hashAddition, MAX_STEP_ELEMENTS } from "../live/elements.ts";
 import { inPieces, type Reading } from "./model.ts";

@@ -1,4 +1,7 @@
-// Reads a stream, and converts it to the commands of ../stream-pieces.ts: RESTORE of the groups, XADD and XSETID.
+// Reads a stream with ordinary commands, and converts it to the commands that recreate it:
+// 1. RESTORE of a "skeleton", which has the consumer groups and no entries. No other command recreates a group exactly.
+// 2. XADD for each entry.
+// 3. XSETID for the last ID and the counters.
 import { RDB_TYPE_STREAM_5 } from "../../../../assembly/rdb/format.ts";
 import { bulkOf, fieldOf, itemsOf } from "../../../client/replies.ts";
 import { nowMs } from "../../../io/clock.ts";
@@ -52,15 +55,8 @@ class StreamInfo {
     const deletedId = idOf(fieldOf(this.reply, "max-deleted-entry-id") ?? "0-0");
     const deleted = idText(deletedId > this.lastId ? this.lastId : deletedId);
     const added = String(this.#added < length ? length : this.#added);
-    return encodeRequest([
-      "XSETID",
-      this.key,
-      idText(this.lastId),
-      "ENTRIESADDED",
-      added,
-      "MAXDELETEDID",
-      deleted,
-    ]);
+    const counters = ["ENTRIESADDED", added, "MAXDELETEDID", deleted];
+    return encodeRequest(["XSETID", this.key, idText(this.lastId), ...counters]);
   }
 
   get #added(): bigint {
@@ -74,7 +70,7 @@ function entryRequests(key: Uint8Array, entries: readonly RawReply[]): Uint8Arra
   return joinBytes(entries.map(itemsOf).map(xadd));
 }
 
-/** Reads a small stream with one command, so that its entries and groups are from one moment. */
+/** Reads a small stream at one moment: yields one request, receives its reply, and returns a function that feeds a sink. */
 export function* readStream(key: Uint8Array, decoder: ValueDecoder): Reading {
   const reply = yield ["XINFO", "STREAM", key, "FULL", "COUNT", 0];
   const info = new StreamInfo(key, reply);
@@ -84,7 +80,8 @@ export function* readStream(key: Uint8Array, decoder: ValueDecoder): Reading {
 }
 
 /**
- * Reads a large stream in steps. It leaves out the entries that are added meanwhile, so it ends for a busy stream too.
+ * Reads a large stream in steps, and yields the encoded commands. It leaves out the entries that are added meanwhile,
+ * so it ends for a busy stream too.
  * @param clockOffsetMs the server's clock minus this machine's
  */
 export async function* streamSteps(

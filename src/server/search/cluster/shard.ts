@@ -1,5 +1,10 @@
-// Answers the requests of coordinators, this node's own included. Each answer is computed in one step, together with
-// the slots that it covers.
+// Answers the requests of coordinators, this node's own included. A coordinator is the node that has received a
+// client's FT. command and asks all masters. Each answer is computed in one step, together with two sets of slots:
+//
+//   covered   The requested slots that the result is about. This node owns them, and no migration is open for them.
+//   held      All slots in which this node may have the only copy of a key: those that it owns, imports or has keys in.
+//
+// The coordinator uses a result only if no other master held one of its covered slots (search/cluster/coverage.ts).
 import type { User, Users } from "../../../acl/users.ts";
 import type { SlotBitmap } from "../../../cluster/bus/message.ts";
 import { bitmapOf, emptyBitmap, isEmptyBitmap } from "../../../cluster/bus/slot-bitmap.ts";
