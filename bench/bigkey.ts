@@ -2,13 +2,13 @@
 // a slot with one 1 GiB hash. The slot migrates back and forth. The baseline is the latency in the idle
 // period before each migration.
 import { fileURLToPath } from "node:url";
-import { Client } from "../test/support/client.ts";
-import { Scope } from "../test/support/cleanup.ts";
+import { must } from "../test/support/client.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { startSlotmesh } from "../test/support/servers.ts";
 import { migrateSlots } from "../test/support/migration/atomic-migration.ts";
 import { feed } from "./feed.ts";
-import { processorMs } from "./load.ts";
+import { processorMs, withScope } from "./load.ts";
 import { Masters } from "./masters.ts";
 import { type Findings, median, type Options, type Table, times } from "./report.ts";
 
@@ -81,57 +81,45 @@ interface Move {
   readonly ends: readonly [source: NodeResult, target: NodeResult];
 }
 
-async function moves(fieldBytes: number, bytes: number, rounds: number): Promise<Move[]> {
-  const scope = new Scope();
-  try {
-    const masters = await Masters.start(scope, startSlotmesh);
-    const [slot] = masters.slotsToMove(1, 1);
-    // Give the target node a slot of its own. Otherwise the return trip would take away its last slot, and it
-    // would become a replica.
-    await migrateSlots(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);
-    const key = `{${tagsFor([slot!])[0]}}`;
-    const count = Math.floor(bytes / fieldBytes);
-    await feed(masters.source.port, fields(key, count, fieldBytes));
-    const ends = [
-      { server: masters.source, node: masters.nodes[0]! },
-      { server: masters.target, node: masters.nodes[3]! },
-    ].map(({ server: { port, child }, node: { id } }) => ({ port, id, pid: child.pid }));
-    const prober = await Prober.start(scope, ends);
-    const found: Move[] = [];
-    for (let move = 0; move < 2 * rounds; move++) {
-      const isReturnTrip = move % 2 === 1;
-      const order = isReturnTrip ? [1, 0] : [0, 1];
-      const [from, to] = order.map((i) => ends[i]!);
-      await prober.waits();
-      await Bun.sleep(IDLE_MS);
-      const idle = await prober.waits();
-      const used = ends.map(({ pid }) => processorMs(pid));
-      const beginMs = performance.now();
-      await migrateSlots({ port: from!.port, slots: [String(slot)] }, [slot!], to!.id);
-      const ms = performance.now() - beginMs;
-      const shares = ends.map(({ pid }, i) => (processorMs(pid) - used[i]!) / ms);
-      await Bun.sleep(DELETION_MS);
-      const moving = await prober.waits();
-      const [source, target] = order.map((end) => ({
-        idle: idle[end]!,
-        moving: moving[end]!,
-        share: shares[end]!,
-      }));
-      found.push({ seconds: ms / 1000, ends: [source!, target!] });
-    }
-    await expectFields(ends[0]!.port, key, count);
-    return found;
-  } finally {
-    await scope.close();
+async function moves(scope: Scope, fieldBytes: number, bytes: number, rounds: number): Promise<Move[]> {
+  const masters = await Masters.start(scope, startSlotmesh);
+  const [slot] = masters.slotsToMove(1, 1);
+  // Give the target node a slot of its own. Otherwise the return trip would take away its last slot, and it
+  // would become a replica.
+  await migrateSlots(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);
+  const key = `{${tagsFor([slot!])[0]}}`;
+  const count = Math.floor(bytes / fieldBytes);
+  await feed(masters.source.port, fields(key, count, fieldBytes));
+  const ends = [
+    { server: masters.source, node: masters.nodes[0]! },
+    { server: masters.target, node: masters.nodes[3]! },
+  ].map(({ server: { port, child }, node: { id } }) => ({ port, id, pid: child.pid }));
+  const prober = await Prober.start(scope, ends);
+  const found: Move[] = [];
+  for (let move = 0; move < 2 * rounds; move++) {
+    const isReturnTrip = move % 2 === 1;
+    const order = isReturnTrip ? [1, 0] : [0, 1];
+    const [from, to] = order.map((i) => ends[i]!);
+    await prober.waits();
+    await Bun.sleep(IDLE_MS);
+    const idle = await prober.waits();
+    const used = ends.map(({ pid }) => processorMs(pid));
+    const beginMs = performance.now();
+    await migrateSlots({ port: from!.port, slots: [String(slot)] }, [slot!], to!.id);
+    const ms = performance.now() - beginMs;
+    const shares = ends.map(({ pid }, i) => (processorMs(pid) - used[i]!) / ms);
+    await Bun.sleep(DELETION_MS);
+    const moving = await prober.waits();
+    const [source, target] = order.map((end) => ({
+      idle: idle[end]!,
+      moving: moving[end]!,
+      share: shares[end]!,
+    }));
+    found.push({ seconds: ms / 1000, ends: [source!, target!] });
   }
-}
-
-async function expectFields(port: number, key: string, count: number): Promise<void> {
-  const client = await Client.open(port);
-  const found = await client.ask("HLEN", key);
-  client.close();
-  if (found !== count)
-    throw new Error(`the hash has the wrong length after the migrations: ${JSON.stringify(found)}`);
+  const length = Number(await must(masters.source, "HLEN", key));
+  if (length !== count) throw new Error(`the hash has ${length} of ${count} fields after the migrations`);
+  return found;
 }
 
 function* fields(key: string, count: number, bytes: number): Generator<readonly string[]> {
@@ -148,7 +136,7 @@ function* fields(key: string, count: number, bytes: number): Generator<readonly 
 
 async function measure(fieldBytes: number, { isQuick, rounds }: Options): Promise<Findings> {
   const bytes = isQuick ? BYTES / QUICK : BYTES;
-  const found = await moves(fieldBytes, bytes, rounds);
+  const found = await withScope((scope) => moves(scope, fieldBytes, bytes, rounds));
   const figures: Record<string, number> = {};
   const rows = ["source", "target"].map((end, i) => {
     const all = found.map(({ ends }) => ends[i]!);

@@ -2,11 +2,11 @@
 // the application: it runs the producer and the worker.
 import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { startProxy } from "../test/support/proxy/proxy.ts";
 import { ownAllSlots, startRedis, startSlotmesh } from "../test/support/servers.ts";
-import { processorMs } from "./load.ts";
-import { type Findings, median, type Options, pairedRatio, selectRows } from "./report.ts";
+import { processorMs, withScope } from "./load.ts";
+import { type Findings, inTurns, median, type Options, pairedRatio, selectRows } from "./report.ts";
 
 const NAME = "BullMQ job";
 /** CPU time is measured with many jobs in progress, and latency with one. */
@@ -115,16 +115,10 @@ function present(deployments: readonly Deployment[], costs: readonly (readonly J
 
 export async function measureJobs(options: Options): Promise<Findings> {
   if (selectRows([{ name: NAME }], options).length === 0) return { tables: [], figures: {} };
-  const scope = new Scope();
-  try {
+  return withScope(async (scope) => {
     const deployments = await startDeployments(scope);
-    for (const deployment of deployments) await measureCost(deployment, options.isQuick); // JIT warm-up
-    const costs = deployments.map((): JobCost[] => []);
-    for (let round = 0; round < options.rounds; round++)
-      for (const [i, deployment] of deployments.entries())
-        costs[i]!.push(await measureCost(deployment, options.isQuick));
-    return present(deployments, costs);
-  } finally {
-    await scope.close();
-  }
+    const measure = (deployment: Deployment): Promise<JobCost> => measureCost(deployment, options.isQuick);
+    await inTurns(deployments, 1, measure); // JIT warm-up
+    return present(deployments, await inTurns(deployments, options.rounds, measure));
+  });
 }

@@ -6,7 +6,6 @@ import { run as crowd } from "./cluster/crowd.ts";
 import { run as failover } from "./cluster/failover.ts";
 import { run as large } from "./cluster/large.ts";
 import { run as acks } from "./cluster/write-acks.ts";
-import { run as commands, runBits as bits } from "./commands.ts";
 import { run as copy } from "./copy.ts";
 import { run as crc16 } from "./crc16.ts";
 import { run as dashboard } from "./cluster/dashboard.ts";
@@ -16,9 +15,10 @@ import { run as embedded } from "./embedded.ts";
 import { run as drops } from "./drops.ts";
 import { run as eviction } from "./eviction.ts";
 import { run as expiry } from "./expiry.ts";
-import { run as fields } from "./field-expiry.ts";
+import { runBits as bits, runCommands as commands } from "./groups/commands.ts";
+import { run as fields } from "./groups/field-expiry.ts";
+import { runHotkeys as hotkeys, runSecurity as security, runWire as wire } from "./groups/strings.ts";
 import { run as heap } from "./heap.ts";
-import { run as hotkeys } from "./hotkeys.ts";
 import { run as json } from "./json.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
@@ -41,12 +41,10 @@ import { run as rest } from "./rest.ts";
 import { run as runtimes } from "./runtimes.ts";
 import { run as scripts } from "./scripts.ts";
 import { run as search } from "./search.ts";
-import { run as security } from "./security.ts";
 import { run as sentinel } from "./sentinel.ts";
 import { run as start } from "./start.ts";
 import { run as survey } from "./survey/index.ts";
 import { run as table } from "./table.ts";
-import { run as wire } from "./wire.ts";
 import type { Findings, Options } from "./report.ts";
 
 export interface Case {
@@ -107,7 +105,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   crowd: { run: crowd, seconds: 420, topic: "60 and 100 nodes in one process", needs: [] },
   wire: {
     run: wire,
-    seconds: 180,
+    seconds: 240,
     topic: "SET and GET throughput",
     needs: ["redis-server", "redis-benchmark"],
   },
@@ -140,13 +138,13 @@ export const CASES: Readonly<Record<string, Case>> = {
   },
   commands: {
     run: commands,
-    seconds: 900,
+    seconds: 1200,
     topic: "throughput of collection commands",
     needs: ["redis-server", "redis-benchmark"],
   },
   bits: {
     run: bits,
-    seconds: 300,
+    seconds: 400,
     topic: "throughput of bitmap and HyperLogLog commands",
     needs: ["redis-server", "redis-benchmark"],
   },

@@ -1,7 +1,7 @@
 // Benchmark: CRC16 of a key in WebAssembly, including the call overhead, compared with TypeScript.
 import { Memory } from "../src/engine/memory.ts";
-import { type MicroCase, merge, runMicro } from "./micro.ts";
-import type { Findings, Options } from "./report.ts";
+import { type MicroCase, runMicro } from "./micro.ts";
+import { type Findings, mergeFindings, type Options } from "./report.ts";
 
 const KEYS = 1000;
 
@@ -60,5 +60,5 @@ function slotCase(length: number): MicroCase {
 export async function run(options: Options): Promise<Findings> {
   const all: Findings[] = [];
   for (const length of [16, 64, 256]) all.push(await runMicro(slotCase(length), options));
-  return merge(all);
+  return mergeFindings(all);
 }

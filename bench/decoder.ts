@@ -1,8 +1,9 @@
 // Benchmark: decoding RESP requests in place, compared with creating a Buffer for each argument.
 import { Decoder, REQUEST, type RequestMemory } from "../src/resp/decoder.ts";
 import { encodeRequest } from "../test/support/resp.ts";
-import { merge, runMicro } from "./micro.ts";
-import type { Findings, Options } from "./report.ts";
+import { keyOf } from "./load.ts";
+import { runMicro } from "./micro.ts";
+import { type Findings, mergeFindings, type Options } from "./report.ts";
 
 const REQUESTS = 1000;
 const ARGUMENTS = 1024;
@@ -53,11 +54,8 @@ function decodeIntoBuffers(bytes: Buffer): number {
 
 export async function run(options: Options): Promise<Findings> {
   const kinds = [
-    ["GET", (i: number) => encodeRequest(["GET", `key:${String(i).padStart(12, "0")}`])],
-    [
-      "SET, 64-byte value",
-      (i: number) => encodeRequest(["SET", `key:${String(i).padStart(12, "0")}`, "v".repeat(64)]),
-    ],
+    ["GET", (i: number) => encodeRequest(["GET", keyOf(i)])],
+    ["SET, 64-byte value", (i: number) => encodeRequest(["SET", keyOf(i), "v".repeat(64)])],
     [
       "MSET of 10 keys",
       (i: number) => encodeRequest(["MSET", ...Array.from({ length: 20 }, (_, j) => `part:${i}:${j}`)]),
@@ -81,5 +79,5 @@ export async function run(options: Options): Promise<Findings> {
       ),
     );
   }
-  return merge(all);
+  return mergeFindings(all);
 }

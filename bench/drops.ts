@@ -1,11 +1,10 @@
 // Benchmark: worst-case latency while large amounts of data are deleted. It unlinks, overwrites, expires or
 // trims collections with millions of elements. It then writes, reads, expires and flushes millions of keys
 // that share one hash tag. slow-commands.ts adds the commands that only a newer peer has.
-import { Scope } from "../test/support/cleanup.ts";
-import { Client } from "../test/support/client.ts";
+import { must } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
-import { ourTarget, redisTarget, type Target } from "./load.ts";
+import { ourTarget, redisTarget, type Target, withScope } from "./load.ts";
 import { waitsDuring } from "./probe.ts";
 import { selectRows, type Findings, type Options } from "./report.ts";
 import { measureSlowCommands } from "./slow-commands.ts";
@@ -17,17 +16,43 @@ const VALUE = "v".repeat(16);
 const AFTER_MS = 3000;
 
 const numbers = (from: number): number[] => Array.from({ length: PER_REQUEST }, (_, i) => from + i);
-const GROW: Readonly<Record<string, (from: number) => readonly (readonly Argument[])[]>> = {
-  hash: (from) => [["HSET", "{t}big", ...numbers(from).flatMap((i) => [`field:${i}`, VALUE])]],
-  set: (from) => [["SADD", "{t}big", ...numbers(from).map((i) => `member:${i}`)]],
-  zset: (from) => [["ZADD", "{t}big", ...numbers(from).flatMap((i) => [(i * 7919) % 1000, `member:${i}`])]],
-  list: (from) => [["RPUSH", "{t}big", ...numbers(from).map((i) => `element:${i}`)]],
-  stream: (from) => numbers(from).map((i) => ["XADD", "{t}big", `${i + 1}-1`, "field", VALUE]),
-  trimmed: (from) => GROW.stream!(from),
-};
+const entries = (from: number): Argument[][] =>
+  numbers(from).map((i) => ["XADD", "{t}big", `${i + 1}-1`, "field", VALUE]);
 
-function* grown(kind: string, elements: number): Generator<readonly Argument[]> {
-  for (let i = 0; i < elements; i += PER_REQUEST) yield* GROW[kind]!(i);
+interface Drop {
+  readonly name: string;
+  /** Returns the requests that add `PER_REQUEST` elements. */
+  readonly grow: (from: number) => readonly (readonly Argument[])[];
+  readonly request: string;
+}
+
+const DROPS: readonly Drop[] = [
+  {
+    name: "hash unlinked",
+    request: "UNLINK {t}big",
+    grow: (from) => [["HSET", "{t}big", ...numbers(from).flatMap((i) => [`field:${i}`, VALUE])]],
+  },
+  {
+    name: "set overwritten",
+    request: "SET {t}big x",
+    grow: (from) => [["SADD", "{t}big", ...numbers(from).map((i) => `member:${i}`)]],
+  },
+  {
+    name: "zset expired",
+    request: "PEXPIRE {t}big 10",
+    grow: (from) => [["ZADD", "{t}big", ...numbers(from).flatMap((i) => [(i * 7919) % 1000, `member:${i}`])]],
+  },
+  {
+    name: "list unlinked",
+    request: "UNLINK {t}big",
+    grow: (from) => [["RPUSH", "{t}big", ...numbers(from).map((i) => `element:${i}`)]],
+  },
+  { name: "stream deleted", request: "DEL {t}big", grow: entries },
+  { name: "stream trimmed", request: "XTRIM {t}big MAXLEN 1", grow: entries },
+];
+
+function* grown({ grow }: Drop, elements: number): Generator<readonly Argument[]> {
+  for (let i = 0; i < elements; i += PER_REQUEST) yield* grow(i);
 }
 
 function* tagged(keys: number): Generator<readonly Argument[]> {
@@ -43,41 +68,22 @@ function* touched(keys: number): Generator<readonly Argument[]> {
 
 async function measureWorstLatencies(
   target: Target,
-  client: Client,
   elements: number,
   options: Options,
 ): Promise<[string, number][]> {
   const during = async (work: () => Promise<unknown>): Promise<number> =>
     (await waitsDuring(target.port, work)).worstMs;
-  const ask = (...args: readonly Argument[]): (() => Promise<unknown>) => {
-    return async () => {
-      await client.ask(...args);
+  const duringRequest = (request: string): Promise<number> =>
+    during(async () => {
+      await must(target, ...request.split(" "));
       await Bun.sleep(AFTER_MS);
-    };
-  };
-  const found: [string, number][] = [];
-  const ends: Readonly<Record<string, () => Promise<unknown>>> = {
-    hash: ask("UNLINK", "{t}big"),
-    set: ask("SET", "{t}big", "x"),
-    zset: ask("PEXPIRE", "{t}big", 10),
-    list: ask("UNLINK", "{t}big"),
-    stream: ask("DEL", "{t}big"),
-    trimmed: ask("XTRIM", "{t}big", "MAXLEN", 1),
-  };
-  const kinds = [
-    { kind: "hash", name: "hash unlinked" },
-    { kind: "set", name: "set overwritten" },
-    { kind: "zset", name: "zset expired" },
-    { kind: "list", name: "list unlinked" },
-    { kind: "stream", name: "stream deleted" },
-    { kind: "trimmed", name: "stream trimmed" },
-  ];
-  found.push(["nothing done", await during(() => Bun.sleep(AFTER_MS))]);
-  for (const { kind, name: word } of selectRows(kinds, options)) {
-    const grew = await during(() => feed(target.port, grown(kind, elements)));
-    if (kind !== "trimmed") found.push([`${kind} grown`, grew]);
-    found.push([word, await during(ends[kind]!)]);
-    await client.ask("DEL", "{t}big");
+    });
+  const found: [string, number][] = [["nothing done", await during(() => Bun.sleep(AFTER_MS))]];
+  for (const drop of selectRows(DROPS, options)) {
+    const grew = await during(() => feed(target.port, grown(drop, elements)));
+    if (drop.name !== "stream trimmed") found.push([`${drop.name.split(" ")[0]} grown`, grew]);
+    found.push([drop.name, await duringRequest(drop.request)]);
+    await must(target, "DEL", "{t}big");
   }
   if (selectRows([{ name: "keys of one tag" }], options).length === 0) return found;
   found.push(["keys of one tag written", await during(() => feed(target.port, tagged(elements)))]);
@@ -85,28 +91,15 @@ async function measureWorstLatencies(
     "keys of one tag read, given expiries",
     await during(() => feed(target.port, touched(elements))),
   ]);
-  found.push(["keys of one tag flushed", await during(ask("FLUSHALL", "ASYNC"))]);
+  found.push(["keys of one tag flushed", await duringRequest("FLUSHALL ASYNC")]);
   return found;
 }
 
 export async function run(options: Options): Promise<Findings> {
   const elements = options.isQuick ? ELEMENTS / 50 : ELEMENTS;
-  const columns: [string, number][][] = [];
-  for (const start of [redisTarget, ourTarget]) {
-    const scope = new Scope();
-    try {
-      const target = await start(scope);
-      const client = await Client.open(target.port);
-      try {
-        columns.push(await measureWorstLatencies(target, client, elements, options));
-      } finally {
-        client.close();
-      }
-    } finally {
-      await scope.close();
-    }
-  }
-  const [theirs, ours] = columns;
+  const measure = (start: typeof ourTarget): Promise<[string, number][]> =>
+    withScope(async (scope) => measureWorstLatencies(await start(scope), elements, options));
+  const [theirs, ours] = [await measure(redisTarget), await measure(ourTarget)];
   const slow = await measureSlowCommands(options);
   return {
     tables: [
@@ -114,10 +107,10 @@ export async function run(options: Options): Promise<Findings> {
         title: "worst latency during bulk writes and deletions",
         note: `${elements} elements in one key, then as many keys with one hash tag; worst PING latency in ms (during bulk writes, a PING waits behind a batch of 1000 requests)`,
         columns: ["what", "redis-server", "slotmesh"],
-        rows: ours!.map(([name, ms], i) => [name, theirs![i]![1].toFixed(1), ms.toFixed(1)]),
+        rows: ours.map(([name, ms], i) => [name, theirs[i]![1].toFixed(1), ms.toFixed(1)]),
       },
       ...slow.tables,
     ],
-    figures: { ...Object.fromEntries(ours!.map(([name, ms]) => [`worst ms: ${name}`, ms])), ...slow.figures },
+    figures: { ...Object.fromEntries(ours.map(([name, ms]) => [`worst ms: ${name}`, ms])), ...slow.figures },
   };
 }

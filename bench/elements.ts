@@ -1,27 +1,18 @@
 // Benchmark: resident memory per collection element, compared with redis-server and the installed peers.
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { hasPeer, PEERS } from "../test/support/peers.ts";
 import type { Argument } from "../test/support/resp.ts";
-import { feed } from "./feed.ts";
-import { ourTarget, peerTarget, redisTarget, steadyBytes, type Target } from "./load.ts";
-import { selectRows, type Findings, median, type Options, ratio } from "./report.ts";
-
-type Requests = (count: number) => Iterable<readonly Argument[]>;
+import { feed, numbered, type RequestOf } from "./feed.ts";
+import { ourTarget, peerTarget, redisTarget, steadyBytes, type Target, withScope } from "./load.ts";
+import { selectRows, type Findings, inTurns, median, type Options, ratio } from "./report.ts";
 
 interface Shape {
   readonly name: string;
   readonly elements: number;
-  readonly requests: Requests;
+  readonly create: RequestOf;
 }
 
 const padded = (i: number, width: number): string => String(i).padStart(width, "0");
-
-/** Returns a generator function that yields `make(i)` for each element index. */
-function each(make: (i: number) => readonly Argument[]): Requests {
-  return function* (count) {
-    for (let i = 0; i < count; i++) yield make(i);
-  };
-}
 
 /** Returns 16 pseudo-random hexadecimal digits, which compress poorly. */
 const randomHex = (i: number): string => Bun.hash(String(i)).toString(16).padStart(16, "0");
@@ -42,14 +33,14 @@ const smallSet = (i: number): Argument[] => [
 ];
 
 const SHAPES: readonly Shape[] = [
-  { name: "hash of 1 M", elements: 1e6, requests: each((i) => ["HSET", "h", `field:${padded(i, 10)}`, `value:${padded(i, 10)}`]) },
-  { name: "set of 1 M", elements: 1e6, requests: each((i) => ["SADD", "s", `member:${padded(i, 9)}`]) },
-  { name: "sorted set of 1 M", elements: 1e6, requests: each((i) => ["ZADD", "z", (i * 7919) % 1e6, `member:${padded(i, 9)}`]) },
-  { name: "list of 1 M", elements: 1e6, requests: each((i) => ["RPUSH", "l", `element:${padded(i, 8)}`]) },
-  { name: "list of 1 M, without a pattern", elements: 1e6, requests: each((i) => ["RPUSH", "l", randomHex(i)]) },
-  { name: "stream of 1 M", elements: 1e6, requests: each((i) => ["XADD", "x", "*", "field", `value:${padded(i, 10)}`]) },
-  { name: "100 000 hashes of 10 fields", elements: 1e5, requests: each(smallHash) },
-  { name: "1 M sets of 5 strings", elements: 1e6, requests: each(smallSet) },
+  { name: "hash of 1 M", elements: 1e6, create: (i) => ["HSET", "h", `field:${padded(i, 10)}`, `value:${padded(i, 10)}`] },
+  { name: "set of 1 M", elements: 1e6, create: (i) => ["SADD", "s", `member:${padded(i, 9)}`] },
+  { name: "sorted set of 1 M", elements: 1e6, create: (i) => ["ZADD", "z", (i * 7919) % 1e6, `member:${padded(i, 9)}`] },
+  { name: "list of 1 M", elements: 1e6, create: (i) => ["RPUSH", "l", `element:${padded(i, 8)}`] },
+  { name: "list of 1 M, without a pattern", elements: 1e6, create: (i) => ["RPUSH", "l", randomHex(i)] },
+  { name: "stream of 1 M", elements: 1e6, create: (i) => ["XADD", "x", "*", "field", `value:${padded(i, 10)}`] },
+  { name: "100 000 hashes of 10 fields", elements: 1e5, create: smallHash },
+  { name: "1 M sets of 5 strings", elements: 1e6, create: smallSet },
 ]; // prettier-ignore
 
 /**
@@ -59,13 +50,13 @@ const SHAPES: readonly Shape[] = [
 const WARM_ELEMENTS = 1000;
 const WARM_ROUNDS = 50;
 
-async function costOf(target: Target, { requests }: Shape, elements: number): Promise<number> {
+async function costOf(target: Target, { create }: Shape, elements: number): Promise<number> {
   for (let i = 0; i < WARM_ROUNDS; i++) {
-    await feed(target.port, requests(WARM_ELEMENTS));
+    await feed(target.port, numbered(WARM_ELEMENTS, create));
     await feed(target.port, [["FLUSHALL"]]);
   }
   const before = await steadyBytes(target.pid);
-  await feed(target.port, requests(elements));
+  await feed(target.port, numbered(elements, create));
   return ((await steadyBytes(target.pid)) - before) / elements;
 }
 
@@ -77,17 +68,9 @@ export async function run(options: Options): Promise<Findings> {
   const rows: string[][] = [];
   for (const shape of selectRows(SHAPES, options)) {
     const elements = isQuick ? shape.elements / 10 : shape.elements;
-    const costs = starts.map((): number[] => []);
-    for (let round = 0; round < rounds; round++) {
-      for (const [i, start] of starts.entries()) {
-        const scope = new Scope();
-        try {
-          costs[i]!.push(await costOf(await start(scope), shape, elements));
-        } finally {
-          await scope.close();
-        }
-      }
-    }
+    const costs = await inTurns(starts, rounds, (start) =>
+      withScope(async (scope) => costOf(await start(scope), shape, elements)),
+    );
     const [theirs, ours, ...ofPeers] = costs.map(median);
     figures[`${shape.name}: memory ratio`] = theirs! / ours!;
     rows.push([

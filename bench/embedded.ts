@@ -3,13 +3,14 @@ import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { Redis } from "ioredis";
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { Opener } from "../test/support/embed/opener.ts";
 import { commandOf, type Runtime, RUNTIMES } from "../test/support/install/runtimes.ts";
 import { run as runProcess } from "../test/support/process.ts";
 import { ROOT, startRedis } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
-import { type Findings, median, type Options, selectRows, type Table } from "./report.ts";
+import { withScope } from "./load.ts";
+import { type Findings, inTurns, median, type Options, selectRows, type Table } from "./report.ts";
 
 const BATCH_KEYS = 1000;
 /** While `globalThis.isBusy` is true, the application's thread computes for 10 of every 20 ms. */
@@ -26,13 +27,9 @@ export async function run(options: Options): Promise<Findings> {
     RUNTIMES.map((name) => ({ name })),
     options,
   ).map(({ name }) => name);
-  const samples = runtimes.map((): Sample[] => []);
-  for (let round = 0; round < options.rounds; round++) {
-    for (const [i, runtime] of runtimes.entries()) {
-      const scope = new Scope();
-      samples[i]!.push(await measure(scope, runtime, options).finally(() => scope.close()));
-    }
-  }
+  const samples = await inTurns(runtimes, options.rounds, (runtime) =>
+    withScope((scope) => measure(scope, runtime, options)),
+  );
   const figures: Sample = {};
   const rows = Object.keys(samples[0]?.[0] ?? {}).map((name) => {
     const values = samples.map((rounds) => median(rounds.map((sample) => sample[name]!)));

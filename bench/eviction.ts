@@ -1,11 +1,10 @@
 // Benchmark: how well each eviction policy keeps frequently used keys. It accesses a tenth of the keys (the
 // "hot" keys) repeatedly, sets `maxmemory` to the current usage and writes more keys. The result is the
 // fraction of the hot keys that remain.
-import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
-import { feed } from "./feed.ts";
-import { infoField, countKeys, ourTarget, redisTarget, type Target } from "./load.ts";
+import { feed, numbered } from "./feed.ts";
+import { infoField, countKeys, ourTarget, redisTarget, type Target, withScope } from "./load.ts";
 import type { Findings, Options } from "./report.ts";
 
 const POLICIES = ["allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu", "volatile-ttl"] as const;
@@ -30,18 +29,9 @@ function setOf(i: number, policy: Policy): readonly Argument[] {
   return ["SET", keyOf(i), VALUE, "EX", i % HOT === 0 ? 10 * DAY_SECONDS : DAY_SECONDS + (i % 1000)];
 }
 
-function* sets(from: number, to: number, policy: Policy): Generator<readonly Argument[]> {
-  for (let i = from; i < to; i++) yield setOf(i, policy);
-}
-
-/** Accesses each hot key. TOUCH counts as an access, unlike EXISTS, and has a one-line reply. */
-function* touchHotKeys(keys: number): Generator<readonly Argument[]> {
-  for (let i = 0; i < keys; i += HOT) yield ["TOUCH", keyOf(i)];
-}
-
-function* checkHotKeys(keys: number): Generator<readonly Argument[]> {
-  for (let i = 0; i < keys; i += HOT) yield ["EXISTS", keyOf(i)];
-}
+/** TOUCH counts as an access, and EXISTS does not. */
+const onHotKeys = (command: "TOUCH" | "EXISTS", keys: number): Iterable<readonly Argument[]> =>
+  numbered(keys / HOT, (i) => [command, keyOf(i * HOT)]);
 
 interface Kept {
   readonly share: number;
@@ -53,17 +43,23 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
   try {
     await client.ok("FLUSHALL");
     await client.ok("CONFIG", "SET", "maxmemory", 0, "maxmemory-policy", policy);
-    await feed(target.port, sets(0, keys, policy));
+    await feed(
+      target.port,
+      numbered(keys, (i) => setOf(i, policy)),
+    );
     for (let round = 0; round < ROUNDS; round++) {
       await Bun.sleep(INTERVAL_MS);
       for (let again = 0; again < (policy.endsWith("lfu") ? 20 : 1); again++)
-        await feed(target.port, touchHotKeys(keys));
+        await feed(target.port, onHotKeys("TOUCH", keys));
     }
     const used = await infoField(target.port, "memory", "used_memory");
     const before = await infoField(target.port, "stats", "evicted_keys");
     await client.ok("CONFIG", "SET", "maxmemory", used);
     // Write enough new keys to evict all cold keys and many of the new keys.
-    await feed(target.port, sets(keys, Math.floor(keys * 2.5), policy));
+    await feed(
+      target.port,
+      numbered(Math.floor(keys * 1.5), (i) => setOf(keys + i, policy)),
+    );
     const evicted = (await infoField(target.port, "stats", "evicted_keys")) - before;
     await client.ok("CONFIG", "SET", "maxmemory", 0);
     const keyCount = await countKeys(target.port);
@@ -72,7 +68,7 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
         `${target.name} evicted ${evicted} keys and has ${keyCount} left; both must be above 0`,
       );
     const misses = await infoField(target.port, "stats", "keyspace_misses");
-    await feed(target.port, checkHotKeys(keys));
+    await feed(target.port, onHotKeys("EXISTS", keys));
     const gone = (await infoField(target.port, "stats", "keyspace_misses")) - misses;
     return { share: 1 - gone / Math.ceil(keys / HOT), evicted };
   } finally {
@@ -84,13 +80,10 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   const keys = isQuick ? 20_000 : 200_000;
   const found: Record<string, Kept[]> = {};
   for (const start of [redisTarget, ourTarget]) {
-    const scope = new Scope();
-    try {
+    await withScope(async (scope) => {
       const target = await start(scope);
       for (const policy of POLICIES) (found[policy] ??= []).push(await keptBy(target, policy, keys));
-    } finally {
-      await scope.close();
-    }
+    });
   }
   const percent = (share: number): string => `${(share * 100).toFixed(1)} %`;
   return {

@@ -1,10 +1,9 @@
 // Benchmark: active expiry. While a million keys expire over 30 seconds, it measures the fraction of stored
 // keys that have already expired, and the latency of PING.
-import { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
-import { countKeys, ourTarget, redisTarget, type Target } from "./load.ts";
+import { countKeys, ourTarget, redisTarget, type Target, withScope } from "./load.ts";
 import { waitsDuring } from "./probe.ts";
 import type { Findings, Options } from "./report.ts";
 
@@ -63,15 +62,12 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     ["redis-server", redisTarget],
     ["slotmesh", ourTarget],
   ] as const) {
-    const scope = new Scope();
-    try {
+    await withScope(async (scope) => {
       const { share, worstMs, p999Ms } = await measure(await start(scope), keys, spanMs);
       rows.push([name, `${(share * 100).toFixed(1)} %`, p999Ms.toFixed(2), worstMs.toFixed(2)]);
       figures[`dead but there, share: ${name}`] = share;
       figures[`worst wait, ms: ${name}`] = worstMs;
-    } finally {
-      await scope.close();
-    }
+    });
   }
   return {
     tables: [

@@ -1,12 +1,9 @@
-// Bulk-loads a server with pipelined batches of requests. Replies are counted, not parsed, so each reply must
-// be a single line or a non-null bulk string without line breaks.
+// Bulk-loads servers with pipelined batches of requests. Unlike the generator, it does not block the thread.
 import { connect, type Socket } from "node:net";
 import { type Argument, encodeRequest } from "../test/support/resp.ts";
+import { ReplyCounter } from "./generator/reply-counter.ts";
 
 const BATCH = 1000;
-const NEWLINE = 10;
-const MINUS = 45;
-const DOLLAR = 36;
 
 /** Returns the request with the given index. */
 export type RequestOf = (index: number) => readonly Argument[];
@@ -21,10 +18,10 @@ export async function feed(
   requests: Iterable<readonly Argument[]>,
 ): Promise<void> {
   const sockets = [ports].flat().map((port) => connect({ port, host: "127.0.0.1" }));
-  const counters = sockets.map((socket) => new LineCounter(socket));
+  const senders = sockets.map(senderOf);
   const send = async (batch: readonly Buffer[]): Promise<void> => {
     const bytes = Buffer.concat(batch);
-    await Promise.all(counters.map((counter) => counter.send(bytes, batch.length)));
+    await Promise.all(senders.map((sendTo) => sendTo(bytes, batch.length)));
   };
   try {
     const batch: Buffer[] = [];
@@ -48,40 +45,25 @@ export function encode(request: readonly Argument[]): Buffer {
   return Buffer.from(text);
 }
 
-class LineCounter {
-  #awaited = 0;
-  #atStart = true;
-  /** True if the current line is a bulk string's length header, so the reply continues on the next line. */
-  #isHead = false;
-  #done: () => void = () => {};
-  #failed: (error: Error) => void = () => {};
-
-  constructor(private readonly socket: Socket) {
-    socket.on("data", (chunk) => this.#data(Buffer.from(chunk)));
-    socket.on("error", (error) => this.#failed(error));
-    socket.on("close", () => this.#failed(new Error("the server closed the connection")));
-  }
-
-  async send(bytes: Buffer, requests: number): Promise<void> {
-    this.#awaited += requests;
-    const answered = new Promise<void>((resolve, reject) => {
-      this.#done = resolve;
-      this.#failed = reject;
-    });
-    this.socket.write(bytes);
-    await answered;
-  }
-
-  #data(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length;) {
-      if (this.#atStart && chunk[at] === MINUS) return this.#failed(new Error(chunk.toString("latin1", at)));
-      if (this.#atStart) this.#isHead = chunk[at] === DOLLAR;
-      const end = chunk.indexOf(NEWLINE, at);
-      this.#atStart = end >= 0;
-      if (end < 0) return;
-      if (!this.#isHead) this.#awaited--;
-      at = end + 1;
+/** Returns a function that writes one batch and waits for its replies. */
+function senderOf(socket: Socket): (bytes: Buffer, requests: number) => Promise<void> {
+  const counter = new ReplyCounter();
+  let answered = Promise.withResolvers<void>();
+  let awaited = 0;
+  answered.resolve();
+  socket.on("data", (chunk: Buffer) => {
+    try {
+      if ((awaited -= counter.count(chunk, chunk.length)) === 0) answered.resolve();
+    } catch (error) {
+      answered.reject(error);
     }
-    if (this.#awaited === 0) this.#done();
-  }
+  });
+  socket.on("error", (error) => answered.reject(error));
+  socket.on("close", () => answered.reject(new Error("the server closed the connection")));
+  return (bytes, requests) => {
+    answered = Promise.withResolvers();
+    awaited = requests;
+    socket.write(bytes);
+    return answered.promise;
+  };
 }

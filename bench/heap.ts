@@ -1,7 +1,8 @@
 // Benchmark: checks whether the JavaScript heap grows with the number of requests. It samples the heap during
 // ten million SET and GET requests.
-import { Scope } from "../test/support/cleanup.ts";
-import { fill, infoField, ourTarget, runBenchmark } from "./load.ts";
+import { setAndGet } from "./groups/rows.ts";
+import { fill, infoField, ourTarget, withScope } from "./load.ts";
+import { runRedisBenchmark } from "./peers/redis-benchmark.ts";
 import type { Findings, Options } from "./report.ts";
 
 const STEPS = 20;
@@ -16,24 +17,20 @@ interface Sample {
   readonly total: number;
 }
 
-export async function run({ isQuick }: Options): Promise<Findings> {
+export function run({ isQuick }: Options): Promise<Findings> {
   const keys = isQuick ? 20_000 : 1_000_000;
   const requests = isQuick ? 500_000 : 5_000_000;
-  const scope = new Scope();
-  try {
-    const target = await ourTarget(scope);
-    await fill(target, keys);
-    // Each run keeps the same 50 connections open, so any growth comes from requests and not from
-    // connections.
-    const load = { pipeline: 16, requests, keys };
-    const set = runBenchmark(target, { command: "set", ...load });
-    const samples = await sampleWhile(target.port, set, (requests * 2) / STEPS);
-    const get = runBenchmark(target, { command: "get", ...load });
-    samples.push(...(await sampleWhile(target.port, get, (requests * 2) / STEPS)));
+  return withScope(async (scope) => {
+    const { port } = await ourTarget(scope);
+    await fill({ port }, keys);
+    const samples: Sample[] = [];
+    // Each run keeps the same 50 connections open, so any growth comes from requests and not from connections.
+    for (const row of setAndGet(keys, { 16: requests })) {
+      const running = runRedisBenchmark({ ...row, port, clients: 50 }, requests, row.command);
+      samples.push(...(await sampleWhile(port, running, (requests * 2) / STEPS)));
+    }
     return present(samples);
-  } finally {
-    await scope.close();
-  }
+  });
 }
 
 /** Takes a sample every `every` requests until the load finishes. */

@@ -1,7 +1,8 @@
 // Benchmark: what `slotmesh/intercept` costs a test under Node, when it is used and when it is not. It needs dist/.
 import { execFileSync } from "node:child_process";
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { ROOT, startRedis } from "../test/support/servers.ts";
+import { withScope } from "./load.ts";
 import { median, type Options, pairedRatio, type Table, times } from "./report.ts";
 
 const PAIRS = 20_000;
@@ -31,30 +32,29 @@ const measureRequests = (setup: string): number =>
     return ((performance.now() - startedAtMs) * 1000) / ${PAIRS};`,
   );
 
-async function compareRequests(rounds: number, figures: Record<string, number>): Promise<Table> {
-  const scope = new Scope();
-  try {
-    const { port } = await startRedis(scope);
-    const setups = Object.entries({
-      "redis-server on loopback": `const redis = new (require("ioredis"))(${port}, "127.0.0.1");`,
-      "slotmesh/intercept": `require("slotmesh/intercept"); const redis = new (require("ioredis"))();`,
-      "ioredis-mock": `const redis = new (require("ioredis-mock"))();`,
-    });
-    const samples = Array.from({ length: rounds }, () => setups.map(([, setup]) => measureRequests(setup)));
-    const valuesOf = (subject: number): number[] => samples.map((round) => round[subject]!);
-    const rows = setups.map(([name], i) => {
-      const us = (figures[`${name}: awaited SET and GET, µs`] = median(valuesOf(i)));
-      return [name, us.toFixed(1), times(pairedRatio(valuesOf(0), valuesOf(i)))];
-    });
-    return {
-      title: "an awaited SET and GET with ioredis under Node",
-      note: `medians of ${rounds} alternating rounds of ${PAIRS} pairs`,
-      columns: ["", "µs", "speed against redis-server"],
-      rows,
-    };
-  } finally {
-    await scope.close();
-  }
+async function compareRequests(
+  scope: Scope,
+  rounds: number,
+  figures: Record<string, number>,
+): Promise<Table> {
+  const { port } = await startRedis(scope);
+  const setups = Object.entries({
+    "redis-server on loopback": `const redis = new (require("ioredis"))(${port}, "127.0.0.1");`,
+    "slotmesh/intercept": `require("slotmesh/intercept"); const redis = new (require("ioredis"))();`,
+    "ioredis-mock": `const redis = new (require("ioredis-mock"))();`,
+  });
+  const samples = Array.from({ length: rounds }, () => setups.map(([, setup]) => measureRequests(setup)));
+  const valuesOf = (subject: number): number[] => samples.map((round) => round[subject]!);
+  const rows = setups.map(([name], i) => {
+    const us = (figures[`${name}: awaited SET and GET, µs`] = median(valuesOf(i)));
+    return [name, us.toFixed(1), times(pairedRatio(valuesOf(0), valuesOf(i)))];
+  });
+  return {
+    title: "an awaited SET and GET with ioredis under Node",
+    note: `medians of ${rounds} alternating rounds of ${PAIRS} pairs`,
+    columns: ["", "µs", "speed against redis-server"],
+    rows,
+  };
 }
 
 function measureUnusedLine(count: number, figures: Record<string, number>): Table {
@@ -77,5 +77,8 @@ export async function compareInterception(
   { rounds }: Options,
   figures: Record<string, number>,
 ): Promise<Table[]> {
-  return [await compareRequests(rounds, figures), measureUnusedLine(rounds * LOADS_PER_ROUND, figures)];
+  return [
+    await withScope((scope) => compareRequests(scope, rounds, figures)),
+    measureUnusedLine(rounds * LOADS_PER_ROUND, figures),
+  ];
 }

@@ -1,15 +1,15 @@
-// Helpers for benchmarks of server processes: start a server, run redis-benchmark, fill the keyspace, and
-// read a process's CPU time and memory.
+// Helpers for benchmarks of server processes: start a server, fill the keyspace, and read a process's CPU time and
+// memory.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Scope } from "../test/support/cleanup.ts";
-import { Client } from "../test/support/client.ts";
+import { must } from "../test/support/client.ts";
 import { eventually } from "../test/support/eventually.ts";
+import { parseInfo } from "../test/support/info.ts";
 import { type PeerName, startPeer } from "../test/support/peers.ts";
 import { freePort } from "../test/support/ports.ts";
-import { run, spawn } from "../test/support/process.ts";
-import type { Runtime } from "../test/support/install/runtimes.ts";
-import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
+import { spawn } from "../test/support/process.ts";
+import { ownAllSlots, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { feed, numbered } from "./feed.ts";
 import { libc } from "./libc.ts";
 
@@ -31,37 +31,22 @@ export async function withScope<T>(work: (scope: Scope) => Promise<T>): Promise<
   }
 }
 
-function targetOf(name: string, server: Server): Target {
+const CLUSTER_MODE = { "cluster-enabled": "yes" };
+
+/** Assigns all slots to a server. */
+async function targetOf(name: string, server: Server): Promise<Target> {
+  await ownAllSlots(server);
   return { name, port: server.port, pid: server.child.pid };
 }
 
-/**
- * Starts redis-server in cluster mode with all slots assigned. Persistence is off unless `flags` enables it.
- */
-export async function redisTarget(scope: Scope, flags: Flags = {}): Promise<Target> {
-  const server = await startRedis(scope, { "cluster-enabled": "yes", ...flags });
-  await ownAllSlots(server);
-  return targetOf("redis-server", server);
-}
+export const redisTarget = async (scope: Scope): Promise<Target> =>
+  targetOf("redis-server", await startRedis(scope, CLUSTER_MODE));
 
-/** Starts a peer in cluster mode with all slots assigned. */
-export async function peerTarget(scope: Scope, peer: PeerName): Promise<Target> {
-  const server = await startPeer(scope, peer, { "cluster-enabled": "yes" });
-  await ownAllSlots(server);
-  return targetOf(peer, server);
-}
+export const peerTarget = async (scope: Scope, peer: PeerName): Promise<Target> =>
+  targetOf(peer, await startPeer(scope, peer, CLUSTER_MODE));
 
-/** Starts slotmesh in cluster mode with all slots assigned. */
-export async function ourTarget(
-  scope: Scope,
-  runtime: Runtime = "bun",
-  name = "slotmesh",
-  flags: Flags = {},
-): Promise<Target> {
-  const server = await startSlotmesh(scope, { "cluster-enabled": "yes", ...flags }, { runtime });
-  await ownAllSlots(server);
-  return targetOf(name, server);
-}
+export const ourTarget = async (scope: Scope): Promise<Target> =>
+  targetOf("slotmesh", await startSlotmesh(scope, CLUSTER_MODE));
 
 /** Starts the minimal server. It replies with a value of `valueBytes` bytes, or with +OK by default. */
 export async function ceilingTarget(scope: Scope, valueBytes = 0): Promise<Target> {
@@ -72,70 +57,19 @@ export async function ceilingTarget(scope: Scope, valueBytes = 0): Promise<Targe
   return { name: "ceiling", port, pid: child.pid };
 }
 
-export interface Load {
-  readonly command: "set" | "get";
-  readonly pipeline: number;
-  readonly requests: number;
-  readonly keys: number;
-}
-
-export interface Measured {
-  readonly rate: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  /** Server CPU time per request in microseconds, user plus system. */
-  readonly processorUs: number;
-}
-
-/** Returns the redis-benchmark command line for a load, without the port. */
-export function benchmarkArgs({ command, pipeline, requests, keys }: Load): string[] {
-  const settings = { t: command, P: pipeline, n: requests, r: keys, c: 50, d: VALUE_BYTES };
-  return [
-    "redis-benchmark",
-    ...Object.entries(settings).flatMap(([flag, value]) => [`-${flag}`, String(value)]),
-    "--csv",
-  ];
-}
-
-export function runBenchmark(target: Target, load: Load): Promise<Measured> {
-  return measure(target, benchmarkArgs(load), load.command);
-}
-
-/**
- * Runs one redis-benchmark test against a server.
- * @param args the command line, with `-n` and `--csv` and without the port
- * @param test the prefix of the test's line in the report, case-insensitive
- */
-export async function measure(
-  { port, pid }: Target,
-  args: readonly string[],
-  test: string,
-): Promise<Measured> {
-  const before = processorMs(pid);
-  const ended = await run([args[0]!, "-p", String(port), ...args.slice(1)], {}, 600_000);
-  const processorUs = ((processorMs(pid) - before) * 1000) / Number(args[args.indexOf("-n") + 1]);
-  // "test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"
-  const line = ended.stdout
-    .split("\n")
-    .find((text) => text.toLowerCase().startsWith(`"${test.toLowerCase()}`));
-  const numbers = line?.slice(line.indexOf('",')).match(/\d+(\.\d+)?/g) ?? [];
-  const [rate, , , p50Ms, , p99Ms] = numbers.map(Number);
-  if (ended.code !== 0 || rate === undefined || p50Ms === undefined || p99Ms === undefined || !(rate > 0)) {
-    throw new Error(`redis-benchmark reported no result for ${test}:\n${ended.output}`);
-  }
-  return { rate, p50Ms, p99Ms, processorUs };
-}
-
 /** Sets the 16-byte keys that redis-benchmark uses to distinct 64-byte values. */
-export function fill({ port }: Target, keys: number): Promise<void> {
+export function fill({ port }: Pick<Target, "port">, keys: number): Promise<void> {
   return feed(
     port,
     numbered(keys, (i) => ["SET", keyOf(i), valueOf(i)]),
   );
 }
 
+/** Formats a number like redis-benchmark's `__rand_int__`. */
+export const padded = (n: number): string => String(n).padStart(12, "0");
+
 export function keyOf(i: number): string {
-  return `key:${String(i).padStart(12, "0")}`;
+  return `key:${padded(i)}`;
 }
 
 export function valueOf(i: number, bytes: number = VALUE_BYTES): string {
@@ -183,22 +117,9 @@ export async function steadyBytes(pid: number): Promise<number> {
 }
 
 export async function infoField(port: number, section: string, field: string): Promise<number> {
-  const client = await Client.open(port);
-  try {
-    const text = await client.text("INFO", section);
-    const value = new RegExp(`^${field}:(\\d+)`, "m").exec(text)?.[1];
-    if (value === undefined) throw new Error(`INFO ${section} has no ${field}`);
-    return Number(value);
-  } finally {
-    client.close();
-  }
+  const value = parseInfo(String(await must({ port }, "INFO", section))).get(field);
+  if (value === undefined) throw new Error(`INFO ${section} has no ${field}`);
+  return Number(value);
 }
 
-export async function countKeys(port: number): Promise<number> {
-  const client = await Client.open(port);
-  try {
-    return Number(await client.ask("DBSIZE"));
-  } finally {
-    client.close();
-  }
-}
+export const countKeys = async (port: number): Promise<number> => Number(await must({ port }, "DBSIZE"));

@@ -78,7 +78,7 @@ export class Masters {
   }
 
   /** Runs `redis-cli --cluster reshard` from the first `sources` masters to the fourth. */
-  async move(slots: number, pipeline: number, sources = 3): Promise<void> {
+  async move(slots: number, pipeline: number, sources: number): Promise<void> {
     const from = this.nodes.slice(0, sources).map(({ id }) => id);
     const flags = { from: from.join(","), to: this.nodes[3]!.id, slots, pipeline };
     await redisCli(

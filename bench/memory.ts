@@ -7,15 +7,17 @@ import { ceilingTarget, keyOf, steadyBytes, valueOf, withScope } from "./load.ts
 import { FLOOR, installedProducts, type Product, startProduct, withoutWarmUp } from "./peers/products.ts";
 import { compareWithBest } from "./peers/statistics.ts";
 import { singleNode } from "./peers/topologies.ts";
-import { type Findings, type Options, selectRows, type Table } from "./report.ts";
+import { type Findings, mergeFindings, type Options, selectRows, type Table } from "./report.ts";
 
-interface Shape {
+export interface Shape {
   readonly name: string;
   /** The number of items, as a multiple of `--keys`. */
   readonly scale: number;
   readonly create: RequestOf;
   /** The command that returns the number of items. Default: DBSIZE. */
   readonly count?: readonly string[];
+  /** Default: 1. */
+  readonly itemsPerKey?: number;
 }
 
 const DIGITS = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
@@ -81,8 +83,9 @@ async function measureShape(
   const after = await settle(servers);
   for (const server of servers) {
     const found = Number(await (await server.connect()).ask(...(shape.count ?? ["DBSIZE"])));
-    if (found !== items)
-      throw new Error(`${shape.name}: ${server.name} has ${found} items, expected ${items}`);
+    const expected = Math.ceil(items / (shape.itemsPerKey ?? 1));
+    if (found !== expected)
+      throw new Error(`${shape.name}: ${server.name} counts ${found}, expected ${expected}`);
   }
   const row = (title: string, before: readonly number[], added: number): Row => ({
     title,
@@ -123,7 +126,7 @@ function tabulate(title: string, rows: readonly Row[], keys: number, figures: Re
   const method =
     title === EMPTY_NODE.title
       ? "the process that `bun run server` starts; floor = a minimal Bun.listen server"
-      : `bytes per item, cluster mode on, 16-byte keys, ${keys} items (a fifth as many 1 KB values, hashes and sets)`;
+      : `bytes per item, cluster mode on, ${keys} items (a fifth as many 1 KB values, short hashes and sets)`;
   return {
     title: `resident memory: ${title}`,
     note: `ratio = best peer / slotmesh; ${method}`,
@@ -135,25 +138,36 @@ function tabulate(title: string, rows: readonly Row[], keys: number, figures: Re
 /** Shapes run concurrently up to this sum of `--keys`, which takes about 3 GiB on four servers. */
 const CONCURRENT_KEYS = 6_000_000;
 
-export async function run(options: Options): Promise<Findings> {
-  const { keys } = options;
-  const products = installedProducts().map(withoutWarmUp);
-  const pending = selectRows(SHAPES, options);
+function present(rows: readonly Row[], keys: number): Findings {
+  const figures: Record<string, number> = {};
+  const groups = [...Map.groupBy(rows, ({ title }) => title)];
+  return { tables: groups.map(([title, group]) => tabulate(title, group, keys, figures)), figures };
+}
+
+export async function measureShapes(
+  all: readonly Product[],
+  shapes: readonly Shape[],
+  keys: number,
+): Promise<Findings> {
+  const products = all.map(withoutWarmUp);
+  const pending = [...shapes];
   const rows: Row[] = [];
   while (pending.length > 0) {
-    const shapes = pending.splice(0, Math.ceil(CONCURRENT_KEYS / keys));
+    const some = pending.splice(0, Math.ceil(CONCURRENT_KEYS / keys));
     const measured = await withScope((scope) =>
-      Promise.all(shapes.map((shape) => measureShape(scope, products, shape, keys))),
+      Promise.all(some.map((shape) => measureShape(scope, products, shape, keys))),
     );
     rows.push(...measured.flat());
   }
+  return present(rows, keys);
+}
+
+export async function run(options: Options): Promise<Findings> {
+  const products = installedProducts();
+  const parts = [await measureShapes(products, selectRows(SHAPES, options), options.keys)];
   if (selectRows([EMPTY_NODE], options).length > 0)
-    rows.push(await withScope((scope) => measureEmpty(scope, installedProducts())));
+    parts.push(present([await withScope((scope) => measureEmpty(scope, products))], options.keys));
   const figures: Record<string, number> = {};
-  const groups = [...Map.groupBy(rows, ({ title }) => title)];
-  const tables = groups.map(([title, group]) => tabulate(title, group, keys, figures));
-  return {
-    tables: [...tables, ...(await measureCaches(products, selectRows(CACHES, options), figures))],
-    figures,
-  };
+  const tables = await measureCaches(products.map(withoutWarmUp), selectRows(CACHES, options), figures);
+  return mergeFindings([...parts, { tables, figures }]);
 }

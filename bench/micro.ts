@@ -47,10 +47,3 @@ export async function runMicro(micro: MicroCase, { isQuick }: Options): Promise<
     figures: Object.fromEntries(rates.map(({ name, rate }) => [`${micro.title}: ${name}`, rate])),
   };
 }
-
-export function merge(all: readonly Findings[]): Findings {
-  return {
-    tables: all.flatMap(({ tables }) => tables),
-    figures: Object.assign({}, ...all.map(({ figures }) => figures)) as Record<string, number>,
-  };
-}

@@ -1,11 +1,13 @@
 // Benchmark: tail latency while millions of keys of mixed types are read, written and expired.
-import { connect, type Socket } from "node:net";
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
-import { type Argument, encodeRequest, ReplyReader } from "../test/support/resp.ts";
-import { feed } from "./feed.ts";
-import { ourTarget, redisTarget, type Target } from "./load.ts";
-import { compact, type Findings, median, type Options, ratio } from "./report.ts";
+import type { Argument } from "../test/support/resp.ts";
+import { encode, feed } from "./feed.ts";
+import { Replay } from "./generator/replay.ts";
+import type { Timing } from "./generator/timing.ts";
+import type { Track } from "./generator/tracks.ts";
+import { ourTarget, redisTarget, type Target, withScope } from "./load.ts";
+import { compact, type Findings, inTurns, median, type Options, ratio } from "./report.ts";
 
 const KEYS = 5_000_000;
 const CONNECTIONS = 20;
@@ -86,80 +88,45 @@ function randomRequest(random: Random, keys: number): readonly Argument[] {
   ]);
 }
 
-function* everything(keys: number): Generator<readonly Argument[]> {
+/** Yields one write for each key. */
+export function* everything(keys: number, expiring: number = EXPIRING): Generator<readonly Argument[]> {
   const random = new Random(1);
-  for (let i = 0; i < keys; i++) yield write(i, random);
+  for (let i = 0; i < keys; i++) yield write(i, random, expiring);
 }
 
-/** Sends random requests one at a time until `untilMs`. Returns their latencies in milliseconds. */
-function exchange(port: number, seed: number, keys: number, untilMs: number): Promise<number[]> {
-  const random = new Random(seed);
-  const reader = new ReplyReader();
-  const waits: number[] = [];
-  let sentMs = 0;
-  return new Promise((resolve, reject) => {
-    const socket: Socket = connect({ port, host: "127.0.0.1" });
-    const send = (): void => {
-      const request = encodeRequest(randomRequest(random, keys));
-      sentMs = performance.now();
-      socket.write(request);
-    };
-    socket.setNoDelay(true);
-    socket.on("connect", send);
-    socket.on("error", reject);
-    socket.on("data", (chunk) => {
-      const nowMs = performance.now();
-      reader.feed(Buffer.from(chunk));
-      if (reader.next() === undefined) return;
-      waits.push(nowMs - sentMs);
-      if (nowMs < untilMs) return send();
-      socket.destroy();
-      resolve(waits);
-    });
-  });
-}
-
-interface Waits {
-  readonly rate: number;
-  readonly p50: number;
-  readonly p999: number;
-  readonly worst: number;
-}
-
-async function waitsOf(target: Target, keys: number, loadMs: number): Promise<Waits> {
-  await feed(target.port, everything(keys));
+async function measure(scope: Scope, { port }: Target, keys: number, loadMs: number): Promise<Timing> {
+  await feed(port, everything(keys));
+  const random = new Random(2);
   const untilMs = performance.now() + loadMs;
-  const all = await Promise.all(
-    Array.from({ length: CONNECTIONS }, (_, i) => exchange(target.port, i + 1, keys, untilMs)),
-  );
-  const sorted = Float64Array.from(all.flat()).toSorted();
-  const at = (share: number): number =>
-    sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))]!;
-  return { rate: sorted.length / (loadMs / 1000), p50: at(0.5), p999: at(0.999), worst: at(1) };
+  // A minute of requests is too large to encode in advance.
+  const track: Track = {
+    commandsPerRequest: 1,
+    send(sockets, connection) {
+      if (performance.now() >= untilMs) return 0;
+      sockets.write(connection, encode(randomRequest(random, keys)));
+      return 1;
+    },
+  };
+  return new Replay(
+    scope,
+    port,
+    Array.from({ length: CONNECTIONS }, () => track),
+  ).saturate(Infinity, 1);
 }
 
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const keys = isQuick ? KEYS / 100 : KEYS;
   const loadMs = isQuick ? 2000 : LOAD_MS;
-  const found: Waits[][] = [[], []];
-  for (let round = 0; round < rounds; round++) {
-    for (const [i, start] of [redisTarget, ourTarget].entries()) {
-      const scope = new Scope();
-      try {
-        found[i]!.push(await waitsOf(await start(scope), keys, loadMs));
-      } finally {
-        await scope.close();
-      }
-    }
-  }
-  const medians = found.map((waits) => ({
-    rate: median(waits.map(({ rate }) => rate)),
-    p50: median(waits.map(({ p50 }) => p50)),
-    p999: median(waits.map(({ p999 }) => p999)),
-    worst: Math.max(...waits.map(({ worst }) => worst)),
+  const found = await inTurns([redisTarget, ourTarget], rounds, (start) =>
+    withScope(async (scope) => measure(scope, await start(scope), keys, loadMs)),
+  );
+  const [theirs, ours] = found.map((timings) => ({
+    rate: median(timings.map(({ rate }) => rate)),
+    p50: median(timings.map(({ p50Ms }) => p50Ms)),
+    p999: median(timings.map(({ p999Ms }) => p999Ms)),
+    worst: Math.max(...timings.map(({ worstMs }) => worstMs!)),
   }));
-  const [theirs, ours] = medians;
-  const row = (name: string, { rate, p50, p999, worst }: Waits): string[] => [
+  const row = (name: string, { rate, p50, p999, worst }: NonNullable<typeof ours>): string[] => [
     name,
     compact(rate),
     p50.toFixed(2),

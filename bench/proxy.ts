@@ -1,75 +1,30 @@
 // Benchmark: the slotmesh proxy compared with Twemproxy (nutcracker), in front of the same three servers. It
 // also measures the effect of a master failover on the proxy's clients, and the cost of a BullMQ job.
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import type { Client } from "../test/support/client.ts";
 import { startNutcracker } from "../test/support/proxy/nutcracker.ts";
 import { serverLines, startProxy } from "../test/support/proxy/proxy.ts";
 import { MASTER, startReplicated, watch } from "../test/support/replication/sentinels.ts";
 import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../test/support/servers.ts";
 import { measureJobs } from "./bullmq.ts";
-import { feed } from "./feed.ts";
-import { type Measured, measure, type Target, VALUE_BYTES } from "./load.ts";
-import {
-  compact,
-  type Findings,
-  median,
-  type Options,
-  pairedRatio,
-  selectRows,
-  type Table,
-  times,
-} from "./report.ts";
+import { RANDOM } from "./generator/tracks.ts";
+import { setAndGet } from "./groups/rows.ts";
+import { fill, withScope } from "./load.ts";
+import { measureRows, presentRows, type Row, type Variant } from "./peers/groups.ts";
+import { CPU, P50, THROUGHPUT } from "./peers/tables.ts";
+import { type Findings, median, mergeFindings, type Options, selectRows } from "./report.ts";
 
 const KEYS = 100_000;
-const MANY = 100;
+const RATIO_NAME = "requests per processor second against nutcracker's";
 
-interface Load {
-  readonly name: string;
-  readonly test: string;
-  readonly requests: number;
-  readonly args: readonly string[];
-  /** The slotmesh proxy uses a pinned database, and Twemproxy database 0 of the same node. */
-  readonly isPinned?: true;
-}
-
-const standardLoad = (command: "set" | "get", pipeline: number, requests: number): Load => ({
-  name: `${command.toUpperCase()} pipeline ${pipeline}`,
-  test: command,
-  requests,
-  args: ["-t", command, "-P", String(pipeline), "-r", String(KEYS), "-c", "50", "-d", String(VALUE_BYTES)],
-});
-
-const onPinnedDatabase = (load: Load): Load => ({ ...load, name: `${load.name}, pinned`, isPinned: true });
-
-const SINGLE_KEY_LOADS: readonly Load[] = [
-  standardLoad("set", 1, 200_000),
-  standardLoad("get", 1, 200_000),
-  standardLoad("set", 16, 1_000_000),
-  standardLoad("get", 16, 1_000_000),
+const SINGLE_KEY_ROWS = setAndGet(KEYS, { 1: 200_000, 16: 1_000_000 });
+const MGET = ["MGET", ...Array<string>(100).fill(`key:${RANDOM}`)];
+const SHARDED_ROWS: readonly Row[] = [
+  ...SINGLE_KEY_ROWS,
+  { name: "MGET of 100 keys", command: MGET, pipeline: 1, requests: 60_000, range: KEYS },
 ];
-
-const LOADS: readonly Load[] = [
-  ...SINGLE_KEY_LOADS,
-  {
-    name: `MGET of ${MANY} keys`,
-    test: "mget",
-    requests: 60_000,
-    args: ["-r", String(KEYS), "-c", "50", "mget", ...Array<string>(MANY).fill("key:__rand_int__")],
-  },
-  ...SINGLE_KEY_LOADS.map(onPinnedDatabase),
-];
-
-function runLoad(target: Target, { args, requests, test }: Load, isQuick: boolean): Promise<Measured> {
-  const count = String(requests / (isQuick ? 10 : 1));
-  const [flags, words] = args.includes("mget")
-    ? [args.slice(0, args.indexOf("mget")), args.slice(args.indexOf("mget"))]
-    : [args, []];
-  return measure(target, ["redis-benchmark", "--csv", "-n", count, ...flags, ...words], test);
-}
-
-function* keyRequests(): Generator<string[]> {
-  for (let i = 0; i < KEYS; i++) yield ["SET", `key:${String(i).padStart(12, "0")}`, "v".repeat(VALUE_BYTES)];
-}
+/** The slotmesh proxy uses a pinned database, and Twemproxy database 0 of the same node. */
+const PINNED_ROWS = Array.from(SINGLE_KEY_ROWS, (row) => ({ ...row, name: `${row.name}, pinned` }));
 
 async function startShards(scope: Scope, isPinned: boolean): Promise<readonly Server[]> {
   if (!isPinned) return Promise.all([0, 1, 2].map(() => startRedis(scope)));
@@ -78,7 +33,7 @@ async function startShards(scope: Scope, isPinned: boolean): Promise<readonly Se
   return [node];
 }
 
-async function startTargets(scope: Scope, isPinned: boolean): Promise<readonly Target[]> {
+async function startVariants(scope: Scope, isPinned: boolean): Promise<readonly Variant[]> {
   const shards = await startShards(scope, isPinned);
   const first = shards[0]!;
   const settings = {
@@ -89,49 +44,33 @@ async function startTargets(scope: Scope, isPinned: boolean): Promise<readonly T
   };
   const theirs = await startNutcracker(scope, [settings]);
   const ours = await startProxy(scope, isPinned ? { cluster: [first.address], redis_db: 1 } : settings);
-  await feed(ours.port, keyRequests());
-  if (isPinned) await feed(first.port, keyRequests());
+  await fill(ours, KEYS);
+  if (isPinned) await fill(first, KEYS);
   return [
-    { name: "nutcracker", port: theirs.ports[0]!, pid: theirs.child.pid },
-    { name: "slotmesh", port: ours.port, pid: ours.child.pid },
-    { name: "direct", port: first.port, pid: first.child.pid },
+    { name: "nutcracker", port: theirs.ports[0]!, pids: [theirs.child.pid], admins: [] },
+    { name: "slotmesh", port: ours.port, pids: [ours.child.pid], admins: [] },
+    { name: "direct", port: first.port, pids: [first.child.pid], admins: [] },
   ];
 }
 
 export async function run(options: Options): Promise<Findings> {
-  const parts = [await compareProxies(options), await measureJobs(options)];
-  return {
-    tables: parts.flatMap(({ tables }) => tables),
-    figures: Object.assign({}, ...parts.map(({ figures }) => figures)),
+  const measure = async (all: readonly Row[], isPinned: boolean): ReturnType<typeof measureRows> => {
+    const rows = selectRows(all, options);
+    if (rows.length === 0) return [];
+    return withScope(async (scope) => measureRows(await startVariants(scope, isPinned), rows, options));
   };
-}
-
-async function compareProxies(options: Options): Promise<Findings> {
-  const { isQuick, rounds, only } = options;
-  const loads = selectRows(LOADS, options);
-  if (loads.length === 0) return { tables: [], figures: {} };
-  const scope = new Scope();
-  try {
-    const targets = new Map<Load["isPinned"], readonly Target[]>();
-    for (const load of loads) {
-      const { isPinned } = load;
-      if (!targets.has(isPinned)) targets.set(isPinned, await startTargets(scope, isPinned === true));
-      await runLoad(targets.get(isPinned)![1]!, load, isQuick); // JIT warm-up
-    }
-    const cells = loads.map((): Measured[][] => [[], [], []]);
-    for (let round = 0; round < rounds; round++) {
-      for (const [i, load] of loads.entries()) {
-        for (const [j, target] of targets.get(load.isPinned)!.entries())
-          cells[i]![j]!.push(await runLoad(target, load, isQuick));
-      }
-    }
-    const { tables, figures } = present(loads, cells, rounds);
-    if (only !== "") return { tables, figures };
-    const failovers = await measureFailovers(isQuick ? 1 : rounds * 3);
-    return { tables: [...tables, failovers.table], figures: { ...figures, ...failovers.figures } };
-  } finally {
-    await scope.close();
-  }
+  const proxies = presentRows(
+    [...(await measure(SHARDED_ROWS, false)), ...(await measure(PINNED_ROWS, true))],
+    {
+      title: "proxies",
+      note: "both use the same three redis-servers, or in the pinned rows one slotmesh node; direct = the first server alone",
+      metrics: [CPU, THROUGHPUT, P50],
+      ratios: [{ name: RATIO_NAME, metric: CPU, subject: "slotmesh", baseline: "nutcracker" }],
+    },
+  );
+  const failovers =
+    options.only === "" ? [await measureFailovers(options.isQuick ? 1 : options.rounds * 3)] : [];
+  return mergeFindings([proxies, ...failovers, await measureJobs(options)]);
 }
 
 /**
@@ -174,54 +113,49 @@ class Writer {
  * proxy; `otherMs` and `otherFailed`, the worst latency and the number of errors on the second shard through
  * the proxy; and `directMs`, the worst latency on the second shard without the proxy
  */
-async function failOver(): Promise<{
+async function failOver(scope: Scope): Promise<{
   recoveryMs: number;
   otherMs: number;
   directMs: number;
   otherFailed: number;
 }> {
-  const scope = new Scope();
-  try {
-    const [pair, other] = await Promise.all([0, 1].map(() => startReplicated(scope, ["redis", "redis"])));
-    const sentinels = await watch(scope, pair!, ["slotmesh", "slotmesh", "slotmesh"], {
-      lines: [`sentinel monitor other 127.0.0.1 ${other![0]!.port} 2`],
-    });
-    const proxy = await startProxy(scope, {
-      hash_tag: "{}",
-      sentinels: sentinels.map(({ address }) => address),
-      servers: [MASTER, "other"],
-    });
-    const finder = await proxy.connect();
-    const direct = await pair![0]!.connect();
-    const keys: string[] = [];
-    for (let n = 0; keys.filter(Boolean).length < 2; n++) {
-      await finder.ok("SET", `key${n}`, n);
-      keys[(await direct.ask("EXISTS", `key${n}`)) === 1 ? 0 : 1] = `key${n}`;
-    }
-    const listener = await sentinels[0]!.connect();
-    await listener.ask("SUBSCRIBE", "+switch-master");
-    const [affected, unaffected] = await Promise.all(
-      keys.map(async (key) => new Writer(await proxy.connect(), key)),
-    );
-    const control = new Writer(await other![0]!.connect(), keys[1]!);
-    await Bun.sleep(500);
-    unaffected!.longestMs = control.longestMs = 0; // discard the warm-up latencies
-    process.kill(pair![0]!.child.pid, "SIGKILL");
-    await listener.read();
-    const switchedMs = performance.now();
-    while (affected!.lastMs < switchedMs) await Bun.sleep(1);
-    const recoveryMs = affected!.lastMs - switchedMs;
-    await Promise.all([affected!.stop(), unaffected!.stop(), control.stop()]);
-    const { longestMs, failed } = unaffected!;
-    return { recoveryMs, otherMs: longestMs, directMs: control.longestMs, otherFailed: failed };
-  } finally {
-    await scope.close();
+  const [pair, other] = await Promise.all([0, 1].map(() => startReplicated(scope, ["redis", "redis"])));
+  const sentinels = await watch(scope, pair!, ["slotmesh", "slotmesh", "slotmesh"], {
+    lines: [`sentinel monitor other 127.0.0.1 ${other![0]!.port} 2`],
+  });
+  const proxy = await startProxy(scope, {
+    hash_tag: "{}",
+    sentinels: sentinels.map(({ address }) => address),
+    servers: [MASTER, "other"],
+  });
+  const finder = await proxy.connect();
+  const direct = await pair![0]!.connect();
+  const keys: string[] = [];
+  for (let n = 0; keys.filter(Boolean).length < 2; n++) {
+    await finder.ok("SET", `key${n}`, n);
+    keys[(await direct.ask("EXISTS", `key${n}`)) === 1 ? 0 : 1] = `key${n}`;
   }
+  const listener = await sentinels[0]!.connect();
+  await listener.ask("SUBSCRIBE", "+switch-master");
+  const [affected, unaffected] = await Promise.all(
+    keys.map(async (key) => new Writer(await proxy.connect(), key)),
+  );
+  const control = new Writer(await other![0]!.connect(), keys[1]!);
+  await Bun.sleep(500);
+  unaffected!.longestMs = control.longestMs = 0; // discard the warm-up latencies
+  process.kill(pair![0]!.child.pid, "SIGKILL");
+  await listener.read();
+  const switchedMs = performance.now();
+  while (affected!.lastMs < switchedMs) await Bun.sleep(1);
+  const recoveryMs = affected!.lastMs - switchedMs;
+  await Promise.all([affected!.stop(), unaffected!.stop(), control.stop()]);
+  const { longestMs, failed } = unaffected!;
+  return { recoveryMs, otherMs: longestMs, directMs: control.longestMs, otherFailed: failed };
 }
 
-async function measureFailovers(count: number): Promise<{ table: Table; figures: Record<string, number> }> {
+async function measureFailovers(count: number): Promise<Findings> {
   const runs: Awaited<ReturnType<typeof failOver>>[] = [];
-  for (let i = 0; i < count; i++) runs.push(await failOver());
+  for (let i = 0; i < count; i++) runs.push(await withScope(failOver));
   const recoveryMs = runs.map((each) => each.recoveryMs);
   const otherMs = runs.map((each) => each.otherMs);
   const directMs = runs.map((each) => each.directMs);
@@ -242,47 +176,5 @@ async function measureFailovers(count: number): Promise<{ table: Table; figures:
       [`writes to another shard that failed: ${failed}`, "", ""],
     ],
   };
-  return { table, figures: { "ms from +switch-master to the next write": median(recoveryMs) } };
-}
-
-function present(
-  loads: readonly Load[],
-  cells: readonly (readonly (readonly Measured[])[])[],
-  rounds: number,
-): Findings {
-  const figures: Record<string, number> = {};
-  const rows = loads.map(({ name }, i) => {
-    const [theirs = [], ours = [], direct = []] = cells[i]!;
-    const of = (runs: readonly Measured[], field: keyof Measured): number[] =>
-      runs.map((each) => each[field]);
-    // A ratio of 2 means that slotmesh serves twice as many requests as Twemproxy in the same CPU time.
-    const ratio = pairedRatio(of(theirs, "processorUs"), of(ours, "processorUs"));
-    figures[`${name}: requests per processor second against nutcracker's`] = ratio;
-    const mid = (runs: readonly Measured[], field: keyof Measured): string =>
-      median(of(runs, field)).toFixed(2);
-    return [
-      name,
-      mid(theirs, "processorUs"),
-      mid(ours, "processorUs"),
-      times(ratio),
-      compact(median(of(theirs, "rate"))),
-      compact(median(of(ours, "rate"))),
-      mid(direct, "p50Ms"),
-      mid(theirs, "p50Ms"),
-      mid(ours, "p50Ms"),
-    ];
-  });
-  const columns = [
-    "50 clients",
-    "cpu us nutcracker",
-    "cpu us slotmesh",
-    "per cpu second",
-    "requests/s nutcracker",
-    "requests/s slotmesh",
-    "p50 ms direct",
-    "p50 ms nutcracker",
-    "p50 ms slotmesh",
-  ];
-  const note = `medians of ${rounds} interleaved runs; cpu = proxy CPU time per request; both proxies use the same three redis-servers, or in the pinned rows one slotmesh node`;
-  return { tables: [{ title: "proxies", note, columns, rows }], figures };
+  return { tables: [table], figures: { "ms from +switch-master to the next write": median(recoveryMs) } };
 }

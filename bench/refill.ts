@@ -1,12 +1,12 @@
 // Benchmark: reuse of memory after deletions (fragmentation). It writes keys of mixed types, deletes a random
 // 90% and refills the server with values of other sizes. It compares the resident memory with that of a new
 // server that holds an equivalent dataset.
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { eventually } from "../test/support/eventually.ts";
 import { feed } from "./feed.ts";
-import { ourTarget, redisTarget, residentBytes, type Target } from "./load.ts";
+import { ourTarget, redisTarget, residentBytes, type Target, withScope } from "./load.ts";
 import { type Findings, type Options, ratio } from "./report.ts";
 
 const KEYS = 5_000_000;
@@ -40,19 +40,10 @@ function* writes(
   for (let i = 0; i < keys; i++) yield write(`${name}${i}`, random, lengthFactor);
 }
 
-/** Yields DEL for a random 90% of the keys that `writes` creates with the same arguments. */
-function* deletions(
-  name: string,
-  keys: number,
-  seed: number,
-  lengthFactor: number,
-): Generator<readonly Argument[]> {
-  const random = new Random(seed);
-  const selector = new Random(seed + 1);
-  for (let i = 0; i < keys; i++) {
-    const key = write(`${name}${i}`, random, lengthFactor)[1]!;
-    if (selector.below(KEPT) !== 0) yield ["DEL", key];
-  }
+/** Yields DEL for a random 90% of the keys that the requests write. */
+function* deletions(requests: Iterable<readonly Argument[]>): Generator<readonly Argument[]> {
+  const selector = new Random(2);
+  for (const [, key] of requests) if (selector.below(KEPT) !== 0) yield ["DEL", key!];
 }
 
 /** Waits until resident memory has not fallen for 5 seconds and returns it in bytes. */
@@ -83,19 +74,13 @@ interface Found {
 }
 
 async function measure(start: (scope: Scope) => Promise<Target>, keys: number): Promise<Found> {
-  const within = async <T>(use: (target: Target) => Promise<T>): Promise<T> => {
-    const scope = new Scope();
-    try {
-      return await use(await start(scope));
-    } finally {
-      await scope.close();
-    }
-  };
+  const within = <T>(use: (target: Target) => Promise<T>): Promise<T> =>
+    withScope(async (scope) => use(await start(scope)));
   const later = Math.floor(keys * 0.7);
   const used = await within(async (target) => {
     await feed(target.port, writes("a", keys, 1, 1));
     const full = await settledBytes(target);
-    await feed(target.port, deletions("a", keys, 1, 1));
+    await feed(target.port, deletions(writes("a", keys, 1, 1)));
     const deleted = await settledBytes(target);
     await feed(target.port, writes("b", later, 3, 1.6));
     const again = await settledBytes(target);

@@ -42,6 +42,28 @@ export function selectRows<Row extends { readonly name: string }>(
   return rows.filter(({ name }) => name.toLowerCase().includes(only.toLowerCase()));
 }
 
+export function mergeFindings(all: readonly Findings[]): Findings {
+  return {
+    tables: all.flatMap(({ tables }) => tables),
+    figures: Object.fromEntries(all.flatMap(({ figures }) => Object.entries(figures))),
+  };
+}
+
+/**
+ * Measures each subject in turn in every round, so that background noise affects all of them equally. Returns each
+ * subject's samples.
+ */
+export async function inTurns<Subject, Sample>(
+  subjects: readonly Subject[],
+  rounds: number,
+  measure: (subject: Subject) => Promise<Sample>,
+): Promise<Sample[][]> {
+  const samples = subjects.map((): Sample[] => []);
+  for (let round = 0; round < rounds; round++)
+    for (const [i, subject] of subjects.entries()) samples[i]!.push(await measure(subject));
+  return samples;
+}
+
 export interface Environment {
   readonly machine: string;
   readonly versions: Readonly<Record<string, string>>;

@@ -11,7 +11,7 @@ import { spawn } from "../test/support/process.ts";
 import { startRedis } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
 import { processorMs, type Target, VALUE_BYTES, withScope } from "./load.ts";
-import { type Findings, median, type Options, pairedRatio, times } from "./report.ts";
+import { type Findings, inTurns, median, type Options, pairedRatio, times } from "./report.ts";
 
 const TOKEN = "0123456789abcdef".repeat(3);
 const REQUESTS = 50_000;
@@ -125,11 +125,9 @@ export function run({ isQuick, rounds }: Options): Promise<Findings> {
       ]);
       for (const target of [empty, rest]) await measure(target, LOADS[0], REQUESTS / 2); // JIT warm-up
       for (const load of LOADS) {
-        const [emptyUs, restUs]: [number[], number[]] = [[], []];
-        for (let round = 0; round < rounds; round++) {
-          emptyUs.push(await measure(empty, load, requests));
-          restUs.push(await measure(rest, load, requests));
-        }
+        const [emptyUs = [], restUs = []] = await inTurns([empty, rest], rounds, (target) =>
+          measure(target, load, requests),
+        );
         const [title, ratio] = [`${name}: ${load.name}`, pairedRatio(restUs, emptyUs)];
         figures[`${title}: CPU time against an empty handler's`] = ratio;
         rows.push([title, median(emptyUs).toFixed(1), median(restUs).toFixed(1), times(ratio)]);

@@ -1,10 +1,11 @@
 // Benchmark: throughput, CPU time and startup time of the server under Bun, Deno and Node.
 import { execFileSync } from "node:child_process";
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { manyClusters } from "../test/support/embed/many-clusters.ts";
 import { RUNTIMES } from "../test/support/install/runtimes.ts";
 import { ROOT, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { compareRuntimes } from "./peers/runtimes.ts";
+import { withScope } from "./load.ts";
 import { type Findings, median, type Options, type Table } from "./report.ts";
 
 /**
@@ -32,7 +33,7 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
     const servers: number[] = [];
     const clusters: { readonly first: number; readonly later: number }[] = [];
     for (let round = 0; round < rounds; round++) {
-      servers.push(await measureStartMs(start));
+      servers.push(await withScope((scope) => measureStartMs(scope, start)));
       const runtime = RUNTIMES.find((each) => each === name);
       if (runtime === undefined) continue;
       const [first, ...later] = (await manyClusters(runtime, CLUSTERS)).map(({ readyMs }) => readyMs);
@@ -54,13 +55,8 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
   };
 }
 
-async function measureStartMs(start: (scope: Scope) => Promise<unknown>): Promise<number> {
-  const scope = new Scope();
-  try {
-    const startedAtMs = performance.now();
-    await start(scope);
-    return performance.now() - startedAtMs;
-  } finally {
-    await scope.close();
-  }
+async function measureStartMs(scope: Scope, start: (scope: Scope) => Promise<unknown>): Promise<number> {
+  const startedAtMs = performance.now();
+  await start(scope);
+  return performance.now() - startedAtMs;
 }

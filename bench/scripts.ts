@@ -3,11 +3,11 @@
 // queue that is built on scripts.
 import { Queue, Worker } from "bullmq";
 import type { Scope } from "../test/support/cleanup.ts";
-import { Client } from "../test/support/client.ts";
+import { must } from "../test/support/client.ts";
 import { feed } from "./feed.ts";
-import { fill, measure, processorMs, type Target, withScope } from "./load.ts";
+import { fill, processorMs, type Target, withScope } from "./load.ts";
 import { installedProducts, OURS, type Product } from "./peers/products.ts";
-import { BENCHMARK_PROGRAM } from "./peers/redis-benchmark.ts";
+import { runRedisBenchmark } from "./peers/redis-benchmark.ts";
 import { compareWithBest, rotate } from "./peers/statistics.ts";
 import { singleNode } from "./peers/topologies.ts";
 import { compact, type Findings, median, type Options, selectRows, times } from "./report.ts";
@@ -47,23 +47,15 @@ interface ScriptLoad {
 function script(name: string, load: ScriptLoad): Case {
   const { code, words, operations = 1, pipeline = 16, command = "EVALSHA" } = load;
   const clients = Math.min(50, load.requests);
-  const runScript: Case["run"] = async (target, divisor) => {
-    const sha = await loadScript(target, code);
+  const runScript: Case["run"] = async ({ port, pid }, divisor) => {
+    const sha = String(await must({ port }, "SCRIPT", "LOAD", code));
     const requests = Math.ceil(load.requests / divisor / (clients * pipeline)) * clients * pipeline;
-    const flags = ["-P", pipeline, "-n", requests, "-r", KEYS, "-c", clients, "--csv"].map(String);
-    const args = [BENCHMARK_PROGRAM, ...flags, command, command === "EVAL" ? code : sha, "1", ...words];
-    return (await measure(target, args, command)).processorUs / operations;
+    const request = [command, command === "EVAL" ? code : sha, "1", ...words];
+    const beforeMs = processorMs(pid);
+    await runRedisBenchmark({ port, clients, pipeline, range: KEYS }, requests, request);
+    return ((processorMs(pid) - beforeMs) * 1000) / requests / operations;
   };
   return { name, run: runScript, warmUps: 4 };
-}
-
-async function loadScript({ port }: Target, code: string): Promise<string> {
-  const client = await Client.open(port);
-  try {
-    return await client.text("SCRIPT", "LOAD", code);
-  } finally {
-    client.close();
-  }
 }
 
 const STRING_KEY = ["key:__rand_int__"];

@@ -1,5 +1,5 @@
 // Benchmark: vector search against Redis's vector sets, small queries, indexed writes, GROUPBY, and searches during drain.
-import { type Findings, type Options, selectRows } from "./report.ts";
+import { type Findings, mergeFindings, type Options, selectRows } from "./report.ts";
 import { measureDrain } from "./search/drain.ts";
 import { measureGroups } from "./search/groups.ts";
 import { measureSelective } from "./search/selective.ts";
@@ -17,8 +17,5 @@ const PARTS = [
 export async function run(options: Options): Promise<Findings> {
   const parts: Findings[] = [];
   for (const { measure } of selectRows(PARTS, options)) parts.push(await measure(options));
-  return {
-    tables: parts.flatMap(({ tables }) => tables),
-    figures: Object.fromEntries(parts.flatMap(({ figures }) => Object.entries(figures))),
-  };
+  return mergeFindings(parts);
 }

@@ -1,7 +1,7 @@
 // Benchmark: startup time of a single server, a multi-process cluster and an in-process cluster, and of the
 // library under Node.
 import { type ClusterOptions, startCluster } from "../src/embed/index.ts";
-import { Scope } from "../test/support/cleanup.ts";
+import type { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import { eventually } from "../test/support/eventually.ts";
 import { freePort, freePortRun } from "../test/support/ports.ts";
@@ -10,6 +10,7 @@ import { MAIN, redisCli } from "../test/support/servers.ts";
 import { tempDir } from "../test/support/temp.ts";
 import { compareFirstStarts } from "./first-start.ts";
 import { compareInterception } from "./interception.ts";
+import { withScope } from "./load.ts";
 import { type Findings, median, type Options } from "./report.ts";
 
 const SHAPE = { masters: 3, replicas: 1 };
@@ -64,14 +65,11 @@ export async function run(options: Options): Promise<Findings> {
   for (const [name, start] of CASES) {
     const times: number[] = [];
     for (let round = 0; round < rounds; round++) {
-      const scope = new Scope();
-      try {
+      await withScope(async (scope) => {
         const startedAtMs = performance.now();
         await start(scope);
         times.push(performance.now() - startedAtMs);
-      } finally {
-        await scope.close();
-      }
+      });
     }
     figures[`${name}, ms`] = median(times);
     rows.push([name, ...[Math.min(...times), median(times), Math.max(...times)].map((ms) => Math.round(ms))]);

@@ -3,23 +3,19 @@
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../assembly/abi.ts";
 import { bindCommand, engine } from "../src/engine/exports.ts";
 import { Memory } from "../src/engine/memory.ts";
-import { merge, runMicro } from "./micro.ts";
-import type { Findings, Options } from "./report.ts";
+import { keyOf, VALUE_BYTES } from "./load.ts";
+import { runMicro } from "./micro.ts";
+import { type Findings, mergeFindings, type Options } from "./report.ts";
 
 /** Number of keys accessed in one timed call. */
 const SAMPLE = 1000;
 const KEY_BYTES = 16;
-const VALUE_BYTES = 64;
 
 const encoder = new TextEncoder();
 
 interface Filled {
   get(i: number): unknown;
   set(i: number): unknown;
-}
-
-function keyOf(i: number): string {
-  return `key:${String(i).padStart(KEY_BYTES - 4, "0")}`;
 }
 
 /**
@@ -121,5 +117,5 @@ export async function run(options: Options): Promise<Findings> {
       ),
     );
   }
-  return merge(all);
+  return mergeFindings(all);
 }

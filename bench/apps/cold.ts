@@ -9,7 +9,7 @@ import { withScope } from "../load.ts";
 import { installedProducts, type Product, startCold } from "../peers/products.ts";
 import { AOF, STANDALONE } from "../peers/topologies.ts";
 import { type Options, selectRows } from "../report.ts";
-import { Replay, type Track } from "./replay.ts";
+import type { Application } from "./recording.ts";
 import { measureRun, RATES, type Results } from "./samples.ts";
 
 const FIRST_SECONDS = 8;
@@ -76,25 +76,24 @@ function productsFor(scenario: Scenario): Product[] {
 }
 
 /** The compilation of the generator itself would delay the first run. */
-async function warmGeneratorUp(scope: Scope, tracks: readonly Track[]): Promise<void> {
+async function warmGeneratorUp(scope: Scope, application: Application): Promise<void> {
   const { port } = await startCold(scope, installedProducts().at(-1)!, STANDALONE);
-  new Replay(scope, port, tracks).pace(40_000, 20_000);
+  application(scope, port).pace(40_000, 20_000);
 }
 
 export async function measureCold(
-  [tracks, earlierTracks]: readonly [readonly Track[], readonly Track[]],
+  [application, earlierApplication]: readonly [Application, Application],
   results: Results,
   options: Options,
 ): Promise<void> {
   const loads = selectRows(LOADS, options);
-  if (loads.length > 0 && !options.isQuick) await withScope((scope) => warmGeneratorUp(scope, tracks));
+  if (loads.length > 0 && !options.isQuick) await withScope((scope) => warmGeneratorUp(scope, application));
   for (const { name, scenario, rate } of loads) {
     const requests = rate * (options.isQuick ? QUICK_SECONDS : FIRST_SECONDS);
     const runOn = async (scope: Scope, product: Product): Promise<void> => {
-      const sendEarlierTraffic = (port: number) =>
-        new Replay(scope, port, earlierTracks).pace(requests, rate);
+      const sendEarlierTraffic = (port: number) => earlierApplication(scope, port).pace(requests, rate);
       const { port, pid } = await scenario(scope, product, sendEarlierTraffic);
-      const replay = new Replay(scope, port, tracks);
+      const replay = application(scope, port);
       results.addRun(
         name,
         product.name,

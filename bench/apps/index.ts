@@ -2,8 +2,7 @@
 import { withScope } from "../load.ts";
 import type { Findings, Options } from "../report.ts";
 import { measureCold } from "./cold.ts";
-import { recordApplication } from "./recording.ts";
-import { tracksOf } from "./replay.ts";
+import { applicationOf, recordApplication } from "./recording.ts";
 import { Results } from "./samples.ts";
 import { measureWarmUpCost } from "./warm-up-cost.ts";
 import { measureWarm } from "./warm.ts";
@@ -14,10 +13,10 @@ const NOTE =
 
 export async function run(options: Options): Promise<Findings> {
   const recording = await recordApplication();
-  const tracks = tracksOf(recording, 0);
+  const application = applicationOf(recording, 0);
   const results = new Results();
-  await withScope((scope) => measureWarm(scope, tracks, results, options));
-  await measureCold([tracks, tracksOf(recording, 1)], results, options);
+  await withScope((scope) => measureWarm(scope, application, results, options));
+  await measureCold([application, applicationOf(recording, 1)], results, options);
   await measureWarmUpCost(results, options);
   return results.present("applications' traffic", NOTE);
 }

@@ -13,18 +13,24 @@ import type { Scope } from "../../test/support/cleanup.ts";
 import { Random } from "../../test/support/random.ts";
 import { ReplyReader } from "../../test/support/resp.ts";
 import { startSlotmesh } from "../../test/support/servers.ts";
+import { Replay } from "../generator/replay.ts";
+import { record, recordedTrack } from "../generator/tracks.ts";
 import { withScope } from "../load.ts";
 
 /** Every key contains this hash tag. A replay replaces its digits, which gives each connection its own keys. */
-export const TAG = "{app000}";
+const TAG = "{app000}";
 
+const CONNECTIONS = 50;
 const PAGE_VIEWS = 1000;
 const USERS = 300;
 const ITEMS = 600;
 /** Keyv sends absolute times, which must stay in the future during all replays. */
 const CACHE_TTL_MS = 86_400_000;
 
-export interface Recording {
+/** Connects to a server, to send the recorded traffic. */
+export type Application = (scope: Scope, port: number) => Replay;
+
+interface Traffic {
   /** The handshakes, and the first use of each script, which sends its source. */
   readonly opening: readonly Buffer[];
   /** The requests of the page views. They leave no job behind, so they can repeat. */
@@ -39,7 +45,7 @@ interface Libraries {
   readonly worker: Worker;
 }
 
-export function recordApplication(): Promise<Recording> {
+export function recordApplication(): Promise<Traffic> {
   return withScope(async (scope) => {
     const server = await startSlotmesh(scope, { "cluster-enabled": "no" });
     const requests: Buffer[] = [];
@@ -55,6 +61,21 @@ export function recordApplication(): Promise<Recording> {
     }
     return { opening, loop: requests.splice(0) };
   });
+}
+
+/** Each connection replays the traffic on keys of its own. Applications of different groups use different keys. */
+export function applicationOf({ opening, loop }: Traffic, group: number): Application {
+  const { bytes, offsets } = record([...opening, ...loop]);
+  const text = bytes.toString("latin1");
+  const recordings = Array.from({ length: CONNECTIONS }, (_, i) => {
+    const tag = TAG.replace("000", String(group * CONNECTIONS + i).padStart(3, "0"));
+    return { bytes: Buffer.from(text.replaceAll(TAG, tag), "latin1"), offsets, loopStart: opening.length };
+  });
+  return (scope, port) =>
+    new Replay(scope, port, recordings.map(recordedTrack), {
+      allowedErrors: /^ERR unknown subcommand/i, // a handshake tries commands that a server may lack
+      rejectsNegativeIntegers: true, // that is how BullMQ's scripts report a failure
+    });
 }
 
 /** Starts a relay to a server, which appends each request to `requests`. Returns the relay's port. */

@@ -1,6 +1,6 @@
 // What the parts of `bun bench apps` share: the measurement of one run, and the rows of the results.
 import { processorMs } from "../load.ts";
-import type { Timing } from "../peers/driver.ts";
+import type { Timing } from "../generator/timing.ts";
 import { OURS } from "../peers/products.ts";
 import type { Sample } from "../peers/rounds.ts";
 import { compareWithBest } from "../peers/statistics.ts";

@@ -1,6 +1,6 @@
 // Measures what the warm-up costs an empty server, by starting one with it and one without it.
 import { processorMs, steadyBytes, withScope } from "../load.ts";
-import { installedProducts, OURS, startCold, untilWarm } from "../peers/products.ts";
+import { OURS, SLOTMESH, startCold, untilWarm } from "../peers/products.ts";
 import { type Options, selectRows } from "../report.ts";
 import type { Results } from "./samples.ts";
 
@@ -11,7 +11,7 @@ export async function measureWarmUpCost(results: Results, options: Options): Pro
     for (const { name, value } of selectRows(SETTINGS, options))
       await withScope(async (scope) => {
         const startedAtMs = performance.now();
-        const server = await startCold(scope, installedProducts()[0]!, { "warm-up": value });
+        const server = await startCold(scope, SLOTMESH, { "warm-up": value });
         results.add(`${name}: ms until the first reply`, OURS, performance.now() - startedAtMs);
         await untilWarm(server);
         if (value === "yes") results.add(`${name}: ms until warm`, OURS, performance.now() - startedAtMs);

@@ -1,12 +1,13 @@
 // Measures long-running servers: saturated, at fixed rates, and idle with the connections open.
 import type { Scope } from "../../test/support/cleanup.ts";
+import type { Replay } from "../generator/replay.ts";
+import type { Timing } from "../generator/timing.ts";
 import { processorMs, residentBytes } from "../load.ts";
-import type { Timing } from "../peers/driver.ts";
 import { installedProducts, OURS } from "../peers/products.ts";
 import { rotate } from "../peers/statistics.ts";
 import { loggedNode } from "../peers/topologies.ts";
 import { type Options, selectRows } from "../report.ts";
-import { Replay, type Track } from "./replay.ts";
+import type { Application } from "./recording.ts";
 import { measureRun, RATES, type Results } from "./samples.ts";
 
 const QUICK_DIVISOR = 50;
@@ -40,7 +41,7 @@ const LOADS: readonly Load[] = [
 
 export async function measureWarm(
   scope: Scope,
-  tracks: readonly Track[],
+  application: Application,
   results: Results,
   options: Options,
 ): Promise<void> {
@@ -51,7 +52,7 @@ export async function measureWarm(
   const contenders: Contender[] = [];
   for (const product of installedProducts()) {
     const [{ port, child }] = await loggedNode(scope, product);
-    const replay = new Replay(scope, port, tracks);
+    const replay = application(scope, port);
     replay.saturate(FIRST_REQUESTS[product.name === OURS ? "own" : "peer"] / divisor, 16);
     contenders.push({ name: product.name, pid: child.pid, replay });
   }

@@ -3,9 +3,9 @@
 // BUN_JSC_maxNumWasmFastMemories=400 avoids a garbage collection per node, a fifth of the startup time.
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { Scope } from "../../test/support/cleanup.ts";
+import type { Scope } from "../../test/support/cleanup.ts";
 import { spawn } from "../../test/support/process.ts";
-import { processorMs } from "../load.ts";
+import { processorMs, withScope } from "../load.ts";
 import { type Findings, median, type Options } from "../report.ts";
 
 const SIZES = [60, 100];
@@ -20,22 +20,17 @@ const PERIOD_MS = 60_000;
 const COLUMNS = ["ready, ms", "open files", "% of a core at first", "% of a core at rest"] as const;
 
 /** Starts a cluster of `size` nodes and returns one figure for each of `COLUMNS`. */
-async function measure(size: number, periodMs: number): Promise<readonly number[]> {
-  const scope = new Scope();
-  try {
-    const host = spawn(scope, [process.execPath, HOST, String(size / 2)]);
-    const ready = /ready in (\d+) ms/;
-    await host.waitForOutput(ready, TIMEOUT_MS);
-    const files = readdirSync(`/proc/${host.pid}/fd`).length;
-    const percentOfCore = async (): Promise<number> => {
-      const beforeMs = processorMs(host.pid);
-      await Bun.sleep(periodMs);
-      return (100 * (processorMs(host.pid) - beforeMs)) / periodMs;
-    };
-    return [Number(ready.exec(host.output)![1]), files, await percentOfCore(), await percentOfCore()];
-  } finally {
-    await scope.close();
-  }
+async function measure(scope: Scope, size: number, periodMs: number): Promise<readonly number[]> {
+  const host = spawn(scope, [process.execPath, HOST, String(size / 2)]);
+  const ready = /ready in (\d+) ms/;
+  await host.waitForOutput(ready, TIMEOUT_MS);
+  const files = readdirSync(`/proc/${host.pid}/fd`).length;
+  const percentOfCore = async (): Promise<number> => {
+    const beforeMs = processorMs(host.pid);
+    await Bun.sleep(periodMs);
+    return (100 * (processorMs(host.pid) - beforeMs)) / periodMs;
+  };
+  return [Number(ready.exec(host.output)![1]), files, await percentOfCore(), await percentOfCore()];
 }
 
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
@@ -44,7 +39,8 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const rows: string[][] = [];
   for (const size of isQuick ? SIZES.slice(0, 1) : SIZES) {
     const runs: (readonly number[])[] = [];
-    for (let round = 0; round < rounds; round++) runs.push(await measure(size, periodMs));
+    for (let round = 0; round < rounds; round++)
+      runs.push(await withScope((scope) => measure(scope, size, periodMs)));
     const medians = COLUMNS.map((_, i) => median(runs.map((each) => each[i]!)));
     for (const [i, column] of COLUMNS.entries()) figures[`crowd.${size}: ${column}`] = medians[i]!;
     rows.push([String(size), ...medians.map((value) => value.toFixed(value < 100 ? 1 : 0))]);

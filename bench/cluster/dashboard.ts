@@ -1,11 +1,11 @@
 // Measures the CPU time that an open dashboard adds to the masters of an idle cluster, for each mode of the
 // slot map. The baseline is a second cluster at the same time, because idle CPU usage falls as the JIT settles.
-import { Scope } from "../../test/support/cleanup.ts";
+import type { Scope } from "../../test/support/cleanup.ts";
 import { createWithCli, untilOk } from "../../test/support/cluster.ts";
 import { DashboardClient, spawnDashboard } from "../../test/support/dashboard-client.ts";
 import { run as runProgram } from "../../test/support/process.ts";
 import type { Server } from "../../test/support/servers.ts";
-import { processorMs } from "../load.ts";
+import { processorMs, withScope } from "../load.ts";
 import { installedProducts, type Product, startProduct } from "../peers/products.ts";
 import { type Findings, median, type Options } from "../report.ts";
 
@@ -19,9 +19,10 @@ async function startFilled(scope: Scope, product: Product): Promise<Server[]> {
   const servers = await Promise.all(Array.from({ length: 2 * MASTERS }, start));
   await createWithCli(servers, 1);
   await untilOk(servers.map(({ port }) => port));
-  await runProgram(
+  const { code, output } = await runProgram(
     `redis-benchmark --cluster -p ${servers[0]!.port} -t set,get,incr,hset -r 100000 -P 16 -q`.split(" "),
   );
+  if (code !== 0) throw new Error(`redis-benchmark failed:\n${output}`);
   return servers.slice(0, MASTERS);
 }
 
@@ -53,8 +54,7 @@ export async function run(options: Options): Promise<Findings> {
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
   for (const product of installedProducts().filter(({ name }) => name.includes(options.only))) {
-    const scope = new Scope();
-    const shares = await measure(scope, product, options).finally(() => scope.close());
+    const shares = await withScope((scope) => measure(scope, product, options));
     for (const [i, share] of shares.entries()) figures[`${product.name}: ${COLUMNS[i]}, % of a core`] = share;
     rows.push([product.name, ...COLUMNS.map((_, i) => shares[i]?.toFixed(2) ?? "-")]);
   }

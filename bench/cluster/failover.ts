@@ -1,6 +1,6 @@
 // Benchmark: the time for which a shard rejects writes after its master is killed, for slotmesh and
 // redis-server. Log timestamps split that time into the steps of the failover.
-import { Scope } from "../../test/support/cleanup.ts";
+import type { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
 import { ClusterLoad } from "../../test/support/clusters/cluster-load.ts";
 import {
@@ -14,6 +14,7 @@ import { tagsFor } from "../../test/support/load/slots.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { type Flags, type Server, startSlotmesh } from "../../test/support/servers.ts";
 import { KINDS, type Start } from "../masters.ts";
+import { withScope } from "../load.ts";
 import { type Findings, median, type Options } from "../report.ts";
 
 const NODE_TIMEOUT_MS = 2000;
@@ -117,14 +118,11 @@ export async function run({ isQuick, rounds }: Options, killsPerRound = KILLS_PE
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
   for (const [name, start, flags] of SETS) {
-    const scope = new Scope();
     const times: (readonly number[])[] = [];
-    try {
+    await withScope(async (scope) => {
       const shards = await Shards.begin(scope, start, flags);
       for (let round = 0; round < count; round++) times.push(await shards.failOver(round));
-    } finally {
-      await scope.close();
-    }
+    });
     const totalsMs = times.map((steps) => steps.at(-1)!).toSorted((a, b) => a - b);
     const spent = [...STEPS, "write"].map((_, i) =>
       median(times.map((steps) => steps[i]! - (i === 0 ? 0 : steps[i - 1]!))),

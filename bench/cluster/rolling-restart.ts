@@ -1,9 +1,10 @@
 // Benchmark: the longest write pause and the full syncs of a rolling restart of three hosts, under a checked load.
 // Each node runs its failover code for the first time, before the JIT compiler has optimized it.
-import { Scope } from "../../test/support/cleanup.ts";
+import type { Scope } from "../../test/support/cleanup.ts";
 import { CheckedWrites } from "../../test/support/hosts/checked-writes.ts";
 import { HostGroup } from "../../test/support/hosts/host-group.ts";
 import { loopbackSites } from "../../test/support/hosts/sites.ts";
+import { withScope } from "../load.ts";
 import { type Findings, median, type Options } from "../report.ts";
 
 const SETUPS = {
@@ -15,16 +16,13 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const figures: Record<string, number> = {};
   const rows: (string | number)[][] = [];
   for (const [name, setup] of Object.entries(SETUPS).slice(0, isQuick ? 1 : undefined)) {
-    const scope = new Scope();
-    try {
+    await withScope(async (scope) => {
       const group = await HostGroup.create(scope, loopbackSites(scope), { ...setup, warmsUp: true });
       const { stopsMs, returnsMs, fullSyncs } = await restartInTurn(scope, await group.startAll(), rounds);
       const pausesMs = [stopsMs, returnsMs].flatMap((each) => [median(each), Math.max(...each)]);
       figures[`${name}: longest pause ms`] = Math.max(...pausesMs);
       rows.push([name, ...pausesMs.map(Math.round), fullSyncs]);
-    } finally {
-      await scope.close();
-    }
+    });
   }
   const table = {
     title: "rolling restart of three hosts",

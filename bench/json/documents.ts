@@ -1,9 +1,7 @@
 // The documents of `bun bench json`.
+import { padded } from "../load.ts";
 
 const list = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
-
-/** Formats a number as the load generators do. */
-export const padded = (n: number): string => String(n).padStart(12, "0");
 
 /** The values of the string and the number that the loads read and write. */
 export const NAME = "Maria Lindqvist";

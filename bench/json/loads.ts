@@ -1,20 +1,11 @@
 // The loads of `bun bench json`, each with its baseline.
 import type { Argument } from "../../test/support/resp.ts";
 import { numbered } from "../feed.ts";
-import { type Driver, RANDOM } from "../peers/driver.ts";
-import { generator } from "../peers/generator.ts";
+import { RANDOM } from "../generator/tracks.ts";
+import { padded } from "../load.ts";
+import { type Driver, generator } from "../peers/driver.ts";
 import { redisBenchmark } from "../peers/redis-benchmark.ts";
-import {
-  LONGER_NAME,
-  NAME,
-  ORDER,
-  padded,
-  POINTS,
-  RECORDS,
-  records,
-  WIDE_MEMBERS,
-  wideObject,
-} from "./documents.ts";
+import { LONGER_NAME, NAME, ORDER, POINTS, RECORDS, records, WIDE_MEMBERS, wideObject } from "./documents.ts";
 
 const ORDERS = 10_000;
 const TEXT = JSON.stringify(ORDER);
@@ -41,7 +32,7 @@ export interface Load {
 const bulk = (text: string): string => `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
 /** An array index in a path cannot have leading zeros. */
 const sending = (reply: string, ...commands: string[][]): Driver =>
-  generator({ commands, reply, padsWithSpaces: commands.join().includes(`[${RANDOM}]`) });
+  generator({ commands, reply, padding: commands.join().includes(`[${RANDOM}]`) ? " " : "0" });
 const orders =
   (command: string, ...args: Argument[]): Requests =>
   () =>

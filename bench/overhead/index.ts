@@ -1,24 +1,17 @@
 // Benchmark: private memory beyond `used_memory` of a master and its replica, during and after a mixed load
 // with eviction and AOF rewrites. Compared with every installed peer.
 import { readFileSync } from "node:fs";
-import type { Scope } from "../../test/support/cleanup.ts";
 import type { Client } from "../../test/support/client.ts";
-import { untilAgreed } from "../../test/support/cluster.ts";
 import { parseInfo } from "../../test/support/info.ts";
-import { untilLinked } from "../../test/support/replication/replication.ts";
-import { ownAllSlots, type Server } from "../../test/support/servers.ts";
+import type { Server } from "../../test/support/servers.ts";
 import { withScope } from "../load.ts";
-import { installedProducts, type Product, startProduct } from "../peers/products.ts";
+import { installedProducts } from "../peers/products.ts";
+import { clusterShard } from "../peers/topologies.ts";
 import { type Findings, median, type Options } from "../report.ts";
 import { fillCache, runMixedLoad } from "./mixed-load.ts";
 
 const MIB = 2 ** 20;
-const FLAGS = {
-  "cluster-enabled": "yes",
-  maxmemory: "48mb",
-  "maxmemory-policy": "allkeys-lru",
-  appendonly: "yes",
-};
+const startShard = clusterShard({ maxmemory: "48mb", "maxmemory-policy": "allkeys-lru", appendonly: "yes" });
 /** Operations per round. A round takes a few seconds and writes enough for an AOF rewrite. */
 const OPERATIONS = { default: 200_000, quick: 5000 };
 const REST_MS = 2000;
@@ -42,18 +35,6 @@ async function overheadMib(server: Server, admin: Client): Promise<number> {
   return (privateBytes(server) - usedBytes) / MIB;
 }
 
-export async function startShard(scope: Scope, product: Product): Promise<readonly [Server, Server]> {
-  const startNode = (): Promise<Server> => startProduct(scope, product, FLAGS);
-  const [master, replica] = await Promise.all([startNode(), startNode()]);
-  await ownAllSlots(master);
-  const admin = await replica.connect();
-  await admin.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
-  await untilAgreed([master.port, replica.port]);
-  await admin.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
-  await untilLinked(admin);
-  return [master, replica];
-}
-
 /** Throws unless the load has done what the results claim. */
 async function checkLoad(admin: Client, { isQuick }: Options): Promise<void> {
   const info = parseInfo(await admin.text("INFO"));
@@ -62,7 +43,7 @@ async function checkLoad(admin: Client, { isQuick }: Options): Promise<void> {
     if (!(Number(info.get(field)) > 0)) throw new Error(`${field} is 0 after the mixed load`);
 }
 
-export async function measureShard(shard: readonly [Server, Server], options: Options): Promise<Measured> {
+async function measureShard(shard: readonly [Server, ...Server[]], options: Options): Promise<Measured> {
   const admins = await Promise.all(shard.map((server) => server.connect()));
   const sample = (): Promise<number[]> => Promise.all(shard.map((each, i) => overheadMib(each, admins[i]!)));
   const idle = await sample();

@@ -1,9 +1,8 @@
-// The interface of the load generators.
+// A driver sends one load to a server: with the generator, with redis-benchmark or with a client library.
 import type { Scope } from "../../test/support/cleanup.ts";
-import type { LatencyHistogram } from "../../test/support/load/latency-histogram.ts";
-
-/** A generator replaces this text in a request with a random number of the same length. */
-export const RANDOM = "__rand_int__";
+import { Replay, type ReplayOptions } from "../generator/replay.ts";
+import type { Timing } from "../generator/timing.ts";
+import { randomTrack, type Track } from "../generator/tracks.ts";
 
 export interface Traffic {
   readonly port: number;
@@ -13,30 +12,43 @@ export interface Traffic {
   readonly range: number;
 }
 
-export interface Timing {
-  /** Requests per second. */
-  readonly rate: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly p999Ms: number;
-  /** At a fixed rate: the p99.9 of the delay between a request's scheduled time and its write. */
-  readonly sendLagMs?: number;
-  /** The generator's own CPU time per request, in microseconds, if it measures that. */
-  readonly generatorUs?: number;
-}
-
 /** Sends a number of requests, which is a multiple of the pipeline depth, and waits for all replies. */
 export type Sender = (requests: number) => Timing | Promise<Timing>;
 
-/** Prepares a generator for one server. Its connections stay open until the scope closes. */
+/** Prepares a load for one server. Its connections stay open until the scope closes. */
 export type Driver = (scope: Scope, traffic: Traffic) => Sender | Promise<Sender>;
 
-/** Summarizes a run that has just finished. */
-export function timingOf(latencies: LatencyHistogram, requests: number, startedAtMs: number): Timing {
-  return {
-    rate: (requests * 1000) / (performance.now() - startedAtMs),
-    p50Ms: latencies.percentileMs(0.5),
-    p99Ms: latencies.percentileMs(0.99),
-    p999Ms: latencies.percentileMs(0.999),
+interface GeneratorOptions extends ReplayOptions {
+  /** Requests per second, sent without waiting for replies. Default: each client waits for its replies. */
+  readonly rate?: number;
+}
+
+/** Runs the generator with one track that all clients share. */
+export function trackDriver(trackOf: (traffic: Traffic) => Track, options: GeneratorOptions = {}): Driver {
+  return (scope, traffic) => {
+    const track = trackOf(traffic);
+    const tracks = Array.from({ length: traffic.clients }, () => track);
+    const replay = new Replay(scope, traffic.port, tracks, options);
+    return (requests) => {
+      Bun.gc(true); // no collection of earlier garbage may start during the run
+      const usageBefore = process.cpuUsage();
+      const { rate } = options;
+      const timing =
+        rate === undefined ? replay.saturate(requests, traffic.pipeline) : replay.pace(requests, rate);
+      const { user, system } = process.cpuUsage(usageBefore);
+      return { ...timing, generatorUs: (user + system) / requests };
+    };
   };
+}
+
+interface Exchange extends GeneratorOptions {
+  /** The commands of one request. */
+  readonly commands: readonly (readonly string[])[];
+  /** The character before the first digit of a random number. Default: "0". */
+  readonly padding?: string;
+}
+
+/** For the loads that redis-benchmark cannot send: a fixed rate, transactions, subscribers, and connections that stay open. */
+export function generator(exchange: Exchange): Driver {
+  return trackDriver((traffic) => randomTrack(exchange.commands, traffic, exchange.padding), exchange);
 }

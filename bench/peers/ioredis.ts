@@ -2,8 +2,9 @@
 // and ZADD.
 import { Cluster } from "ioredis";
 import { LatencyHistogram } from "../../test/support/load/latency-histogram.ts";
+import { timingOf } from "../generator/timing.ts";
 import { keyOf, valueOf } from "../load.ts";
-import { type Driver, timingOf } from "./driver.ts";
+import type { Driver } from "./driver.ts";
 
 const SORTED_SETS = 100;
 

@@ -15,6 +15,14 @@ export interface Product {
   readonly command: readonly string[];
 }
 
+const SERVER_SCRIPT = manifest.scripts.server
+  .split(" ")
+  .map((word) => (word === "bun" ? process.execPath : word));
+
+/** Runs the command of `bun run server`. */
+export const SLOTMESH: Product = { name: OURS, command: ["env", "-C", ROOT, ...SERVER_SCRIPT] };
+export const REDIS_SERVER: Product = { name: "redis-server", command: ["redis-server"] };
+
 const PEER_PROGRAMS: readonly (readonly [name: string, program: string])[] = [
   ["redis-server", "redis-server"],
   ...PEERS.map((peer) => [peer, peerProgram(peer, "server")] as const),
@@ -34,14 +42,13 @@ export function productVersions(): Record<string, string> {
   return { [OURS]: manifest.version, ...Object.fromEntries(peers) };
 }
 
-/** Returns slotmesh, with the command of `bun run server`, followed by the installed peers. */
+/** Returns slotmesh, followed by the installed peers. */
 export function installedProducts(): Product[] {
-  const script = manifest.scripts.server.split(" ").map((word) => (word === "bun" ? process.execPath : word));
   const peers = PEER_PROGRAMS.flatMap(([name, program]) => {
     const version = versionOf(program);
     return version === undefined ? [] : [{ name: `${name} ${version}`, command: [program] }];
   });
-  return [{ name: OURS, command: ["env", "-C", ROOT, ...script] }, ...peers];
+  return [SLOTMESH, ...peers];
 }
 
 /** Starts one server. Persistence is off unless `flags` enables it. */

@@ -1,7 +1,9 @@
 // Generates load with redis-benchmark. Reads the full report, because the CSV report has no p99.9.
+// redis-benchmark exits at the first error reply, so the run fails with the text of that reply.
 import { hasPeer, peerProgram, PEERS } from "../../test/support/peers.ts";
 import { run } from "../../test/support/process.ts";
-import type { Driver, Timing } from "./driver.ts";
+import type { Timing } from "../generator/timing.ts";
+import type { Driver, Traffic } from "./driver.ts";
 
 /** redis-benchmark from PATH, or else the equivalent program of an installed peer. */
 export const BENCHMARK_PROGRAM: string =
@@ -11,6 +13,7 @@ export const BENCHMARK_PROGRAM: string =
 
 /** Linux limits an argument to 128 KiB, so a long last argument goes through standard input. */
 const MAX_ARGUMENT_BYTES = 65_536;
+const TIMEOUT_MS = 600_000;
 
 export function parseReport(report: string, requests: number): Timing {
   const summary = /throughput summary: (\S+)[^]*max\s+(.+)/.exec(report);
@@ -26,14 +29,20 @@ export function parseReport(report: string, requests: number): Timing {
   return { rate, p50Ms, p99Ms, p999Ms: Math.min(...tail) };
 }
 
-export function redisBenchmark(...command: readonly string[]): Driver {
+/** @param command a command, optionally after further flags */
+export async function runRedisBenchmark(
+  { port, clients, pipeline, range }: Traffic,
+  requests: number,
+  command: readonly string[],
+): Promise<Timing> {
   const last = command.at(-1)!;
   const isLong = last.length > MAX_ARGUMENT_BYTES;
-  const words = isLong ? ["-x", ...command.slice(0, -1)] : command;
-  return (_, { port, clients, pipeline, range }) =>
-    async (requests) => {
-      const flags = ["-p", port, "-c", clients, "-P", pipeline, "-r", range, "-n", requests].map(String);
-      const { output } = await run([BENCHMARK_PROGRAM, ...flags, ...words], isLong ? { stdin: last } : {});
-      return parseReport(output, requests);
-    };
+  const flags = ["-p", port, "-c", clients, "-P", pipeline, "-r", range, "-n", requests].map(String);
+  const words = [BENCHMARK_PROGRAM, ...flags, ...(isLong ? ["-x", ...command.slice(0, -1)] : command)];
+  const { output } = await run(words, isLong ? { stdin: last } : {}, TIMEOUT_MS);
+  return parseReport(output, requests);
+}
+
+export function redisBenchmark(...command: readonly string[]): Driver {
+  return (_, traffic) => (requests) => runRedisBenchmark(traffic, requests, command);
 }

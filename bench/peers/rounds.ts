@@ -4,9 +4,10 @@ import type { Client } from "../../test/support/client.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { parseInfo } from "../../test/support/info.ts";
 import { feed } from "../feed.ts";
+import type { Timing } from "../generator/timing.ts";
 import { ceilingTarget, processorMs } from "../load.ts";
 import { median, type Options } from "../report.ts";
-import type { Driver, Sender, Timing } from "./driver.ts";
+import type { Driver, Sender } from "./driver.ts";
 import { FLOOR } from "./products.ts";
 import { rotate } from "./statistics.ts";
 import type { Workload } from "./workloads.ts";
@@ -16,10 +17,12 @@ export interface BenchedServer {
   readonly name: string;
   readonly port: number;
   readonly pids: readonly number[];
-  /** One connection per node, for INFO. The minimal server has none. */
+  /** One connection per node, for INFO. The minimal server and proxies have none. */
   readonly admins: readonly Client[];
   /** Replaces the load's driver, to compare different commands. */
   readonly driver?: Driver;
+  /** Runs before each run, to compare different settings of one server. */
+  readonly prepare?: () => Promise<unknown>;
 }
 
 export interface Sample extends Timing {
@@ -34,6 +37,8 @@ type Contender = BenchedServer & { readonly send: Sender };
 type Counters = Readonly<Record<string, number>>;
 
 const QUICK_RUN_MS = 20;
+/** `--quick` divides a fixed number of requests by this factor. */
+export const QUICK_DIVISOR = 20;
 /** A server is idle if it uses less than a tenth of a core for this long. */
 const IDLE_MS = 10;
 const MAX_IDLE_CHECKS = 200;
@@ -74,12 +79,13 @@ export function checkWork(before: Counters, after: Counters, perRequest: Counter
 }
 
 async function runOnce(contender: Contender, workload: Workload, requests: number): Promise<Sample> {
+  await contender.prepare?.();
   const before = await readCounters(contender, workload);
   const beforeMs = usedMs(contender);
   const timing = await contender.send(requests);
   await untilIdle(contender);
   const processorUs = ((usedMs(contender) - beforeMs) * 1000) / requests;
-  if (contender.name !== FLOOR) {
+  if (contender.admins.length > 0) {
     const isDone = async (): Promise<boolean> =>
       checkWork(before, await readCounters(contender, workload), workload.counters, requests);
     await eventually(isDone, `${contender.name} has executed the load`);
@@ -116,7 +122,7 @@ export async function measureWorkload(
   range: number,
   { isQuick, rounds }: Options,
 ): Promise<Samples> {
-  const { driver, clients, pipeline, floorValueBytes } = workload;
+  const { driver, clients, pipeline, runMs, floorValueBytes } = workload;
   const all = [...deployments];
   if (floorValueBytes !== undefined) {
     const { port, pid } = await ceilingTarget(scope, floorValueBytes);
@@ -128,11 +134,11 @@ export async function measureWorkload(
     contenders.push({ ...each, send });
   }
 
-  let requests = workload.probeRequests;
+  let requests = workload.requests / (isQuick && runMs === undefined ? QUICK_DIVISOR : 1);
   for (let warmUp = 0; warmUp <= (isQuick ? 0 : workload.warmUps); warmUp++) {
     const samples = await runRound(contenders, workload, requests);
     const rate = median(deployments.map(({ name }) => samples.get(name)!.rate));
-    requests = (rate * (isQuick ? QUICK_RUN_MS : workload.runMs)) / 1000;
+    if (runMs !== undefined) requests = (rate * (isQuick ? QUICK_RUN_MS : runMs)) / 1000;
   }
   const measured: Map<string, Sample>[] = [];
   for (let round = 0; round < rounds; round++)

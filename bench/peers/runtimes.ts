@@ -5,12 +5,11 @@ import { ROOT } from "../../test/support/servers.ts";
 import { withScope } from "../load.ts";
 import { type Findings, type Options, selectRows } from "../report.ts";
 import { deploy, measureAll } from "./index.ts";
-import { OURS, type Product } from "./products.ts";
+import { OURS, REDIS_SERVER } from "./products.ts";
 import { present, type Result } from "./tables.ts";
 import { singleNode } from "./topologies.ts";
 import { WORKLOADS } from "./workloads.ts";
 
-const BASELINE: Product = { name: "redis-server", command: ["redis-server"] };
 const LOAD_NAMES = /^[GS]ET, (pipeline 16|no pipeline)$|^[GS]ET 1 MiB, no pipeline$/;
 
 /** Returns the part of a result that compares one runtime with the baseline. */
@@ -20,7 +19,7 @@ function resultOf(runtime: Runtime, { name, samples }: Result): Result {
     section: "other loads",
     samples: new Map([
       [OURS, samples.get(runtime)!],
-      [BASELINE.name, samples.get(BASELINE.name)!],
+      [REDIS_SERVER.name, samples.get(REDIS_SERVER.name)!],
     ]),
   };
 }
@@ -31,7 +30,10 @@ export async function compareRuntimes(runtimes: readonly Runtime[], options: Opt
   const workloads = Array.from(selected, (workload) => ({ ...workload, floorValueBytes: undefined }));
   if (workloads.length === 0) return present([]);
   execFileSync(process.execPath, ["run", "build"], { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
-  const products = [...runtimes.map((name) => ({ name, command: [...slotmesh(name), "server"] })), BASELINE];
+  const products = [
+    ...runtimes.map((name) => ({ name, command: [...slotmesh(name), "server"] })),
+    REDIS_SERVER,
+  ];
   const results = await withScope(async (scope) => {
     const deployments = await Promise.all(products.map((product) => deploy(scope, singleNode, product)));
     return await measureAll(deployments, workloads, options);

@@ -11,16 +11,16 @@ export interface Result {
   readonly samples: Samples;
 }
 
-interface Metric {
+export interface Metric {
   readonly field: keyof Sample;
   readonly label: string;
   readonly unit: string;
 }
 
-const CPU: Metric = { field: "processorUs", label: "CPU", unit: "us" };
-const THROUGHPUT: Metric = { field: "rate", label: "throughput", unit: "requests/s" };
-const P50: Metric = { field: "p50Ms", label: "p50", unit: "ms" };
-const P99: Metric = { field: "p99Ms", label: "p99", unit: "ms" };
+export const CPU: Metric = { field: "processorUs", label: "CPU", unit: "us" };
+export const THROUGHPUT: Metric = { field: "rate", label: "throughput", unit: "requests/s" };
+export const P50: Metric = { field: "p50Ms", label: "p50", unit: "ms" };
+export const P99: Metric = { field: "p99Ms", label: "p99", unit: "ms" };
 const P999: Metric = { field: "p999Ms", label: "p99.9", unit: "ms" };
 const SEND_LAG: Metric = { field: "sendLagMs", label: "send lag", unit: "ms" };
 

@@ -1,7 +1,7 @@
 // The arrangements of servers that loads run against.
 import type { Scope } from "../../test/support/cleanup.ts";
 import { untilAgreed, untilOk } from "../../test/support/cluster.ts";
-import { attachReplica } from "../../test/support/replication/replication.ts";
+import { attachReplica, untilLinked } from "../../test/support/replication/replication.ts";
 import { type Flags, ownAllSlots, type Server } from "../../test/support/servers.ts";
 import { type Product, startProduct } from "./products.ts";
 
@@ -15,7 +15,7 @@ const SLOT_RANGES = [[0, 5460], [5461, 10_922], [10_923, 16_383]] as const; // p
 /** Rewrites are off, because a peer rewrites in a child process, whose CPU time would not be counted. */
 export const AOF = { appendonly: "yes", appendfsync: "everysec", "auto-aof-rewrite-percentage": 0 };
 
-function ownerOfAllSlots(flags: Flags): Topology {
+export function ownerOfAllSlots(flags: Flags): Topology {
   return async (scope, product) => {
     const server = await startProduct(scope, product, { ...CLUSTER_MODE, ...flags });
     await ownAllSlots(server);
@@ -32,6 +32,21 @@ export const replicatedMaster: Topology = async (scope, product) => {
   await attachReplica(replica, master);
   return [master, replica];
 };
+
+/** A master of all slots and its replica, in cluster mode. */
+export function clusterShard(flags: Flags): Topology {
+  return async (scope, product) => {
+    const startNode = (): Promise<Server> => startProduct(scope, product, { ...CLUSTER_MODE, ...flags });
+    const [master, replica] = await Promise.all([startNode(), startNode()]);
+    await ownAllSlots(master);
+    const admin = await replica.connect();
+    await admin.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
+    await untilAgreed([master.port, replica.port]);
+    await admin.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
+    await untilLinked(admin);
+    return [master, replica];
+  };
+}
 
 export const threeMasters: Topology = async (scope, product) => {
   const startNode = (): Promise<Server> => startProduct(scope, product, CLUSTER_MODE);

@@ -1,9 +1,9 @@
 // The loads of `bun bench peers`.
 import type { Argument } from "../../test/support/resp.ts";
 import type { RequestOf } from "../feed.ts";
+import { RANDOM } from "../generator/tracks.ts";
 import { keyOf, VALUE_BYTES, valueOf } from "../load.ts";
-import { type Driver, RANDOM } from "./driver.ts";
-import { generator } from "./generator.ts";
+import { type Driver, generator } from "./driver.ts";
 import { mixedIoredis } from "./ioredis.ts";
 import { redisBenchmark } from "./redis-benchmark.ts";
 import { replicatedMaster, singleNode, threeMasters, type Topology } from "./topologies.ts";
@@ -33,11 +33,11 @@ export interface Workload {
   readonly driver: Driver;
   readonly clients: number;
   readonly pipeline: number;
-  /** The approximate duration of one run. */
-  readonly runMs: number;
-  /** The size of the run before the warm-up. Its throughput determines the size of the next run. */
-  readonly probeRequests: number;
-  /** The number of unmeasured runs on each server. */
+  /** The size of the run before the warm-up. */
+  readonly requests: number;
+  /** The approximate duration of each later run. If undefined, every run has the size of the first. */
+  readonly runMs: number | undefined;
+  /** The number of further unmeasured runs on each server. */
   readonly warmUps: number;
   /** INFO counters that prove real work, with their expected growth per request, summed over all nodes. */
   readonly counters: Readonly<Record<string, number>>;
@@ -77,7 +77,7 @@ const STRINGS_256 = strings(0.1, 256);
 const STRINGS_4K = strings(0.02, 4096);
 const STRINGS_1M = strings(0.0001, MIB);
 /** With 50 clients, one pipeline per client would take longer than a run. */
-const FEW_CLIENTS: Partial<Workload> = { section: "other loads", clients: 10, probeRequests: 160 };
+const FEW_CLIENTS: Partial<Workload> = { section: "other loads", clients: 10, requests: 160 };
 
 export function workload(definition: Definition): Workload {
   return {
@@ -86,7 +86,7 @@ export function workload(definition: Definition): Workload {
     clients: 50,
     pipeline: 1,
     runMs: 180,
-    probeRequests: 2400,
+    requests: 2400,
     warmUps: 1,
     ...definition,
   };

@@ -2,32 +2,23 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePort } from "../../test/support/ports.ts";
-import { spawn } from "../../test/support/process.ts";
+import type { Flags } from "../../test/support/servers.ts";
 import { tempDir } from "../../test/support/temp.ts";
 import { processorMs, withScope } from "../load.ts";
 import { installedProducts, type Product, startProduct } from "../peers/products.ts";
-import { type Findings, median, type Options, pairedRatio, selectRows, times } from "../report.ts";
+import { type Findings, inTurns, median, type Options, pairedRatio, selectRows, times } from "../report.ts";
+import { startLoading } from "./rdb.ts";
 import { fileOfShape, type Shape, SHAPES } from "./rdb-shapes.ts";
 
 const TIMEOUT_MS = 600_000;
 /** The default of `--keys` gives files of 200 MB. */
 const FILE_BYTES_PER_KEY = 200;
 
-/** Returns the CPU seconds from the start of the process until the dump.rdb in `dir` is loaded. */
-function loadSeconds({ command }: Product, dir: string): Promise<number> {
+/** Returns the CPU seconds from the start of the process until the RDB file or the AOF in `dir` is loaded. */
+export function loadSeconds({ command }: Product, dir: string, flags: Flags = {}): Promise<number> {
   return withScope(async (scope) => {
-    const address = ["--bind", "127.0.0.1", "--port", String(await freePort())];
-    const child = spawn(scope, [
-      ...command,
-      ...address,
-      "--dir",
-      dir,
-      "--save",
-      "",
-      "--cluster-enabled",
-      "no",
-    ]);
-    await child.waitForOutput(/DB loaded from disk/, TIMEOUT_MS);
+    const child = startLoading(scope, command, { dir, port: await freePort(), ...flags });
+    await child.waitForOutput(/DB loaded from (disk|append only file)/, TIMEOUT_MS);
     const seconds = processorMs(child.pid) / 1000;
     await child.stop("SIGKILL");
     return seconds;
@@ -40,10 +31,7 @@ function measure(shape: Shape, products: readonly Product[], options: Options): 
     const dir = tempDir(scope);
     const writer = await (await startProduct(scope, products.at(-1)!)).connect();
     writeFileSync(join(dir, "dump.rdb"), await fileOfShape(writer, shape, options.keys * FILE_BYTES_PER_KEY));
-    const samples = products.map((): number[] => []);
-    for (let round = 0; round < options.rounds; round++)
-      for (const [i, product] of products.entries()) samples[i]!.push(await loadSeconds(product, dir));
-    return samples;
+    return inTurns(products, options.rounds, (product) => loadSeconds(product, dir));
   });
 }
 

@@ -3,18 +3,19 @@
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { Scope } from "../../test/support/cleanup.ts";
+import type { Scope } from "../../test/support/cleanup.ts";
 import { eventually } from "../../test/support/eventually.ts";
 import { freePort } from "../../test/support/ports.ts";
 import { type Child, spawn } from "../../test/support/process.ts";
 import { Random } from "../../test/support/random.ts";
 import type { Argument } from "../../test/support/resp.ts";
-import { MAIN, type Server, startSlotmesh, startRedis } from "../../test/support/servers.ts";
+import { type Flags, MAIN, type Server, startSlotmesh, startRedis } from "../../test/support/servers.ts";
 import { feed } from "../feed.ts";
-import { infoField } from "../load.ts";
-import { write } from "../pauses.ts";
+import { infoField, withScope } from "../load.ts";
+import { everything, write } from "../pauses.ts";
+import { STANDALONE } from "../peers/topologies.ts";
 import { waitsDuring } from "../probe.ts";
-import { type Findings, median, type Options, pairedRatio, ratio, times } from "../report.ts";
+import { type Findings, inTurns, median, type Options, pairedRatio, ratio, times } from "../report.ts";
 
 const KEYS = 5_000_000;
 const TIMEOUT_MS = 300_000;
@@ -37,8 +38,6 @@ const SUBJECTS: readonly Subject[] = [
   { name: "slotmesh", command: [process.execPath, MAIN, "server"], start: startSlotmesh },
 ];
 
-const STANDALONE = { "cluster-enabled": "no" };
-
 interface Costs {
   /** Duration of SAVE, which blocks all clients. */
   readonly saveSeconds: number;
@@ -60,30 +59,20 @@ interface Costs {
   readonly fileBytes: number;
 }
 
-function* everything(keys: number): Generator<ReturnType<typeof write>> {
-  const random = new Random(1);
-  for (let i = 0; i < keys; i++) yield write(i, random, 0);
-}
-
-async function costsOf({ command, start }: Subject, keys: number): Promise<Costs> {
-  const scope = new Scope();
-  try {
-    const server = await start(scope, STANDALONE);
-    await feed(server.port, everything(keys));
-    const client = await server.connect();
-    const startedAtMs = performance.now();
-    client.write("SAVE\r\n");
-    await eventually(() => client.received.includes("OK"), TIMEOUT_MS, "SAVE has finished");
-    const saveSeconds = (performance.now() - startedAtMs) / 1000;
-    const fileBytes = statSync(join(server.dir, "dump.rdb")).size;
-    const background = await saveInBackground(server, keys);
-    await server.stop("SIGKILL");
-    const loading = await load(scope, command, server.dir);
-    const asked = await loadWhileProbed(scope, command, server.dir);
-    return { saveSeconds, fileBytes, ...loading, ...asked, ...background };
-  } finally {
-    await scope.close();
-  }
+async function costsOf(scope: Scope, { command, start }: Subject, keys: number): Promise<Costs> {
+  const server = await start(scope, STANDALONE);
+  await feed(server.port, everything(keys, 0));
+  const client = await server.connect();
+  const startedAtMs = performance.now();
+  client.write("SAVE\r\n");
+  await eventually(() => client.received.includes("OK"), TIMEOUT_MS, "SAVE has finished");
+  const saveSeconds = (performance.now() - startedAtMs) / 1000;
+  const fileBytes = statSync(join(server.dir, "dump.rdb")).size;
+  const background = await saveInBackground(server, keys);
+  await server.stop("SIGKILL");
+  const loading = await load(scope, command, server.dir);
+  const asked = await loadWhileProbed(scope, command, server.dir);
+  return { saveSeconds, fileBytes, ...loading, ...asked, ...background };
 }
 
 type Background = Pick<Costs, "backgroundSeconds" | "idleP999Ms" | "p999Ms" | "worstMs" | "extraBytes">;
@@ -154,10 +143,10 @@ function memoryOf(pid: number): number {
 const LOADED = /DB loaded from disk: ([\d.]+) seconds/;
 const loadSecondsOf = ({ output }: Child): number => Number(LOADED.exec(output)?.[1]);
 
-/** Starts a server process that loads the dump.rdb in `dir`. */
-function startLoading(scope: Scope, command: readonly string[], dir: string, port: number): Child {
-  const flags = { port, dir, save: "", ...STANDALONE };
-  const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
+/** Starts a server process that loads the files in its `dir`, and does not wait for it. */
+export function startLoading(scope: Scope, command: readonly string[], flags: Flags): Child {
+  const all = { bind: "127.0.0.1", save: "", ...STANDALONE, ...flags };
+  const args = Object.entries(all).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
   return spawn(scope, [...command, ...args]);
 }
 
@@ -166,7 +155,7 @@ async function load(
   command: readonly string[],
   dir: string,
 ): Promise<Pick<Costs, "loadSeconds" | "loadExtraBytes">> {
-  const child = startLoading(scope, command, dir, await freePort());
+  const child = startLoading(scope, command, { dir, port: await freePort() });
   const [, peakBytes] = await peakDuring(child.pid, () => child.waitForOutput(LOADED, TIMEOUT_MS));
   await setTimeout(SETTLED_MS);
   const loadExtraBytes = peakBytes - memoryOf(child.pid);
@@ -185,7 +174,7 @@ async function loadWhileProbed(
   dir: string,
 ): Promise<Pick<Costs, "loadP999Ms" | "askedLoadSeconds">> {
   const port = await freePort();
-  const child = startLoading(scope, command, dir, port);
+  const child = startLoading(scope, command, { dir, port });
   await child.waitForOutput(/Loading RDB produced by/, TIMEOUT_MS); // the port is open by now
   const { p999Ms } = await waitsDuring(port, () => child.waitForOutput(LOADED, TIMEOUT_MS));
   return { loadP999Ms: p999Ms, askedLoadSeconds: loadSecondsOf(child) };
@@ -193,9 +182,9 @@ async function loadWhileProbed(
 
 export async function measureRdb({ isQuick, rounds }: Options): Promise<Findings> {
   const keys = isQuick ? KEYS / 100 : KEYS;
-  const found: Costs[][] = SUBJECTS.map(() => []);
-  for (let round = 0; round < rounds; round++)
-    for (const [i, subject] of SUBJECTS.entries()) found[i]!.push(await costsOf(subject, keys));
+  const found = await inTurns(SUBJECTS, rounds, (subject) =>
+    withScope((scope) => costsOf(scope, subject, keys)),
+  );
   const medianOf = (i: number, field: keyof Costs): number => median(found[i]!.map((costs) => costs[field]));
   const row = (name: string, field: keyof Costs, digits: number, unit = 1): (string | number)[] => {
     const [theirs, ours] = [medianOf(0, field) / unit, medianOf(1, field) / unit];

@@ -2,15 +2,14 @@
 import { appendFileSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasPeer, PEERS } from "../../test/support/peers.ts";
-import { freePort } from "../../test/support/ports.ts";
-import { spawn } from "../../test/support/process.ts";
 import { Random } from "../../test/support/random.ts";
 import { tempDir } from "../../test/support/temp.ts";
-import { processorMs, withScope } from "../load.ts";
-import { installedProducts, type Product } from "../peers/products.ts";
-import { type Findings, median, type Options, pairedRatio, selectRows, times } from "../report.ts";
+import { withScope } from "../load.ts";
+import { installedProducts } from "../peers/products.ts";
+import { AOF } from "../peers/topologies.ts";
+import { type Findings, inTurns, median, type Options, pairedRatio, selectRows, times } from "../report.ts";
+import { loadSeconds } from "./loading.ts";
 
-const TIMEOUT_MS = 600_000;
 const FILE_NAME = "appendonly.aof.1.incr.aof";
 const WRITES_PER_KEY = 4;
 const WRITES_PER_APPEND = 10_000;
@@ -69,17 +68,6 @@ function writeAof(dir: string, keys: number, { writes, keyShare, hasTransactions
   return statSync(path).size;
 }
 
-/** Returns the CPU seconds from the start of the process until the AOF is loaded. */
-function replaySeconds({ command }: Product, dir: string): Promise<number> {
-  return withScope(async (scope) => {
-    const flags = ["--port", String(await freePort()), "--dir", dir, "--save", "", "--cluster-enabled", "no"];
-    const aofFlags = ["--appendonly", "yes", "--auto-aof-rewrite-percentage", "0"];
-    const child = spawn(scope, [...command, ...flags, ...aofFlags]);
-    await child.waitForOutput(/DB loaded from append only file/, TIMEOUT_MS);
-    return processorMs(child.pid) / 1000;
-  });
-}
-
 export async function run(options: Options): Promise<Findings> {
   // The system's redis-server runs only in place of a missing peer, to save time.
   const products = installedProducts().filter(
@@ -92,9 +80,7 @@ export async function run(options: Options): Promise<Findings> {
       const { name } = shape;
       const dir = tempDir(scope);
       const sizeBytes = writeAof(dir, options.keys, shape);
-      const samples = products.map((): number[] => []);
-      for (let round = 0; round < options.rounds; round++)
-        for (const [i, product] of products.entries()) samples[i]!.push(await replaySeconds(product, dir));
+      const samples = await inTurns(products, options.rounds, (product) => loadSeconds(product, dir, AOF));
       const [ours, ...peers] = samples as [number[], ...number[][]];
       const [best] = peers.toSorted((a, b) => median(a) - median(b));
       figures[`${name}: slotmesh, s`] = median(ours);

@@ -1,7 +1,6 @@
 // The cost of GROUPBY with COUNT on `--keys` documents, next to a loop over as many JavaScript objects.
-import { withScope } from "../load.ts";
+import { padded, withScope } from "../load.ts";
 import { feed, numbered } from "../feed.ts";
-import { padded } from "../json/documents.ts";
 import { type Findings, median, type Options, pairedRatio, times } from "../report.ts";
 import { deployOurs, INDEX, interleaved, PREFIX, serverUs } from "./shared.ts";
 

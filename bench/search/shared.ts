@@ -2,10 +2,9 @@
 import type { Scope } from "../../test/support/cleanup.ts";
 import type { Argument } from "../../test/support/resp.ts";
 import { feed, numbered } from "../feed.ts";
-import { padded } from "../json/documents.ts";
-import { processorMs } from "../load.ts";
+import { padded, processorMs } from "../load.ts";
 import { deploy } from "../peers/index.ts";
-import { installedProducts } from "../peers/products.ts";
+import { SLOTMESH } from "../peers/products.ts";
 import type { BenchedServer } from "../peers/rounds.ts";
 import { rotate } from "../peers/statistics.ts";
 import { singleNode } from "../peers/topologies.ts";
@@ -21,7 +20,7 @@ export async function deployOurs(
   schema?: readonly Argument[],
   prefix = PREFIX,
 ): Promise<BenchedServer> {
-  const server = await deploy(scope, singleNode, installedProducts()[0]!);
+  const server = await deploy(scope, singleNode, SLOTMESH);
   if (schema !== undefined)
     await server.admins[0]!.ok("FT.CREATE", INDEX, "PREFIX", 1, prefix, "SCHEMA", ...schema);
   return server;

@@ -1,8 +1,7 @@
 // The cost of HSET and EXPIRE without an index, next to the peers, and with one.
 import { feed, numbered } from "../feed.ts";
-import { padded } from "../json/documents.ts";
-import { withScope } from "../load.ts";
-import { RANDOM } from "../peers/driver.ts";
+import { padded, withScope } from "../load.ts";
+import { RANDOM } from "../generator/tracks.ts";
 import { deploy } from "../peers/index.ts";
 import { installedProducts, OURS } from "../peers/products.ts";
 import { redisBenchmark } from "../peers/redis-benchmark.ts";

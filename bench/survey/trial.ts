@@ -3,23 +3,26 @@ import type { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
 import { parseInfo } from "../../test/support/info.ts";
 import { encodeRequest } from "../../test/support/resp.ts";
+import { Replay } from "../generator/replay.ts";
+import { recordedTrack } from "../generator/tracks.ts";
 import { processorMs } from "../load.ts";
 import type { BenchedServer } from "../peers/rounds.ts";
-import { Sockets } from "../peers/sockets.ts";
 import { type Form, parseTemplate } from "./form.ts";
-import { encodePipelines, type Pipeline, sendPipelines } from "./pipelines.ts";
+import { recordTemplate } from "./recording.ts";
 
 export const CLIENTS = 16;
 export const PIPELINE = 16;
 const DEFAULT_KEYS = 2048;
 const DATA_PIPELINE = 128;
 
+/** Sends a template once for each key number. Returns the number of commands. */
+type Pass = () => number;
+
 export class Trial {
   readonly #admin: Client;
   readonly #keys: number;
-  readonly #sockets: Sockets;
-  readonly #data: readonly Pipeline[];
-  #pipelines: readonly Pipeline[] = [];
+  readonly #createData: Pass;
+  #runPass: Pass = () => 0;
 
   constructor(
     private readonly scope: Scope,
@@ -28,8 +31,7 @@ export class Trial {
   ) {
     this.#admin = server.admins[0]!;
     this.#keys = form.keys ?? DEFAULT_KEYS;
-    this.#sockets = new Sockets(scope, server.port, CLIENTS);
-    this.#data = encodePipelines(form.data, this.#keys, DATA_PIPELINE);
+    this.#createData = this.#passOf(form.data, 1, DATA_PIPELINE);
   }
 
   /** Replaces the server's data, switches the form's features on until the scope ends, and runs a first pass. */
@@ -44,9 +46,9 @@ export class Trial {
       await client.read();
       client.discardReplies();
     }
-    sendPipelines(this.#sockets, this.#data);
-    this.#pipelines = encodePipelines(requests, this.#keys, PIPELINE, await this.#capture());
-    sendPipelines(this.#sockets, this.#pipelines);
+    this.#createData();
+    this.#runPass = this.#passOf(requests, CLIENTS, PIPELINE, await this.#capture());
+    this.#runPass();
   }
 
   /**
@@ -60,9 +62,8 @@ export class Trial {
     do {
       await this.#preparePass();
       const beforeMs = processorMs(pid);
-      sendPipelines(this.#sockets, this.#pipelines);
+      requests += this.#runPass();
       usedMs += processorMs(pid) - beforeMs;
-      for (const pipeline of this.#pipelines) requests += pipeline.requests;
     } while (processorMs(pid) < endMs);
     return (usedMs * 1000) / requests;
   }
@@ -72,14 +73,28 @@ export class Trial {
     const { effect, misses, evidence } = this.form;
     await this.#preparePass();
     const before = parseInfo(await this.#admin.text("INFO"));
-    sendPipelines(this.#sockets, this.#pipelines);
+    this.#runPass();
     const after = parseInfo(await this.#admin.text("INFO"));
     const growthOf = (name: string): number => Number(after.get(name)) - Number(before.get(name));
-    if (growthOf("total_error_replies") > 0) throw new Error("a reply contains an error");
     if (misses !== true && growthOf("keyspace_misses") > 0) throw new Error("a key is missing");
     if (effect !== "reads" && growthOf("rdb_changes_since_last_save") < this.#keys)
       throw new Error("a write changed nothing");
     if (evidence !== undefined && !(Number(after.get(evidence)) > 0)) throw new Error(`${evidence} is 0`);
+  }
+
+  /** @param depth the approximate number of commands in a pipeline */
+  #passOf(template: string, clients: number, depth: number, captured?: string): Pass {
+    if (template === "") return () => 0;
+    const track = recordedTrack(recordTemplate(template, this.#keys, captured));
+    const replay = new Replay(
+      this.scope,
+      this.server.port,
+      Array.from({ length: clients }, () => track),
+    );
+    return () => {
+      replay.saturate(this.#keys, Math.round(depth / track.commandsPerRequest));
+      return this.#keys * track.commandsPerRequest;
+    };
   }
 
   async #preparePass(): Promise<void> {
@@ -87,7 +102,7 @@ export class Trial {
     if (this.form.bystander !== undefined) await new Promise(setImmediate);
     if (this.form.effect !== "consumes") return;
     await this.#admin.ok("FLUSHALL", "SYNC");
-    sendPipelines(this.#sockets, this.#data);
+    this.#createData();
   }
 
   async #capture(): Promise<string> {

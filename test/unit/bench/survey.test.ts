@@ -1,7 +1,7 @@
 // Tests the survey's coverage of the command table, its templates and its tables.
 import { expect, test } from "bun:test";
 import { commandsWithoutForm, FORMS } from "../../../bench/survey/forms.ts";
-import { encodePipelines } from "../../../bench/survey/pipelines.ts";
+import { recordTemplate } from "../../../bench/survey/recording.ts";
 import { present } from "../../../bench/survey/tables.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
@@ -15,10 +15,10 @@ test("a command or subcommand without a form is reported", () => {
   expect(commandsWithoutForm(forms)).toEqual(["hset", "xinfo|groups"]);
 });
 
-test("the requests for one key stay in one pipeline", () => {
-  const pipelines = encodePipelines("SET key:# `a b`; ECHO ?", 3, 4, "#");
-  expect(pipelines.map(({ requests }) => requests)).toEqual([4, 2]);
-  expect(pipelines[1]!.bytes).toEqual(
+test("the commands for one key are one request of the recording", () => {
+  const { bytes, offsets, commandsPerRequest } = recordTemplate("SET key:# `a b`; ECHO ?", 3, "#");
+  expect([offsets.length - 1, commandsPerRequest]).toEqual([3, 2]);
+  expect(bytes.subarray(offsets[2], offsets[3])).toEqual(
     Buffer.concat([encodeRequest(["SET", "key:2", "a b"]), encodeRequest(["ECHO", "#"])]),
   );
 });
