@@ -6,11 +6,13 @@ import type { Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
+import { IS_LONG_RUN } from "../../support/repetitions.ts";
 import { daemonEnvironment } from "../../support/system/daemons.ts";
 import { tempDir } from "../../support/temp.ts";
 
 /** The story calls the nodes 8001 to 8008. They listen on consecutive free ports. */
 const FIRST_NAME = 8001;
+const LAST_NAME = 8008;
 export const SIX = [8001, 8002, 8003, 8004, 8005, 8006];
 /** The script starts the daemons one after another, which takes minutes on an overloaded machine. */
 export const START_TIMEOUT_MS = 600_000;
@@ -57,6 +59,8 @@ export class NodeDirectories {
   async #start(names: readonly number[]): Promise<void> {
     for (const name of names) {
       const lines = [`port ${this.port(name)}`, "cluster-enabled yes", "daemonize yes", "pidfile redis.pid"];
+      // The warm-up costs each node seconds of CPU time.
+      if (!IS_LONG_RUN && name !== LAST_NAME) lines.push("warm-up no");
       writeFileSync(this.#pathOf(name, "redis.conf"), `${lines.join("\n")}\n`);
       // The guard of `daemonEnvironment` works only on Linux.
       if (process.platform !== "linux") this.scope.defer(() => shutDown(this.port(name)));

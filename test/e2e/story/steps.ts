@@ -3,11 +3,13 @@ import { expect } from "bun:test";
 import { clusterInfo, type NodeLine, untilAgreed, untilOk, untilReplicating } from "../../support/cluster.ts";
 import { RoutedClient } from "../../support/clusters/routed-client.ts";
 import { slotmesh } from "../../support/install/runtimes.ts";
+import { tagsFor } from "../../support/load/slots.ts";
 import { run } from "../../support/process.ts";
 
 /** CRC16 of `key`, modulo 16384. */
 export const KEY_SLOT = 12_539;
-const KEYS = Array.from({ length: 200 }, (_, i) => `key:${i}`);
+/** A resharding takes the lowest slots of each master, so those have keys. */
+const KEYS = [...tagsFor([0, 5461, 10_923], "key-"), ...Array.from({ length: 200 }, (_, i) => `key:${i}`)];
 
 /** Runs a subcommand that changes a cluster, and confirms its plan. */
 export async function runSlotmesh(...args: readonly (string | number)[]): Promise<void> {

@@ -6,6 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import type { NodeLine } from "../../support/cluster.ts";
 import { type Answer, managed } from "../../support/clusters/cluster-cli.ts";
 import { run } from "../../support/process.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { hasRedisCli } from "../../support/tools.ts";
@@ -13,8 +14,23 @@ import { canListDaemons, expectDaemons, NodeDirectories, SIX, START_TIMEOUT_MS }
 import { expectKeys, expectSixNodes, KEY_SLOT, untilHealthy, writeKeys } from "./steps.ts";
 
 const SEVEN = [...SIX, 8007];
-const MOVE_4000_SLOTS: readonly Answer[] = [
-  ["How many slots do you want to move (from 1 to 16384)? ", "4000"],
+/** The slots that move, those that stay on 8001 to 8003, and those of 8003 at the end. */
+const SLOTS = repetitions(
+  {
+    count: 100,
+    moved: "0-32 5461-5494 10923-10955",
+    kept: ["33-5460", "5495-10922", "10956-16383"],
+    merged: "0-32 5461-5494 10923-16383",
+  },
+  {
+    count: 4000,
+    moved: "0-1332 5461-6794 10923-12255",
+    kept: ["1333-5460", "6795-10922", "12256-16383"],
+    merged: "0-1332 5461-6794 10923-16383",
+  },
+);
+const MOVE_SLOTS: readonly Answer[] = [
+  ["How many slots do you want to move (from 1 to 16384)? ", String(SLOTS.count)],
   ["Do you want to proceed with the proposed reshard plan (yes/no)? ", "yes"],
 ];
 /** redis-cli moves one slot at a time, and the nodes write each step to disk. */
@@ -72,16 +88,16 @@ describe.skipIf(!hasRedisCli)("redis-cli", () => {
   });
 
   test(
-    "6. reshard moves 4000 slots to 8007",
+    `6. reshard moves ${SLOTS.count} slots to 8007`,
     async () => {
       const sources = [8001, 8002, 8003].map(id).join();
       await cluster(
         `reshard ${at(8003)} --cluster-from ${sources} --cluster-to ${id(8007)}`,
         SEVEN,
-        MOVE_4000_SLOTS,
+        MOVE_SLOTS,
       );
-      expect(slotsOf(8007)).toBe("0-1332 5461-6794 10923-12255");
-      expect([8001, 8002, 8003].map(slotsOf)).toEqual(["1333-5460", "6795-10922", "12256-16383"]);
+      expect(slotsOf(8007)).toBe(SLOTS.moved);
+      expect([8001, 8002, 8003].map(slotsOf)).toEqual(SLOTS.kept);
       expect(lineOf(8007).configEpoch).toBe(7);
       await expectKeys(nodes.port(8007));
     },
@@ -98,15 +114,15 @@ describe.skipIf(!hasRedisCli)("redis-cli", () => {
   });
 
   test(
-    "7. 8008 leaves, 8003 takes the 4000 slots, and 8007 leaves",
+    `7. 8008 leaves, 8003 takes the ${SLOTS.count} slots, and 8007 leaves`,
     async () => {
       expect(await cluster(`del-node ${at(8001)} ${id(8008)}`, SEVEN)).toContain("Sending CLUSTER FORGET");
       await cluster(
         `reshard ${at(8003)} --cluster-from ${id(8007)} --cluster-to ${id(8003)}`,
         SEVEN,
-        MOVE_4000_SLOTS,
+        MOVE_SLOTS,
       );
-      expect(slotsOf(8003)).toBe("0-1332 5461-6794 10923-16383");
+      expect(slotsOf(8003)).toBe(SLOTS.merged);
       expect(lineOf(8003).configEpoch).toBe(8);
       await cluster(`del-node ${at(8001)} ${id(8007)}`, SIX);
       await expectSixNodes(nodes.port(8001));
