@@ -10,6 +10,7 @@ import { hasRuntime, provideRuntime } from "../../support/install/runtime-versio
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -203,7 +204,13 @@ beforeAll(async () => {
   copyPackage(cwd);
 }, INSTALL_MS);
 
-const JEST = ["node_modules/jest/bin/jest.js", "--testTimeout=120000", "--runInBand"];
+/** Jest's default cache is in TMPDIR, which differs for each test. */
+const JEST = [
+  "node_modules/jest/bin/jest.js",
+  "--testTimeout=120000",
+  "--runInBand",
+  `--cacheDirectory=${tempDir(scope)}`,
+];
 const NODE = ["--test", "--test-reporter=tap"];
 const MOCHA = ["node_modules/mocha/bin/mocha.js", "--timeout=120000"];
 const VITEST_RUN = VITEST.slice(1);
@@ -229,10 +236,15 @@ const NO_SOCKETS = `--require=${cwd}/no-sockets.cjs`;
 const setUpFiles = (flag: string, extension = "mjs") =>
   ["configure", "flush"].map((name) => `${flag}=./${name}.${extension}`);
 
-const NODES: [name: string, path: string][] = [["the installed Node", "node"]];
-if (hasRuntime("node", "newest")) NODES.push(["the newest Node", provideRuntime("node", "newest")]);
+const INSTALLED = { name: "the installed Node", node: "node" };
+const NEWEST = hasRuntime("node", "newest")
+  ? { name: "the newest Node", node: provideRuntime("node", "newest") }
+  : INSTALLED;
 
-describe.each(NODES)("under %s", (_name, node) => {
+/** A soak runs each case under both Nodes. Otherwise each runner has the set-up line under one, and a file under the other. */
+const nodesFor = (preferred: typeof INSTALLED) => repetitions([preferred], [...new Set([INSTALLED, NEWEST])]);
+
+describe.each(nodesFor(NEWEST))("under $name", ({ node }) => {
   test.each([
     ["Jest", [...JEST, "/jest-"], "8 passed"],
     ["Jest with --detectOpenHandles", [...JEST, "/handles-", "--detectOpenHandles"], "1 passed"],
@@ -242,7 +254,11 @@ describe.each(NODES)("under %s", (_name, node) => {
       "12 passed",
     ],
     ["Vitest", [...VITEST_RUN, "vitest-", "--pool=forks"], "7 passed"],
-    ["Vitest with threads", [...VITEST_RUN, "vitest-", "--pool=threads"], "7 passed"],
+    [
+      "Vitest with threads",
+      [...VITEST_RUN, ...repetitions(["vitest-timers", "vitest-early"], ["vitest-"]), "--pool=threads"],
+      repetitions("2 passed", "7 passed"),
+    ],
     [
       "node:test",
       ["--import=slotmesh/intercept", ...NODE, "node-clients.test.mjs", "node-timers.test.js"],
@@ -250,7 +266,9 @@ describe.each(NODES)("under %s", (_name, node) => {
     ],
     ["Mocha", [...MOCHA, "--require=slotmesh/intercept", "mocha-clients.cjs"], "4 passing"],
   ])("%s", (_, args, summary) => expectToPrint([node, ...args], summary, NO_SOCKETS), INSTALL_MS);
+});
 
+describe.each(nodesFor(INSTALLED))("under $name", ({ node }) => {
   test.each([
     ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
     ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "3 passed"],
