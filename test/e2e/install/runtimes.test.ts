@@ -25,12 +25,14 @@ import { tempDir } from "../../support/temp.ts";
 const scope = fileScope();
 
 describe("one cluster under three runtimes", () => {
-  const config = ["cluster-enabled yes", "cluster-node-timeout 2000"];
+  const config = ["cluster-enabled yes", "cluster-node-timeout 60000"];
   const KEYS = 100;
   let servers: Server[];
 
   /** The runtime of each node: three masters, then three replicas. */
   const runtimes: readonly Runtime[] = [...RUNTIMES, ...RUNTIMES];
+
+  const keyCount = (port: number): Promise<string> => redisCli(["-p", port, "DBSIZE"]);
 
   async function keysLost(through: Server): Promise<number> {
     const commands = Array.from({ length: KEYS }, (_, i) => `get key:${i}\n`).join("");
@@ -62,19 +64,14 @@ describe("one cluster under three runtimes", () => {
     // Each key is in a slot of the master under that runtime.
     const key = { bun: "b", deno: "c", node: "a" }[runtime];
     const { port } = servers[RUNTIMES.indexOf(runtime)]!;
-    // With the short node timeout, a stall can take the cluster down for a moment.
-    await eventually(async () => {
-      await redisCli(["-c", "-p", port, "JSON.SET", key, "$", '["a1","b"]']);
-      expect((await redisCli(["-c", "-p", port, "JSON.GET", key, '$[?(@=~"[0-9]")]'])).trim()).toBe('["a1"]');
-      return true;
-    });
+    await redisCli(["-c", "-p", port, "JSON.SET", key, "$", '["a1","b"]']);
+    expect((await redisCli(["-c", "-p", port, "JSON.GET", key, '$[?(@=~"[0-9]")]'])).trim()).toBe('["a1"]');
   });
 
   test("each master loads a stemmer", async () => {
     const { port } = servers[0]!;
+    for (const key of ["a", "b", "c"]) await redisCli(["-c", "-p", port, "HSET", `{${key}}`, "t", "Kindern"]);
     await eventually(async () => {
-      for (const key of ["a", "b", "c"])
-        await redisCli(["-c", "-p", port, "HSET", `{${key}}`, "t", "Kindern"]);
       await redisCli(["-p", port, ..."FT.CREATE de LANGUAGE german SCHEMA t TEXT".split(" ")]);
       expect((await redisCli(["-p", port, "FT.SEARCH", "de", "kinder", "LIMIT", 0, 0])).trim()).toBe("3");
       return true;
@@ -87,7 +84,13 @@ describe("one cluster under three runtimes", () => {
       const master = servers[RUNTIMES.indexOf(runtime)]!;
       const others = servers.filter((server) => server !== master && server.child.isRunning);
       const [witness] = others;
+      const nodes = await nodesOf(master.port);
+      const { id } = nodes.find((node) => node.port === master.port)!;
+      const replica = nodes.find((node) => node.master === id)!;
+      await eventually(async () => (await keyCount(replica.port)) === (await keyCount(master.port)));
       await master.child.stop("SIGKILL");
+      // The masters under the other runtimes vote.
+      expect(await redisCli(["-p", replica.port, "CLUSTER", "FAILOVER", "FORCE"])).toBe("OK\n");
       await untilOk(others.map(({ port }) => port));
       await eventually(async () => (await keysLost(witness!)) === 0, "every key is readable");
       const { port, dir } = master;

@@ -7,6 +7,7 @@ import { Client } from "../../support/client.ts";
 import { nodesOf, untilAgreed, untilOk } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { untilFree } from "../../support/ports.ts";
+import { IS_LONG_RUN } from "../../support/repetitions.ts";
 import {
   LONG_DOWN_AFTER_MS,
   SHORT_DOWN_AFTER_MS,
@@ -30,6 +31,14 @@ function modeOf(command: string): Mode {
   )
     ? "poll"
     : "once";
+}
+
+/** The warm-up of each server takes seconds of CPU time, so only a soak keeps it. */
+function withoutWarmUp(step: Step): Step {
+  const command = step.command
+    .replace(/--daemonize yes|--memory 1gb/, "$& --warm-up no")
+    .replace("daemonize yes\\n", "$&warm-up no\\n");
+  return { ...step, command };
 }
 
 /** Waits until all cluster nodes agree on the result of the command and serve clients. */
@@ -95,7 +104,7 @@ test(
     let hasSentinels = false;
     for (const step of steps) {
       const { command } = step;
-      await terminal.run(step, modeOf(command));
+      await terminal.run(IS_LONG_RUN ? step : withoutWarmUp(step), modeOf(command));
 
       // Wait for effects that would be complete by the time a person has typed the next command.
       const stopped = /^redis-cli -p (\d+) shutdown/.exec(command)?.[1];
