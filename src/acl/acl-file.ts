@@ -57,3 +57,10 @@ export function parseAclFile(environment: AclEnvironment, text: string, fileName
   }
   return { users, errors, warnings };
 }
+
+/** Returns the `user` lines of an ACL file, without checking their rules. */
+export const userLinesOf = (text: string): { line: string; name: string; words: string[] }[] =>
+  text.split(/[\r\n]+/).flatMap((line) => {
+    const [keyword, name = "", ...words] = splitUserLine(line).filter(Boolean);
+    return keyword === "user" ? { line, name, words } : [];
+  });

@@ -29,6 +29,12 @@ type Preparer = (hasChanged: boolean) => () => void;
 /** The file of ACL SAVE, or that of CONFIG REWRITE. */
 export type SavedFile = "aclfile" | "configuration";
 
+/** The directives and users whose lines a save must neither add, change nor remove. */
+export interface KeptLines {
+  hasDirective(name: Name): boolean;
+  hasUser(name: string): boolean;
+}
+
 /** The users and settings of the cluster, which replace those of the node's files (shared/stored.ts). */
 export interface SharedOverlay {
   /** Called with the users that the node has read from its files. Returns the users that apply. */
@@ -36,8 +42,8 @@ export interface SharedOverlay {
   usesEntry(name: Name): boolean;
   /** Called after ACL LOAD. */
   onUsersLoaded(): void;
-  /** Called before ACL SAVE or CONFIG REWRITE. Returns the stamp for the file (rewrite.ts). */
-  beforeSave(): number;
+  /** Called before ACL SAVE or CONFIG REWRITE. Returns undefined if the cluster has no users or settings. */
+  beforeSave(running: Users): KeptLines | undefined;
   /** Called after ACL SAVE or CONFIG REWRITE. */
   onSaved(file: SavedFile, running: Users): void;
 }

@@ -1,7 +1,6 @@
 // Reads, validates, changes and saves the settings of one running server. Values are byte strings
 // (resp/byte-text.ts).
-import { ignoreErrorReply, ignoreReply } from "../../client/errors.ts";
-import type { SavedFile } from "../../config/config.ts";
+import { ignoreReply } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Part } from "../../resp/encode.ts";
 import { fieldsOf } from "../../resp/reply-reader.ts";
@@ -36,10 +35,6 @@ export async function validateSettings(server: Server, settings: Settings): Prom
   const ignoreLast = ignoreReply(new RegExp(`argument '${last}'`));
   await server.ask("CONFIG", "SET", ...argumentsOf(settings), last, "invalid").catch(ignoreLast);
 }
-
-/** True if saving the file would discard an edit that the node has not loaded yet. False for other servers. */
-export const hasUnloadedEdits = async (server: Server, file: SavedFile): Promise<boolean> =>
-  Number(await server.ask("REPLCONF", "SETTINGS", "edited", "", file).catch(ignoreErrorReply)) === 1;
 
 /** Returns false if the server has no configuration file. */
 export const rewriteConfiguration = (server: Server): Promise<boolean> =>

@@ -1,7 +1,7 @@
 // Implements `slotmesh config set`: changes one setting on every node of a cluster, and saves it. Every node
 // validates the value before any node applies it, and every node applies it before any node saves it.
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { isShareable, passwordRuleOf, REQUIREPASS } from "../../config/shared/entries.ts";
 import { count, countOf } from "../text/numbers.ts";
@@ -19,7 +19,6 @@ import {
 import { displayedValue, normalizedValue, sharedDirective } from "./directive.ts";
 import { evictionWarnings } from "./eviction-warning.ts";
 import {
-  hasUnloadedEdits,
   readSettings,
   rewriteConfiguration,
   type Server,
@@ -210,12 +209,7 @@ class SettingChange {
     const shared = await this.#store(changed);
     const unsaved: string[] = [];
     const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server }) => {
-      if (shared?.isKeptBy(server) === true) {
-        if (!(await hasUnloadedEdits(server, "configuration")))
-          await rewriteConfiguration(server).catch(ignoreErrorReply);
-        return server;
-      }
-      if (await rewriteConfiguration(server)) return server;
+      if (shared?.isKeptBy(server) === true || (await rewriteConfiguration(server))) return server;
       unsaved.push(server.address);
       return undefined;
     });

@@ -102,7 +102,7 @@ export class SharedChange {
     return isMajority(this.#storedOn, this.view);
   }
 
-  /** True if the change survives a restart of the node, even if the node cannot rewrite its configuration files. */
+  /** True if the change survives a restart of the node, so that its configuration files need no rewrite. */
   isKeptBy(node: object): boolean {
     return this.isAgreed && this.hasStored(node);
   }

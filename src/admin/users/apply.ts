@@ -1,6 +1,5 @@
 // Implements `slotmesh acl apply`: gives every node of a cluster the users of an ACL file.
 import { DEFAULT_USER } from "../../acl/users.ts";
-import { ignoreErrorReply } from "../../client/errors.ts";
 import { DEFAULT_RULES, USERS } from "../../config/shared/entries.ts";
 import { type LiveCluster, LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
@@ -107,12 +106,8 @@ async function save(
   rollout: Rollout,
   ui: OperatorUi,
 ): Promise<void> {
-  const unsaved = await rollout.tryEach(nodes, "not saved", async (each) => {
-    if (shared.isKeptBy(each.node)) {
-      await each.save(true).catch(ignoreErrorReply);
-      return undefined;
-    }
-    return (await each.save()) ? undefined : each.node.address;
-  });
+  const unsaved = await rollout.tryEach(nodes, "not saved", async (each) =>
+    shared.isKeptBy(each.node) || (await each.save()) ? undefined : each.node.address,
+  );
   if (unsaved.length > 0) ui.printLine(unsavedWarning(unsaved));
 }

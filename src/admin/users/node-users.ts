@@ -3,7 +3,7 @@ import { ignoreErrorReply, OperatorError } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { LiveNode } from "../live-cluster.ts";
-import { hasUnloadedEdits, rewriteConfiguration, trySave } from "../settings/node-settings.ts";
+import { rewriteConfiguration, trySave } from "../settings/node-settings.ts";
 import {
   type Definitions,
   displayed,
@@ -44,15 +44,10 @@ export class NodeUsers {
     return this;
   }
 
-  /**
-   * Saves to the ACL file, or else to the configuration file. Returns false if the node has neither.
-   * @param keepsEdits true to skip a file with edits that the node has not loaded yet
-   */
-  async save(keepsEdits = false): Promise<boolean> {
+  /** Saves to the ACL file, or else to the configuration file. Returns false if the node has neither. */
+  async save(): Promise<boolean> {
     return (
-      (keepsEdits && (await hasUnloadedEdits(this.node, "aclfile"))) ||
       (await trySave(this.node, ["ACL", "SAVE"], /not configured to use an ACL file/)) ||
-      (keepsEdits && (await hasUnloadedEdits(this.node, "configuration"))) ||
       (await rewriteConfiguration(this.node))
     );
   }

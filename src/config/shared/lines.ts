@@ -1,16 +1,17 @@
 // Reduces a node's files to one line per directive or user, without comments, order, spacing and encoding.
-import { parseUser, splitUserLine } from "../../acl/acl-file.ts";
+import { parseUser, userLinesOf } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { digest } from "../../io/hash.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
 import type { Config, SavedFile } from "../config.ts";
-import { stampOf } from "../rewrite.ts";
+import { fileLines } from "../file-text.ts";
+import { MARKER } from "../rewrite.ts";
 import type { ConfigSnapshot } from "../snapshot.ts";
 
 /** The digests of each line: first as written, then in equivalent spellings, which may depend on the release. */
-type Lines = ReadonlyMap<string, readonly string[]>;
+export type Lines = ReadonlyMap<string, readonly string[]>;
 
 export type Digests = readonly (readonly [name: string, digest: string])[];
 
@@ -22,7 +23,10 @@ export interface Reading {
   readonly lines: Lines;
   readonly included: Lines;
   readonly main: Lines;
-  /** See `stampOf`. An ACL file allows no comment: its stamp is 1 if all lines are as ACL SAVE writes them, and else 0. */
+  /**
+   * Identifies a file that a node has rewritten (original.ts). An ACL file allows no comment: its stamp is 1 if
+   * all lines are as ACL SAVE writes them, and else 0.
+   */
   readonly stamp: number;
 }
 
@@ -39,6 +43,16 @@ export const changedNames = (before: ReadonlyMap<string, string>, after: Lines):
   [...new Set([...before.keys(), ...after.keys()])].filter((name) => !hasLine(after, name, before.get(name)));
 
 const digestOf = (text: string): string => digest("sha256", text).slice(0, 24);
+
+const STAMP = "# Saved with the cluster's settings of version ";
+
+/** Returns the version in the comment of release 0.4.0, 1 for another rewritten file, and otherwise 0. */
+function stampOf(text: string): number {
+  const lines = fileLines(text).map((line) => line.trim());
+  const version = Number(lines.findLast((line) => line.startsWith(STAMP))?.slice(STAMP.length));
+  if (Number.isSafeInteger(version)) return version;
+  return lines.includes(MARKER) ? 1 : 0;
+}
 
 const readingOf = (snapshot: ConfigSnapshot, linesOf: (config: Config) => Lines): Reading => ({
   kind: snapshot.isHosted ? "host" : "configuration",
@@ -76,9 +90,7 @@ export function readUsers(
   };
   if (aclText === undefined) return readingOf(snapshot, linesOf);
   const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
-  for (const line of decodeFile(aclText).split(/[\r\n]+/)) {
-    const [keyword, name = "", ...words] = splitUserLine(line).filter(Boolean);
-    if (keyword !== "user") continue;
+  for (const { name, words } of userLinesOf(decodeFile(aclText))) {
     const texts = spellingsOf(environment, name, words).map((rules) => rules.join(" "));
     lines.set(name, texts.map(digestOf));
   }

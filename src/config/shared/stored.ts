@@ -1,5 +1,5 @@
-// A node's copy of the cluster's users and settings, in a file beside nodes.conf. The operator's latest change of a value
-// wins: an entry applies unless the line in the node's own files is newer (edits.ts).
+// A node's copy of the cluster's users and settings, in a file beside nodes.conf. The node stores them nowhere else. The
+// operator's latest change of a value wins: an entry applies unless the line in the operator's files is newer (edits.ts).
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type UserDefinitions, type Users } from "../../acl/users.ts";
@@ -9,7 +9,7 @@ import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { Config, type SavedFile, type SharedOverlay } from "../config.ts";
+import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
 import { type ConfigSnapshot, initialSnapshot, readRegularFile, readSnapshot, tryRead } from "../snapshot.ts";
 import { aclEnvironment, aclFilePath, declaredUsers } from "../users.ts";
@@ -104,7 +104,7 @@ export class StoredSettings implements SharedOverlay {
   #applyDirectives(): void {
     const { catalog, config, pending } = this;
     const { directives } = this.#edits;
-    const edited = directives.load(readDirectives(this.#snapshot));
+    const edited = directives.applyingIn(readDirectives(this.#snapshot));
     for (const name of edited.filter(isShareable))
       if (directives.shadowed.has(name) && !config.flagged.has(name))
         config.override(name, this.#snapshot.included.configuredText(name));
@@ -174,14 +174,6 @@ export class StoredSettings implements SharedOverlay {
       users.read(this.#userLines(snapshot, aclText));
   }
 
-  /** True if saving the file would discard an edit that the node has not loaded yet. */
-  hasUnloadedEdits(file: SavedFile): boolean {
-    this.#findEdits();
-    const { directives, users } = this.#edits;
-    if (file === this.#usersFile && users.unloaded.size > 0) return true;
-    return file === "configuration" && directives.unloaded.size > 0;
-  }
-
   valueOf(name: string): string {
     return this.catalog.get(name)!.definition![0]!;
   }
@@ -195,7 +187,11 @@ export class StoredSettings implements SharedOverlay {
 
   /** True if the directive has the cluster's value, and no later edit waits for a restart. */
   usesEntry(name: Name): boolean {
-    return this.appliedTextOf(name) === this.config.text(name) && !this.#edits.directives.unloaded.has(name);
+    if (this.appliedTextOf(name) !== this.config.text(name)) return false;
+    const { directives } = this.#edits;
+    return (
+      !directives.newer.has(name) || directives.applyingIn(readDirectives(this.#snapshot)).includes(name)
+    );
   }
 
   /** True if a flag or an edit overrides the cluster's `requirepass`. */
@@ -272,7 +268,7 @@ export class StoredSettings implements SharedOverlay {
     const users = new Map(entry === undefined ? files : usersOf(entry, environment));
     users.set(DEFAULT_USER, this.defaultUserOver(files.get(DEFAULT_USER)!, environment, true));
     const included = declaredUsers(environment, this.config, this.config.userLines.included, () => {});
-    for (const name of this.#edits.users.load(this.#userLines())) {
+    for (const name of this.#edits.users.applyingIn(this.#userLines())) {
       const rules = (this.#edits.users.shadowed.has(name) ? included : files).get(name);
       if (rules === undefined) users.delete(name);
       else users.set(name, rules);
@@ -288,34 +284,71 @@ export class StoredSettings implements SharedOverlay {
     return hasPassword ? rules.with(["resetpass", this.valueOf(REQUIREPASS)]) : rules;
   }
 
-  beforeSave(): number {
+  /** A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. */
+  beforeSave(running: Users): KeptLines | undefined {
     this.#findEdits();
-    return Math.max(0, ...this.catalog.entries().map(({ version }) => version.counter));
+    if (this.catalog.definitions().length === 0) return undefined;
+    const { config } = this;
+    const hasUser = this.#clusterUserTest(running);
+    const hasDirective = (name: Name): boolean => {
+      if (name === REQUIREPASS && hasUser(DEFAULT_USER)) return true;
+      // A copy in the main file would hide later edits of the included file.
+      const isIncluded = config.included.has(name) && this.#snapshot.all.text(name) === config.text(name);
+      return isIncluded || (name !== REQUIREPASS && this.#hasClusterValue(name));
+    };
+    return { hasDirective, hasUser };
+  }
+
+  #hasClusterValue(name: Name): boolean {
+    return this.appliedTextOf(name) === this.config.text(name) && !this.#edits.directives.newer.has(name);
+  }
+
+  /** Returns a function that is true for a user whose rules, or whose absence, come from an entry. */
+  #clusterUserTest(running: Users): (name: string) => boolean {
+    const { environment } = running;
+    const entry = this.catalog.get(USERS);
+    const cluster = new Map(entry && usersOf(entry, environment));
+    const hasDefault = this.#usesClusterPassword || this.catalog.get(DEFAULT_RULES) !== undefined;
+    const own = this.#declaredUsers(environment).get(DEFAULT_USER)!;
+    cluster.set(DEFAULT_USER, this.defaultUserOver(own, environment, true));
+    return (name) => {
+      if (this.isEdited(name) || !(name === DEFAULT_USER ? hasDefault : entry)) return false;
+      const rules = cluster.get(name);
+      return rules === undefined
+        ? !running.get(name)
+        : running.get(name)?.rules.isEquivalentTo(rules) === true;
+    };
+  }
+
+  #declaredUsers(environment: AclEnvironment): UserDefinitions {
+    const { all } = this.#snapshot;
+    return declaredUsers(environment, all, all.userLines.effective, () => {});
   }
 
   /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
   onSaved(file: SavedFile, running: Users): void {
+    const isClusterUser = this.#clusterUserTest(running);
     if (file === "aclfile") this.#aclText = this.#readAclFile() ?? this.#aclText;
     else this.#onDirectivesSaved();
-    if (file === this.#usersFile) this.#onUsersSaved(running);
+    if (file === this.#usersFile) this.#onUsersSaved(running, isClusterUser);
     this.onChange();
   }
 
   #onDirectivesSaved(): void {
     const { catalog, config } = this;
     this.#snapshot = readSnapshot(config) ?? this.#snapshot;
-    // The running text is not the cluster's value if the entry is pending, or is only a password's hash.
+    // The running text of `requirepass` can be outdated, because its entry has only a hash.
     const isSaved = (name: Name): boolean =>
       this.#snapshot.all.text(name) === config.text(name) &&
-      (name === REQUIREPASS ? this.#isClusterPassword(config.text(name)) : !this.pending.has(name));
+      !(name === REQUIREPASS || this.pending.has(name) || this.#hasClusterValue(name));
     const names = catalog.entries().map(({ name }) => name);
     this.#edits.directives.save(readDirectives(this.#snapshot), names.filter(isShareable).filter(isSaved));
   }
 
-  #onUsersSaved(running: Users): void {
-    const { all } = this.#snapshot;
-    const declared = declaredUsers(running.environment, all, all.userLines.effective, () => {});
+  #onUsersSaved(running: Users, isClusterUser: (name: string) => boolean): void {
+    const declared = this.#declaredUsers(running.environment);
     const isSaved = (name: string): boolean => {
+      if (isClusterUser(name)) return false;
       if (this.#usersFile === "aclfile") return true;
       const [line, user] = [declared.get(name), running.get(name)];
       return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;

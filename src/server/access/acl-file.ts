@@ -1,12 +1,10 @@
 // ACL LOAD and ACL SAVE. Both throw a ReplyError on failure, and then change nothing.
-import { formatUserLine } from "../../acl/acl-file.ts";
 import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
-import { aclFilePath, readConfiguredAclFile } from "../../config/users.ts";
+import { aclFilePath, readConfiguredAclFile, saveAclFile } from "../../config/users.ts";
 import { problemOf } from "../../io/disk.ts";
-import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import type { Log } from "../../io/serving/log.ts";
-import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 
 const NO_FILE =
@@ -35,9 +33,8 @@ export class NodeAclFile {
 
   save(): void {
     if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
-    const text = `${this.users.all().map(formatUserLine).join("\n")}\n`;
-    this.config.shared?.beforeSave();
-    const problem = problemOf(() => rewriteFile(aclFilePath(this.config), bytesOf(text)));
+    const kept = this.config.shared?.beforeSave(this.users);
+    const problem = problemOf(() => saveAclFile(aclFilePath(this.config), this.users, kept));
     if (problem === undefined) return this.config.shared?.onSaved("aclfile", this.users);
     this.log.warn(`ACL SAVE failed: ${problem.path}: ${problem.reason}`);
     throw new ReplyError(NOT_SAVED);

@@ -56,8 +56,8 @@ function rewrite({ config, log, users }: ConfigParts, includesDefaults: boolean)
   if (file === undefined) return "The server is running without a config file";
   try {
     const old = readBeforeRewrite(file);
-    const stamp = config.shared?.beforeSave() ?? 0;
-    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, stamp, users })));
+    const kept = config.shared?.beforeSave(users);
+    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, kept, users })));
     config.shared?.onSaved("configuration", users);
     return undefined;
   } catch (error) {

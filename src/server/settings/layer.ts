@@ -1,7 +1,9 @@
 // Builds the settings layer: the users and settings that `slotmesh acl apply` and `config set` give a whole cluster.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Server } from "../../commands/context.ts";
-import { StoredSettings } from "../../config/shared/stored.ts";
+import { sharedFileOf, StoredSettings } from "../../config/shared/stored.ts";
+import { tryRead } from "../../config/snapshot.ts";
+import { exists } from "../../io/disk.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import type { BaseLayer } from "../base/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
@@ -38,6 +40,12 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   const { admission, scripting } = lower.execution;
   const { cluster } = lower.cluster;
   const { shared: stored } = config;
+  const path = sharedFileOf(config);
+  const hasEntries = stored instanceof StoredSettings && stored.catalog.entries().length > 0;
+  if (!hasEntries && tryRead(() => exists(path)))
+    log.warn(
+      `Ignoring the cluster's users and settings in ${path}, including any password, because ${stored ? "the node has no cluster configuration file" : "cluster mode is off"}. Only the node's own configuration applies`,
+    );
   if (cluster === undefined || !(stored instanceof StoredSettings)) {
     links.connect(admission, "settings", undefined);
     return undefined;

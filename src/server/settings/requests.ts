@@ -46,7 +46,7 @@ export function serveSettings(
   if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
   if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
   if (type === "write") return reply.integer(write(parts, client.user, words));
-  if (type === "edited") return reply.integer(hasUnloadedEdits(parts, client.user, words) ? 1 : 0);
+  if (type === "edited") return reply.integer(1);
   if (type !== "compare" || words.length !== 1) throw SYNTAX;
   const { config, nodeUser, settings, stored, table } = parts;
   const may = (name: string): boolean => canRun(table, client.user, name);
@@ -58,17 +58,6 @@ export function serveSettings(
   const response = words[0] === settings.digest ? ["equal"] : ["entries", ...stored.offer().map(encodeEntry)];
   reply.array(response.length);
   for (const word of response) reply.bulkLatin1(word);
-}
-
-function hasUnloadedEdits(
-  { stored, table }: RequestParts,
-  user: User,
-  [file, ...rest]: readonly string[],
-): boolean {
-  if ((file !== "aclfile" && file !== "configuration") || rest.length > 0) throw SYNTAX;
-  if (!canRun(table, user, "config|rewrite") && !canRun(table, user, "acl|save"))
-    throw needs("CONFIG REWRITE or ACL SAVE");
-  return stored.hasUnloadedEdits(file);
 }
 
 /** Adopts and saves an operator's entries. Returns the greatest version counter that this node has. */

@@ -33,6 +33,8 @@ import { overriddenDirectives, overriddenUsers } from "./overrides.ts";
 
 const UNLOADED_AOF =
   "the AOF is newer than the snapshot that this node has loaded. Restart the node with appendonly yes to load it, or run CONFIG SET appendonly yes to replace it";
+const FORGOTTEN =
+  "CLUSTER RESET has deleted the cluster's users and settings, so a restart loads only this node's own files. To keep the running ones, run CONFIG REWRITE, and ACL SAVE if there is an aclfile";
 
 /**
  * The sender of new entries:
@@ -158,7 +160,9 @@ export class NodeSettings {
 
   /** Deletes the entries at CLUSTER RESET, so that the node cannot bring them into another cluster. */
   forget(): void {
-    this.parts.stored.clear();
+    const { log, stored } = this.parts;
+    if (stored.catalog.definitions().length > 0) log.warn(FORGOTTEN);
+    stored.clear();
     this.save();
     this.#updateVersion();
     this.changed.emit();

@@ -68,7 +68,8 @@ describe("in a cluster", () => {
     expect(await set("requirepass", "hunter", "hunter", "--yes")).toMatch(/quote a value.*\nexit 1/);
   });
 
-  test("negative, empty and multi-word values are set and saved", async () => {
+  test("negative, empty and multi-word values are set, and only Redis rewrites its file", async () => {
+    const original = fileOf(master);
     for (const [name, value] of [
       ["slowlog-log-slower-than", "-1"],
       ["save", "900 1"],
@@ -76,8 +77,9 @@ describe("in a cluster", () => {
     ] as const) {
       expect(await set(name, value, "--yes")).toMatch(/is set on 2 nodes.\nSaved on 2 nodes.*\nexit 0/);
       expect(await valuesOf(name)).toEqual([value, value]);
-      for (const server of [master, replica]) expect(fileOf(server)).toContain(`${name} ${value || '""'}\n`);
+      expect(fileOf(replica)).toContain(`${name} ${value || '""'}\n`);
     }
+    expect(fileOf(master)).toBe(original);
   });
 
   test("a value that fails to take effect on one node is restored on the other", async () => {
@@ -192,7 +194,7 @@ test("a password and a bus secret survive a restart of slotmesh cluster", async 
   expect(await valueOf(client, "masterauth")).toBe("hunter3");
 });
 
-test("the original file undoes nothing after a rewrite, but an edit or a flag takes effect", async () => {
+test("a change outlasts the unchanged file, but an edit or a flag takes effect", async () => {
   const [port, dir] = [await freePortRun(1), tempDir(scope)];
   const file = `${dir}/redis.conf`;
   const original = `port ${port}\nrequirepass hunter1\nmaxmemory-policy volatile-ttl\n`;
@@ -212,17 +214,9 @@ test("the original file undoes nothing after a rewrite, but an edit or a flag ta
     ["requirepass", "hunter2"],
   ])
     expect(await configSet(port, ...setting, "--pass", "hunter1", "--yes")).toEndWith("exit 0");
-  await restart("hunter2");
-  const rewritten = readFileSync(file, "utf8");
-
-  writeFileSync(file, original);
+  expect(readFileSync(file, "utf8")).toBe(original);
   expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lru");
   expect(await valueOf(await restart("hunter3", "--requirepass", "hunter3"), "masterauth")).toBe("");
-  writeFileSync(file, rewritten);
-  await restart("hunter2");
-  expect(await configSet(port, "maxmemory-policy", "allkeys-lfu", "--pass", "hunter2", "--yes")).toEndWith(
-    "exit 0",
-  );
-  writeFileSync(file, readFileSync(file, "utf8").replace("allkeys-lfu", "allkeys-lru"));
-  expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lru");
+  writeFileSync(file, original.replace("volatile-ttl", "allkeys-lfu"));
+  expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lfu");
 });

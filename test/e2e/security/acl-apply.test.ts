@@ -75,13 +75,13 @@ test("a dry run, an unconfirmed plan and an unsafe file change nothing", async (
   expect(await (await connect(master)).ask("ACL", "USERS")).toEqual(["default", "old", "ops", "peer"]);
 });
 
-test("the file is applied and saved on every node, and the default user stays disabled", async () => {
+test("the file is applied on every node, only Redis saves it, and the default user stays disabled", async () => {
   const clients = await Promise.all([connect(master, "peer"), connect(replica, "peer")]);
   expect(await apply({})).toEndWith("match the file on 2 nodes.\nexit 0");
   for (const client of clients)
     expect(await client.ask("ACL", "USERS")).toEqual(["app", "default", "ops", "peer"]);
-  for (const path of [aclfile, `${replica.dir}/server.conf`])
-    expect(readFileSync(path, "utf8")).toMatch(/user app on .*user default off/s);
+  expect(readFileSync(`${replica.dir}/server.conf`, "utf8")).toMatch(/user app on .*user default off/s);
+  expect(readFileSync(aclfile, "utf8")).not.toContain("user app");
   expect(await apply({}, [])).toMatch(/^The users already match.*\nexit 0/);
 });
 

@@ -1,7 +1,6 @@
 // The configuration and the users of a started cluster node, on real files but without sockets.
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { formatUserLine } from "../../../src/acl/acl-file.ts";
 import { passwordRules, type Users } from "../../../src/acl/users.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import type { Config } from "../../../src/config/config.ts";
@@ -9,7 +8,7 @@ import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
 import { passwordRuleOf, USERS, usersOf } from "../../../src/config/shared/entries.ts";
 import { type StoredSettings, withShared } from "../../../src/config/shared/stored.ts";
 import { configure } from "../../../src/config/start.ts";
-import { aclFilePath, configuredUsers } from "../../../src/config/users.ts";
+import { aclFilePath, configuredUsers, saveAclFile } from "../../../src/config/users.ts";
 
 let counter = 1000;
 
@@ -37,17 +36,22 @@ export class ConfiguredNode {
     stored.write();
   }
 
+  /** Like CONFIG SET. */
+  setLocally(name: string, value: string): void {
+    this.config.set([[name, value]]);
+    if (name === "requirepass") this.users.set("default", passwordRules(value));
+  }
+
   /** Like `slotmesh config set requirepass`. */
   setPassword(password: string): void {
-    this.config.set([["requirepass", password]]);
-    this.users.set("default", passwordRules(password));
+    this.setLocally("requirepass", password);
     this.adopt("requirepass", passwordRuleOf(password));
     this.adopt("masterauth", password);
   }
 
   rewrite(): void {
     const { config, stored, users } = this;
-    const options = { users, stamp: stored.beforeSave() };
+    const options = { users, kept: stored.beforeSave(users) };
     writeFileSync(
       config.file!,
       rewriteConfiguration(readFileSync(config.file!, "latin1"), config, options),
@@ -57,8 +61,7 @@ export class ConfiguredNode {
   }
 
   saveUsers(): void {
-    this.stored.beforeSave();
-    writeFileSync(aclFilePath(this.config), `${this.users.all().map(formatUserLine).join("\n")}\n`);
+    saveAclFile(aclFilePath(this.config), this.users, this.stored.beforeSave(this.users));
     this.stored.onSaved("aclfile", this.users);
   }
 }

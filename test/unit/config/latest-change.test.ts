@@ -55,14 +55,6 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   const model = new Map(written);
   const fixedUsers = FIXED_USERS.slice(random.below(FIXED_USERS.length + 1));
   const steps = [JSON.stringify([...written, fixedUsers])];
-  /** The ACL file before the node's first save, and after its last one. */
-  let aclVersions: { readonly own: readonly string[]; readonly saved: readonly string[] } | undefined;
-  /** The documented exception: such lines count as the operator's own copy. shared.test.ts checks the outcome. */
-  const resemblesOwnCopy = (lines: readonly string[]): boolean => {
-    const countIn = (version: readonly string[]): number =>
-      lines.filter((line) => line.startsWith("user ") && version.includes(line)).length;
-    return aclVersions !== undefined && countIn(aclVersions.own) >= countIn(aclVersions.saved);
-  };
 
   const deploy = (path: string): void => {
     const lines = [...written].flatMap(([name, value]) =>
@@ -89,18 +81,25 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   node.adopt("hz", "20");
   /** A node cannot notice an edit that the operator reverts before the node's next change or start. */
   const unnoticed = new Set<string>();
+  /** As in Redis, a save overwrites the edits that wait for a restart. */
+  const unloaded = new Set<string>();
 
   const save = (path: string): void => {
-    if (!isWritable || node.stored.hasUnloadedEdits(path === own ? "configuration" : "aclfile")) return;
+    if (!isWritable || unloaded.size > 0) return;
     steps.push(`save ${path}`);
     if (path === own) node.rewrite();
-    else {
-      const before = readLines(aclFile);
-      node.saveUsers();
-      aclVersions = { own: aclVersions?.own ?? before, saved: readLines(aclFile) };
-    }
-    if (layout === "in place")
-      for (const name of names) if (fileOf(name) === path) written.set(name, model.get(name)!);
+    else node.saveUsers();
+  };
+  /** CONFIG SET or ACL SETUSER on this node alone, followed by a save. */
+  const setLocally = (name: string, value: number): void => {
+    if (!isWritable || unloaded.size > 0 || model.get(name) === value) return;
+    steps.push(`local ${name} ${value}`);
+    if (!USERS.includes(name)) node.setLocally(name, String(value || (name === "requirepass" ? "" : 0)));
+    else if (value === 0) node.users.retain({ has: (user) => user !== name });
+    else node.users.set(name, ["reset", "on", `>${value}`]);
+    model.set(name, value);
+    written.set(name, value);
+    save(fileOf(name));
   };
   const edit = (name: string, value: number): void => {
     if (written.get(name) === value || unnoticed.has(name)) return;
@@ -109,9 +108,9 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
       ...readLines(path).filter((line) => !line.startsWith(startOf(name))),
       ...linesOf(name, value),
     ];
-    if (layout === "in place" && path === aclFile && resemblesOwnCopy(lines)) return;
     steps.push(`edit ${name} ${value}`);
     unnoticed.add(name);
+    unloaded.add(name);
     model.set(name, value);
     written.set(name, value);
     if (layout === "in place") writeVariant(random, path, lines);
@@ -127,8 +126,6 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     if (USERS.includes(name)) node.adopt("acl:users", ...fixedUsers, ...users);
     else if (name === "requirepass") node.setPassword(String(value || ""));
     else node.adopt(name, String(value));
-    // A node that copies the change from a master does not save its files.
-    if (random.chance(0.7)) save(fileOf(name));
   };
   const redeploy = (): void => {
     steps.push("redeploy");
@@ -137,6 +134,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   const restart = (): void => {
     steps.push("restart");
     unnoticed.clear();
+    unloaded.clear();
     node = start();
     expect(new Map(names.map((name) => [name, valueOf(node, name)])), steps.join("; ")).toEqual(model);
   };
@@ -145,7 +143,8 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     random.weighted([
       [3, () => edit(random.pick(names), random.pick(VALUES))],
       [3, () => command(random.pick(names), random.pick(VALUES))],
-      [1, () => save(fileOf(random.pick(names)))],
+      [3, () => save(fileOf(random.pick(names)))],
+      [layout === "in place" ? 2 : 0, () => setLocally(random.pick(names), random.pick(VALUES))],
       [layout === "in place" ? 0 : 1, redeploy],
       [2, restart],
     ]);

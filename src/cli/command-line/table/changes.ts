@@ -86,7 +86,7 @@ export const CHANGE_COMMANDS = {
   config: {
     summary: "change a setting of a running cluster, including nodes that return or join later",
     synopsis: "set name value [host:port] [--dry-run] [--yes]",
-    words: { set: "run CONFIG SET on every node, store the value as cluster state, and run CONFIG REWRITE" },
+    words: { set: "run CONFIG SET on every node, and store the value as cluster state" },
     flags: { ...CONNECTION_FLAGS, ...CONFIRMATION_FLAGS },
     exits: {
       ...RESHARD_EXITS,

@@ -1,6 +1,6 @@
 // The users that `slotmesh acl apply` gives a cluster, beside the nodes' own files.
 import { expect } from "bun:test";
-import { addReplica, cut, killAndRestart, scenario, start, untilInfo } from "../steps.ts";
+import { addReplica, cut, killAndRestart, scenario, start, untilInfo, untilLogged } from "../steps.ts";
 import { firstLogin, SettingsBed, tryLogin, usersFile } from "./bed.ts";
 
 const WRONGPASS = expect.stringMatching(/^-WRONGPASS/);
@@ -97,24 +97,19 @@ scenario("an edited line takes effect at a restart and lasts until the next chan
   expect(await bed.usersByNode()).toEqual(everywhere(bed, "last"));
 });
 
-scenario(
-  "a saved file keeps its meaning, and the return of the original file undoes nothing",
-  async (sim) => {
-    const bed = await SettingsBed.start(sim, { isWritable: true });
-    await bed.apply(usersFile("kept"));
-    await bed.restartAll();
-    expect(bed.etc.read("users.acl")!.toString()).not.toContain("revoked");
-    bed.editFile(usersFile("kept", "revoked"));
-    await bed.restartAll();
-    expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
+scenario("a writable file stays as it is, and only its edited lines override a change", async (sim) => {
+  const bed = await SettingsBed.start(sim, { isWritable: true });
+  await bed.apply(usersFile("kept"));
+  await bed.restartAll();
+  expect(bed.etc.read("users.acl")!.toString()).toBe(usersFile("kept", "revoked"));
+  expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
 
-    await bed.apply(usersFile("kept", "added"));
-    // The only change to the operator's previous file is the removal of `kept`.
-    bed.editFile(usersFile("revoked"));
-    await bed.restartAll();
-    expect(await bed.usersByNode()).toEqual(everywhere(bed, "added"));
-  },
-);
+  await bed.apply(usersFile("kept", "added"));
+  // The only change to the operator's previous file is the removal of `kept`.
+  bed.editFile(usersFile("revoked"));
+  await bed.restartAll();
+  expect(await bed.usersByNode()).toEqual(everywhere(bed, "added"));
+});
 
 scenario(
   "a user that leaves the files stays deleted, although they have their earlier content",
@@ -176,16 +171,6 @@ scenario("users that exceed a request's limit are applied one by one", async (si
     /^The users now match.*Warning: this change is not cluster state/s,
   );
   expect(await bed.usersByNode()).toEqual(["a b"]);
-});
-
-scenario("a saved file that is edited back to an earlier content takes effect", async (sim) => {
-  const bed = await SettingsBed.start(sim, { replicas: 0, isWritable: true });
-  await bed.servers[0]!.must("ACL", "SAVE");
-  const saved = bed.etc.read("users.acl")!.toString();
-  await bed.apply(usersFile("kept", "revoked", "temporary"));
-  bed.editFile(saved);
-  await bed.restartAll();
-  expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept revoked"));
 });
 
 scenario("ACL SETUSER stays on its node", async (sim) => {
@@ -265,6 +250,7 @@ scenario("a node that only joins the bus, or has left another cluster, supplies 
   await newcomer.must("CLUSTER", "MEET", bed.servers[0]!.host, 6379);
   await sim.sleep(3000);
   expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
-  await newcomer.must("CLUSTER", "RESET");
+  const warning = untilLogged(sim, newcomer, "a restart loads only this node's own files");
+  await Promise.all([warning, newcomer.must("CLUSTER", "RESET")]);
   expect(newcomer.volume.read("nodes.conf.settings")).toBeUndefined();
 });
