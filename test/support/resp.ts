@@ -152,12 +152,18 @@ export type Argument = string | number | bigint | Uint8Array;
 
 /** Encodes a request as a RESP array of bulk strings. Strings are encoded as UTF-8. */
 export function encodeRequest(args: readonly Argument[]): Buffer {
-  const parts: Uint8Array[] = [Buffer.from(`*${args.length}\r\n`)];
+  // Creating a buffer is the main cost, so all text between two binary arguments shares one.
+  const parts: Uint8Array[] = [];
+  let text = `*${args.length}\r\n`;
   for (const arg of args) {
-    const bytes = arg instanceof Uint8Array ? arg : Buffer.from(String(arg));
-    parts.push(Buffer.from(`$${bytes.length}\r\n`), bytes, Buffer.from("\r\n"));
+    if (arg instanceof Uint8Array) {
+      parts.push(Buffer.from(`${text}$${arg.length}\r\n`), arg);
+      text = "\r\n";
+    } else {
+      text += `$${Buffer.byteLength(String(arg))}\r\n${arg}\r\n`;
+    }
   }
-  return Buffer.concat(parts);
+  return parts.length === 0 ? Buffer.from(text) : Buffer.concat([...parts, Buffer.from(text)]);
 }
 
 /**
