@@ -35,7 +35,7 @@ export const keyRecord = (key: string, form: readonly number[]): number[] => [
 export function version15File(records: readonly ArrayLike<number>[], hasChecksum = false): Buffer {
   const body = Buffer.concat([
     Buffer.from("REDIS0015"),
-    ...records.map((each) => Uint8Array.from(each)),
+    ...records.map((each) => new Uint8Array(each)),
     Buffer.of(255),
   ]);
   const checksum = Buffer.alloc(8);

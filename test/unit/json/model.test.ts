@@ -10,7 +10,7 @@ import { repetitions } from "../../support/repetitions.ts";
 
 const LIMIT_BYTES = 16 * 2 ** 20;
 const ALL_PAGES = LIMIT_BYTES / PAGE_BYTES;
-const MIN_STEPS = 4000;
+const MIN_STEPS = repetitions(1000, 4000);
 const FURTHER_STEPS = 500;
 /** Each situation is far more frequent than this, so only a broken generator misses one. */
 const MAX_STEPS = 60_000;

@@ -4,6 +4,7 @@ import { Config } from "../../../../src/config/config.ts";
 import { rewriteConfiguration } from "../../../../src/config/rewrite.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 
 const scope = fileScope();
 const NAME = "maxmemory-exempt-databases";
@@ -74,11 +75,12 @@ describe.each(POLICIES)("%s", (policy) => {
 
   test("eviction finds the few evictable keys among many exempt keys", () => {
     const { fill, size, limit } = start(policy);
-    fill(1, 10_000);
+    const exemptCount = repetitions(2000, 10_000);
+    fill(1, exemptCount);
     fill(0, 10);
     limit();
     fill(0, 500);
-    expect(size(1)).toBe(10_000);
+    expect(size(1)).toBe(exemptCount);
   });
 });
 

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { seeded } from "../../../support/random.ts";
+import { IS_LONG_RUN, repetitions, variants } from "../../../support/repetitions.ts";
 import { encodeRequest } from "../../../support/resp.ts";
 
 const scope = fileScope();
@@ -70,36 +71,42 @@ class Cache {
   }
 }
 
-test.each([[[]], [["EX", "86400"]]])(
-  "values of the most wasteful sizes fill 85 percent of maxmemory, with options %j",
-  (options) => {
-    const cache = new Cache();
-    const { memory } = cache.node;
-    // The key's share and the last value's share depend on the magnitude, so each factor of 4 has its own worst size.
-    const byMagnitude = Map.groupBy(cache.worstSizes(options), (size) => Math.floor(Math.log2(size) / 2));
-    for (const size of [36_000, ...Array.from(byMagnitude.values(), ([worst]) => worst!)]) {
-      cache.refill(0, () => size);
-      const emptyGapBytes = memory.activeBytes - memory.usedBytes;
-      const valueBytes = cache.refill(MAX_MEMORY, () => size, options);
-      expect(valueBytes / MAX_MEMORY, `${size} bytes`).toBeGreaterThanOrEqual(MIN_FILL);
-      expect(memory.activeBytes - emptyGapBytes, `pages for ${size} bytes`).toBeLessThan(MAX_MEMORY * 1.06);
-    }
-  },
+// Outside a soak, the two tests share the magnitudes between them.
+test.each([
+  [[], 0],
+  [["EX", "86400"], 1],
+])("values of the most wasteful sizes fill 85 percent of maxmemory, with options %j", (options, parity) => {
+  const cache = new Cache();
+  const { memory } = cache.node;
+  // The key's share and the last value's share depend on the magnitude, so each factor of 4 has its own worst size.
+  const byMagnitude = Map.groupBy(cache.worstSizes(options), (size) => Math.floor(Math.log2(size) / 2));
+  const sizes = Array.from(byMagnitude)
+    .filter(([magnitude]) => IS_LONG_RUN || magnitude % 2 === parity)
+    .map(([, [worst]]) => worst!);
+  for (const size of [36_000, ...sizes]) {
+    cache.refill(0, () => size);
+    const emptyGapBytes = memory.activeBytes - memory.usedBytes;
+    const valueBytes = cache.refill(MAX_MEMORY, () => size, options);
+    expect(valueBytes / MAX_MEMORY, `${size} bytes`).toBeGreaterThanOrEqual(MIN_FILL);
+    expect(memory.activeBytes - emptyGapBytes, `pages for ${size} bytes`).toBeLessThan(MAX_MEMORY * 1.06);
+  }
+});
+
+const MIXTURES = ["4gb", "256mb"].flatMap((ceiling) =>
+  [3, 7, 10].map((doublings) => ({ ceiling, doublings })),
 );
 
-test.each(["4gb", "256mb"])(
-  "values of mixed sizes fill 85 percent of maxmemory under a ceiling of %s",
-  async (ceiling) => {
+test.each(variants(MIXTURES, 1, 5))(
+  "values of 1 KiB to 2^$doublings KiB fill 85 percent of maxmemory under a ceiling of $ceiling",
+  async ({ ceiling, doublings }) => {
     const cache = new Cache({ "memory-ceiling": ceiling });
     await seeded((random) => {
-      for (const doublings of [3, 7, 10]) {
-        const valueBytes = cache.refill(3 * MAX_MEMORY, () =>
-          Math.floor(1024 * 2 ** (random.unit() * doublings)),
-        );
-        expect(valueBytes / MAX_MEMORY).toBeGreaterThanOrEqual(MIN_FILL);
-        // Each size class has a partly filled slab.
-        expect(cache.node.memory.activeBytes).toBeLessThan(MAX_MEMORY + 16 * MIB);
-      }
+      const valueBytes = cache.refill(repetitions(2, 3) * MAX_MEMORY, () =>
+        Math.floor(1024 * 2 ** (random.unit() * doublings)),
+      );
+      expect(valueBytes / MAX_MEMORY).toBeGreaterThanOrEqual(MIN_FILL);
+      // Each size class has a partly filled slab.
+      expect(cache.node.memory.activeBytes).toBeLessThan(MAX_MEMORY + 16 * MIB);
     });
   },
 );
