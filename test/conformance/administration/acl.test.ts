@@ -8,7 +8,7 @@ import type { Client } from "../../support/client.ts";
 import { hasPeer } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
 import type { Plain } from "../../support/resp.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { exceedsRedis70Arity, newerRows, redis70Rows } from "../harness/rows-by-version.ts";
 import { mixCase } from "../harness/values.ts";
 

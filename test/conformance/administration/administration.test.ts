@@ -9,7 +9,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Argument, encodeRequest } from "../../support/resp.ts";
 import { type Server, startRedis, startSubject } from "../../support/servers.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 
 const pair = useServerPair("alone");
 const scope = fileScope();

@@ -2,7 +2,7 @@
 // slotmesh, and each connection must receive the same bytes from both.
 import { describe, test } from "bun:test";
 import { variants } from "../../support/repetitions.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { usePinnedSubject } from "../harness/pinned.ts";
 import { type DialogueServers, expectSameInBothProtocols } from "../harness/dialogue.ts";
 import { ClientGroup, type Words } from "../harness/client-group.ts";

@@ -4,7 +4,7 @@
 // are sent inside MULTI, where they are routed but not executed.
 import { beforeAll, expect, test } from "bun:test";
 import { type Random, seeded } from "../../support/random.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { SLOT } from "../harness/migration-cluster.ts";
 import { exceedsRedis70Arity, redis70Rows } from "../harness/rows-by-version.ts";
 

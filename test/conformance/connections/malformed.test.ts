@@ -8,7 +8,7 @@ import { type RunningProxy, serverLines, startProxy } from "../../support/proxy/
 import { Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Server, startSlotmesh, startRedis, startSubject } from "../../support/servers.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { type Listening, showTranscript, transcribe } from "../harness/transcript.ts";
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;

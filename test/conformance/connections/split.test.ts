@@ -4,7 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { Random, seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { type Argument, encodeRequest } from "../../support/resp.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { integer, key, mangle, value } from "../harness/values.ts";
 
 /** Generates a mix of multibulk and inline requests. None of them causes a protocol error. */

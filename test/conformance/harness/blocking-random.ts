@@ -6,9 +6,9 @@ import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, type PeerName } from "../../support/peers.ts";
 import { type Random, seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Server } from "../../support/servers.ts";
-import { useServerPair } from "./conformance.ts";
+import { useServerPair } from "./server-pair.ts";
 import type { Words } from "./client-group.ts";
 import { areServedByProxy, type PinnedSubject } from "./pinned.ts";
 
@@ -180,7 +180,10 @@ export function randomBlocking(peer?: PeerName, pinned?: PinnedSubject): void {
     pinned === undefined ? "blocking" : "blocking through the proxy",
     () => {
       const pair = useServerPair("alone", peer);
-      for (const protocol of [2, 3] as const)
+      // Outside a soak, the proxy and the peers get one protocol each.
+      const protocols = [2, 3] as const;
+      const isPlain = peer === undefined && pinned === undefined;
+      for (const protocol of isPlain ? protocols : variants(protocols, peer === undefined ? 0 : 1))
         test(`random blocking commands and writes behave as in Redis, RESP${protocol}`, async () => {
           await seeded(async (random) => {
             using theirs = await Side.of(pair.servers.theirs, protocol);

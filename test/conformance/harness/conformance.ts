@@ -1,27 +1,20 @@
 // Declares conformance tests, which send the same sequence of seeded random test steps (see step.ts) to
-// redis-server and to slotmesh and compare the replies. A test uses RESP3 in standalone mode and
-// RESP2 in cluster mode. A soak uses both protocols in both modes. Names in the code call such a
-// sequence a "stream", which is unrelated to Redis streams.
-import { beforeAll, describe, expect, test } from "bun:test";
-import { fileScope, type Scope } from "../../support/cleanup.ts";
+// redis-server and to slotmesh and compare the replies. Each generator runs over TCP with RESP3 in its first mode,
+// and in memory with RESP2 in its last mode. A soak runs all combinations, except for RESP3 in memory. Names in the
+// code call such a sequence a "stream", which is unrelated to Redis streams.
+import { describe, expect, test } from "bun:test";
+import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { hasPeer, type PeerName, startPeer } from "../../support/peers.ts";
+import { hasPeer, type PeerName } from "../../support/peers.ts";
 import { Random, pickSeed } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 import type { Argument } from "../../support/resp.ts";
-import {
-  type Flags,
-  ownAllSlots,
-  type Server,
-  startRedis,
-  startSlotmesh,
-  startSubject,
-  subjectIsRedis,
-} from "../../support/servers.ts";
+import { type Server, subjectIsRedis } from "../../support/servers.ts";
 import { compareInMemory } from "./in-memory.ts";
 import { compareState } from "./state.ts";
 import type { Generator, Mode, Step } from "./step.ts";
 import { chosenStream, keptSteps, saveStream, shrink } from "./saved-stream.ts";
+import { type ServerPair, useSharedPair } from "./server-pair.ts";
 import { compareStream, report } from "./stream.ts";
 
 export interface ConformanceOptions {
@@ -41,71 +34,21 @@ const DEFAULT_STEPS = 4000;
 const TIMEOUT_MS = 120_000;
 const STEP_MS = 5;
 
-export interface ServerPair {
-  readonly theirs: Server;
-  readonly ours: Server;
-  /** Set if `theirs` is a peer instead of redis-server 7.0. */
-  readonly peer?: PeerName | undefined;
-}
-
-/**
- * Addresses in slotmesh's WebAssembly memory from this value on are negative when read as signed 32-bit
- * integers. Standalone tests store their data above this address, to detect sign errors.
- */
-const FIRST_NEGATIVE_ADDRESS = 2 ** 31;
-
-/**
- * Starts redis-server or a peer, and the server under test with the same flags, in a `beforeAll` hook. In
- * cluster mode, each server owns all slots.
- */
-export function useServerPair(mode: Mode, peer?: PeerName): { readonly servers: ServerPair } {
-  const scope = fileScope();
-  let servers: ServerPair | undefined;
-  beforeAll(async () => {
-    // Use the same diskless sync delay on both servers: slotmesh's default is 0, and Redis's is not.
-    const flags = { "cluster-enabled": mode === "cluster" ? "yes" : "no", "repl-diskless-sync-delay": 0 };
-    const [theirs, ours] = await startBoth(scope, flags, peer);
-    if (mode === "cluster") await Promise.all([ownAllSlots(theirs), ownAllSlots(ours)]);
-    else if (!subjectIsRedis()) await reserve(ours, FIRST_NEGATIVE_ADDRESS);
-    servers = { theirs, ours, peer };
-  }, 60_000);
-  return {
-    get servers(): ServerPair {
-      if (servers === undefined) throw new Error("the servers did not start");
-      return servers;
-    },
-  };
-}
-
-function startBoth(scope: Scope, flags: Flags, peer?: PeerName): Promise<[theirs: Server, ours: Server]> {
-  if (peer === undefined) return Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
-  return Promise.all([
-    startPeer(scope, peer, flags),
-    subjectIsRedis()
-      ? startPeer(scope, peer, flags)
-      : startSlotmesh(scope, { ...flags, "compat-version": 8 }),
-  ]);
-}
-
 const isMissing = (peer?: PeerName): boolean => peer !== undefined && !hasPeer(peer);
-
-/** Reserves `bytes` of slotmesh's WebAssembly memory, so that the test data is stored at higher addresses. */
-async function reserve(server: Server, bytes: number): Promise<void> {
-  const client = await server.connect();
-  await client.ok("DEBUG", "RESERVE", bytes);
-  client.close();
-}
 
 export function conformance(name: string, generate: Generator, options: ConformanceOptions = {}): void {
   const { steps: longCount = DEFAULT_STEPS } = options;
   const count = Number(process.env["SLOTMESH_STEPS"] ?? repetitions(Math.ceil(longCount / 6), longCount));
   const saved = chosenStream();
   const { modes = ["alone", "cluster"] } = options;
-  for (const mode of modes) {
+  const scope = fileScope();
+  // A saved stream may come from any test of a soak.
+  const overTcp = <T>(all: readonly T[], index: number): readonly T[] =>
+    saved === undefined ? variants(all, index) : all;
+  for (const mode of overTcp(modes, 0)) {
     describe.skipIf(isMissing(options.peer))(`${name}, ${mode}`, () => {
-      const pair = useServerPair(mode, options.peer);
-      const protocols = [2, 3] as const;
-      for (const protocol of modes.length > 1 ? variants(protocols, mode === "alone" ? 1 : 0) : protocols) {
+      const pair = useSharedPair(scope, mode, options.peer);
+      for (const protocol of overTcp([2, 3] as const, 1)) {
         const title = `${name}, ${mode}, RESP${protocol}`;
         const run = (steps: readonly Step[]): Promise<string | undefined> =>
           runBoth(pair.servers, protocol, steps, mode, options.state ?? true).catch(String);
@@ -126,16 +69,17 @@ export function conformance(name: string, generate: Generator, options: Conforma
       }
     });
   }
-  test.skipIf(isMissing(options.peer) || saved !== undefined || subjectIsRedis())(
-    `${name}, in memory`,
-    async () => {
-      const seed = pickSeed(`${name}, in memory`);
-      const [random, mode] = [new Random(seed), modes[0]!];
-      const steps = Array.from({ length: count }, () => generate(random, mode));
-      expect(await compareInMemory(steps, mode, options), `SLOTMESH_SEED=${seed}`).toBeUndefined();
-    },
-    TIMEOUT_MS + count * STEP_MS,
-  );
+  for (const mode of variants(modes, modes.length - 1))
+    test.skipIf(isMissing(options.peer) || saved !== undefined || subjectIsRedis())(
+      `${name}, ${mode}, in memory`,
+      async () => {
+        const seed = pickSeed(`${name}, in memory`);
+        const random = new Random(seed);
+        const steps = Array.from({ length: count }, () => generate(random, mode));
+        expect(await compareInMemory(steps, mode, options), `SLOTMESH_SEED=${seed}`).toBeUndefined();
+      },
+      TIMEOUT_MS + count * STEP_MS,
+    );
 }
 
 /**
@@ -146,8 +90,9 @@ export function examples(
   requests: Readonly<Record<string, readonly (readonly Argument[])[]>>,
   peer?: PeerName,
 ): void {
+  const scope = fileScope();
   describe.skipIf(isMissing(peer))("examples", () => {
-    const pair = useServerPair("alone", peer);
+    const pair = useSharedPair(scope, "alone", peer);
     for (const [name, list] of Object.entries(requests)) {
       const steps = list.map((args) => ({ args }));
       test.each([2, 3] as const)(`${name}, RESP%d`, async (protocol) => {
@@ -182,7 +127,7 @@ async function shrinkAndSave(
 }
 
 /** Runs the steps on both servers. Returns a failure report, or undefined if the servers behave the same. */
-export async function runBoth(
+async function runBoth(
   servers: ServerPair,
   protocol: 2 | 3,
   steps: readonly Step[],

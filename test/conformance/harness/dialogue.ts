@@ -1,7 +1,7 @@
 // Runs a scenario with several connections against redis-server and against slotmesh, and checks that each
 // connection receives the same bytes from both.
 import { expect } from "bun:test";
-import type { ServerPair } from "./conformance.ts";
+import type { ServerPair } from "./server-pair.ts";
 import { ClientGroup } from "./client-group.ts";
 import { areServedByProxy, type PinnedSubject } from "./pinned.ts";
 

@@ -2,9 +2,9 @@
 // WATCH, client tracking (default and BCAST mode) and keyspace notifications must all react in the same way
 // on both servers.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { repetitions } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, repetitions } from "../../support/repetitions.ts";
 import { printable } from "../../support/resp.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { Words } from "../harness/client-group.ts";
 import { redis70Writes } from "../harness/rows-by-version.ts";
@@ -89,6 +89,10 @@ const COMMANDS: Readonly<Record<string, string>> = {
 const firstCases = (cases: readonly Words[]): Words[] =>
   cases.filter((words) => words === cases.find(([command]) => command === words[0]));
 
+/** Outside a soak, a test watches only the command's own keys, an existing key and a missing key. */
+const watchedKeys = (command: Words): string[] =>
+  KEYS.filter((key) => IS_LONG_RUN || [...command, "t", "q"].includes(key));
+
 for (const [name, lines] of Object.entries(COMMANDS)) {
   const commands = repetitions(firstCases(all(lines)), all(lines));
   describe(name, () => {
@@ -98,9 +102,10 @@ for (const [name, lines] of Object.entries(COMMANDS)) {
           const client = await server.connect();
           const found: string[] = [];
           for (const command of commands) {
-            const requests = KEYS.flatMap((key) => [["FLUSHALL"], ...SETUP, ["WATCH", key], command, ["MULTI"], ["PING"], ["EXEC"]]); // prettier-ignore
+            const keys = watchedKeys(command);
+            const requests = keys.flatMap((key) => [["FLUSHALL"], ...SETUP, ["WATCH", key], command, ["MULTI"], ["PING"], ["EXEC"]]); // prettier-ignore
             const replies = await client.pipeline(requests);
-            const execs = KEYS.map((key, i) => {
+            const execs = keys.map((key, i) => {
               const end = (i + 1) * (SETUP.length + 6) - 1;
               return `${key} ${printable(replies[end]!.raw)} ${printable(replies[end - 3]!.raw)}`;
             });

@@ -4,7 +4,8 @@ import type { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasPeer, PEERS } from "../../support/peers.ts";
 import { plain } from "../../support/resp.ts";
-import { conformance, examples, useServerPair } from "../harness/conformance.ts";
+import { conformance, examples } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { peerHashStep } from "./hashes.stream.ts";
 
 const requests = (text: string): string[][] => text.split(";").map((line) => line.trim().split(" "));

@@ -5,7 +5,7 @@ import { seeded } from "../../support/random.ts";
 import { repetitions } from "../../support/repetitions.ts";
 import { plain, printRequest } from "../../support/resp.ts";
 import type { Server } from "../../support/servers.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { isProbe, type Request } from "../harness/step.ts";
 import { peerMixedStep } from "./mixed.stream.ts";
 

@@ -1,7 +1,7 @@
 // Tests the side effects of the newer string, bitmap and geospatial commands: keyspace events and key flags.
 import { describe, test } from "bun:test";
 import { hasPeer, PEERS } from "../../support/peers.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 
 const SCRIPTS = {

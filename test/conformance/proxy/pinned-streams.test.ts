@@ -3,7 +3,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { type Server, startRedis } from "../../support/servers.ts";
 import { areServedByProxy, usePinnedSubject, usesOtherDatabase } from "../harness/pinned.ts";
 import { compareState } from "../harness/state.ts";
@@ -48,8 +48,11 @@ function isComparable(step: Step): boolean {
   return areServedByProxy(step.name.split(/ of |; /).map((line) => [line]));
 }
 
-for (const [name, generate] of Object.entries(STREAMS))
-  test.each([2, 3] as const)(
+const PROTOCOLS = [2, 3] as const;
+
+// Outside a soak, the streams alternate between the protocols, and the stream of all types uses both.
+for (const [index, [name, generate]] of Object.entries(STREAMS).entries())
+  test.each(generate === mixedStep ? [...PROTOCOLS] : variants(PROTOCOLS, index % 2))(
     `${name}, RESP%d`,
     (protocol) =>
       seeded(async (random) => {

@@ -3,7 +3,7 @@
 // checks that `SCRIPTS` covers the write commands.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { commandTable } from "../../../src/commands/families.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { Words } from "../harness/client-group.ts";
 import { redis70Writes } from "../harness/rows-by-version.ts";

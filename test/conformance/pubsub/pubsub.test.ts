@@ -5,7 +5,7 @@
 // The tests avoid two cases in which Redis's order depends on a hash table: a message that matches several
 // patterns of one client, and unsubscribing from several channels without naming them.
 import { describe, test } from "bun:test";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { Words } from "../harness/client-group.ts";
 

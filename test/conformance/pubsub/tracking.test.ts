@@ -5,7 +5,7 @@ import { describe, expect, test } from "bun:test";
 import { eventually } from "../../support/eventually.ts";
 import { pickSeed, Random } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
-import { type ServerPair, useServerPair } from "../harness/conformance.ts";
+import { type ServerPair, useServerPair } from "../harness/server-pair.ts";
 import { expectSameDialogue } from "../harness/dialogue.ts";
 import type { ClientGroup, Words } from "../harness/client-group.ts";
 

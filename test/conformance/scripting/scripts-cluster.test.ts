@@ -3,7 +3,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import type { Client } from "../../support/client.ts";
 import type { Argument } from "../../support/resp.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 
 const pair = useServerPair("cluster");
 const clients: Client[] = [];

@@ -5,7 +5,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
 import { listenToStream, type StreamListener } from "../../support/replication/stream-listener.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { expectSameInBothProtocols } from "../harness/dialogue.ts";
 import type { ClientGroup, Words } from "../harness/client-group.ts";
 

@@ -9,7 +9,7 @@ import { variants } from "../../support/repetitions.ts";
 import { encodeRequest, printable, type Reply, type Value } from "../../support/resp.ts";
 import { TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import type { Server } from "../../support/servers.ts";
-import { type ServerPair, useServerPair } from "../harness/conformance.ts";
+import { type ServerPair, useServerPair } from "../harness/server-pair.ts";
 import { redis70Rows } from "../harness/rows-by-version.ts";
 
 type Words = readonly string[];

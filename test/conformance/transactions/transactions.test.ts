@@ -2,7 +2,7 @@
 // servers over one or more connections. Every connection must receive the same bytes.
 import { describe, test } from "bun:test";
 import { pickSeed, Random } from "../../support/random.ts";
-import { useServerPair } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { usePinnedSubject } from "../harness/pinned.ts";
 import { type DialogueServers, expectSameInBothProtocols } from "../harness/dialogue.ts";
 import { ClientGroup, type Words } from "../harness/client-group.ts";

@@ -1,6 +1,7 @@
 // Compares slotmesh with redis-server on random set commands. See sets.stream.ts.
 import { expect, test } from "bun:test";
-import { conformance, useServerPair } from "../harness/conformance.ts";
+import { conformance } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { setStep } from "./sets.stream.ts";
 
 conformance("sets", setStep, { steps: 5000 });

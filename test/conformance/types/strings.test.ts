@@ -2,7 +2,8 @@
 // limits.
 import { describe, expect, test } from "bun:test";
 import { variants } from "../../support/repetitions.ts";
-import { conformance, useServerPair } from "../harness/conformance.ts";
+import { conformance } from "../harness/conformance.ts";
+import { useServerPair } from "../harness/server-pair.ts";
 import { stringStep } from "./strings.stream.ts";
 
 conformance("strings", stringStep, { steps: 5000 });
