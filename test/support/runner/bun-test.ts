@@ -6,6 +6,7 @@ import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { precompileMain } from "../precompile.ts";
 import { ROOT } from "../servers.ts";
+import { type CpuTime, readCpuTimes } from "./cpu-times.ts";
 import { Progress } from "./progress.ts";
 import { type Counts, readCounts, readFailures, readSkippedFiles } from "./report.ts";
 
@@ -35,6 +36,7 @@ export interface Outcome extends Counts {
   readonly failures: readonly string[];
   /** The file of each skipped test. */
   readonly skippedFiles: readonly string[];
+  readonly cpuTimes: readonly CpuTime[];
 }
 
 /**
@@ -84,6 +86,7 @@ export class TestRunner {
       seconds: (performance.now() - startedAtMs) / 1000,
       failures: readFailures(report),
       skippedFiles: readSkippedFiles(report),
+      cpuTimes: readCpuTimes(cpuLogOf(reportFile)),
     };
   }
 
@@ -94,6 +97,7 @@ export class TestRunner {
       SLOTMESH_TEST_MAIN: this.main,
       SLOTMESH_TEST_LANE: String(run.lane ?? 0),
       ...process.env,
+      SLOTMESH_CPU_LOG: cpuLogOf(reportFile),
     };
     const child = Bun.spawn(commandOf(run, reportFile), {
       cwd: ROOT,
@@ -114,6 +118,8 @@ export class TestRunner {
   }
 }
 
+const cpuLogOf = (reportFile: string): string => `${reportFile}.cpu`;
+
 function commandOf(
   { paths, workers, engine, timeoutMs, options = [] }: TestRun,
   reportFile: string,
@@ -124,6 +130,7 @@ function commandOf(
     ...paths.map((path) => `./${path}`),
     ...(engine === "debug" ? ["--preload=./test/support/debug-engine.ts"] : []),
     "--preload=./test/support/embedded-ports.ts",
+    "--preload=./test/support/runner/cpu-meter.ts",
     `--timeout=${timeoutMs}`,
     // `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
     ...(workers > 1 ? [`--parallel=${workers}`, "--no-isolate"] : []),

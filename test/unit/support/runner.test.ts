@@ -4,6 +4,7 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import { run } from "../../support/process.ts";
+import { readCpuTimes } from "../../support/runner/cpu-times.ts";
 import { Progress } from "../../support/runner/progress.ts";
 import { readCounts, readFailures, readSkippedFiles } from "../../support/runner/report.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -64,6 +65,18 @@ test.each([
     const runner = await TestRunner.start();
     console.log("failed:", String((await runner.run(${JSON.stringify(testRun)})).failed));`;
   expect((await run([process.execPath, "--eval", script])).stdout).toContain(`failed: ${failed}\n`);
+});
+
+test.skipIf(process.platform !== "linux")("a file's CPU time includes its child processes", async () => {
+  const dir = tempDir(scope);
+  const spin = "while (process.cpuUsage().user < 200_000);";
+  const body = `test("spins", () => void Bun.spawnSync([process.execPath, "--eval", "${spin}"]));`;
+  writeFileSync(join(dir, "sample.test.ts"), `import { test } from "bun:test";\n${body}\n`);
+  const command = [process.execPath, "test", `--preload=${ROOT}test/support/runner/cpu-meter.ts`];
+  await run(command, { cwd: dir, env: { SLOTMESH_CPU_LOG: join(dir, "log") } });
+  const [time, ...others] = readCpuTimes(join(dir, "log"));
+  expect([time?.[0], others]).toEqual([expect.stringMatching(/sample\.test\.ts$/), []]);
+  expect(time?.[1]).toBeGreaterThanOrEqual(0.19);
 });
 
 test(".ci/run fails if micromamba cannot install a peer", async () => {
