@@ -41,7 +41,7 @@ interface Case {
 
 function property(name: string, check: (random: Random) => void): void {
   test(name, async () => {
-    for (const seed of untilSoakEnds(pickSeeds(repetitions(3, 100)))) await seeded(check, seed);
+    for (const seed of untilSoakEnds(pickSeeds(repetitions(1, 100)))) await seeded(check, seed);
   });
 }
 

@@ -22,8 +22,8 @@ function runPart(part: Part): { runCount: number; failures: string[] } {
 }
 
 for (const [sweep, sample] of [
-  ["sequences", repetitions(20, 100)],
-  ["steps", repetitions(5, 25)],
+  ["sequences", repetitions(5, 100)],
+  ["steps", repetitions(1, 25)],
 ] as const)
   for (const part of planParts({ seed, sweep, sample }))
     test(

@@ -1,7 +1,7 @@
 // Hosts form one cluster, once, whatever their start order and whenever they crash.
 import { expect, test } from "bun:test";
 import { pickSeed, pickSeeds } from "../../../support/random.ts";
-import { repetitions, untilSoakEnds } from "../../../support/repetitions.ts";
+import { IS_LONG_RUN, repetitions, untilSoakEnds } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
 import { type Simulation, simulate } from "../../io/simulation.ts";
 import { scenario } from "../steps.ts";
@@ -47,6 +47,8 @@ test(
         const group = new SimHosts(sim, THREE_HOSTS);
         const steps: string[] = [];
         group.onStep = (host, what) => {
+          // Only a soak crashes after each repetition of a request.
+          if (!IS_LONG_RUN && what !== "record" && steps.includes(what)) return;
           if (steps.push(what) !== crashAt) return;
           hasCrashed = true;
           crashedAfter.add(what);

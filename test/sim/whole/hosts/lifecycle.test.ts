@@ -129,7 +129,7 @@ scenario("a host does not undo a manual failover", async (sim) => {
 });
 
 scenario("a host that the cluster has forgotten does not join again", async (sim) => {
-  const group = await SimHosts.start(sim, OPTIONS);
+  const group = await SimHosts.start(sim, { hosts: 3, nodes: 2, replicas: 1 });
   const [first, , removed] = group.hosts as [SimHost, SimHost, SimHost];
   const ids = await Promise.all(removed.servers.map((_, i) => removed.call(i, "CLUSTER", "MYID")));
   await removed.stop();
@@ -140,7 +140,7 @@ scenario("a host that the cluster has forgotten does not join again", async (sim
   removed.start();
   await sim.sleep(5000);
   expect(removed.problem).toStartWith("the cluster has removed this host");
-  expect(await first.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:6\r");
+  expect(await first.call(0, "CLUSTER", "INFO")).toContain("cluster_known_nodes:4\r");
 });
 
 scenario(

@@ -1,11 +1,14 @@
 // A partition during a promotion leaves two majorities of the masters. One excludes r0a, the only in-sync replica of
 // m0. The other elects r0a under a later epoch. The writes that the first side has acknowledged must survive.
 import { expect } from "bun:test";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { cut } from "../steps.ts";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
 
 const BOUND_MS = 10 * NODE_TIMEOUT_MS + 10_000;
+/** How far the second side's epochs are ahead. Each epoch lengthens the partition by a node timeout. */
+const EPOCH_LEAD = repetitions(8, 100);
 const WARNING = "reports that this shard had another master";
 
 const layout = (replicas = 2, directives = {}) => ({
@@ -37,7 +40,7 @@ async function electTwice(bed: Testbed, secondSide = ["r0a"]) {
   const rival = await writer.untilAcked(BOUND_MS);
   expect(others).toContain(rival);
   const isLater = (name: string): boolean =>
-    bed.state(name).myself.configEpoch > bed.state(rival).currentEpoch + 100;
+    bed.state(name).myself.configEpoch > bed.state(rival).currentEpoch + EPOCH_LEAD;
   while (!["r1a", "m2"].every(isLater))
     for (const name of ["r1a", "m2"]) {
       await bed.must(name, "CLUSTER BUMPEPOCH");
@@ -61,7 +64,7 @@ async function expectRecovery(bed: Testbed, writer: SetWriter) {
   expect(await writer.untilAcked(BOUND_MS)).not.toBe("r0a");
 }
 
-for (const replicas of [2, 3])
+for (const replicas of variants([2, 3], 0))
   bedScenario(`a master with older data yields, with ${replicas} replicas`, layout(replicas), async (bed) => {
     const { writer } = await electTwice(bed);
     bed.heal();
