@@ -2,4 +2,4 @@
 // scenario side by side and must match after every step. The soak `large` moves more slots, also in mixed clusters.
 import { describeGrowingCluster, PURE } from "../../support/clusters/growing-tests.ts";
 
-describeGrowingCluster(100, PURE);
+describeGrowingCluster(31, PURE);

@@ -5,20 +5,15 @@ import { LiveCluster } from "../../../src/admin/live-cluster.ts";
 import { rebalance } from "../../../src/admin/reshard/rebalance.ts";
 import { enableLoadStats, readSlotMetric, SLOT_STATS_DIRECTIVE } from "../../../src/admin/slot-stats.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import {
-  createWithCli,
-  startCluster,
-  startNodes,
-  untilAgreed,
-  untilOk,
-  viewOf,
-} from "../../support/cluster.ts";
+import { createWithCli, startNodes, untilAgreed, untilOk, viewOf } from "../../support/cluster.ts";
+import { operate } from "../../support/clusters/operations.ts";
 import { slotOf } from "../../support/load/slots.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { type Child, spawn } from "../../support/process.ts";
 import { longTest } from "../../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh } from "../../support/servers.ts";
 import { SkewedTraffic } from "../../support/clusters/skewed-traffic.ts";
+import { startDeployment } from "../../support/copy/deployments.ts";
 
 const RUN_MS = 240_000;
 const WAIT_MS = 90_000;
@@ -32,10 +27,8 @@ function begin({ port }: Server, line: string): Child {
 
 /** Runs an operation by load. On a slow machine, doubles the window until it contains enough requests. */
 async function run(entry: Server, line: string, seconds = 1): Promise<string> {
-  const { code, output } = await begin(entry, `${line} --by load --window ${seconds}`).exited;
-  if (output.includes("idle")) return await run(entry, line, seconds * 2);
-  expect(code, output).toBe(0);
-  return output;
+  const output = await operate(entry.port, `${line} --by load --window ${seconds}`);
+  return output.includes("idle") ? await run(entry, line, seconds * 2) : output;
 }
 
 const portsOf = (servers: readonly Server[]): number[] => servers.map(({ port }) => port);
@@ -48,7 +41,8 @@ async function settingOf(server: Server): Promise<string | undefined> {
 }
 
 async function threeMasters(): Promise<[Server, Server, Server]> {
-  return (await startCluster(scope, { ours: 3 }, 0)).servers as [Server, Server, Server];
+  const { masters } = await startDeployment(scope, { masters: 3 });
+  return [...masters] as [Server, Server, Server];
 }
 
 async function startTraffic(servers: readonly Server[]): Promise<SkewedTraffic> {

@@ -4,6 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { FakeCluster } from "../../support/clusters/fake-cluster.ts";
+import { operate, refusalOf } from "../../support/clusters/operations.ts";
 import { type Child, type ExitResult, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { MAIN } from "../../support/servers.ts";
@@ -75,27 +76,27 @@ describe("add-node", () => {
   test("only adds slots to an existing member, and does not turn a slot owner into a replica", async () => {
     const cluster = await FakeCluster.start(scope, 2);
     const [first, second] = cluster.ports as [number, number];
-    await run(cluster, "rebalance", "--weight", `${first}=3`, "--yes");
+    await operate(first, `rebalance --weight ${first}=3`);
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
-    expect((await run(cluster, "add-node", first)).output).toContain(
+    expect(await operate(first, `add-node ${first}`)).toContain(
       `${first} already has its share of the slots.`,
     );
-    expect((await run(cluster, "add-node", second, "--yes")).output).toContain("Moved 4,096 slots");
+    expect(await operate(first, `add-node ${second}`)).toContain("Moved 4,096 slots");
     expect(cluster.slotCounts).toEqual([8192, 8192, 0]);
     cluster.keysOfSlot = (slot) => (slot === 0 ? 30 : 10);
-    expect((await run(cluster, "add-node", second, "--by", "keys")).output).toContain(
+    expect(await operate(first, `add-node ${second} --by keys`)).toContain(
       "already has its share of the slots.",
     );
-    const refused = await run(cluster, "add-node", second, "--replica-of", first, "--yes");
-    expect(refused).toMatchObject({ code: 1, output: expect.stringContaining(`--weight ${second}=0`) });
+    expect(await refusalOf(first, `add-node ${second} --replica-of ${first}`)).toContain(
+      `--weight ${second}=0`,
+    );
     expect(cluster.requestsOf("REPLICATE")).toEqual([]);
   });
 });
 
 test("drain divides a master's slots evenly among the other masters and removes the node", async () => {
   const cluster = await FakeCluster.start(scope, 4);
-  const { code, output } = await run(cluster, "drain", cluster.ports[1]!, "--yes");
-  expect(code, output).toBe(0);
+  await operate(cluster.ports[0]!, `drain ${cluster.ports[1]}`);
   expect(cluster.slotCounts.toSorted()).toEqual([0, 0, 5461, 5461, 5462]);
   expect(cluster.requestsOf("FORGET").filter(([, , id]) => id !== "none").length).toBe(3);
 });
@@ -103,14 +104,13 @@ test("drain divides a master's slots evenly among the other masters and removes 
 describe("rebalance", () => {
   test("balances by weight or by keys, and a second run does nothing", async () => {
     const cluster = await FakeCluster.start(scope, 2);
-    await run(cluster, "rebalance", "--weight", `${cluster.ports[0]}=3`, "--yes");
+    const first = cluster.ports[0]!;
+    await operate(first, `rebalance --weight ${first}=3`);
     expect(cluster.slotCounts).toEqual([12_288, 4096, 0]);
     cluster.keysOfSlot = (slot) => (slot < 4096 ? 30 : 10);
-    await run(cluster, "rebalance", "--by=keys", "--yes");
+    await operate(first, "rebalance --by=keys");
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
-    expect((await run(cluster, "rebalance", "--by", "keys")).output).toContain(
-      "The cluster is already balanced.",
-    );
+    expect(await operate(first, "rebalance --by keys")).toContain("The cluster is already balanced.");
   });
 
   test("reports a failed migration and the progress so far, and a second run continues from there", async () => {
@@ -128,7 +128,7 @@ describe("rebalance", () => {
     cluster.onPoll = (job) => {
       job.state = "success";
     };
-    expect((await run(cluster, ...weighted)).output).toContain("Moved 1,596 slots");
+    expect(await operate(cluster.ports[0]!, weighted.join(" "))).toContain("Moved 1,596 slots");
     expect(cluster.slotCounts).toEqual([4096, 12_288, 0]);
   });
 

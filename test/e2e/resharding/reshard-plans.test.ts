@@ -2,43 +2,37 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { startCluster } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { createWithCli, nodesOf, untilAgreed, untilOk } from "../../support/cluster.ts";
+import { nodesOf } from "../../support/cluster.ts";
 import { CommandLink, withLink } from "../../../src/client/command-link.ts";
+import { operate, refusalOf } from "../../support/clusters/operations.ts";
+import { runCli } from "../../support/copy/cli.ts";
+import { startDeployment } from "../../support/copy/deployments.ts";
 import { DashboardClient } from "../../support/dashboard-client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { tagsFor } from "../../support/load/slots.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
-import { spawn } from "../../support/process.ts";
-import { MAIN, type Server, startSlotmesh } from "../../support/servers.ts";
+import { type Flags, type Server, startSlotmesh } from "../../support/servers.ts";
 import { IS_LONG_RUN } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
 
 type Kind = "slotmesh" | "valkey";
-type Masters = [Server, Server, Server];
+type Pair = readonly [Server, Server];
+type Masters = readonly [Server, Server, Server];
 
 const startNode = (kind: Kind, directives: Record<string, string> = {}): Promise<Server> => {
   const all = { "cluster-enabled": "yes", ...directives };
   return kind === "valkey" ? startPeer(scope, kind, all) : startSlotmesh(scope, all);
 };
 
-async function startMasters(kind: Kind, directives?: Record<string, string>): Promise<Masters> {
-  const servers = await Promise.all([0, 1, 2].map(() => startNode(kind, directives)));
-  await createWithCli(servers, 0);
-  await untilOk(servers.map(({ port }) => port));
-  return servers as Masters;
+async function startMasters(kind: Kind): Promise<Masters> {
+  const flags = { "cluster-node-timeout": 15_000 };
+  return (await startDeployment(scope, { product: kind, masters: 3, flags })).masters as Masters;
 }
 
-async function run({ port }: Server, line: string, expectedCode = 0): Promise<string> {
-  const { code, output } = await spawn(scope, [
-    process.execPath,
-    MAIN,
-    ...`${line} --yes --port ${port}`.split(" "),
-  ]).exited;
-  expect(code, output).toBe(expectedCode);
-  return output;
-}
+const startPair = async (flags: Flags = {}): Promise<Pair> =>
+  (await startDeployment(scope, { masters: 2, flags })).masters as Pair;
 
 const ask = async (server: Server, ...words: (string | number)[]): Promise<unknown> =>
   await (await server.connect()).ask(...words);
@@ -48,8 +42,8 @@ const keyCounts = (servers: readonly Server[]): Promise<number[]> =>
 /** Writes one key to every sixth slot from `firstSlot` on. */
 async function fill(server: Server, firstSlot: number, count: number, valueBytes: number): Promise<void> {
   const client = await server.connect();
-  for (const tag of tagsFor(Array.from({ length: count }, (_, i) => firstSlot + i * 6)))
-    await client.ok("SET", `{${tag}}`, "v".repeat(valueBytes));
+  const tags = tagsFor(Array.from({ length: count }, (_, i) => firstSlot + i * 6));
+  await client.mustAll(tags.map((tag) => ["SET", `{${tag}}`, "v".repeat(valueBytes)]));
 }
 
 async function leaveFree(server: Server, bytes: number): Promise<void> {
@@ -64,8 +58,8 @@ async function leaveFree(server: Server, bytes: number): Promise<void> {
 test("a few keys in a narrow range are divided evenly", async () => {
   const servers = await startMasters("slotmesh");
   await fill(servers[0], 0, 300, 1);
-  await run(servers[0], "rebalance --by keys");
-  expect(await run(servers[0], "rebalance --by keys")).toContain("already balanced");
+  await operate(servers[0].port, "rebalance --by keys");
+  expect(await operate(servers[0].port, "rebalance --by keys")).toContain("already balanced");
   expect(await keyCounts(servers)).toEqual([100, 100, 100]);
 });
 
@@ -76,8 +70,8 @@ for (const kind of ["slotmesh", "valkey"] as const)
       await fill(servers[0], 0, 150, 20_000);
       await fill(servers[1], 6000, 150, 20_000);
       await fill(servers[2], 12_000, 2, 10);
-      expect(await run(servers[0], "rebalance --by memory")).toMatch(/memory +after\n.*MiB/);
-      expect(await run(servers[0], "rebalance --by memory")).toContain("already balanced");
+      expect(await operate(servers[0].port, "rebalance --by memory")).toMatch(/memory +after\n.*MiB/);
+      expect(await operate(servers[0].port, "rebalance --by memory")).toContain("already balanced");
       for (const count of await keyCounts(servers)) expect(count).toBeWithin(99, 104);
       expect((await nodesOf(servers[0].port)).flatMap(({ slots }) => slots).length).toBeLessThan(12);
       expect(await ask(servers[0], "GET", `{${tagsFor([5000])[0]}}`)).toBeNull();
@@ -92,20 +86,27 @@ for (const kind of ["slotmesh", "valkey"] as const)
       for (const server of [b, c]) await leaveFree(server, 3_000_000);
       await leaveFree(added, 1_000_000);
       for (const line of [`drain ${a.port}`, `rebalance --weight ${a.port}=0.01`, `add-node ${added.port}`])
-        expect(await run(a, line, 1)).toMatch(/would receive \S+ MiB, but has .* free.*--allow-eviction/s);
+        expect(await refusalOf(a.port, line)).toMatch(
+          /would receive \S+ MiB, but has .* free.*--allow-eviction/s,
+        );
       expect(await keyCounts([a, b, c])).toEqual([900, 100, 0]);
       await leaveFree(c, 30_000_000);
-      await run(b, `drain ${a.port}`);
+      await operate(b.port, `drain ${a.port}`);
       const [onB, onC] = await keyCounts([b, c]);
       expect(onB! + onC!).toBe(1000);
     });
   });
 
-test("--allow-eviction drains more data than the targets can hold", async () => {
-  const [a, b, c] = await startMasters("slotmesh");
-  await fill(a, 0, 900, 10_000);
-  for (const server of [b, c]) await leaveFree(server, 3_000_000);
-  expect(await run(b, `drain ${a.port} --allow-eviction`)).toMatch(/Keys will be evicted.*can be stopped/s);
+test("--allow-eviction drains more data than the target can hold", async () => {
+  const [a, b] = await startPair();
+  await fill(a, 0, 450, 10_000);
+  await leaveFree(b, 3_000_000);
+  expect(
+    await runCli(["drain", a.address, "--allow-eviction", "--yes", "--port", `${b.port}`]),
+  ).toMatchObject({
+    code: 0,
+    output: expect.stringMatching(/Keys will be evicted.*can be stopped/s),
+  });
 });
 
 test("the library and its dashboard evict keys only on request", async () => {
@@ -133,18 +134,18 @@ test("the library and its dashboard evict keys only on request", async () => {
 });
 
 test("the maxmemory of a replica gives a warning, or a refusal if the replica applies it", async () => {
-  const [a, b] = await startMasters("slotmesh");
+  const [a, b] = await startPair();
   const replica = await startNode("slotmesh");
   await fill(a, 0, 900, 10_000);
   await leaveFree(replica, 2_000_000);
   const demand = `Replica ${replica.port} would receive`;
-  expect(await run(a, `add-node ${replica.port} --replica-of ${a.port} --dry-run`)).toContain(
+  expect(await operate(a.port, `add-node ${replica.port} --replica-of ${a.port} --dry-run`)).toContain(
     `Warning: ${demand}`,
   );
-  await run(a, `add-node ${replica.port} --replica-of ${b.port}`);
-  expect(await run(a, "rebalance --by keys --dry-run")).toContain(`Warning: ${demand}`);
+  await operate(a.port, `add-node ${replica.port} --replica-of ${b.port}`);
+  expect(await operate(a.port, "rebalance --by keys --dry-run")).toContain(`Warning: ${demand}`);
   expect(await ask(replica, "CONFIG", "SET", "replica-ignore-maxmemory", "no")).toBe("OK");
-  expect(await run(a, "rebalance --by keys", 1)).toContain(demand);
+  expect(await refusalOf(a.port, "rebalance --by keys")).toContain(demand);
 });
 
 test("the memory ceiling of a new master or replica is checked", async () => {
@@ -154,13 +155,15 @@ test("the memory ceiling of a new master or replica is checked", async () => {
   ]);
   await fill(a, 9000, 600, 10_000);
   for (const flags of ["--allow-eviction", `--replica-of ${a.port}`])
-    expect(await run(a, `add-node ${small.port} ${flags}`, 1)).toContain("that its memory ceiling allows");
+    expect(await refusalOf(a.port, `add-node ${small.port} ${flags}`)).toContain(
+      "that its memory ceiling allows",
+    );
 });
 
 test("the load is measured without CONFIG if the statistics are on", async () => {
-  const servers = await startMasters("slotmesh", { "cluster-slot-stats-enabled": "yes" });
+  const servers = await startPair({ "cluster-slot-stats-enabled": "yes" });
   for (const server of servers) expect(await ask(server, "ACL", "SETUSER", "default", "-config")).toBe("OK");
-  expect(await run(servers[0], "rebalance --by load --window 0.1")).toContain("idle");
+  expect(await operate(servers[0].port, "rebalance --by load --window 0.1")).toContain("idle");
 });
 
 test("nodes migrate with requirepass alone, and missing access is named before a slot moves", async () => {
@@ -168,7 +171,6 @@ test("nodes migrate with requirepass alone, and missing access is named before a
   const ports = servers.map(({ port }) => port);
   const [a, b, c] = await Promise.all([servers[0].connect(), servers[1].connect(), servers[2].connect()]);
   const limited = await servers[1].connect();
-  await untilAgreed(ports);
   for (const client of [a, b, c]) await client.ok("CONFIG", "SET", "requirepass", "secret");
   expect(await b.ask("CLUSTER", "MIGRATION", "IMPORT", 0, 0)).toMatch(/^[0-9a-f]{40}$/);
   await eventually(
@@ -189,17 +191,17 @@ test("nodes migrate with requirepass alone, and missing access is named before a
     [c, "forget"],
   ] as const) {
     await client.ok("ACL", "SETUSER", "default", `-cluster|${command}`);
-    const output = await run(servers[0], drain, 1);
+    const output = await refusalOf(servers[0].port, drain);
     expect(output).toContain(`cluster|${command}`);
     expect(output).not.toContain("again");
     expect(await a.ask("CLUSTER", "NODES")).toContain(" 1-5460\n");
     await client.ok("ACL", "SETUSER", "default", "+@all");
   }
-  await run(servers[0], drain);
+  await operate(servers[0].port, drain);
 });
 
 test("requirepass is not sent to a server that has taken a member's address", async () => {
-  const [a, b] = await startMasters("slotmesh");
+  const [a, b] = await startPair();
   const [client, id] = [await a.connect(), String(await ask(b, "CLUSTER", "MYID"))];
   await client.ok("CONFIG", "SET", "requirepass", "secret", "cluster-node-timeout", 600_000);
   await b.stop();
@@ -211,7 +213,7 @@ test("requirepass is not sent to a server that has taken a member's address", as
 });
 
 test("requirepass is not sent for a default user who may have logged in without it", async () => {
-  const [a, b] = await startMasters("slotmesh");
+  const [a, b] = await startPair();
   const [client, peer] = [await a.connect(), await b.connect()];
   const id = await peer.text("CLUSTER", "MYID");
   for (const each of [client, peer]) await each.ok("CONFIG", "SET", "requirepass", "secret");

@@ -11,6 +11,8 @@ const KEYS = [140, 30, 30].flatMap((count, master) =>
   NAMES.filter((key) => Math.floor(slotOf(key) / 5462) === master).slice(0, count),
 );
 const valueOf = (key: string): string => key.padEnd(key.endsWith("0") ? 4000 : 10);
+/** Limits the rate, so that the traffic does not occupy every core. A slow machine gets no pause. */
+const MIN_ROUND_MS = 25;
 
 export class SkewedTraffic {
   /** The keys that each round writes and reads. */
@@ -60,7 +62,7 @@ export class SkewedTraffic {
 
   async #run(): Promise<void> {
     while (this.#isRunning) {
-      await this.#round();
+      await Promise.all([this.#round(), Bun.sleep(MIN_ROUND_MS)]);
       this.#rounds++;
     }
   }
