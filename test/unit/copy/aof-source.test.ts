@@ -540,14 +540,27 @@ test.each([
   }
 });
 
+test("after a rewrite has removed an earlier FLUSHALL from one AOF, only --replace needs IDs", async () => {
+  const paths = [
+    nodeWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL; SET a 2"),
+    nodeWith("SET b 1; FLUSHALL; SET b 2", { rewrittenAt: 150 }),
+  ];
+  expect(await read(paths, LAST_FLUSH)).toMatchObject({
+    keys: { a: "1", b: "1" },
+    warnings: [expect.stringContaining("--flush-id")],
+  });
+  expect((await openPaths(paths, LAST_FLUSH, decoder, new RecordingUi())).flushDoubt).toContain("--flush-id");
+});
+
 test("a FLUSHALL needs IDs if neither the times nor the counts agree", async () => {
   // The second shard's FLUSHALL belongs to either of the first shard's.
   const paths = [
     nodeWith("SET a 0; FLUSHALL; SET a 1; FLUSHALL; SET a 2", confOf("a", TWO_SHARDS)),
-    nodeWith("SET b 1; FLUSHALL; SET b 2", { rewrittenAt: 150, ...confOf("b", TWO_SHARDS) }),
+    nodeWith("SET b 1; FLUSHALL; SET b 2", confOf("b", TWO_SHARDS)),
   ];
   expect(await keysOf(paths, await suggestedChoice(read(paths, LAST_FLUSH)))).toEqual({ a: "1", b: "1" });
-  expect(await keysOf(paths, { flushIds: ["1.2"] })).toEqual({ a: "1", b: "2" });
+  const shard = paths[0]! < paths[1]! ? 1 : 2; // shards are numbered by their paths
+  expect(await keysOf(paths, { flushIds: [`${shard}.2`] })).toEqual({ a: "1", b: "2" });
 });
 
 test("the times of two files that end with a flush agree for one minute", async () => {

@@ -1,6 +1,6 @@
 // Finds the records that belong to one flush. A client flushes a cluster by sending the command to each master, and
 // nothing in the AOFs links those records. They are one flush if they have the same databases, and if their times
-// agree or, without timestamps, their numbers.
+// agree or, without timestamps, their numbers. Only an AOF that began later may have fewer.
 import { DATABASE_COUNT } from "../../../../../assembly/abi.ts";
 import { groupBy } from "../../../../admin/placement/model.ts";
 import type { AofHistory, Flush } from "./history.ts";
@@ -37,11 +37,12 @@ export const isPinned = ({ databases }: Flush, histories: readonly AofHistory[])
 /** Leaves out the flushes that are repeats on all of their shards, because they have removed no key. */
 export function flushesOf(records: readonly FlushRecord[], histories: readonly AofHistory[]): ClusterFlush[] {
   const usedShards = histories.filter(({ isBaseEmpty, end }) => !isBaseEmpty || end.writes > 0).length;
+  const isShortened = hasShortenedAof(histories);
   return [...groupBy(records, ({ databases }) => databases.join()).values()]
     .flatMap((alike) =>
       match(
         alike,
-        usedShards,
+        { usedShards, isShortened },
         isPinned(alike[0]!, histories) ? [] : [MANUAL_GAP_SECONDS, PROGRAM_GAP_SECONDS],
       ),
     )
@@ -54,11 +55,12 @@ export function flushesOf(records: readonly FlushRecord[], histories: readonly A
  */
 function match(
   records: readonly FlushRecord[],
-  usedShards: number,
+  aofs: { readonly usedShards: number; readonly isShortened: boolean },
   [gap, ...smallerGaps]: readonly number[],
 ): ClusterFlush[] {
   if (gap === undefined) return records.map((record) => [record]);
-  const split = (part: readonly FlushRecord[]): ClusterFlush[] => match(part, usedShards, smallerGaps);
+  const split = (part: readonly FlushRecord[]): ClusterFlush[] => match(part, aofs, smallerGaps);
+  const { usedShards, isShortened } = aofs;
   return burstsOf(records, gap).flatMap((burst) => {
     const isAll = isFlushAll(burst[0]!);
     // A program's FLUSHALL may have missed a shard that was down, had no slots, or was added later.
@@ -72,7 +74,7 @@ function match(
       return flushes.flatMap((flush) => (isStaggered(flush) && !isAll ? split(flush) : [flush]));
     }
     const last = byShard(burst).map((shard) => shard.at(-1)!);
-    if (last.length !== usedShards || !endTogether(last)) return split(burst);
+    if (last.length !== usedShards || !(endTogether(last) || (isAll && isShortened))) return split(burst);
     return split(burst.filter((record) => !last.includes(record))).concat([last]);
   });
 }
@@ -86,6 +88,25 @@ function endTogether(records: readonly FlushRecord[]): boolean {
   return (
     records.every(({ history, writes }) => !hasTimestamps(history) && history.end.writes === writes + 1) &&
     Math.max(...seconds) - Math.min(...seconds) <= MANUAL_GAP_SECONDS
+  );
+}
+
+/**
+ * True if AOFs without timestamps have different numbers of FLUSHALLs, and those with fewer began later, as after a rewrite
+ * or on a new shard.
+ */
+export function hasShortenedAof(all: readonly AofHistory[]): boolean {
+  const histories = all.filter(({ flushes }) => flushes.some(isFlushAll));
+  if (histories.some(hasTimestamps)) return false;
+  const countIn = ({ flushes }: AofHistory): number => flushes.filter(isFlushAll).length;
+  const most = Math.max(...histories.map(countIn));
+  const longest = histories.filter((history) => countIn(history) === most);
+  const beganLater = (a: AofHistory, b: AofHistory): boolean =>
+    (a.baseSecond ?? 0) >=
+    (b.baseSecond ?? 0) + (a.aof.isRewritten && !b.aof.isRewritten ? 0 : MANUAL_GAP_SECONDS);
+  return (
+    longest.length < histories.length &&
+    histories.every((a) => longest.includes(a) || longest.every((b) => beganLater(a, b)))
   );
 }
 

@@ -7,6 +7,7 @@ import {
   type ClusterFlush,
   flushesOf,
   type FlushRecord,
+  hasShortenedAof,
   isFlushAll,
   isPinned,
   isStaggered,
@@ -94,12 +95,13 @@ export class ClusterFlushes {
     const several = wanted > 1 ? this.#lastOfEach(counted, wanted, warnings) : [];
     const chosen = several.some(isSelected) ? several : [this.#last(isSelected)];
     const lastSkipped = this.#flushes.flatMap((own) => own.filter((flush) => !isSelected(flush)).slice(-1));
+    const isShortened = hasShortenedAof(this.histories);
     const doubts = chosen.filter(isSelected).map((flush) => {
       // A later flush may be the accident, although its database is skipped.
       const later = lastSkipped.filter((other) =>
         wanted > 1 ? !this.#precedes(other, flush) : this.#precedes(flush, other),
       );
-      return reportMatch(flush, warnings, notes) || mayBeIntended(flush, later);
+      return reportMatch(flush, isShortened, warnings, notes) || mayBeIntended(flush, later);
     });
     const records = chosen.flat();
     if (!doubts.includes(true)) return { records };
@@ -191,7 +193,12 @@ export class ClusterFlushes {
 }
 
 /** Reports that the records are assumed to be one flush. Returns true if that is too uncertain to overwrite keys. */
-function reportMatch(flush: ClusterFlush, warnings: string[], notes: string[]): boolean {
+function reportMatch(
+  flush: ClusterFlush,
+  isShortened: boolean,
+  warnings: string[],
+  notes: string[],
+): boolean {
   if (flush.length === 1) return false;
   const seconds = new Set(flush.map(({ second }) => second));
   const match = `The flushes ${idsOf(flush)} are undone as one flush`;
@@ -200,11 +207,12 @@ function reportMatch(flush: ClusterFlush, warnings: string[], notes: string[]): 
     return false;
   }
   const isAll = isFlushAll(flush[0]!);
+  const isDoubtful = (!isAll || isShortened) && flush.some(({ isRefilled }) => isRefilled);
   // Timestamps are off by default, and a shard can take seconds, so a FLUSHALL needs further evidence for a warning.
-  (isAll && !isStaggered(flush) ? notes : warnings).push(
+  (isAll && !isStaggered(flush) && !isDoubtful ? notes : warnings).push(
     `${match}, although their times ${seconds.has(undefined) ? "are unknown" : "differ"}. ${IF_INTENDED}`,
   );
-  return !isAll && flush.some(({ isRefilled }) => isRefilled);
+  return isDoubtful;
 }
 
 const question = (candidates: readonly FlushRecord[], lines: readonly string[]): string =>
