@@ -50,6 +50,7 @@ export class SoakRun {
       passed: sum("passed"),
       failed: sum("failed"),
       skipped: skippedFiles.length,
+      cpuTimes: this.#outcomes.flatMap(({ cpuTimes }) => cpuTimes),
       seconds: sum("seconds"),
       failures: [...this.#outcomes.flatMap(({ failures }) => failures), ...this.#repeatCommands],
       skippedFiles,
