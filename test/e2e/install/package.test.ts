@@ -1,14 +1,13 @@
-// Tests the published artifacts: the npm package, packed and installed into fresh projects, and the
-// standalone executable.
+// Tests the npm package, packed and installed into fresh projects. release.test.ts tests the executables.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { writePackage, writeTarball } from "../../../src/tooling/release/prebuilt.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../../support/install/installs.ts";
-import { hashedFile } from "../../support/install/linked-project.ts";
-import { freePort } from "../../support/ports.ts";
-import { run, spawn } from "../../support/process.ts";
+import { expectNotices } from "../../support/install/notices.ts";
+import { run } from "../../support/process.ts";
 import { provideDeno } from "../../support/install/runtimes.ts";
-import { redisCli, ROOT } from "../../support/servers.ts";
+import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { dependenciesOf, EXAMPLES, type Project, projects } from "../../support/install/projects.ts";
 import { IS_LONG_RUN, longTest } from "../../support/repetitions.ts";
@@ -54,9 +53,10 @@ async function installFresh(
   return projectDir;
 }
 
-beforeAll(async () => {
-  const printed = await succeeds(["npm", "pack", "--silent", "--pack-destination", dir], ROOT);
-  renameSync(`${dir}/${printed.trimEnd().split("\n").at(-1)}`, PACKED);
+// `npm pack` in the checkout would build dist/ again, while other tests use it.
+beforeAll(() => {
+  writePackage(`${dir}/package`, undefined);
+  renameSync(`${dir}/${writeTarball(`${dir}/package`, dir)}`, PACKED);
 }, INSTALL_MS);
 
 test("the package is no larger than the documented size", () => {
@@ -66,31 +66,6 @@ test("the package is no larger than the documented size", () => {
   expect(archive.length).toBeLessThan(Number(packed) * 1e6);
   expect(Bun.gunzipSync(archive).length).toBeLessThan(Number(unpacked) * 1e6);
 });
-
-/** cross-spawn and its dependencies. The bundler drops them from an executable for another system. */
-const WINDOWS_ONLY = /\/(cross-spawn|isexe|path-key|shebang-command|shebang-regex|which)$/;
-
-/** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
-function expectNotices(folder: string, absent?: RegExp): string {
-  const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
-  const sources = [hashedFile("core"), hashedFile("on-demand"), `${ROOT}dist/main.js`].flatMap(
-    (name) => (JSON.parse(readFileSync(`${name}.map`, "utf8")) as { sources: string[] }).sources,
-  );
-  const bundled = sources.flatMap((file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []);
-  expect(bundled).toContain("../node_modules/msgpackr");
-  for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"]) {
-    if (absent?.test(each) === true) continue;
-    const [licence] = new Bun.Glob("{LICENSE,license}*").scanSync({
-      cwd: `${ROOT}dist/${each}`,
-      absolute: true,
-    });
-    expect(notices).toContain(readFileSync(licence!, "utf8").trim());
-  }
-  expect(notices).toContain("Lua.org, PUC-Rio");
-  for (const name of ["preact", "uplot", "@orama/stemmers", "Snowball"])
-    expect(notices).toContain(`\n${name} `);
-  return notices;
-}
 
 test(
   "the package includes the licences of its bundled dependencies",
@@ -138,8 +113,9 @@ test(
   INSTALL_MS,
 );
 
-longTest("the smoke test for other operating systems passes", async () => {
-  await succeeds(["node", ".ci/smoke.mjs", PACKED], ROOT);
+longTest("the smoke test for other operating systems passes after `npm pack` in the checkout", async () => {
+  const printed = await succeeds(["npm", "pack", "--silent", "--pack-destination", dir], ROOT);
+  await succeeds(["node", ".ci/smoke.mjs", `${dir}/${printed.trimEnd().split("\n").at(-1)}`], ROOT);
 });
 
 test("all public declarations are documented", async () => {
@@ -175,29 +151,12 @@ test(
     expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], projectDir)).toMatch(
       /^slotmesh .*Node/,
     );
-    const help = await succeeds([...NODE_ONLY, "npx", "slotmesh", "cluster", "--help"], projectDir);
-    expect(help).not.toContain("--engine"); // the package has no debug engine
     // Run the script without npx. npx does not forward signals to the cluster, because it relies on the
     // terminal to signal both processes.
-    await servesCluster(scope, [...NODE_ONLY, `${projectDir}/node_modules/.bin/slotmesh`], projectDir);
-  },
-  INSTALL_MS,
-);
-
-test(
-  "the standalone executable runs a server and a cluster without other files",
-  async () => {
-    const executable = `${dir}/slotmesh`;
-    await succeeds([process.execPath, "run", "build:exe", executable], ROOT);
-    expect(expectNotices(dir, WINDOWS_ONLY)).toContain("JavaScriptCore");
-    expect(readFileSync(executable).includes("isexe")).toBe(false);
-    const port = await freePort();
-    const server = spawn(scope, ["env", "-i", executable, "server", "--port", String(port)], { cwd: dir });
-    await server.waitForOutput("Ready to accept connections");
-    expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
-    await server.stop();
-    await servesCluster(scope, [executable], dir);
-    await succeeds([executable, "run", "--", "sh", "-c", 'redis-cli -e -u "$REDIS_URL" ping'], dir);
+    const slotmesh = [...NODE_ONLY, `${projectDir}/node_modules/.bin/slotmesh`];
+    await servesCluster(scope, slotmesh, projectDir);
+    const help = await succeeds([...slotmesh, "cluster", "--help"], projectDir);
+    expect(help).not.toContain("--engine"); // the package has no debug engine
   },
   INSTALL_MS,
 );

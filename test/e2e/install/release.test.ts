@@ -14,9 +14,11 @@ import {
   succeeds,
 } from "../../support/install/installs.ts";
 import { writeFiles } from "../../support/install/linked-project.ts";
-import { run } from "../../support/process.ts";
+import { expectNotices } from "../../support/install/notices.ts";
+import { freePort } from "../../support/ports.ts";
+import { run, spawn } from "../../support/process.ts";
 import { IS_LONG_RUN } from "../../support/repetitions.ts";
-import { ROOT } from "../../support/servers.ts";
+import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -46,7 +48,8 @@ beforeAll(async () => {
     REPOSITORY,
     ...targets.map((target) => `--target=${target}`),
   ];
-  await succeeds([...RELEASE, ...options], ROOT);
+  // The default compression of an executable takes longer than its build.
+  await succeeds(["env", "GZIP=-1", ...RELEASE, ...options], ROOT);
 }, INSTALL_MS);
 
 test("the checksums cover the tarball and every archive", async () => {
@@ -83,14 +86,29 @@ test.each([
   INSTALL_MS,
 );
 
+/** cross-spawn and its dependencies. The bundler drops them from an executable for another system. */
+const WINDOWS_ONLY = /\/(cross-spawn|isexe|path-key|shebang-command|shebang-regex|which)$/;
+
+async function runsWithoutOtherFiles(executable: string, cwd: string): Promise<void> {
+  const port = await freePort();
+  const server = spawn(scope, ["env", "-i", executable, "server", "--port", String(port)], { cwd });
+  await server.waitForOutput("Ready to accept connections");
+  expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
+  await server.stop();
+  await servesCluster(scope, [executable], cwd);
+  await succeeds([executable, "run", "--", "sh", "-c", 'redis-cli -e -u "$REDIS_URL" ping'], cwd);
+}
+
 test.each(targets)(
   "the archive for %s has an executable for that system, and the notices",
   async (target) => {
     const dir = tempDir(scope);
-    await succeeds(["tar", "-xzf", `${OUT}/${NAME}-${target}.tar.gz`, "--strip-components=1"], dir);
-    expect(
-      await succeeds(["tar", "--numeric-owner", "-tvzf", `${OUT}/${NAME}-${target}.tar.gz`], dir),
-    ).toMatch(/^(\S+ 0\/0 .*\n)+$/);
+    const archive = `${OUT}/${NAME}-${target}.tar.gz`;
+    const listing = await succeeds(
+      ["tar", "--numeric-owner", "-xvvzf", archive, "--strip-components=1"],
+      dir,
+    );
+    expect(listing).toMatch(/^(\S+ 0\/0 .*\n)+$/);
     const program = target === "windows-x64" ? "slotmesh.exe" : "slotmesh";
     expect(readdirSync(dir).toSorted()).toEqual(["LICENSE", "THIRD-PARTY-NOTICES.txt", program]);
     const bytes = readFileSync(`${dir}/${program}`);
@@ -100,7 +118,10 @@ test.each(targets)(
     // Only Windows needs cross-spawn, so this shows that the code was bundled for the target.
     const notices = readFileSync(`${dir}/THIRD-PARTY-NOTICES.txt`, "utf8");
     expect(notices.includes("\ncross-spawn ")).toBe(target === "windows-x64");
-    if (target === OWN_TARGET) await servesCluster(scope, [`${dir}/slotmesh`], dir);
+    if (target !== OWN_TARGET) return;
+    expect(expectNotices(dir, WINDOWS_ONLY)).toContain("JavaScriptCore");
+    expect(bytes.includes("isexe")).toBe(false);
+    await runsWithoutOtherFiles(`${dir}/slotmesh`, dir);
   },
   INSTALL_MS,
 );
