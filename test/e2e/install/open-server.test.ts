@@ -8,7 +8,7 @@ import { dependenciesOf, type Project } from "../../support/install/projects.ts"
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { freePort } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
-import { longTest } from "../../support/repetitions.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -45,7 +45,7 @@ const nextApp = (port: number): Files => ({
 async function install(packages: Project["packages"], files: Files): Promise<string> {
   const dir = tempDir(scope);
   writeFiles(dir, { "package.json": { dependencies: dependenciesOf(packages) }, ...files });
-  await succeeds([process.execPath, "install", "--no-save"], dir);
+  if (packages.length > 0) await succeeds([process.execPath, "install", "--no-save"], dir);
   copyPackage(dir);
   return dir;
 }
@@ -62,7 +62,8 @@ async function expectDurable(command: readonly string[], cwd: string): Promise<v
 }
 
 describe("openServer keeps its data after SIGKILL", () => {
-  test.each([...RUNTIMES])("imported from the package under %s", async (runtime) => {
+  // The tests below also use Bun and Node.
+  test.each(variants(RUNTIMES, 1))("imported from the package under %s", async (runtime) => {
     await expectDurable(commandOf(runtime, "app.mjs"), await install([], APP));
   });
 
@@ -70,12 +71,14 @@ describe("openServer keeps its data after SIGKILL", () => {
     await expectDurable(["node", "app.cjs"], await install([], APP));
   });
 
-  test.each([
+  const BUNDLES: [flags: string, entry: string][] = [
     ["--format=cjs", "app.cjs"],
     ["--format=esm", "app.mjs"],
     ["--format=cjs --minify --keep-names", "app.mjs"],
     ["--format=esm --minify --keep-names", "app.mjs"],
-  ])("bundled by esbuild %s from %s", async (flags, entry) => {
+  ];
+
+  test.each(variants(BUNDLES, 0, 3))("bundled by esbuild %s from %s", async (flags, entry) => {
     const dir = await install(["esbuild"], APP);
     const bundle = flags.includes("esm") ? "bundle.mjs" : "bundle.cjs";
     const args = `${entry} --bundle --platform=node ${flags} --outfile=${bundle}`.split(" ");

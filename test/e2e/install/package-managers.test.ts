@@ -27,6 +27,7 @@ const scope = fileScope();
 afterEach(() => scope.close(), INSTALL_MS);
 
 const PAGE = readFileSync(`${ROOT}docs/operators/runtimes.md`, "utf8");
+const REGISTRY = (await succeeds(["npm", "config", "get", "registry"], ROOT)).trim();
 
 interface Manager {
   readonly name: string;
@@ -116,7 +117,6 @@ async function install(manager: Manager, write: (dir: string) => void, tag?: str
   writeFiles(project, { "package.json": { private: true } });
   if (manager.tool !== undefined)
     await succeeds(["npm", "install", "--prefer-offline", "--prefix", tools, manager.tool], tools);
-  const registry = (await succeeds(["npm", "config", "get", "registry"], project)).trim();
   const bin = `${tools}/node_modules/.bin`;
   mkdirSync(bin, { recursive: true });
   if (program !== undefined) symlinkSync(program[1](), `${bin}/${program[0]}`);
@@ -124,7 +124,7 @@ async function install(manager: Manager, write: (dir: string) => void, tag?: str
     NODE_ONLY[1]!.replace("=", `=${bin}:`),
     // The caches of pnpm and Yarn would keep each repository.
     ...["XDG_CACHE_HOME", "XDG_DATA_HOME", "XDG_STATE_HOME", "TMPDIR"].map((each) => `${each}=${tools}`),
-    `${name === "Yarn 1" ? "YARN_REGISTRY" : "YARN_NPM_REGISTRY_SERVER"}=${registry}`,
+    `${name === "Yarn 1" ? "YARN_REGISTRY" : "YARN_NPM_REGISTRY_SERVER"}=${REGISTRY}`,
     "YARN_ENABLE_TELEMETRY=0",
     "YARN_ENABLE_IMMUTABLE_INSTALLS=0",
     "npm_config_prefer_offline=true",
@@ -155,8 +155,9 @@ test.skipIf(!hasRuntime("node", "newest"))(
   2 * INSTALL_MS,
 );
 
-// npm 12 installs slotmesh itself above, and Bun in from-source.test.ts.
-test.each(variants(MANAGERS.slice(1, -1), 0, 1, 2, 3, 6))(
+// npm 12 installs slotmesh itself above, and Bun in from-source.test.ts. The case of Deno uses the installed npm,
+// which is version 10 in CI.
+test.each(variants(MANAGERS.slice(1, -1), 0, 1, 2, 6))(
   "$name builds a git dependency that has slotmesh's manifests",
   async (manager) => {
     const { project, shell } = await install(manager, writeMiniature);

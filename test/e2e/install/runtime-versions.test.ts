@@ -1,16 +1,19 @@
 // Runs the README's examples on the oldest and the newest version of each runtime, also under its `--watch`.
 import { afterEach, describe, expect, test } from "bun:test";
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import manifest from "../../../package.json" with { type: "json" };
 import { fileScope } from "../../support/cleanup.ts";
 import { linkedProject } from "../../support/install/linked-project.ts";
 import { recipesOf } from "../../support/install/recipes.ts";
 import { PINNED_RUNTIMES, provideRuntime } from "../../support/install/runtime-versions.ts";
 import { run, spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
+/** The tests share one installation, so that the runtimes can use their compile caches. */
+const project = linkedProject(fileScope(), {});
 
 const EXAMPLES = ["startCluster", "slotmesh/intercept", "openServer"];
 const exampleOf = (name: string): string => recipesOf("README.md", name)[0]!;
@@ -24,7 +27,8 @@ describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing,
   function start(program: string, ...flags: string[]) {
     // The example with openServer would otherwise write to the developer's own Redis.
     const command = ["env", "-u", "REDIS_URL", provide(), ...ARGUMENTS[runtime], ...flags];
-    const cwd = linkedProject(scope, { "app.mjs": program });
+    const cwd = mkdtempSync(`${project}/app-`);
+    writeFileSync(`${cwd}/app.mjs`, program);
     const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
     return {
       child: spawn(scope, [...command, "app.mjs"], { cwd, env, group: true }),
@@ -37,7 +41,8 @@ describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing,
     expect(await child.exited).toEqual({ code: 0, output: "hello\n" });
   });
 
-  test.skipIf(isMissing).each(EXAMPLES)("--watch restarts the example with %s", async (name) => {
+  // Only openServer has a worker thread, and a lock that must not outlive the restart.
+  test.skipIf(isMissing).each(variants(EXAMPLES, 2))("--watch restarts the example with %s", async (name) => {
     // Like an application's server, the program is still running at the edit.
     const program = (which: string): string =>
       `${exampleOf(name)}console.log("${which} run"); setInterval(() => {}, 60_000);`;
