@@ -1,14 +1,25 @@
 // A brief run of the workers scenario. `bun run soak embedded` runs it for longer, and also with PM2.
 import { test } from "bun:test";
-import { FAULT_COUNT } from "../../../support/embed/workers/faults.ts";
+import { FAULTS } from "../../../support/embed/workers/faults.ts";
 import { runWorkers } from "../../../support/embed/workers/scenario.ts";
 import { nodeCluster } from "../../../support/embed/workers/supervisors.ts";
-import { RUNTIMES } from "../../../support/install/runtimes.ts";
+import { type Runtime, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { seeded } from "../../../support/random.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
+
+/** Each terminated worker costs a process start, so only a soak injects every fault under every runtime. */
+const BRIEF_FAULTS: Record<Runtime, readonly string[]> = {
+  bun: ["SIGTERM to the server"],
+  deno: ["kill the server while a standby is frozen"],
+  node: ["restart a standby while the server is frozen", "reload all workers"],
+};
 
 test.each([...RUNTIMES])(
   "under %s, workers that are killed, frozen and reloaded lose no acknowledged write",
-  (runtime) => seeded((random) => runWorkers(nodeCluster(runtime), random, Array(FAULT_COUNT).keys())),
+  (runtime) => {
+    const faults = repetitions(BRIEF_FAULTS[runtime], Object.keys(FAULTS));
+    return seeded((random) => runWorkers(nodeCluster(runtime), random, faults.keys(), faults));
+  },
   TEST_TIMEOUT_MS,
 );

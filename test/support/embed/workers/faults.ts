@@ -1,6 +1,5 @@
 // The faults of the workers scenario. A sleep here is the duration of a fault, and no assertion depends on its length.
 import type { Random } from "../../random.ts";
-import { repetitions } from "../../repetitions.ts";
 import type { Application } from "./application.ts";
 
 interface FaultContext {
@@ -14,8 +13,7 @@ interface FaultContext {
 
 type Faults = Readonly<Record<string, (context: FaultContext) => void | Promise<void>>>;
 
-/** Each terminated worker costs a process start, so a brief run has only these faults. */
-const BRIEF_FAULTS: Faults = {
+export const FAULTS: Faults = {
   "SIGTERM to the server": ({ app, serving }) => app.kill(serving, "SIGTERM"),
   "restart a standby while the server is frozen": ({ app, random, serving, standby }) =>
     app.freeze(serving, async () => {
@@ -29,10 +27,6 @@ const BRIEF_FAULTS: Faults = {
       return app.untilProgress(standby);
     }),
   "reload all workers": ({ app }) => app.reload(),
-};
-
-export const FAULTS = repetitions<Faults>(BRIEF_FAULTS, {
-  ...BRIEF_FAULTS,
   "SIGKILL to the server": ({ app, serving }) => app.kill(serving),
   "kill all workers": ({ app, random }) => {
     for (const pid of app.workers) app.kill(pid, random.pick(["SIGKILL", "SIGTERM"] as const));
@@ -44,5 +38,5 @@ export const FAULTS = repetitions<Faults>(BRIEF_FAULTS, {
   },
   "kill the frozen server": ({ app, random, serving }) =>
     app.freeze(serving, () => Bun.sleep(random.below(500)).then(() => app.kill(serving))),
-});
+};
 export const FAULT_COUNT = Object.keys(FAULTS).length;

@@ -43,11 +43,12 @@ async function injectFault(name: string, app: Application, random: Random): Prom
   return isTakeover;
 }
 
-/** Injects one fault per round, and cycles through all faults in random orders. A soak prints the counts. */
+/** Injects one fault per round, and cycles through the faults in random orders. A soak prints the counts. */
 export async function runWorkers(
   start: StartSupervisor,
   random: Random,
   rounds: Iterable<number>,
+  faultNames: readonly string[] = Object.keys(FAULTS),
 ): Promise<void> {
   const scope = new Scope();
   await using _ = { [Symbol.asyncDispose]: () => scope.close() };
@@ -63,7 +64,7 @@ export async function runWorkers(
     await eventually(() => countRewrites(project) > 0, "an AOF rewrite");
     const pending: string[] = [];
     for (const round of rounds) {
-      if (pending.length === 0) pending.push(...random.shuffle(Object.keys(FAULTS)));
+      if (pending.length === 0) pending.push(...random.shuffle([...faultNames]));
       const name = pending.pop()!;
       faults.push(`round ${round}: ${name}`);
       if (await injectFault(name, app, random)) takeovers++;
