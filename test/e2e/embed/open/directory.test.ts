@@ -10,16 +10,23 @@ import { RUNTIMES } from "../../../support/install/runtimes.ts";
 import { canMount, command, smallDisk } from "../../../support/persistence/disks.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run, spawn } from "../../../support/process.ts";
+import { variants } from "../../../support/repetitions.ts";
 import { redisCli, ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
 const diskTest = test.skipIf(!(await canMount(smallDisk)));
 
+/** Opens a new directory, and writes one key. */
+async function openWithKey(options: OpenOptions) {
+  const server = await openServer({ port: await freePort(), ...options });
+  await server.command("SET", "key", "value");
+  return server;
+}
+
 /** Returns the options of a closed directory that contains one key. */
 async function withKey(dir = tempDir(scope)) {
-  await using server = await openServer({ dir, port: await freePort() });
-  await server.command("SET", "key", "value");
+  await using server = await openWithKey({ dir });
   return { dir, port: server.port };
 }
 
@@ -74,12 +81,12 @@ test("the directory of an ordinary server is refused while it runs, and then ope
 });
 
 test("without flock, slotmesh server and openServer exclude each other and share the data", async () => {
-  const options = await withKey();
+  const options = { dir: tempDir(scope) };
+  const opened = await openWithKey(options);
   const port = await freePort();
   const program = [...WITHOUT_FLOCK, Bun.which("node")!, `${ROOT}dist/main.js`, "server", "--warm-up", "no"];
   const serve = (...flags: string[]) =>
     spawn(scope, [...program, "--dir", options.dir, "--port", `${port}`, ...flags]);
-  const opened = await openServer(options);
   expect((await serve().exited).output).toContain(`in use by openServer in process ${process.pid}`);
   await opened.close();
   expect((await serve("--appendonly", "no").exited).output).toContain("remove 'appendonly no'");
@@ -142,10 +149,10 @@ test("a damaged record can be deleted", async () => {
 });
 
 test("a node stops when its directory is moved, and resumes when the directory is back", async () => {
-  const options = await withKey(`${tempDir(scope)}/data`);
+  const options = { dir: `${tempDir(scope)}/data` };
   const messages: string[] = [];
   const report = ({ message }: Error) => void messages.push(message);
-  await using server = await openServer({ ...options, onCrash: report, onError: report });
+  await using server = await openWithKey({ ...options, onCrash: report, onError: report });
   fs.renameSync(options.dir, `${options.dir}.old`);
   await eventually(() => messages.length === 2);
   expect(messages).toEqual([
@@ -228,7 +235,7 @@ test("Git ignores a new directory, but not one that had files", async () => {
   expect(fs.existsSync(`${project}/.gitignore`)).toBe(false);
 });
 
-test.each([...RUNTIMES])(
+test.each(variants(RUNTIMES, 2))(
   "under %s, fs.cp copies the directory while it is open and after Ctrl-C",
   async (runtime) => {
     const options = { dir: tempDir(scope), port: await freePort() };
@@ -259,10 +266,10 @@ test.each<[string, (dir: string) => void]>([
   ["the record is overwritten", (dir) => fs.writeFileSync(`${dir}/open-server.json`, "{")],
   ["the lock is deleted", (dir) => fs.rmSync(`${dir}/open-server.lock`, { recursive: true })],
 ])("if %s, the server writes it again and keeps running", async (_, damage) => {
-  const options = await withKey();
+  const options = { dir: tempDir(scope) };
   const messages: string[] = [];
   const report = ({ message }: Error) => void messages.push(message);
-  await using server = await openServer({ ...options, onCrash: report, onError: report });
+  await using server = await openWithKey({ ...options, onCrash: report, onError: report });
   const id = await server.command("CLIENT", "ID");
   damage(options.dir);
   await eventually(() => fs.readFileSync(`${options.dir}/node.log`, "utf8").includes(" again"));

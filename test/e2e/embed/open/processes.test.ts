@@ -1,5 +1,5 @@
 // Tests openServer with several processes: the election, takeovers, and the ways in which a process can end.
-import { describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { openServer } from "../../../../src/embed/index.ts";
@@ -10,10 +10,12 @@ import { provideRuntime } from "../../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run, spawn } from "../../../support/process.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const newOptions = async (name = "data") => ({ dir: `${tempDir(scope)}/${name}`, port: await freePort() });
 const untilServing = (opener: Opener) =>
   eventually(async () => (await opener.servingPid()) === opener.child.pid);
@@ -50,8 +52,10 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
       expect(next.child.output).not.toContain("slotmesh:");
       owner = next;
     }
-    await owner.finish();
+    expect(await owner.finish()).toBe(0);
     expect(readdirSync(`${options.dir}/open-server.lock`)).toEqual([]);
+    // After SIGKILL, the log says what clients can lose.
+    expect(await Bun.file(`${options.dir}/node.log`).text()).toContain("without its WATCH");
   });
 
   test("a blocked application delays no other process, and a waiting process exits by itself", async () => {
@@ -79,12 +83,12 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
 
 test("processes of all runtimes that start at once get one server", async () => {
   const dir = `${tempDir(scope)}/new`;
-  const openers = [...RUNTIMES, ...RUNTIMES].map(
+  const openers = [...RUNTIMES, ...variants(RUNTIMES, 2)].map(
     (runtime) => new Opener(scope, { dir }, runtime, WITHOUT_FLOCK),
   );
   expect(new Set(await Promise.all(openers.map(({ url }) => url))).size).toBe(1);
   const counts = await Promise.all(openers.map((opener) => opener.command("INCR", "n")));
-  expect(counts.toSorted()).toEqual([1, 2, 3, 4, 5, 6]);
+  expect(counts.toSorted()).toEqual(openers.map((_, i) => i + 1));
   await Promise.all(openers.map((opener) => opener.finish()));
 });
 
@@ -144,10 +148,10 @@ describe.skipIf(!hasNamespaces)("in a container", () => {
     const options = await newOptions();
     const container = new Opener(scope, options, "node", [...inContainer(options.dir, "--net"), ...prefix]);
     await container.command("SET", "key", "value");
-    for (const other of [prefix, WITHOUT_FLOCK])
+    for (const other of new Set([prefix, WITHOUT_FLOCK]))
       await expect(new Opener(scope, options, "node", other).url).rejects.toThrow("of another container");
     await container.child.stop("SIGKILL");
-    const next = [1, 2, 3].map(() => new Opener(scope, options, "node", prefix));
+    const next = Array.from({ length: repetitions(2, 3) }, () => new Opener(scope, options, "node", prefix));
     for (const opener of next) expect(await opener.command("GET", "key")).toBe("value");
   });
 

@@ -9,6 +9,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run } from "../../../support/process.ts";
+import { repetitions } from "../../../support/repetitions.ts";
 import { ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -26,16 +27,17 @@ test("short programs that run together get no error, and each command runs once"
     const server = await openServer(${JSON.stringify(options)});
     for (let i = 0; i < 50; i++) await server.command("INCR", "n");`,
   );
+  const [laneCount, jobCount] = [repetitions(3, 4), repetitions(2, 3)];
   const runJobs = async (lane: number) => {
-    for (const job of counts(3))
+    for (const job of counts(jobCount))
       expect(await run(commandOf(RUNTIMES[(lane + job) % 3]!, script))).toMatchObject({
         code: 0,
         output: "",
       });
   };
-  await Promise.all(counts(4).map(runJobs));
+  await Promise.all(counts(laneCount).map(runJobs));
   await using server = await openServer(options);
-  expect(await server.command("GET", "n")).toBe("600");
+  expect(await server.command("GET", "n")).toBe(String(50 * laneCount * jobCount));
 });
 
 describe.each([...RUNTIMES])("under %s", (runtime) => {
@@ -50,8 +52,8 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
     const count = `void (globalThis.counting = Promise.all([1, 2].map(async () => {
       while (!globalThis.isDone) (globalThis.replies ??= []).push(await server.command("INCR", "n"));
     })))`;
+    let owner = new Opener(scope, options, runtime);
     for (const end of ends) {
-      const owner = new Opener(scope, options, runtime);
       await owner.command("FLUSHALL");
       const client = new Redis(await owner.url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
       client.on("error", () => {});
@@ -78,8 +80,10 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
         "(globalThis.isDone = true, counting.then(() => replies))",
       )) as number[];
       expect(own).toEqual(counts(own.length));
-      await Promise.all([other.finish(), owner.child.stop()]);
+      await owner.child.stop();
+      owner = other;
     }
+    await owner.finish();
   });
 
   test("a process that was busy during the end sends its calls to the next server", async () => {
@@ -246,18 +250,6 @@ describe("after an orderly end with a subscriber", () => {
     expect(receivers).toBe(0);
     expect(log).toContain("Only 0 of the previous server's 1 subscriptions are back");
   });
-});
-
-test("the log of a takeover after SIGKILL says what clients can lose", async () => {
-  const options = await newOptions();
-  const owner = new Opener(scope, options);
-  await owner.url;
-  const next = new Opener(scope, options);
-  await next.url;
-  await owner.child.stop("SIGKILL");
-  await next.command("PING");
-  await next.finish();
-  expect(await Bun.file(`${options.dir}/node.log`).text()).toContain("without its WATCH");
 });
 
 test("the log names a client whose WATCH outlasts an orderly end", async () => {
