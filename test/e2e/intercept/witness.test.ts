@@ -6,6 +6,7 @@ import { hasRuntime, PINNED_RUNTIMES, provideRuntime } from "../../support/insta
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 
 const scope = fileScope();
@@ -45,10 +46,9 @@ describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
     expect(reachedRedis).toBe(true);
   });
 
-  test("a setting refuses that request, or removes the warning", async () => {
+  test("a setting refuses that request", async () => {
     const output = expect.stringMatching(/^.*was refused.*\ndone\n$/);
     expect(await start("unhandled.mjs", "error")).toEqual({ reachedRedis: false, output });
-    expect(await start("unhandled.mjs", "bypass")).toEqual({ ...SILENT, reachedRedis: true });
   });
 
   test("children and workers share the server", async () => {
@@ -56,6 +56,14 @@ describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
     expect(await start("sharing.mjs", ...launcherOf(runtime))).toEqual({ reachedRedis: false, output });
   });
 });
+
+test.each(variants(ALL_RUNTIMES, 2))(
+  "under %s, a setting removes the warning about another address",
+  async (runtime) => {
+    const result = await runProgram([...launcherOf(runtime), "unhandled.mjs", "bypass"]);
+    expect(result).toEqual({ ...SILENT, reachedRedis: true });
+  },
+);
 
 describe.each([
   ["bun", "bun-clients.mjs"],

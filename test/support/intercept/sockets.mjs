@@ -13,7 +13,8 @@ const intercept = { memory: "redis://cache.invalid", tls: "rediss://cache.invali
 const server = await startServer({ intercept });
 const { host, port } = server;
 const CONNECTED = mode === "tls" ? "secureConnect" : "connect";
-const LARGE = Buffer.alloc(32 << 20, "0123456789a");
+/** A real socket also has the kernel's buffers to fill. */
+const LARGE = Buffer.alloc((mode === "tcp" ? 32 : 12) << 20, "0123456789a");
 
 const dial = (options, ...listener) =>
   (mode === "tls" ? connectTls : connect)({ host, port, servername: host, ...options }, ...listener);
