@@ -1,5 +1,5 @@
 // Tests how an installed package loads under Node: the compile cache, and the code that loads on first use.
-import { describe, expect, test } from "bun:test";
+import { beforeAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { hashedFile, linkedProject } from "../../support/install/linked-project.ts";
@@ -49,19 +49,22 @@ function edit(file: string, change: (text: string) => string): void {
 }
 
 describe("the compile cache", () => {
+  /** Each test that uses this project leaves a valid cache. */
+  let cached: Project;
+  beforeAll(async () => {
+    cached = new Project();
+    await Promise.all([cached.node(), cached.node(), cached.node()]);
+  });
+
   test("concurrent starts leave one file, which later starts use without writing", async () => {
-    const project = new Project();
-    await Promise.all([project.node(), project.node(), project.node()]);
-    const { mtimeMs } = fs.statSync(project.cache);
-    expect(await project.node()).toBe("used");
-    expect(fs.statSync(project.cache).mtimeMs).toBe(mtimeMs);
+    const { mtimeMs } = fs.statSync(cached.cache);
+    expect(await cached.node()).toBe("used");
+    expect(fs.statSync(cached.cache).mtimeMs).toBe(mtimeMs);
   });
 
   async function expectReplacedAfter(change: (project: Project) => void): Promise<void> {
-    const project = new Project();
-    await project.node();
-    change(project);
-    expect([await project.node(), await project.node()]).toEqual(["none", "used"]);
+    change(cached);
+    expect([await cached.node(), await cached.node()]).toEqual(["none", "used"]);
   }
 
   test.each<[string, (project: Project) => void]>([
