@@ -126,7 +126,7 @@ function tabulate(title: string, rows: readonly Row[], keys: number, figures: Re
   const method =
     title === EMPTY_NODE.title
       ? "the process that `bun run server` starts; floor = a minimal Bun.listen server"
-      : `bytes per item, cluster mode on, ${keys} items (a fifth as many 1 KB values, short hashes and sets)`;
+      : `bytes per item, cluster mode on, up to ${keys} items per row`;
   return {
     title: `resident memory: ${title}`,
     note: `ratio = best peer / slotmesh; ${method}`,
