@@ -197,7 +197,7 @@ test("a password and a bus secret survive a restart of slotmesh cluster", async 
 test("a change outlasts the unchanged file, but an edit or a flag takes effect", async () => {
   const [port, dir] = [await freePortRun(1), tempDir(scope)];
   const file = `${dir}/redis.conf`;
-  const original = `port ${port}\nrequirepass hunter1\nmaxmemory-policy volatile-ttl\n`;
+  const original = `port ${port}\nwarm-up no\nrequirepass hunter1\nmaxmemory-policy volatile-ttl\n`;
   let child: Child | undefined;
   const restart = async (password: string, ...flags: string[]): Promise<Client> => {
     await child?.stop();

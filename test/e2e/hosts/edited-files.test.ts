@@ -81,7 +81,7 @@ test.each(["an ACL file", "user lines", "requirepass"])(
       const users = form === "user lines" ? usersWith(password) : `aclfile ${dir}/users.acl\n`;
       const text = form === "requirepass" ? "requirepass" : `${users}masteruser node\nmasterauth`;
       writeFileSync(`${dir}/users.acl`, usersWith(password));
-      writeFileSync(`${dir}/host.conf`, `${text} ${password}\n`);
+      writeFileSync(`${dir}/host.conf`, `${text} ${password}\nwarm-up no\n`);
     };
     const rotate = async (from: string, to: string): Promise<void> => {
       writeFileSync(`${dir}/both.acl`, usersWith(from, to));

@@ -53,6 +53,7 @@ test("a master that cannot save is handed over, and returns when it can", async 
   expect(await statusOf(master)).not.toHaveProperty("problem"); // without save points, writes continue
 
   await group.must(master, "CONFIG", "SET", "save", "3600 1");
+  await eventually(async () => String(await group.must(replica, "ROLE")).startsWith("master"), SETTLE_MS);
   await eventually(async () => (await statusOf(replica)).role === "master", SETTLE_MS);
   await eventually(async () => (await host.probe("/ready")).text.includes("cannot write to its disk"));
   await eventually(async () => (await statusOf(master)).problem === "persistence");

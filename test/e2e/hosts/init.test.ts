@@ -54,7 +54,7 @@ test("the printed commands give a cluster with TLS and users in which doctor fin
       .map((word) =>
         word.replace("/etc/slotmesh", folder).replace("/var/lib/slotmesh", join(dataRoot, `host-${i}`)),
       );
-    args.push(..."--nodes 2 --memory 2gb --cluster-node-timeout 60000".split(" "));
+    args.push(..."--nodes 2 --memory 2gb --cluster-node-timeout 60000 --warm-up no".split(" "));
     if (i === 2) args.push("--proxy-port", String(port + 2));
     hosts.push({ folder, child: spawn(scope, [process.execPath, MAIN, ...args]) });
   }
@@ -92,6 +92,7 @@ test("acl apply takes the directory's users", async () => {
 test("a running host loads a renewed certificate", async () => {
   await mustInit(directory, "--renew", "--days", "20");
   cpSync(join(directory, "hosts", ADDRESSES[1]!, "node.crt"), join(hosts[1]!.folder, "node.crt"));
+  await hosts[1]!.child.waitForOutput("TLS certificates reloaded");
   await eventually(async () =>
     (await slotmesh("doctor")).includes("certificate of 2 nodes expires in 19 days"),
   );

@@ -65,7 +65,7 @@ test("a host keeps its keys and its rewritten settings, obeys an edited file, an
   });
   expect((await child.stop()).code).toBe(0);
 
-  writeFileSync(file, "hz 20\ntimeout 200\n");
+  writeFileSync(file, "hz 20\ntimeout 200\nwarm-up no\n");
   const again = await start(args);
   const settings = await Promise.all(
     ["hz", "timeout", "maxmemory"].map((name) => must({ port }, "CONFIG", "GET", name)),

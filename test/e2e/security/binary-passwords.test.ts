@@ -43,6 +43,7 @@ beforeAll(async () => {
     "tls-key-file": join(dir, "key.pem"),
     "tls-key-file-pass": String.raw`"k\xff"`,
     "tls-cluster": "yes",
+    "warm-up": "no",
     requirepass: String.raw`"p\xff"`,
   };
   const file = join(dir, "redis.conf");

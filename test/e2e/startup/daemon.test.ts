@@ -45,7 +45,8 @@ interface DaemonDir {
 /** Creates a directory with a redis.conf that has a free port, `daemonize yes` and the given lines. */
 async function createDaemonDir(...lines: readonly string[]): Promise<DaemonDir> {
   const [dir, port] = [tempDir(scope), await freePort()];
-  writeFileSync(join(dir, "redis.conf"), [`port ${port}`, "daemonize yes", ...lines, ""].join("\n"));
+  const all = [`port ${port}`, "daemonize yes", "warm-up no", ...lines];
+  writeFileSync(join(dir, "redis.conf"), `${all.join("\n")}\n`);
   return { dir, port };
 }
 

@@ -3,11 +3,12 @@ import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { slotmesh } from "../../support/install/runtimes.ts";
+import { variants } from "../../support/repetitions.ts";
 import { start, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 
-test.each(["bun", "node", "deno"] as const)(
+test.each(variants(["bun", "node", "deno"] as const, 0, 1))(
   "under %s, a server warms up on scratch state",
   async (runtime) => {
     const flags = { "warm-up": "yes", loglevel: "verbose", "cluster-enabled": "no", engine: "release" };
