@@ -2,7 +2,11 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { commandEntries, RUNNING_CLUSTER_COMMANDS } from "../../../src/cli/command-line/commands.ts";
+import {
+  type CommandName,
+  commandEntries,
+  RUNNING_CLUSTER_COMMANDS,
+} from "../../../src/cli/command-line/commands.ts";
 import { helpOf, overview } from "../../../src/cli/command-line/help.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { info } from "../../support/cluster.ts";
@@ -37,9 +41,9 @@ test("the overview groups the commands, and a command's own flags precede the co
 
 test.each(commandEntries.map(([name]) => name))(
   "docs/operators/command-line.md matches %s --help (regenerate it with `bun run docs`)",
-  async (name) => {
+  (name) => {
     const page = readFileSync(`${ROOT}docs/operators/command-line.md`, "utf8");
-    expect(page).toContain((await slotmesh(name, "--help")).stdout);
+    expect(page).toContain(helpOf(name as CommandName));
   },
 );
 
@@ -48,6 +52,8 @@ test("`help` is a command, with or without a topic", async () => {
     ["help", overview()],
     ["help server", helpOf("server")],
     ["--help sentinel", helpOf("sentinel")],
+    ["sentinel --help", helpOf("sentinel")],
+    ["run --help", helpOf("run")],
     ["help cluster drain", helpOf("drain")],
     ["chaos help", helpOf("chaos")],
   ] as const)

@@ -6,6 +6,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { RUNTIMES, slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { freePort } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -36,6 +37,25 @@ function createProject(): string {
   return dir;
 }
 
+const EXITS: [code: number, command: string[], message: string][] = [
+  [127, ["no-such-program"], "no-such-program: command not found"],
+  [126, ["./app.js"], "./app.js: cannot execute"],
+  [137, ["sh", "-c", "kill -KILL $$"], "ready at"],
+];
+const SIGNALS = [
+  ["SIGINT", "group", "node app.js", 7],
+  ["SIGQUIT", "group", "node app.js", 7],
+  ["SIGINT", "process", "node app.js", 7],
+  ["SIGTERM", "group", "npm run dev", 143],
+  ["SIGTERM", "process", "npm run dev", 143],
+] as const;
+/** The rows of each runtime outside a soak. run-platforms.test.ts checks a killed command under every runtime. */
+const ROWS = {
+  bun: { exits: variants(EXITS, 0, 1, 2), signals: variants(SIGNALS, 1, 2, 3) },
+  deno: { exits: variants(EXITS, 0), signals: variants(SIGNALS, 0) },
+  node: { exits: variants(EXITS, 1), signals: variants(SIGNALS, 0, 4) },
+};
+
 describe.each([...RUNTIMES])("under %s", (runtime) => {
   const commandLine = (...command: string[]): string[] => [...slotmesh(runtime), "run", "--", ...command];
 
@@ -48,22 +68,12 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
     expect(readdirSync(TMPDIR)).toEqual([]);
   });
 
-  test.each([
-    [127, ["no-such-program"], "no-such-program: command not found"],
-    [126, ["./app.js"], "./app.js: cannot execute"],
-    [137, ["sh", "-c", "kill -KILL $$"], "ready at"],
-  ])("exits with %d like a shell", async (code, command, message) => {
+  test.each(ROWS[runtime].exits)("exits with %d like a shell", async (code, command, message) => {
     const result = await run(commandLine(...command), { cwd: createProject() });
     expect(result).toEqual({ code, stdout: "", output: expect.stringContaining(message) });
   });
 
-  test.each([
-    ["SIGINT", "group", "node app.js", 7],
-    ["SIGQUIT", "group", "node app.js", 7],
-    ["SIGINT", "process", "node app.js", 7],
-    ["SIGTERM", "group", "npm run dev", 143],
-    ["SIGTERM", "process", "npm run dev", 143],
-  ] as const)(
+  test.each(ROWS[runtime].signals)(
     "%s for the %s arrives once, and the server outlives `%s`",
     async (signal, target, command, code) => {
       const options = { cwd: createProject(), group: target === "group" };
@@ -88,7 +98,7 @@ test.skipIf(Bun.which("script") === null)(
 
 test.each([
   ["server", []],
-  ["cluster", ["--cluster"]],
+  ["cluster", ["--cluster", "--masters", "2", "--replicas", "0"]],
 ])("--dir keeps the data of a %s, and the password reaches REDIS_URL", async (_, flags) => {
   const args = [...flags, "--dir", tempDir(scope), "--requirepass", 'p@s/ "é%', ...redisCli("incr runs")];
   expect(await slotmeshRun(args)).toMatchObject({ code: 0, stdout: "1\n" });

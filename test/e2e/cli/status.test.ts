@@ -4,6 +4,8 @@ import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
+import type { Client } from "../../support/client.ts";
+import { untilReplicating } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Child, type ExitResult, run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
@@ -17,6 +19,10 @@ const command = (...words: (string | number)[]): string[] =>
   [process.execPath, MAIN, "status", ...words].map(String);
 const status = (...words: (string | number)[]): Promise<ExitResult & { stdout: string }> =>
   run(command(...words), { env });
+
+/** Polling a node costs less than starting `status` again and again. */
+const untilNodeIsOk = (client: Client): Promise<boolean> =>
+  eventually(async () => (await client.text("CLUSTER", "INFO")).includes("cluster_state:ok"));
 
 test.each(
   variants(
@@ -47,6 +53,7 @@ test.each(
     stdout: expect.stringContaining("cluster fail: 2 nodes, 16,383 of 16,384 slots served"),
   });
   await first.ok("CLUSTER", "ADDSLOTS", 16_383);
+  await Promise.all([first, second].map(untilNodeIsOk));
   await eventually(async () => (await status(master.port)).code === 0, "the cluster is ok");
 
   const watch: Child = spawn(scope, command("--port", replica.port, "--watch", "--json"), { env });
@@ -74,6 +81,7 @@ test("the slots of a dead master are reported as unreachable before the cluster 
   await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 9999);
   await second.ok("CLUSTER", "ADDSLOTSRANGE", 10_000, 16_383);
   await first.ok("CLUSTER", "MEET", "127.0.0.1", dead.port);
+  await Promise.all([first, second].map(untilNodeIsOk));
   await eventually(async () => (await status(alive.port)).code === 0, "the cluster is ok");
 
   await dead.stop("SIGKILL");
@@ -96,6 +104,8 @@ test("the lag of a replica and the memory limits are shown", async () => {
   await replica.ok("CLUSTER", "MEET", "127.0.0.1", servers[0].port);
   const id = await master.text("CLUSTER", "MYID");
   await eventually(() => replica.ok("CLUSTER", "REPLICATE", id).then(() => true));
+  await Promise.all([master, replica].map(untilNodeIsOk));
+  await untilReplicating([servers[1].port]);
   const table = async () => (await run(command(servers[0].port))).stdout;
   await eventually(async () => /^cluster ok.* 64\.0 MB +0 B$/ms.test(await table()));
 

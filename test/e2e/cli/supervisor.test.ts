@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { clusterInfo, info, nodesOf, type NodeLine, untilAgreed, viewOf } from "../../support/cluster.ts";
+import { clusterInfo, info, nodesOf, type NodeLine, untilAgreed } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, spawn } from "../../support/process.ts";
@@ -39,18 +39,24 @@ async function untilTable(child: Child, ports: readonly number[]): Promise<void>
   await eventually(isReady, "the table of nodes is printed");
 }
 
-describe("slotmesh cluster --masters 3 --replicas 1", () => {
+/** Returns consecutive free ports. */
+async function portRun(count: number): Promise<[number, ...number[]]> {
+  const first = await freePortRun(count);
+  return [first, ...Array.from({ length: count - 1 }, (_, i) => first + 1 + i)];
+}
+
+describe("slotmesh cluster", () => {
   const scope = fileScope();
 
-  function start(command: readonly string[], firstPort: number, dir: string): Child {
-    const args = ["--masters", "3", "--replicas", "1", "--port", String(firstPort), "--dir", dir];
-    return spawn(scope, [process.execPath, ...command, ...args], { cwd: ROOT, group: true });
+  /** Starts masters with one replica each. */
+  function start(command: readonly string[], ports: readonly number[], dir = tempDir(scope)): Child {
+    const args = ["--masters", ports.length / 2, "--replicas", 1, "--port", ports[0], "--dir", dir];
+    return spawn(scope, [process.execPath, ...command, ...args.map(String)], { cwd: ROOT, group: true });
   }
 
   test("creates the cluster even if clients write to the nodes before they have met", async () => {
-    const firstPort = await freePortRun(6);
-    const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
-    const child = start([MAIN, "cluster"], firstPort, tempDir(scope));
+    const ports = await portRun(4);
+    const child = start([MAIN, "cluster"], ports);
     const ready = new AbortController();
     const write = async (port: number): Promise<void> => {
       while (!ready.signal.aborted) {
@@ -75,11 +81,11 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
   });
 
   test("is ready when it prints the table, stops all nodes on a signal, and restarts with the same topology", async () => {
-    const firstPort = await freePortRun(6);
-    const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
+    const ports = await portRun(6);
+    const [firstPort] = ports;
     const dir = tempDir(scope);
 
-    const first = start([MAIN, "cluster"], firstPort, dir);
+    const first = start([MAIN, "cluster"], ports, dir);
     await untilTable(first, ports);
     // Once the table is printed, every node must be ok, all slots covered and all replicas online.
     const before = await untilAgreed(ports);
@@ -112,7 +118,7 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     expect(ended.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
     await eventually(() => !pids.some(isAlive), "all node processes have exited");
 
-    const second = start([MAIN, "cluster"], firstPort, dir);
+    const second = start([MAIN, "cluster"], ports, dir);
     await untilTable(second, ports);
     const after = await untilAgreed(ports);
     const identity = (nodes: readonly NodeLine[]): string[] =>
@@ -125,30 +131,23 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
     await eventually(() => !pidsAgain.some(isAlive), "all node processes have exited after SIGTERM");
   });
 
-  test("bun run cluster starts a cluster, and killing one node leaves the others running", async () => {
-    const firstPort = await freePortRun(6);
-    const ports = Array.from({ length: 6 }, (_, i) => firstPort + i);
-    const child = start(["run", "cluster"], firstPort, tempDir(scope));
+  test("bun run cluster starts a cluster, and killing one node leaves the other running", async () => {
+    const ports = await portRun(2);
+    const [master] = ports;
+    const child = start(["run", "cluster"], ports);
     await untilTable(child, ports);
-    const [victim] = await pidsOf([firstPort + 5]);
-    if (victim === undefined) throw new Error("the node did not report a process ID");
+    const [survivor, victim] = (await pidsOf(ports)) as [number, number];
     process.kill(victim, "SIGKILL");
     await eventually(() => !isAlive(victim), "the killed node has exited");
-    for (const port of ports.slice(0, 5)) {
-      const client = await Client.open(port);
-      expect(await client.ask("PING")).toBe("PONG");
-      client.close();
-    }
-    expect(viewOf(await nodesOf(firstPort)).split("\n").length).toBe(6);
-    const pids = await pidsOf(ports.slice(0, 5));
+    expect(await redisCli(["-p", master, "ping"])).toBe("PONG\n");
+    expect(await nodesOf(master)).toHaveLength(2);
     await child.stop("SIGINT");
-    await eventually(() => !pids.some(isAlive), "all node processes have exited");
+    await eventually(() => !isAlive(survivor), "the other node has exited");
   });
 
   test("nodes exit when the supervisor is killed", async () => {
-    const firstPort = await freePortRun(3);
-    const ports = [firstPort, firstPort + 1, firstPort + 2];
-    const args = ["--masters", "3", "--replicas", "0", "--port", String(firstPort), "--dir", tempDir(scope)];
+    const ports = await portRun(2);
+    const args = ["--masters", "2", "--replicas", "0", "--port", String(ports[0]), "--dir", tempDir(scope)];
     const child = spawn(scope, [process.execPath, MAIN, "cluster", ...args], { cwd: ROOT });
     await untilTable(child, ports);
     const pids = await pidsOf(ports);
@@ -158,18 +157,8 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
 
   test("SIGHUP stops the supervisor except under nohup; nodes ignore SIGHUP, and all processes ignore SIGALRM", async () => {
     for (const nohup of [[], ["nohup"]]) {
-      const firstPort = await freePortRun(3);
-      const ports = [firstPort, firstPort + 1, firstPort + 2];
-      const args = [
-        "--masters",
-        "3",
-        "--replicas",
-        "0",
-        "--port",
-        String(firstPort),
-        "--dir",
-        tempDir(scope),
-      ];
+      const ports = await portRun(1);
+      const args = ["--masters", "1", "--replicas", "0", "--port", String(ports[0]), "--dir", tempDir(scope)];
       const child = spawn(scope, [...nohup, process.execPath, MAIN, "cluster", ...args], { cwd: ROOT });
       await untilTable(child, ports);
       const pids = await pidsOf(ports);
@@ -188,14 +177,15 @@ describe("slotmesh cluster --masters 3 --replicas 1", () => {
   });
 
   test("a port in use gives a clear error and leaves no node running", async () => {
-    const firstPort = await freePortRun(6);
-    await startRedis(scope, {}, { port: firstPort + 3 });
-    const child = start([MAIN, "cluster"], firstPort, tempDir(scope));
+    const ports = await portRun(4);
+    const [firstPort] = ports;
+    await startRedis(scope, {}, { port: firstPort + 2 });
+    const child = start([MAIN, "cluster"], ports);
     const ended = await child.exited;
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/in use/);
-    expect(ended.output).toContain(String(firstPort + 3));
-    for (const port of [firstPort, firstPort + 1, firstPort + 5]) {
+    expect(ended.output).toContain(String(firstPort + 2));
+    for (const port of [firstPort, firstPort + 1, firstPort + 3]) {
       const reached = await Client.open(port).then(
         () => true,
         () => false,

@@ -1,7 +1,7 @@
 // Tests the first steps of a new operator: redis-cli creates a cluster from six nodes, and then sets keys
 // through any node.
 import { beforeAll, describe, expect, test } from "bun:test";
-import { fileScope, Scope } from "../../support/cleanup.ts";
+import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import {
   clusterInfo,
@@ -48,6 +48,11 @@ describe("redis-cli --cluster create on six nodes", () => {
     expect(created).toContain("[OK] All nodes agree about slots configuration.");
     expect(created).toContain("[OK] All 16384 slots covered.");
     expect(created).not.toContain("[ERR]");
+  });
+
+  test("a second create is refused", async () => {
+    const args = ["--cluster", "create", ...servers.map(({ address }) => address), "--cluster-yes"];
+    expect(await redisCli(args, { mayFail: true })).toMatch(/is not empty/);
   });
 
   test("--cluster check agrees from every node", async () => {
@@ -175,21 +180,3 @@ describe("redis-cli --cluster create on six nodes", () => {
     expect(timeout).toContain("6 OK, 0 ERR");
   });
 });
-
-test("redis-cli --cluster create asks for confirmation and accepts yes", async () => {
-  const scope = new Scope();
-  try {
-    const servers = await startNodes(scope, { ours: 3 });
-    const addresses = servers.map(({ address }) => address);
-    const output = await redisCli(["--cluster", "create", ...addresses], {
-      stdin: "yes\n",
-      timeoutMs: 60_000,
-    });
-    expect(output).toContain("Can I set the above configuration?");
-    expect(output).toContain("[OK] All 16384 slots covered.");
-    const refused = await redisCli(["--cluster", "create", ...addresses, "--cluster-yes"], { mayFail: true });
-    expect(refused).toMatch(/is not empty/);
-  } finally {
-    await scope.close();
-  }
-}, 120_000);

@@ -23,6 +23,9 @@ const scope = fileScope();
 describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   const start = (flags: Flags = {}, options: StartOptions = {}): Promise<Server> =>
     startSubject(scope, flags, { ...options, runtime });
+  let shared: Promise<Server> | undefined;
+  /** One server for all tests that need no directive. */
+  const startShared = (): Promise<Server> => (shared ??= start());
 
   test("a client that does not read is disconnected at client-output-buffer-limit", async () => {
     const server = await start({ "client-output-buffer-limit": "normal 8mb 0 0" });
@@ -52,7 +55,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   });
 
   test("a slow reader receives all its replies", async () => {
-    const server = await start();
+    const server = await startShared();
     const client = await server.connect();
     await client.ok("SET", "big", Buffer.alloc(MIB, "x"));
     const witness = await server.connect();
@@ -70,7 +73,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   });
 
   test("a large reply is delivered in full when QUIT follows it", async () => {
-    const server = await start();
+    const server = await startShared();
     const client = await server.connect();
     await client.ok("SET", "big", Buffer.alloc(16 * MIB, "x"));
     client.write(Buffer.concat([encodeRequest(["GET", "big"]), encodeRequest(["QUIT"])]));
@@ -81,7 +84,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   });
 
   test("a killed client still receives the replies that were already sent", async () => {
-    const server = await start();
+    const server = await startShared();
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(100_000, "x"));
     const victim = await Client.open(server.port);
@@ -99,7 +102,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   });
 
   test("a client that half-closes its connection still receives its replies", async () => {
-    const server = await start();
+    const server = await startShared();
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(MIB, "x"));
     const client = await Client.open(server.port);
@@ -190,7 +193,7 @@ describe.each(variants(SOCKET_RUNTIMES, 0))("limits under %s", (runtime) => {
   });
 
   test("200 simultaneous connections are all served", async () => {
-    const server = await start();
+    const server = await startShared();
     const clients = await Promise.all(Array.from({ length: 200 }, () => server.connect()));
     const replies = await Promise.all(clients.map((client, i) => client.ask("ECHO", i)));
     expect(replies).toEqual(clients.map((_, i) => String(i)));

@@ -1,6 +1,6 @@
 // `slotmesh init` with the operator's own CA. OpenSSL verifies the certificates.
-import { expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { beforeAll, expect, test } from "bun:test";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { KeyPair } from "../../../src/io/tls/issuer.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -22,9 +22,12 @@ const createCa = (extensions: string, options = P256, issuer?: KeyPair): KeyPair
     issuer,
   );
 
-async function directoryWith({ cert, key }: KeyPair, hosts = "a=127.0.0.11"): Promise<string> {
+const original = tempDir(scope);
+beforeAll(() => mustInit(original, "--hosts", "a=127.0.0.11"));
+
+function directoryWith({ cert, key }: KeyPair): string {
   const directory = tempDir(scope);
-  await mustInit(directory, "--hosts", hosts);
+  cpSync(original, directory, { recursive: true });
   writeFileSync(join(directory, "ca.crt"), cert);
   writeFileSync(join(directory, "ca.key"), key);
   return directory;
@@ -51,7 +54,7 @@ test.each([
   ["an RSA key", CA, "-newkey rsa:2048"],
   ["an Ed25519 key", CA, "-newkey ed25519"],
 ])("a CA with %s issues valid certificates", async (_, extensions, options) => {
-  const directory = await directoryWith(createCa(extensions, options));
+  const directory = directoryWith(createCa(extensions, options));
   await mustInit(directory, ...RENEW);
   expectValid(directory);
   expect(await mustInit(directory)).toContain("is up to date");
@@ -60,7 +63,7 @@ test.each([
 test.each([...RUNTIMES])(
   "under %s, a certificate with the wrong key identifier is replaced once",
   async (runtime) => {
-    const directory = await directoryWith(createCa(CA));
+    const directory = directoryWith(createCa(CA));
     await mustInit(directory, ...RENEW);
     writeFileSync(join(directory, "ca.crt"), createCa(OWN_ID, `-key ${directory}/ca.key`).cert);
     const command = [...slotmesh(runtime), "init", directory, "--days", "5"];
@@ -73,7 +76,7 @@ test.each([...RUNTIMES])(
 test("an intermediate CA needs its root in ca.crt", async () => {
   const root = createCa(CA, "-newkey rsa:2048");
   const issuing = createCa(OWN_ID, P256, root);
-  const directory = await directoryWith(issuing);
+  const directory = directoryWith(issuing);
   expect(await mustInit(directory, ...RENEW)).toContain("no root CA");
   writeFileSync(join(directory, "ca.crt"), issuing.cert + root.cert);
   expect(await mustInit(directory, ...RENEW)).not.toContain("no root CA");
@@ -86,7 +89,7 @@ test.each([
   ["lacks clientAuth", `${CA} & extendedKeyUsage=serverAuth`],
   ["name constraint", `${CA} & nameConstraints=permitted;DNS:other.test`],
 ])("an unsuitable CA replaces no file: %s", async (reason, extensions) => {
-  const directory = await directoryWith(createCa(extensions));
+  const directory = directoryWith(createCa(extensions));
   const before = filesIn(directory);
   expect(await runInit(directory, ...RENEW)).toMatchObject({
     code: 1,

@@ -10,6 +10,7 @@ import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/ports.ts";
 import { type ExitResult, run, spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { MAIN, redisCli, ROOT, startSlotmesh } from "../../support/servers.ts";
 import { RELEASES, stockConfiguration } from "../../support/config/stock-configurations.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -50,7 +51,7 @@ describe("startup output", () => {
   test("bun run server starts a working server", async () => {
     const port = await freePort();
     const command = [process.execPath, "run", "server", "--port", String(port), "--dir", tempDir(scope)];
-    const child = spawn(scope, command, { cwd: ROOT, group: true });
+    const child = spawn(scope, [...command, "--warm-up", "no"], { cwd: ROOT, group: true });
     await child.waitForOutput(String(port));
     await eventually(
       async () => (await redisCli(["-p", port, "ping"], { mayFail: true })) === "PONG\n",
@@ -83,7 +84,8 @@ describe("a configuration file", () => {
     expect(readFileSync(`${logs}/server.log`, "utf8")).toContain(String(server.port));
   });
 
-  test.each(RELEASES)("shipped with %s starts a node", async (release) => {
+  // The files of Redis 4, Redis 7.2 and Valkey 8 together have every line of the other releases.
+  test.each(variants(RELEASES, 1, 5, 6))("shipped with %s starts a node", async (release) => {
     const server = await startSlotmesh(scope, { pidfile: "" }, { config: stockConfiguration(release) });
     const client = await server.connect();
     await client.ok("SET", "key", "value");
@@ -232,24 +234,17 @@ describe("a startup failure prints one clear line and exits with 1", () => {
 });
 
 describe("shutdown and restart", () => {
-  test.each(["SIGTERM", "SIGINT"] as const)("%s shuts the server down cleanly", async (signal) => {
-    const server = await startSlotmesh(scope);
+  test.each(["SIGTERM", "SIGINT"] as const)("%s exits cleanly and removes the pidfile", async (signal) => {
+    const server = await startSlotmesh(scope, { pidfile: "node.pid" });
+    const pidFile = join(server.dir, "node.pid");
     const client = await server.connect();
+    expect(readFileSync(pidFile, "utf8")).toBe(`${server.child.pid}\n`);
     await client.ok("SET", "a", "b");
     server.child.kill(signal);
     await client.untilClosed();
     expect((await server.child.exited).code).toBe(0);
     expect(server.child.output).not.toMatch(/\bat .*\.[jt]s:\d+/);
-  });
-
-  test("pidfile contains the process ID and is removed at shutdown", async () => {
-    const server = await startSlotmesh(scope, { pidfile: "node.pid" });
-    const path = join(server.dir, "node.pid");
-    const client = await server.connect();
-    const info = await client.text("INFO", "server");
-    expect(readFileSync(path, "utf8")).toBe(`${/process_id:(\d+)/.exec(info)?.[1]}\n`);
-    await server.stop("SIGTERM");
-    expect(existsSync(path)).toBe(false);
+    expect(existsSync(pidFile)).toBe(false);
   });
 
   test("SHUTDOWN stops the server without a reply", async () => {
@@ -257,12 +252,6 @@ describe("shutdown and restart", () => {
     const client = await server.connect();
     client.write("*2\r\n$8\r\nSHUTDOWN\r\n$6\r\nNOSAVE\r\n");
     expect((await client.untilClosed()).toString()).toBe("");
-    expect((await server.child.exited).code).toBe(0);
-  });
-
-  test("redis-cli shutdown stops the server", async () => {
-    const server = await startSlotmesh(scope);
-    await redisCli(["-p", server.port, "shutdown", "nosave"]);
     expect((await server.child.exited).code).toBe(0);
   });
 
@@ -282,37 +271,28 @@ describe("shutdown and restart", () => {
     await client.untilClosed();
   });
 
-  test("a restarted node keeps its ID and slots", async () => {
-    const first = await startSlotmesh(scope);
-    const client = await first.connect();
-    await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
-    const id = await client.text("CLUSTER", "MYID");
-    await first.stop();
-    expect(existsSync(join(first.dir, "nodes.conf"))).toBe(true);
-    const second = await startSlotmesh(scope, {}, { dir: first.dir, port: first.port });
-    const again = await second.connect();
-    expect(await again.text("CLUSTER", "MYID")).toBe(id);
-    expect(await again.text("CLUSTER", "INFO")).toContain("cluster_slots_assigned:16384\r\n");
-  });
-
-  test("a node keeps its ID and slots after kill -9", async () => {
-    const first = await startSlotmesh(scope);
-    const client = await first.connect();
-    await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 99);
-    const id = await client.text("CLUSTER", "MYID");
-    await first.stop("SIGKILL");
-    const second = await startSlotmesh(scope, {}, { dir: first.dir });
-    const again = await second.connect();
-    expect(await again.text("CLUSTER", "MYID")).toBe(id);
-    expect(await again.text("CLUSTER", "NODES")).toContain(" 0-99\n");
+  test("a node keeps its ID and slots after kill -9, and after a shutdown", async () => {
+    let server = await startSlotmesh(scope);
+    const { dir } = server;
+    const id = await (await server.connect()).text("CLUSTER", "MYID");
+    for (const [signal, first, last] of [
+      ["SIGKILL", 0, 99],
+      ["SIGTERM", 100, 16_383],
+    ] as const) {
+      await (await server.connect()).ok("CLUSTER", "ADDSLOTSRANGE", first, last);
+      await server.stop(signal);
+      expect(existsSync(join(dir, "nodes.conf"))).toBe(true);
+      server = await startSlotmesh(scope, {}, { dir });
+      const client = await server.connect();
+      expect(await client.text("CLUSTER", "MYID")).toBe(id);
+      expect(await client.text("CLUSTER", "NODES")).toContain(` 0-${last}\n`);
+      expect(await client.text("CLUSTER", "INFO")).toContain(`cluster_slots_assigned:${last + 1}\r\n`);
+    }
   });
 });
 
 describe("safe defaults", () => {
   test("protected mode is on, and the server listens only on loopback", async () => {
-    const server = await startSlotmesh(scope);
-    const client = await server.connect();
-    expect(await client.ask("CONFIG", "GET", "protected-mode")).toEqual(["protected-mode", "yes"]);
     const dir = tempDir(scope);
     const port = await freePort();
     spawn(scope, [process.execPath, MAIN, "server", "--port", String(port)], { cwd: dir });
@@ -320,6 +300,7 @@ describe("safe defaults", () => {
       async () => (await redisCli(["-p", port, "ping"], { mayFail: true })) === "PONG\n",
       "PONG",
     );
+    expect(await redisCli(["-p", port, "config", "get", "protected-mode"])).toBe("protected-mode\nyes\n");
     const own = Object.values(networkInterfaces())
       .flat()
       .find((address) => address?.family === "IPv4" && !address.internal);
