@@ -13,13 +13,16 @@ import {
   untilReplicating,
 } from "../../support/cluster.ts";
 import { eventually } from "../../support/eventually.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { redisCli, type Server } from "../../support/servers.ts";
 
-describe.each([
+const ROLES = [
   ["slotmesh masters, redis-server replicas", 0],
   ["redis-server masters, slotmesh replicas", 3],
-])("%s", (_, rotate) => {
+] as const;
+
+// Outside a soak, failover.test.ts covers slotmesh masters with redis-server replicas.
+describe.each(variants(ROLES, 1))("%s", (_, rotate) => {
   const scope = fileScope();
   let servers: Server[];
   let ports: number[];

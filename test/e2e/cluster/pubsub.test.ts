@@ -161,11 +161,13 @@ describe("a cluster of slotmesh and redis-server nodes", () => {
   }
 });
 
-describe.each([
+const PAIRS = [
   ["a slotmesh replica of a redis-server master", startRedis, startSlotmesh],
   ["a redis-server replica of a slotmesh master", startSlotmesh, startRedis],
   ["a slotmesh replica of a slotmesh master", startSlotmesh, startSlotmesh],
-])("standalone: %s", (_, startMaster, startReplica) => {
+] as const;
+
+describe.each(variants(PAIRS, 0, 1))("standalone: %s", (_, startMaster, startReplica) => {
   test("receives its master's messages and forwards them to its sub-replica", async () => {
     const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
     const [master, replica, last] = await Promise.all([

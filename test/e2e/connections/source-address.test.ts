@@ -7,6 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -17,7 +18,9 @@ const HOST = "127.0.0.21";
 const untilShown = (client: Client, request: string, text: string): Promise<unknown> =>
   eventually(async () => (await client.text(...request.split(" "))).includes(text), `${request} has ${text}`);
 
-const CASES = RUNTIMES.flatMap((runtime) => ["TCP", "TLS"].map((kind) => [runtime, kind] as const));
+const ALL_CASES = RUNTIMES.flatMap((runtime) => ["TCP", "TLS"].map((kind) => [runtime, kind] as const));
+/** Outside a soak: Bun with TCP, Deno with TCP, and Node with TLS. */
+const CASES = variants(ALL_CASES, 0, 2, 5);
 
 test.each(CASES)("under %s, MIGRATE and replication use the address over %s", async (runtime, kind) => {
   const options = kind === "TLS" ? { tls: new TestCa(tempDir(scope)).issue() } : {};

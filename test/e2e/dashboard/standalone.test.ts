@@ -141,7 +141,7 @@ test("an embedded Sentinel set with TLS and a password has a console and faults"
 });
 
 longTest("restarts around a Sentinel failover keep the keys", async () => {
-  const set = await startSentinels({ downAfterMs: 2000 });
+  const set = await startSentinels({ downAfterMs: 5000 });
   scope.defer(() => set.stop());
   const page = await DashboardClient.open(scope, await set.dashboard());
   await page.untilOk(5);

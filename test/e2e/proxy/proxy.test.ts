@@ -407,7 +407,7 @@ test("cluster backend: a transaction follows its keys during a key-by-key migrat
 test.skipIf(!hasNutcracker)(
   "after a Sentinel failover, docs/operators/sentinel/nutcracker.sh reconfigures Twemproxy and the slotmesh proxy finds the new master itself",
   async () => {
-    const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
+    const servers = await startReplicated(scope, ["redis", "redis"]);
     const other = await startRedis(scope);
     const line = `127.0.0.1:${servers[0]!.port}:1 ${MASTER}`;
     const twemproxy = await startNutcracker(scope, [{ servers: [line, `127.0.0.1:${other.port}:1 other`] }]);

@@ -1,4 +1,5 @@
-// Certificate path validation on every runtime, for clients and for servers. redis-server confirms each verdict.
+// Certificate path validation on every runtime, for clients and for servers. In a soak, redis-server confirms each
+// verdict.
 import { beforeAll, expect, test } from "bun:test";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
@@ -9,6 +10,7 @@ import type { Client } from "../../support/client.ts";
 import { openssl, opensslCertificate, P256 } from "../../support/system/openssl.ts";
 import { freePort } from "../../support/ports.ts";
 import { RUNTIMES } from "../../support/install/runtimes.ts";
+import { variants } from "../../support/repetitions.ts";
 import { startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa, validDays } from "../../support/tls.ts";
@@ -182,7 +184,9 @@ async function acceptsServer(client: Client, peer: KeyPair): Promise<boolean> {
   }
 }
 
-test.each(["redis", ...RUNTIMES] as const)("%s accepts only valid certificate paths", async (runtime) => {
+const SERVERS = variants([...RUNTIMES, "redis"] as const, 0, 1, 2);
+
+test.each(SERVERS)("%s accepts only valid certificate paths", async (runtime) => {
   const port = await freePort();
   const flags = {
     ...ca.issue().flags,

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileScope, type Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
-import { variants } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { replicationInfo } from "../../support/replication/replication.ts";
 import { plain } from "../../support/resp.ts";
 import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
@@ -27,6 +27,8 @@ import {
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+/** The monitored servers where only the sentinels matter. redis-server needs less CPU time to start. */
+const SERVER = repetitions<Implementation>("redis", "slotmesh");
 
 /** Shortens the sentinels' timer periods. This speeds up the test without changing their decisions. */
 async function shortenPeriods(sentinels: readonly Server[]): Promise<void> {
@@ -100,7 +102,7 @@ describe.each(variants(GROUPS, 2))("sentinels %p monitoring servers %p", (sentin
 });
 
 test("SENTINEL FAILOVER switches the master, and a later failover completes although its leader crashes", async () => {
-  const servers = await startReplicated(scope, ["slotmesh", "slotmesh", "slotmesh"]);
+  const servers = await startReplicated(scope, [SERVER, SERVER, SERVER]);
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   await shortenPeriods(sentinels);
   const [first, second] = sentinels;
@@ -134,7 +136,7 @@ test("SENTINEL FAILOVER switches the master, and a later failover completes alth
 }, 210_000);
 
 test("a sentinel restarts after kill -9 with the same ID and learns of the failover that it missed", async () => {
-  const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
+  const servers = await startReplicated(scope, [SERVER, SERVER]);
   const sentinels = await watch(scope, servers, ["slotmesh", "slotmesh", "slotmesh"]);
   const [victim, ...others] = sentinels;
   const id = await (await victim!.connect()).text("SENTINEL", "MYID");
@@ -169,7 +171,7 @@ function writeScript(into: Scope, failures: number): { readonly path: string; ca
 }
 
 test("notification and client-reconfig scripts receive events and the new master, and are retried on failure", async () => {
-  const servers = await startReplicated(scope, ["slotmesh", "slotmesh"]);
+  const servers = await startReplicated(scope, [SERVER, SERVER]);
   const notification = writeScript(scope, 0);
   const reconfig = writeScript(scope, 2);
   const [sentinel] = await watch(scope, servers, ["slotmesh"], {
