@@ -1,9 +1,9 @@
 // Uses the dashboard in Chromium. Every test also fails on a page error, a dialog or a CSP violation.
 import { afterEach, beforeAll, describe, expect, test } from "bun:test";
-import type { Browser, Locator, Page, Route } from "playwright-core";
+import type { Locator, Page, Route } from "playwright-core";
 import type { ClusterOptions, EmbeddedCluster } from "../../../src/embed/api.ts";
 import { startCluster, startSentinels, startServer } from "../../../src/embed/index.ts";
-import { hasChromium, launchBrowser, openPage } from "../../support/system/browser.ts";
+import { BrowserTab, hasChromium } from "../../support/system/browser.ts";
 import { fileScope, Scope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { createWithCli, untilOk } from "../../support/cluster.ts";
@@ -17,7 +17,7 @@ const MARKUP = "<img src=x onerror=alert(1)>";
 
 const browserScope = fileScope();
 const scope = new Scope();
-let browser: Browser;
+let tab: BrowserTab;
 let page: Page;
 
 const region = (name: string): Locator => page.getByRole("region", { name, exact: true });
@@ -46,7 +46,7 @@ function mapColour(x: number): Promise<string> {
 async function openCluster(options: ClusterOptions): Promise<EmbeddedCluster> {
   const cluster = await startCluster(options);
   scope.defer(() => cluster.stop());
-  page = await openPage(scope, browser, await cluster.dashboard());
+  await tab.open(scope, await cluster.dashboard());
   await see("Healthy");
   return cluster;
 }
@@ -54,14 +54,15 @@ async function openCluster(options: ClusterOptions): Promise<EmbeddedCluster> {
 /** Runs `slotmesh dashboard` and opens its URL. */
 async function openRunning(port: number): Promise<Child> {
   const { child, url } = await spawnDashboard(scope, ["dashboard", port]);
-  page = await openPage(scope, browser, url);
+  await tab.open(scope, url);
   await see("Healthy");
   return child;
 }
 
 describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SLOTMESH_CHROMIUM)", () => {
   beforeAll(async () => {
-    browser = await launchBrowser(browserScope);
+    tab = await BrowserTab.launch(browserScope);
+    page = tab.page;
   });
   afterEach(() => scope.close());
 
@@ -263,7 +264,7 @@ describe.skipIf(!hasChromium)("the dashboard page (needs chromium on PATH, or SL
     const server = await startServer();
     scope.defer(() => server.stop());
     await redisCli(["-p", server.port, "-n", 3, "set", "third", "value"]);
-    page = await openPage(scope, browser, await server.dashboard());
+    await tab.open(scope, await server.dashboard());
     await see("a single server");
     expect(await page.getByText(/slot\b|slots/i).count()).toBe(0);
     await openView("Keys");
