@@ -2,6 +2,7 @@
 import { afterEach, expect, test } from "bun:test";
 import type { OperatorUi } from "../../../src/admin/operator-ui.ts";
 import { LiveCluster } from "../../../src/admin/live-cluster.ts";
+import { IdleClusterError } from "../../../src/admin/reshard/planning.ts";
 import { rebalance } from "../../../src/admin/reshard/rebalance.ts";
 import { enableLoadStats, readSlotMetric, SLOT_STATS_DIRECTIVE } from "../../../src/admin/slot-stats.ts";
 import { fileScope } from "../../support/cleanup.ts";
@@ -27,7 +28,9 @@ function begin({ port }: Server, line: string): Child {
 
 /** Runs an operation by load. On a slow machine, doubles the window until it contains enough requests. */
 async function run(entry: Server, line: string, seconds = 1): Promise<string> {
-  const output = await operate(entry.port, `${line} --by load --window ${seconds}`);
+  const output = await operate(entry.port, `${line} --by load --window ${seconds}`).catch((error: unknown) =>
+    error instanceof IdleClusterError ? error.message : Promise.reject(error),
+  );
   return output.includes("idle") ? await run(entry, line, seconds * 2) : output;
 }
 

@@ -108,13 +108,17 @@ test("one command moves a database, status and doctor show its master, and drain
   expect(await inDatabase(owner, "DBSIZE")).toBe(2);
 });
 
-test.each(["+", "-"])("a plan counts the database's memory, with %scluster|slot-stats", async (sign) => {
+test("a plan counts the database's memory, with and without CLUSTER SLOT-STATS", async () => {
   const { owner, other } = await start();
   await inDatabase(owner, "SETRANGE", "a", "30000000", "x");
-  await must(at(owner), "ACL", "SETUSER", "default", `${sign}cluster|slot-stats`);
   await must(at(other), "CONFIG", "SET", "maxmemory", "20mb");
-  expect(await run(owner, "drain", owner)).toStartWith("error: the data does not fit");
-  expect(await run(owner, "rebalance", `--database 1=${other}`)).toStartWith("error: the data does not fit");
+  for (const rule of ["+cluster|slot-stats", "-cluster|slot-stats"]) {
+    await must(at(owner), "ACL", "SETUSER", "default", rule);
+    expect(await run(owner, "drain", owner)).toStartWith("error: the data does not fit");
+    expect(await run(owner, "rebalance", `--database 1=${other}`)).toStartWith(
+      "error: the data does not fit",
+    );
+  }
 });
 
 test("no plan gives a database to a node without the directive", async () => {

@@ -1,5 +1,5 @@
 // Grows and shrinks a real cluster with `slotmesh add-node`, `rebalance` and `drain`, also under client load.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { fileScope } from "../../support/cleanup.ts";
 import { ClusterLoad } from "../../support/clusters/cluster-load.ts";
 import { changes, fill, readContents } from "../../support/clusters/cluster-data.ts";
@@ -11,12 +11,14 @@ import {
   untilAgreed,
   untilReplicating,
 } from "../../support/cluster.ts";
+import { operate } from "../../support/clusters/operations.ts";
 import { eventually } from "../../support/eventually.ts";
 import { type Child, type ExitResult, spawn } from "../../support/process.ts";
 import { longTest, repetitions } from "../../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const RUN_MS = 240_000;
 
 function begin(entry: Server, ...words: (string | number)[]): Child {
@@ -100,10 +102,10 @@ test(
     for (const name of ["f", "g"]) await first.text("FUNCTION", "LOAD", library(name, "shared"));
     await second.text("FUNCTION", "LOAD", library("g", "own"));
 
-    await run(b, "add-node", b.port);
+    await operate(b.port, `add-node ${b.port}`);
     expect([await second.ask("FCALL", "f", 0), await second.ask("FCALL", "g", 0)]).toEqual(["shared", "own"]);
     expect(await third.ask("FUNCTION", "LIST")).toEqual([]);
-    await run(a, "rebalance");
+    await operate(a.port, "rebalance");
     expect(await third.ask("FCALL", "f", 0)).toBe("shared");
   },
   RUN_MS,
