@@ -11,8 +11,8 @@ import { verify } from "../../../src/copy/verify/verify.ts";
 import { pinnedSlotOf } from "../../../src/engine/pinned-slots.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { untilAgreed } from "../../support/cluster.ts";
+import { undoFlush } from "../../support/copy/aof-restores.ts";
 import { failureOf, readStrings, takeBackup } from "../../support/copy/backups.ts";
-import { mustRunCli } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
@@ -23,6 +23,7 @@ import { eventually } from "../../support/eventually.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { pickSeed, seeded } from "../../support/random.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -39,15 +40,14 @@ const [first, second] = [await cluster.masters[0]!.connect(), await cluster.mast
 
 beforeEach(() => Promise.all([cluster, redis, single].map((each) => each.empty())));
 
+/** Writes every type to database 1, and keys of both masters' slots to the other databases. */
 async function fill(deployment: TestDeployment): Promise<void> {
-  for (const database of [0, 1, 2])
-    await fillDeployment(deployment, {
-      database,
-      seed: database + 1,
-      copies: 1,
-      hasLargeValues: false,
-      hasFunctions: database === 0,
-    });
+  for (const database of repetitions([1], [0, 1, 2]))
+    await fillDeployment(deployment, { database, seed: database + 1, copies: 1, hasLargeValues: false });
+  for (const database of [0, 2])
+    await deployment
+      .clientOf(database)
+      .mustAll(Array.from({ length: 30 }, (_, i) => ["SET", `key:${i}`, database]));
 }
 
 async function backUp(deployment: TestDeployment, entry = deployment.target): Promise<string> {
@@ -193,7 +193,9 @@ test("a key in a pinned database makes the target non-empty, and --keep-existing
 });
 
 test("a master without the directive is refused before the first write", async () => {
-  await fill(redis);
+  await redis.client.must("SET", "b", 1);
+  await redis.clientOf(1).must("SET", "a", 1);
+  await redis.clientOf(2).must("SET", "a", 2);
   await second.ok("CONFIG", "SET", DIRECTIVE, "no");
   const failure = await failureOf(runImport(redis, cluster));
   await second.ok("CONFIG", "SET", DIRECTIVE, "yes");
@@ -235,13 +237,13 @@ test.each([...METHODS])("--follow with %s writes to a database while it moves", 
   const seed = pickSeed();
   return seeded(async () => {
     const writes = new RandomWrites(redis, seed, { databases: [0, 1, 2], hasShortExpiries: false });
-    await writes.run(200);
+    await writes.run(repetitions(50, 200));
     const following = new Following(redis, cluster, { method });
     await following.copied();
-    const running = writes.run(300);
+    const running = writes.run(repetitions(150, 300));
     await whileMoved(async () => {
       await running;
-      await writes.run(100);
+      await writes.run(repetitions(50, 100));
       await writes.stop();
       await following.finish();
       expect(await differences(redis, cluster)).toEqual([]);
@@ -295,17 +297,17 @@ test("a database that moves on the source stops --follow", async () => {
 });
 
 test("the AOFs restore a database that has moved, also before a flush", async () => {
-  const directories = cluster.masters.map(({ dir }) => dir);
+  const [path, ...morePaths] = cluster.masters.map(({ dir }) => dir);
   const options = { ignoredFacts: ["entries read"] };
   await cluster.onMasters("CONFIG", "SET", "appendfsync", "always");
   await fill(cluster);
   await cluster.clientOf(1).must("MSET", "a", "old", "b", "old");
   await whileMoved(async () => {
     await cluster.clientOf(1).must("RENAME", "a", "renamed");
-    await mustRunCli(["restore", ...directories, single.address, "--yes"]);
+    expect((await restoreTo(single, path!, { morePaths })).ok).toBe(true);
     expect(await differences(cluster, single, options)).toEqual([]);
     await cluster.onMasters("FLUSHALL");
-    await mustRunCli(["restore", ...directories, cluster.address, "--before-flush", "--yes"]);
+    await undoFlush(cluster);
     expect(await differences(single, cluster, options)).toEqual([]);
   });
 });
@@ -333,13 +335,7 @@ test("an import keeps the database numbers of a proxy whose clients start in dat
   const { port } = await startInProcessProxy(scope, { cluster: seeds, redis_db: 1, fan_out: true });
   const proxy = { host: "127.0.0.1", port };
   for (const database of [0, 1])
-    await fillDeployment(cluster, {
-      database,
-      seed: database + 1,
-      copies: 1,
-      hasLargeValues: false,
-      hasFunctions: false,
-    });
+    await cluster.clientOf(database).mustAll(["a", "b"].map((key) => ["RPUSH", key, database]));
   await runImport(cluster, single, { source: proxy });
   expect(await differences(cluster, single)).toEqual([]);
   await cluster.empty();

@@ -1,43 +1,41 @@
 // Restores from the AOFs of running servers. test/unit/copy/aof-source.test.ts covers the cases that need exact files.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
-import { info } from "../../support/cluster.ts";
-import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
+import { rewriteAofs, undoFlush } from "../../support/copy/aof-restores.ts";
+import { failureOf } from "../../support/copy/backups.ts";
+import { mustRunCli, reportOf } from "../../support/copy/cli.ts";
 import { differences, readContents } from "../../support/copy/compare.ts";
 import { fillDeployment } from "../../support/copy/data.ts";
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { eventually } from "../../support/eventually.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+/** Stops a test's own servers. */
+const testScope = fileScope();
+afterEach(() => testScope.close());
 const AOF = { appendonly: "yes", appendfsync: "always", "aof-timestamp-enabled": "yes" };
 const SEARCH = { "search-timeout": 600_000 };
 const COMPARISON = { ignoredFacts: ["entries read"] };
-const target = await startDeployment(scope, { masters: 3, flags: SEARCH });
-
-async function rewrite(deployment: TestDeployment): Promise<void> {
-  await deployment.onMasters("BGREWRITEAOF");
-  for (const { port } of deployment.masters)
-    await eventually(async () => {
-      const fields = await info(port, "persistence");
-      return fields["aof_rewrite_in_progress"] === "0" && fields["aof_rewrite_scheduled"] === "0";
-    });
-}
+const copies = repetitions(1, 3);
+const BASE = { copies, prefix: "in the base:", hasLargeValues: false, hasFunctions: false };
+const target = await startDeployment(scope, { masters: 2, flags: SEARCH });
 
 const incrementsOf = ({ masters }: TestDeployment): string[] =>
   masters.map(({ dir }) => readFileSync(`${dir}/appendonlydir/appendonly.aof.2.incr.aof`, "latin1"));
 
 test("one command undoes a FLUSHALL on three shards, alone or in a transaction or script, into an empty cluster", async () => {
-  const cluster = await startDeployment(scope, { masters: 3, replicas: 1, flags: { ...AOF, ...SEARCH } });
+  const cluster = await startDeployment(testScope, { masters: 3, replicas: 1, flags: { ...AOF, ...SEARCH } });
   const [first, second, third] = await Promise.all(cluster.masters.map((master) => master.connect()));
-  await fillDeployment(cluster, { prefix: "in the base:", hasLargeValues: false, hasFunctions: false });
-  await rewrite(cluster);
-  await fillDeployment(cluster);
+  await fillDeployment(cluster, BASE);
+  await rewriteAofs(cluster);
+  await fillDeployment(cluster, { copies });
   const [inFirst, inSecond, inThird, moved] = tagsFor([0, 8000, 16_000, 8001]);
   for (const key of [inFirst!, inSecond!, inThird!])
     await cluster.client.must("RPUSH", key, "FLUSHALL", `\r\n${encodeRequest(["FLUSHALL"]).toString()}`);
@@ -86,17 +84,16 @@ test("one command undoes a FLUSHALL on three shards, alone or in a transaction o
 
 for (const product of ["redis-7.0", "redis", "valkey"] as const)
   test.skipIf(!hasProduct(product))(`the AOF of ${product} is restored`, async () => {
-    const source = await startDeployment(scope, { product, flags: AOF });
-    await fillDeployment(source, { prefix: "in the base:", hasLargeValues: false, hasFunctions: false });
-    await rewrite(source);
-    await fillDeployment(source, { hasLargeValues: false });
+    const source = await startDeployment(testScope, { product, flags: AOF });
+    await fillDeployment(source, BASE);
+    await rewriteAofs(source);
+    await fillDeployment(source, { copies, hasLargeValues: false });
     const expected = await readContents(source);
     await source.onMasters("FLUSHDB");
     await target.empty();
-    const args = ["restore", source.masters[0]!.dir, target.address, "--before-flush", "--yes", "--json"];
-    expect(reportOf(await mustRunCli(args))).toMatchObject({ ok: true, warnings: [] });
+    expect(await undoFlush(source, "", target)).toMatchObject({ ok: true, warnings: [] });
     expect(await differences(expected, target, COMPARISON)).toEqual([]);
 
-    await rewrite(source);
-    expect(reportOf(await runCli(args))["error"]).toContain("the rewrite has removed the history");
+    await rewriteAofs(source);
+    expect(await failureOf(undoFlush(source, "", target))).toContain("the rewrite has removed the history");
   });

@@ -1,8 +1,10 @@
 // Undoes a flush in a cluster that is still in use. test/unit/copy/aof-source.test.ts covers the choice of the flush.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { MARKER_NAME } from "../../../src/copy/target/marker.ts";
 import { fileScope } from "../../support/cleanup.ts";
-import { mustRunCli, reportOf, runCli } from "../../support/copy/cli.ts";
+import { rewriteAofs, undoFlush } from "../../support/copy/aof-restores.ts";
+import { failureOf } from "../../support/copy/backups.ts";
+import { mustRunCli, reportOf } from "../../support/copy/cli.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { libraryOf } from "../../support/copy/source-keys.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -11,25 +13,37 @@ import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const AOF = { appendonly: "yes", appendfsync: "always" };
 
 /** The first master has databases 1 and 4 and the key `b`. The second has database 2 and the key `a`. */
-const startCluster = (): Promise<TestDeployment> =>
-  startDeployment(scope, { masters: 2, flags: { ...AOF, "cluster-pinned-databases": "yes" } });
+const CLUSTER = { masters: 2, flags: { ...AOF, "cluster-pinned-databases": "yes" } };
+const sharedCluster = await startDeployment(fileScope(), CLUSTER);
 
-const undo = ({ masters, address }: TestDeployment, flags: string, target = address): string[] => [
-  "restore",
-  ...masters.map(({ dir }) => dir),
-  target,
-  "--before-flush",
-  "--json",
-  ...flags.split(" "),
-];
+/** Returns the shared cluster, without data or history. */
+async function cleanCluster(): Promise<TestDeployment> {
+  await sharedCluster.empty();
+  await rewriteAofs(sharedCluster);
+  return sharedCluster;
+}
+
+/** Like `undoFlush`, but runs the command, and returns its JSON result. */
+async function undoWithCli({ masters, address }: TestDeployment, flags: string): Promise<unknown> {
+  const args = [
+    ...masters.map(({ dir }) => dir),
+    address,
+    "--before-flush",
+    "--yes",
+    "--json",
+    ...flags.split(" "),
+  ];
+  return reportOf(await mustRunCli(["restore", ...args]));
+}
 
 test.each(["a node", "the proxy"])(
   "--replace through %s rewinds only the flushed database",
   async (entry) => {
-    const cluster = await startCluster();
+    const cluster = await cleanCluster();
     const first = await cluster.masters[0]!.connect();
     const pushEverywhere = (value: string): Promise<unknown> =>
       Promise.all([0, 1, 2, 4].map((database) => cluster.clientOf(database).must("RPUSH", "b", value)));
@@ -40,11 +54,11 @@ test.each(["a node", "the proxy"])(
     await pushEverywhere("new");
     await cluster.onMasters("FUNCTION", "LOAD", "REPLACE", libraryOf("lib", 2));
 
-    const { port } =
+    const target =
       entry === "a node"
         ? cluster
         : await startInProcessProxy(scope, { cluster: [cluster.address], fan_out: true });
-    const { output } = await mustRunCli(undo(cluster, "--replace --yes", `127.0.0.1:${port}`));
+    const { output } = await undoFlush(cluster, "--replace", target);
     for (const database of [0, 2, 4])
       expect(await cluster.clientOf(database).must("LRANGE", "b", 0, -1)).toEqual(["old", "new"]);
     expect(await cluster.clientOf(1).must("LRANGE", "b", 0, -1)).toEqual(["old"]);
@@ -56,19 +70,18 @@ test.each(["a node", "the proxy"])(
 );
 
 test("another shard's intended flush stays, and an empty target gets every database", async () => {
-  const [cluster, empty] = await Promise.all([startCluster(), startDeployment(scope)]);
+  const [cluster, empty] = await Promise.all([cleanCluster(), startDeployment(scope)]);
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
   await cluster.onMasters("FUNCTION", "LOAD", libraryOf("lib", 1));
   await second!.mustAll([["SELECT", 2], ["SET", "k", "old"], ["FLUSHDB"], ["SET", "k", "new"]]);
   await first!.mustAll([["SET", "b", 0], ["SELECT", 1], ["SET", "k", "lost"], ["FLUSHDB"]]);
   await cluster.onMasters("FUNCTION", "LOAD", "REPLACE", libraryOf("lib", 2));
-  const refused = await runCli(undo(cluster, "--replace --yes"));
-  expect(refused.code).toBe(1);
+  const refusal = await failureOf(undoFlush(cluster, "--replace"));
   // The flush of a skipped database is no candidate.
-  await mustRunCli(undo(cluster, "--skip-db 2 --keep-existing --dry-run"));
-  const [, choice] = /(--flush-id \S+): FLUSHDB of database 1/.exec(refused.output)!;
+  await undoFlush(cluster, "--skip-db 2 --keep-existing --dry-run");
+  const [, choice] = /(--flush-id \S+): FLUSHDB of database 1/.exec(refusal)!;
   for (const target of [cluster, empty]) {
-    await mustRunCli(undo(cluster, `--replace --yes ${choice}`, target.address));
+    await undoFlush(cluster, `--replace ${choice}`, target);
     expect((await target.onMasters("FCALL", "lib", 0))[0]).toBe(2);
     expect(await target.client.must("GET", "b")).toBe("0");
     expect(await target.clientOf(1).must("GET", "k")).toBe("lost");
@@ -77,7 +90,7 @@ test("another shard's intended flush stays, and an empty target gets every datab
 });
 
 test("a queue that was written again is named, and the printed flag restores it in the same slot", async () => {
-  const cluster = await startCluster();
+  const cluster = await cleanCluster();
   const { client } = cluster;
   await client.mustAll([
     ["RPUSH", "jobs", ...Array.from({ length: 1000 }, (_, i) => i)],
@@ -87,12 +100,10 @@ test("a queue that was written again is named, and the printed flag restores it 
   await cluster.onMasters("FLUSHALL");
   await client.must("RPUSH", "jobs", "new");
   const conflict = { database: 0, key: "jobs" };
-  expect(reportOf(await mustRunCli(undo(cluster, "--keep-existing --dry-run")))["conflicts"]).toEqual([
-    conflict,
-  ]);
-  const { output } = await mustRunCli(undo(cluster, "--keep-existing --yes"));
+  expect((await undoFlush(cluster, "--keep-existing --dry-run")).conflicts).toEqual([conflict]);
+  const { output } = await undoFlush(cluster, "--keep-existing");
   const [, flag] = /(--conflict-prefix \S+).*\n {2}db 0 {2}jobs/.exec(output)!;
-  expect(reportOf(await mustRunCli(undo(cluster, `--keep-existing --yes ${flag}`)))).toMatchObject({
+  expect(await undoWithCli(cluster, `--keep-existing ${flag}`)).toMatchObject({
     keys: 1,
     conflicts: [{ ...conflict, restoredAs: "restored:{jobs}" }],
   });
@@ -115,10 +126,10 @@ test("--replace harms neither a swapped database nor the successor of an expired
   ]);
   await eventually(async () => (await client.must("EXISTS", "timer")) === 0);
   await client.must("SWAPDB", 1, 0);
-  expect(reportOf(await runCli(undo(server, "--replace --yes")))["error"]).toContain("--map-db 0=N");
+  expect(await failureOf(undoFlush(server, "--replace"))).toContain("--map-db 0=N");
   // The plan names no keys if the user may not read them.
   await client.must("ACL", "SETUSER", "default", "-@read", "+get", "+mget");
-  await mustRunCli(undo(server, "--replace --yes --map-db 0=1"));
+  await undoFlush(server, "--replace --map-db 0=1");
   expect(await client.must("GET", "k")).toBe("intact");
   expect(await server.clientOf(1).must("MGET", "k", "session")).toEqual(["lost", "new"]);
 });
@@ -136,24 +147,23 @@ test("an interrupted restore into an empty target still gets everything in its s
     ["SET", "b", 1],
     ["FLUSHDB"],
   ]);
-  const command = undo(server, "--keep-existing --yes", target.address);
+  const undo = () => undoFlush(server, "--keep-existing", target);
   await target.onMasters("ACL", "SETUSER", "default", "-ft.create");
-  expect((await runCli(command)).output).toContain("The restore is incomplete");
+  expect(await failureOf(undo())).toContain("The restore is incomplete");
   await target.onMasters("ACL", "SETUSER", "default", "+ft.create");
-  expect(reportOf(await mustRunCli(command))).toMatchObject({ indexes: 1, skipped: { existingKeys: 2 } });
+  expect(await undo()).toMatchObject({ indexes: 1, skipped: { existingKeys: 2 } });
 });
 
 test("--replace overwrites no key if the FLUSHDB of one shard may have been intended", async () => {
-  const cluster = await startCluster();
+  const cluster = await cleanCluster();
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
   await second!.mustAll([["SET", "a", "old"], ["FLUSHDB"], ["SET", "a", "new"]]);
   await first!.mustAll([["SET", "b", "lost"], ["FLUSHDB"]]);
-  const refused = await runCli(undo(cluster, "--replace --yes"));
-  expect(refused.code).toBe(1);
+  const refusal = await failureOf(undoFlush(cluster, "--replace"));
   for (const harmless of ["--keep-existing", "--replace --match b"])
-    await mustRunCli(undo(cluster, `${harmless} --dry-run`));
-  const [, choice] = /(--flush-id \S+): [^,]*, followed by 0 writes/.exec(refused.output)!;
-  await mustRunCli(undo(cluster, `--replace --yes ${choice}`));
+    await undoFlush(cluster, `${harmless} --dry-run`);
+  const [, choice] = /(--flush-id \S+): [^,]*, followed by 0 writes/.exec(refusal)!;
+  await undoWithCli(cluster, `--replace ${choice}`);
   expect([await first!.must("GET", "b"), await second!.must("GET", "a")]).toEqual(["lost", "new"]);
 });
 
@@ -165,7 +175,7 @@ test.each([
   const client = await server.masters[0]!.connect();
   await client.mustAll([["SET", "k", "lost"], ["FLUSHDB"], ["SET", key, "new"]]);
   for (let i = 0; i < swaps; i++) await client.must("SWAPDB", 0, 1);
-  await mustRunCli(undo(server, "--replace --yes"));
+  await undoFlush(server, "--replace");
   expect(await client.must("GET", "k")).toBe("lost");
 });
 
@@ -174,13 +184,13 @@ test("the result has the size of the written keys only", async () => {
   const client = await server.masters[0]!.connect();
   const large = ["SET", "large", "x".repeat(50_000)];
   await client.mustAll([large, ["MSET", "k", "old", "lost", "12"], ["FLUSHALL"], large, ["SET", "k", "new"]]);
-  const outputOf = async (flags: string): Promise<string> => (await mustRunCli(undo(server, flags))).output;
-  expect(await outputOf("--keep-existing --yes")).toContain("Restored 1 key (6 B");
-  expect(await outputOf("--keep-existing --conflict-prefix r: --yes")).toContain("Restored 1 key (4 B");
+  const outputOf = async (flags: string): Promise<string> => (await undoFlush(server, flags)).output;
+  expect(await outputOf("--keep-existing")).toContain("Restored 1 key (6 B");
+  expect(await outputOf("--keep-existing --conflict-prefix r:")).toContain("Restored 1 key (4 B");
 });
 
 test("keys return to a slot and a pinned database that have migrated since the flush", async () => {
-  const cluster = await startCluster();
+  const cluster = await startDeployment(scope, CLUSTER);
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
   const clients = [0, 1].map((database) => cluster.clientOf(database));
   for (const client of clients) await client.must("MSET", "b", "old", "{b}lost", "old");
@@ -188,7 +198,7 @@ test("keys return to a slot and a pinned database that have migrated since the f
   for (const client of clients) await client.must("SET", "b", "new");
   const slotOfDatabase1 = 545;
   for (const slot of [slotOf("b"), slotOfDatabase1]) await migrateAtomically(first!, second!, slot);
-  await mustRunCli(undo(cluster, "--keep-existing --yes"));
+  await undoFlush(cluster, "--keep-existing");
   for (const client of clients) expect(await client.must("MGET", "b", "{b}lost")).toEqual(["new", "old"]);
 });
 
@@ -197,5 +207,5 @@ test("the error for a user with a narrow key pattern names the missing key", asy
   await server.client.must("SET", "app:1", "old");
   await server.onMasters("FLUSHALL");
   await server.onMasters("ACL", "SETUSER", "default", "resetkeys", "~app:*");
-  expect(reportOf(await runCli(undo(server, "--yes")))["error"]).toContain(MARKER_NAME);
+  expect(await failureOf(undoFlush(server))).toContain(MARKER_NAME);
 });
