@@ -26,7 +26,7 @@ const scope = fileScope();
 const root = tempDir(scope);
 afterEach(() => mock.restore());
 
-const BACKUP_COUNT = repetitions(30, 100);
+const BACKUP_COUNT = repetitions(10, 100);
 /** Two slots of each of three masters, in the order in which the writer visits them. */
 const SLOTS = [100, 6000, 12_000, 101, 6001, 12_001];
 const TAGS = tagsFor(SLOTS);

@@ -30,7 +30,7 @@ import { eventually } from "../../support/eventually.ts";
 import { canMount, smallDisk } from "../../support/persistence/disks.ts";
 import { systemError } from "../../support/persistence/file-systems.ts";
 import { type Child, run } from "../../support/process.ts";
-import { variants } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -284,7 +284,7 @@ test("an interrupted backup removes its files", async () => {
 for (const product of variants(["redis-7.0", "redis", "valkey"] as const, 0)) {
   test.skipIf(!hasProduct(product))(`a single ${product} server is one point in time`, async () => {
     const server = await startDeployment(scope, { product });
-    const { length } = await fillDeployment(server);
+    const { length } = await fillDeployment(server, { copies: repetitions(1, 3) });
     const directory = newPath();
     const report = await takeBackup(server.target, directory);
     expect(report).toMatchObject({ guarantee: "consistent-cut", keys: length, pauseMs: 0 });

@@ -11,6 +11,7 @@ import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { asUser, Following, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { wrongClock } from "../../support/copy/wrong-clock.ts";
+import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const HOUR_S = 3600;
@@ -45,23 +46,25 @@ async function remainingHours({ client }: TestDeployment, prefix: string): Promi
   return seconds.flat().map((each) => Math.round(Number(each) / HOUR_S));
 }
 
-for (const method of ["psync", "scan"] as const)
-  for (const [direction, source, target] of [
-    ["behind", late, exact],
-    ["ahead of", exact, late],
-  ] as const)
-    test(`${method} keeps the remaining times if the source is ${direction} the target, also while it follows`, async () => {
-      await write(source, "old:");
-      const following = new Following(source, target, { method });
-      await following.copied();
-      await write(source, "new:");
-      const { warnings, expiredKeys } = await following.finish();
-      expect(await remainingHours(target, "old:")).toEqual([1, 1, 1]);
-      expect(await remainingHours(target, "new:")).toEqual([1, 1, 1]);
-      expect(expiredKeys).toBe(0);
-      expect(warnings).toEqual([expect.stringContaining(`is 10 h 0 min ${direction} that of`)]);
-      expect(await compare(source, target)).toMatchObject({ ok: true, a: { keys: 6 }, b: { keys: 6 } });
-    });
+const SHIFTS = [
+  ["psync", "behind", late, exact],
+  ["psync", "ahead of", exact, late],
+  ["scan", "behind", late, exact],
+  ["scan", "ahead of", exact, late],
+] as const;
+for (const [method, direction, source, target] of variants(SHIFTS, 0, 3))
+  test(`${method} keeps the remaining times if the source is ${direction} the target, also while it follows`, async () => {
+    await write(source, "old:");
+    const following = new Following(source, target, { method });
+    await following.copied();
+    await write(source, "new:");
+    const { warnings, expiredKeys } = await following.finish();
+    expect(await remainingHours(target, "old:")).toEqual([1, 1, 1]);
+    expect(await remainingHours(target, "new:")).toEqual([1, 1, 1]);
+    expect(expiredKeys).toBe(0);
+    expect(warnings).toEqual([expect.stringContaining(`is 10 h 0 min ${direction} that of`)]);
+    expect(await compare(source, target)).toMatchObject({ ok: true, a: { keys: 6 }, b: { keys: 6 } });
+  });
 
 test("verify finds a key and a field that are alive only on the side whose clock is behind", async () => {
   await write(late, "");

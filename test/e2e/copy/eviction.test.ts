@@ -10,6 +10,7 @@ import { Following, runImport } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { saveRdb } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
+import { IS_LONG_RUN } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const [source, ...targets] = await Promise.all([
@@ -33,6 +34,9 @@ const fill = (server: TestDeployment, prefix: string, keys: number, valueBytes: 
   );
 
 describe.each(targets.map((target) => [target.product, target] as const))("into %s", (_, target) => {
+  /** Outside a soak, each case runs with only one of the two targets. */
+  const shareOf = <T>(cases: readonly T[]): T[] =>
+    cases.filter((__, i) => IS_LONG_RUN || targets[i % targets.length] === target);
   const field = async (section: string, name: string): Promise<number[]> =>
     (await target.onMasters("INFO", section)).map((info) =>
       Number(new RegExp(`${name}:(\\d+)`).exec(String(info))![1]),
@@ -88,7 +92,7 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     expect(output).toContain("The target has evicted");
   });
 
-  test.each([{ replaces: true }, { keepsExisting: true }])(
+  test.each(shareOf([{ replaces: true }, { keepsExisting: true }]))(
     "with %j, allowed evictions leave no part of a large value",
     async (mode) => {
       // No master has room for the whole set, so it evicts the set between two pieces.
@@ -124,18 +128,20 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     expect(await runImport(source, target, { replaces: true })).toMatchObject({ keys: OWN_KEYS + 10 });
   });
 
-  test.each([
-    [
-      "compressed hashes",
-      "for i = 1, 150 do for j = 1, 10 do redis.call('HSET', i, j, string.rep('x', 4000)) end end",
-    ],
-    ["a large set", "for i = 1, 60000 do redis.call('SADD', 'set', string.rep('m', 50) .. i) end"],
-    [
-      "a large list",
-      "for i = 1, 60000 do redis.call('RPUSH', 'list', redis.sha1hex(i) .. redis.sha1hex(-i)) end",
-    ],
-    ["a large string", "redis.call('SET', 'string', string.rep(ARGV[1], 60))"],
-  ])("import of %s stops in time", async (__, script) => {
+  test.each(
+    shareOf<[string, string]>([
+      [
+        "compressed hashes",
+        "for i = 1, 150 do for j = 1, 10 do redis.call('HSET', i, j, string.rep('x', 4000)) end end",
+      ],
+      ["a large set", "for i = 1, 60000 do redis.call('SADD', 'set', string.rep('m', 50) .. i) end"],
+      [
+        "a large list",
+        "for i = 1, 60000 do redis.call('RPUSH', 'list', redis.sha1hex(i) .. redis.sha1hex(-i)) end",
+      ],
+      ["a large string", "redis.call('SET', 'string', string.rep(ARGV[1], 60))"],
+    ]),
+  )("import of %s stops in time", async (__, script) => {
     await source.onMasters("EVAL", script, 0, randomBytes(50_000).toString("hex"));
     expect(await failureOf(runImport(source, target, { replaces: true, skipsMemoryCheck: true }))).toMatch(
       STOPPED,
@@ -143,7 +149,7 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     expect(await evictedKeys()).toBe(0);
   });
 
-  test.each(["psync", "scan"] as const)(
+  test.each(shareOf(["psync", "scan"] as const))(
     "import --follow with %s stops when later writes fill the target",
     async (method) => {
       await fill(source, "first", 1, 1);
@@ -186,7 +192,7 @@ test("allowed evictions leave no part of a hash whose fields expire", async () =
 });
 
 test("import --follow warns that allowed evictions can leave partial values", async () => {
-  const target = await startDeployment(scope);
+  const target = await startDeployment(scope, { product: "redis-7.0" });
   await source.empty();
   const following = new Following(source, target, { allowsEviction: true });
   await following.copied();

@@ -15,7 +15,7 @@ import {
 } from "../../support/copy/deployments.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { asUser, MANAGED_RULES, READ_ONLY_RULES, runImport } from "../../support/copy/imports.ts";
-import { IS_LONG_RUN } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -46,10 +46,12 @@ function runNow({ port }: TestDeployment, ...request: string[]): void {
 }
 
 describe("a user denied PSYNC, SYNC, MIGRATE and CONFIG", () => {
-  const cases = PRODUCTS.slice(1).flatMap((product): DeploymentOptions[] => [
+  const all = PRODUCTS.slice(1).flatMap((product): DeploymentOptions[] => [
     { product },
     { product, masters: 2 },
   ]);
+  // import-tracking.test.ts reads the other three sources.
+  const cases = variants(all, 1, 2, 5);
   const sources = new Map<DeploymentOptions, TestDeployment>();
 
   // A cluster takes seconds to become ok, so all start together.

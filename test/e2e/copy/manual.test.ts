@@ -127,7 +127,7 @@ test("the backup service deletes old backups only after a success, and counts on
 });
 
 test("the runbook undoes a FLUSHALL in place, and keeps the newer writes", async () => {
-  await fillDeployment(cluster, { hasLargeValues: false });
+  await fillDeployment(cluster, { copies: 1, hasLargeValues: false });
   const newer = [
     ["SET", "rewritten", "new"],
     ["SET", "created", "new"],

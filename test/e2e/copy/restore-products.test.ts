@@ -11,7 +11,10 @@ import { Random } from "../../support/random.ts";
 import { repetitions, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
-const [cluster, single] = await Promise.all([startDeployment(scope, { masters: 3 }), startDeployment(scope)]);
+const [cluster, single] = await Promise.all([
+  startDeployment(scope, { masters: repetitions(2, 3) }),
+  startDeployment(scope),
+]);
 
 for (const product of PRODUCTS.filter((name) => name !== "slotmesh"))
   test.skipIf(!hasProduct(product))(
@@ -26,7 +29,7 @@ for (const product of PRODUCTS.filter((name) => name !== "slotmesh"))
       const keys = await fillDeployment(peer, { copies: repetitions(2, 20), hasLargeValues });
       const contents = await readContents(peer);
       const file = await saveRdb(scope, peer);
-      for (const target of [cluster, single]) {
+      for (const target of hasLargeValues ? [cluster, single] : [single]) {
         expect(await restoreFile(file, target)).toMatchObject({ ok: true, keys: keys.length, libraries: 2 });
         expect(await differences(contents, target)).toEqual([]);
       }

@@ -56,7 +56,9 @@ test("a truncated, altered or missing file is refused before the first write", a
 });
 
 test("a pattern that selects no key is a warning", async () => {
-  const { warnings } = await restoreFile(FILE, cluster, { match: Buffer.from("nope*") });
+  const { warnings } = await restoreFile(rdbWith(stringRecord("k")), cluster, {
+    match: Buffer.from("nope*"),
+  });
   expect(warnings).toEqual([expect.stringContaining("selects no key")]);
 });
 
@@ -74,10 +76,9 @@ test("a file that changes after the check fails the restore", async () => {
   const sameSize = replacedBy(rdbWith(stringRecord("k", "2")));
   await expect(restoreFile(path, single, {}, sameSize)).rejects.toThrow("has changed since it was checked");
   // With another size or checksum, the change is found before a key is written.
-  await expect(restoreFile(path, cluster, {}, replacedBy(FILE))).rejects.toThrow(
-    "has changed since it was checked",
-  );
-  expect(await restoreFile(path, cluster)).toMatchObject({ ok: true, keys: KEYS });
+  const larger = replacedBy(rdbWith(stringRecord("k"), stringRecord("other")));
+  await expect(restoreFile(path, cluster, {}, larger)).rejects.toThrow("has changed since it was checked");
+  expect(await restoreFile(path, cluster)).toMatchObject({ ok: true, keys: 2 });
 });
 
 test("a target with keys needs --replace, which keeps the other keys", async () => {

@@ -11,18 +11,18 @@ import {
   type TestDeployment,
 } from "../../support/copy/deployments.ts";
 import { passThrough } from "../../support/copy/round-trip.ts";
-import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, longTest, repetitions, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
-let three: TestDeployment;
-let five: TestDeployment;
+let smaller: TestDeployment;
+let larger: TestDeployment;
 let single: TestDeployment;
 
 beforeAll(async () => {
-  [three, five, single] = await Promise.all([
-    startDeployment(scope, { masters: 3 }),
-    startDeployment(scope, { masters: 5 }),
+  [smaller, larger, single] = await Promise.all([
+    startDeployment(scope, { masters: repetitions(2, 3) }),
+    startDeployment(scope, { masters: repetitions(3, 5) }),
     startDeployment(scope),
   ]);
 });
@@ -33,17 +33,18 @@ async function refill(deployment: TestDeployment, hasFieldExpiries = true): Prom
   return readContents(deployment);
 }
 
-test("data goes from 3 masters to 5, to one server and back", async () => {
-  await passThrough([three, five, single, three], await refill(three), tempDir(scope), mustRunCli);
+// Outside a soak, manual.test.ts runs the commands under Bun.
+longTest("data goes to a larger cluster, to one server and back", async () => {
+  await passThrough([smaller, larger, single, smaller], await refill(smaller), tempDir(scope), mustRunCli);
 });
 
 test.each(variants(["node", "deno"] as const, 0))("all four commands run under %s", async (runtime) => {
   const run = (args: readonly string[]) => mustRunCli(args, { runtime });
-  const contents = await refill(three);
-  await passThrough([three, five], contents, tempDir(scope), run);
+  const contents = await refill(smaller);
+  await passThrough([smaller, larger], contents, tempDir(scope), run);
   for (const method of variants(["psync", "scan"], 0)) {
     await single.empty();
-    await run(["import", five.url, single.address, "--method", method, "--yes"]);
+    await run(["import", larger.url, single.address, "--method", method, "--yes"]);
     expect(await differences(contents, single)).toEqual([]);
   }
 });
@@ -52,5 +53,5 @@ for (const product of IS_LONG_RUN ? PRODUCTS.slice(1) : [])
   test.skipIf(!hasProduct(product))(`data goes to a ${product} cluster and back`, async () => {
     const peer = await startDeployment(scope, { product, masters: 3 });
     const contents = await refill(single, product !== "redis-7.0");
-    await passThrough([single, peer, five], contents, tempDir(scope), mustRunCli);
+    await passThrough([single, peer, larger], contents, tempDir(scope), mustRunCli);
   });

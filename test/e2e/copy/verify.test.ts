@@ -15,7 +15,7 @@ import { fillDeployment, type FillOptions, LIBRARIES } from "../../support/copy/
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { saveRdb } from "../../support/copy/rdb-files.ts";
-import { variants } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -66,12 +66,13 @@ afterEach(() => Promise.all([cluster.empty(), redis.empty()]));
 
 const SMALL_DATA: FillOptions = { copies: 1, hasLargeValues: false, hasFieldExpiries: false };
 
-const fillBoth = (options: FillOptions = { hasFieldExpiries: false }): Promise<Buffer[][]> =>
+const fillBoth = (options: FillOptions): Promise<Buffer[][]> =>
   Promise.all([cluster, redis].map((side) => fillDeployment(side, options)));
 
 describe("data that the same commands have written", () => {
   test("is equal on slotmesh, on Redis 7.0 and in a file", async () => {
-    const [keys] = await fillBoth();
+    // "names every key and library that differs" compares large values.
+    const [keys] = await fillBoth({ hasFieldExpiries: false, hasLargeValues: IS_LONG_RUN });
     await cluster.client.must("PFCOUNT", "sparse-hll:0");
     const counts = { keys: keys!.length, libraries: LIBRARIES.length };
     expect(await run(cluster, redis)).toMatchObject({ ok: true, a: counts, b: counts, notes: [] });
@@ -81,7 +82,7 @@ describe("data that the same commands have written", () => {
   for (const product of variants(["redis", "valkey"] as const, 0))
     test.skipIf(!hasProduct(product))(`is equal on ${product}, until a field's expiry changes`, async () => {
       const peer = await startDeployment(scope, { product, flags: OTHER_ENCODINGS });
-      await Promise.all([cluster, peer].map((side) => fillDeployment(side)));
+      await Promise.all([cluster, peer].map((side) => fillDeployment(side, { copies: repetitions(1, 3) })));
       const file = await saveRdb(scope, peer);
       expect(await differences(peer, cluster)).toEqual([]);
       expect(await differences(cluster, file)).toEqual([]);

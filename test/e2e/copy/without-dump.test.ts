@@ -21,6 +21,7 @@ import { bulk, type Rewrite, startRelay } from "../../support/copy/rewriting-rel
 import { pickSeed } from "../../support/random.ts";
 import { jsonForm } from "../../support/rdb/module-forms.ts";
 import { payload, text } from "../../support/rdb/rdbforms.ts";
+import { IS_LONG_RUN, repetitions } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const flags = { "compat-version": 8 };
@@ -44,20 +45,20 @@ describe.skipIf(!hasProduct("redis"))("Redis 8.8", () => {
     startDeployment(scope, { product: "redis", ...(masters && { masters }) });
 
   test("every type arrives for a user without DUMP and PSYNC", async () => {
-    const [redis, cluster] = await Promise.all([start(), startDeployment(scope, { masters: 2, flags })]);
-    await fillDeployment(redis, { hasFunctions: false });
+    const redis = await start();
+    await fillDeployment(redis, { copies: repetitions(1, 3), hasFunctions: false });
     await redis.client.must("SETRANGE", "above the size of one reply", 5_000_000, "end");
     const { username, password } = await redis.addUser("reader", RULES);
-    const sides = [`redis://${username}:${password}@${redis.address}`, cluster.address];
+    const sides = [`redis://${username}:${password}@${redis.address}`, target.address];
     const { output } = await mustRunCli(["import", ...sides, "--yes"]);
     expect(output).toContain("ordinary commands, because the source refuses PSYNC and DUMP");
-    expect(await differences(redis, cluster)).toEqual([]);
+    expect(await differences(redis, target)).toEqual([]);
     expect((await mustRunCli(["verify", ...sides])).output).toContain("A and B are equal");
   });
 
   test("a cluster arrives in pieces", async () => {
     const redis = await start(2);
-    await fillDeployment(redis, { copies: 1, hasFunctions: false });
+    await fillDeployment(redis, { copies: 2, hasLargeValues: IS_LONG_RUN, hasFunctions: false });
     const denied = runImport(redis, target, await asUser(redis, RULES));
     await expect(denied).rejects.toThrow(/cluster.nodes/i);
     await runImport(redis, target, { ...(await asUser(redis, `${RULES} +cluster|nodes`)), ...IN_PIECES });
@@ -105,12 +106,12 @@ describe.skipIf(!hasProduct("redis"))("Redis 8.8", () => {
     const redis = await start();
     const seed = pickSeed();
     const writes = new RandomWrites(redis, seed, { databases: [0, 1] });
-    await writes.run(300);
+    await writes.run(repetitions(100, 300));
     writes.start();
     const following = new Following(redis, target, await asUser(redis, "~* +@all -dump"));
     try {
       await following.copied();
-      await writes.untilMore(500);
+      await writes.untilMore(repetitions(200, 500));
     } finally {
       await writes.stop().finally(() => following.finish());
     }
@@ -206,10 +207,11 @@ test.each([
   ["BF.SCANDUMP filter", "DEL filter"],
   ["BF.SCANDUMP filter", "SET filter string"],
 ])("after %s, the write %s leaves no torn value", async (trigger, write) => {
+  const entryCount = trigger.endsWith("stream") ? 300 : 1;
   await source.client.mustAll([
     ["HSET", "hash", "a", 1, "b", 2],
     ["BF.ADD", "filter", "item"],
-    ...numbered(300).map((element) => ["XADD", "stream", "*", "field", element]),
+    ...numbered(entryCount).map((element) => ["XADD", "stream", "*", "field", element]),
     ["XGROUP", "CREATE", "stream", "g", 0],
     ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "stream", ">"],
   ]);
@@ -277,14 +279,18 @@ describe("an unknown format", () => {
     const rdb = Buffer.from([...Buffer.from(`REDIS${version}`), ...records, 255, ...Buffer.alloc(8)]);
     return Buffer.concat([Buffer.from(`+FULLRESYNC ${"a".repeat(40)} 0\r\n$${rdb.length}\r\n`), rdb]);
   };
+  const replacingSnapshot = (snapshot: Buffer) =>
+    viaRelay((words) => (words.join(" ") === "PSYNC ? -1" ? snapshot : undefined));
 
   test.each([
     ["a type of a newer Redis", payload([40, 1, 2, 3], 16)],
     ["a type of Dragonfly", payload([30, ...text("{}")], 9)],
     ["a newer encoding of a module", payload(NEWER_JSON, 16)],
     ["another checksum", payload([0, ...text("v")], 10, () => 1n)],
-  ])("in DUMP payloads is bypassed: %s", async (_, dump) => {
-    await fillDeployment(source, { copies: 1, hasLargeValues: false });
+  ])("in DUMP payloads is bypassed: %s", async (name, dump) => {
+    // The fallback is the same for every format, so one format suffices for the basic types.
+    if (IS_LONG_RUN || name === "a type of a newer Redis")
+      await fillDeployment(source, { copies: 1, hasLargeValues: false });
     await writeAll(source.client);
     const relay = await viaRelay(([command]) => (command === "DUMP" ? bulk(dump) : undefined));
     expect(await runImport(source, target, { ...relay, method: "scan" })).toMatchObject({ warnings: [] });
@@ -300,14 +306,18 @@ describe("an unknown format", () => {
     ["a type of Dragonfly", snapshotOf("0009", [30, ...text("{}")])],
   ])("in a snapshot starts the import over with SCAN: %s", async (_, snapshot) => {
     await writeAll(source.client);
-    const relay = await viaRelay((words) => (words.join(" ") === "PSYNC ? -1" ? snapshot : undefined));
+    const relay = await replacingSnapshot(snapshot);
     await expect(runImport(source, target, { ...relay, method: "psync" })).rejects.toThrow("--method scan");
     await target.empty();
     const ui = new RecordingUi();
     expect(await runImport(source, target, relay, ui)).toMatchObject({ method: "scan" });
     expect(ui.text).toContain("Starting over without PSYNC");
     expect(await readModuleValues(target.client)).toEqual(await readModuleValues(source.client));
-    await target.empty();
+  });
+
+  test("in a snapshot starts --follow over with SCAN", async () => {
+    await writeAll(source.client);
+    const relay = await replacingSnapshot(snapshotOf("0016", [40, 1, 2, 3]));
     const following = new Following(source, target, relay);
     await following.copied();
     expect(await following.finish()).toMatchObject({ method: "scan", keys: 6 });

@@ -15,9 +15,12 @@ import { pickSeed, pickSeeds, seeded } from "../../../support/random.ts";
 import { repetitions, variants } from "../../../support/repetitions.ts";
 
 /** The other files of this folder follow slotmesh outside a soak. */
-const SOURCES = variants(PRODUCTS, 1, 2, 3)
-  .filter(hasProduct)
-  .flatMap((product) => ["standalone", "clustered"].map((kind) => [product, kind] as const));
+const SOURCES = variants(
+  PRODUCTS.flatMap((product) => ["standalone", "clustered"].map((kind) => [product, kind] as const)),
+  2,
+  5,
+  7,
+).filter(([product]) => hasProduct(product));
 
 const scope = fileScope();
 const sources = new Map<string, TestDeployment>();
