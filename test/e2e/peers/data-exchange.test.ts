@@ -1,5 +1,5 @@
 // Moves data between slotmesh and the current releases of Redis and Valkey: by replication, MIGRATE and files.
-import { describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -13,6 +13,7 @@ import { type Flags, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 /** A high `hz` shortens the peers' waits for their snapshot processes. */
 const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, hz: 100 };
 const TIMEOUT_MS = 60_000;

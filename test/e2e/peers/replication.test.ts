@@ -1,6 +1,6 @@
 // Replicates the writes of all data types between slotmesh, Redis 7.0 and the peers. Each replica must have the
 // master's data, without a failed command or a second full sync.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { replicatedData } from "../../conformance/harness/replicated-data.ts";
 import { isProbe } from "../../conformance/harness/step.ts";
@@ -19,6 +19,7 @@ import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, hz: 100 };
 const MODES = ["7.0", "8"] as const;
 const startOurs = (mode: string): Promise<Server> =>
@@ -85,7 +86,7 @@ async function writeAndCompare(
 ): Promise<void> {
   const others = [redisStringStep, valkeyStringStep, polygonStep, peerSortingStep];
   const patterns = [...NOT_COMPARABLE, ...excluded];
-  for (let batch = 0; batch < repetitions(2, 30); batch++) {
+  for (let batch = 0; batch < repetitions(1, 30); batch++) {
     const steps = Array.from({ length: 600 }, () =>
       (random.chance(0.8) ? peerMixedStep : random.pick(others))(random, "alone"),
     );

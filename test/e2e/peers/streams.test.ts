@@ -1,5 +1,5 @@
 // Replicates random stream commands between slotmesh and other servers, and compares entries and groups.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { selectFields, STREAM_FIELDS } from "../../conformance/harness/replicated-data.ts";
 import { keysOf } from "../../conformance/harness/state.ts";
 import { maskTimestamps } from "../../conformance/harness/timestamps.ts";
@@ -15,6 +15,7 @@ import type { Argument, Plain } from "../../support/resp.ts";
 import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const FLAGS = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0, "stream-node-max-entries": 5 };
 const startOurs = (): Promise<Server> => startSlotmesh(scope, { ...FLAGS, "compat-version": 8 });
 const TIMEOUT_MS = 120_000;

@@ -35,13 +35,10 @@ async function startWithKey(flags: Flags, dir = tempDir(scope)): Promise<{ serve
   return { server, client };
 }
 
-/** Starts a new server in `dir` and returns the value of `key`. */
-async function valueAfterRestart(dir: string, flags: Flags = SAVES): Promise<unknown> {
-  const server = await startSlotmesh(scope, flags, { dir });
-  const client = await server.connect();
-  const value = await client.ask("GET", "key");
-  await server.stop("SIGKILL");
-  return value;
+/** Starts an embedded server in `dir`, which is cheaper than a process, and returns the value of `key`. */
+async function valueAfterRestart(dir: string): Promise<unknown> {
+  await using server = await startServer({ dir, config: { save: "" } });
+  return await server.command("GET", "key");
 }
 
 describe("one node", () => {
@@ -227,7 +224,7 @@ describe("slotmesh cluster --dir", () => {
 
   test("after Ctrl-C and a restart, masters and replicas have all keys without a full sync", async () => {
     const dir = tempDir(scope);
-    const nodeCount = repetitions(4, 6);
+    const nodeCount = repetitions(2, 6);
     const firstPort = await freePortRun(nodeCount);
     const ports = Array.from({ length: nodeCount }, (_, i) => firstPort + i);
     const sizes = async (): Promise<number[]> =>

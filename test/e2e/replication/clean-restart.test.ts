@@ -1,5 +1,5 @@
 // A node with an AOF continues with a partial resynchronization after SIGTERM.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { spawnSync } from "node:child_process";
 import { cpSync, existsSync } from "node:fs";
 import { join } from "node:path";
@@ -11,6 +11,7 @@ import { type Server, startRedis, startSlotmesh } from "../../support/servers.ts
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const FLAGS = { "cluster-enabled": "no", appendonly: "yes", save: "" };
 
 const startReplica = (master: Server, dir = tempDir(scope)) =>

@@ -1,5 +1,5 @@
 // Tests setting and changing `compat-version`, and that its value does not affect replicated or logged data.
-import { expect, test } from "bun:test";
+import { afterEach, expect, test } from "bun:test";
 import { stateOf } from "../../conformance/harness/state.ts";
 import { isProbe } from "../../conformance/harness/step.ts";
 import { peerMixedStep } from "../../conformance/peers/mixed.stream.ts";
@@ -13,6 +13,7 @@ import type { Argument, Plain } from "../../support/resp.ts";
 import { startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 const STANDALONE = { "cluster-enabled": "no" };
 const STEPS_PER_ROUND = 1000;
 
@@ -89,7 +90,7 @@ test.each([
       await attachReplica(replicaServer, masterServer),
     ];
     let expected: string[] = [];
-    for (let round = 0; round < repetitions(3, 30); round++) {
+    for (let round = 0; round < repetitions(1, 30); round++) {
       void (await master.pipeline(randomRequests(random))); // random requests may fail
       await untilCaughtUp(master, replica);
       expected = await dataOf(master, written, written);

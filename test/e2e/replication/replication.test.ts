@@ -1,7 +1,7 @@
 // Tests standalone replication with REPLICAOF between slotmesh ("ours") and redis-server ("theirs"), in both
 // directions and between two slotmesh servers. Replicas are compared with their master key by key, including
 // expiry times.
-import { describe, expect, test } from "bun:test";
+import { afterEach, describe, expect, test } from "bun:test";
 import { connect } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
@@ -19,6 +19,7 @@ import { SOCKET_RUNTIMES } from "../../support/install/runtimes.ts";
 import { type Flags, type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
+afterEach(() => scope.close());
 
 type Kind = "ours" | "theirs";
 const STANDALONE: Flags = { "cluster-enabled": "no" };
