@@ -35,7 +35,9 @@ export const BACKUP_USER = "user backup on >backup-password +psync +replconf +cl
 /** Stays in the hosts' files after its revocation. */
 export const CONTRACTOR = "user contractor on >contractor-password ~* &* +@all";
 
-export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<void>>> = {
+export type Fault = (context: FaultContext) => Promise<void>;
+
+export const FAULTS = {
   async "kill the host of the pinned database"(context) {
     const { group, period } = context;
     const host = group.hosts.find(({ site }) => site.address === period.owners.ofSlot(PINNED_SLOT).host)!;
@@ -94,7 +96,10 @@ export const FAULTS: Readonly<Record<string, (context: FaultContext) => Promise<
   "move the pinned database": movePinnedDatabase,
 
   "back up and restore": backUpAndRestore,
-};
+} satisfies Record<string, Fault>;
+
+export type FaultName = keyof typeof FAULTS;
+export const ALL_FAULTS = Object.keys(FAULTS) as readonly FaultName[];
 
 function pickVictim({ group, random, period }: FaultContext): Host {
   const host = random.pick(group.hosts);

@@ -1,7 +1,9 @@
 // Runs the steps of one workload in a loop, and measures its progress.
+import { repetitions } from "../repetitions.ts";
 import type { Workload, WorkloadKind } from "./workload.ts";
 
-const STEP_PAUSE_MS = 20;
+/** Outside a soak, the load is lighter, because other tests need the CPU. */
+const STEP_PAUSE_MS = repetitions(60, 20);
 /** The keys of this many steps cover all shards, so a shard that is down interrupts the series. */
 const SUCCESSES_IN_A_ROW = 25;
 

@@ -1,8 +1,8 @@
 // The application scenario uses the features together, as one application would, while hosts fail.
 //
 // Three `slotmesh host` processes run with TLS, `cluster-write-acks 1` and a narrow ACL user per workload. All their
-// connections pass through a relay (../hosts/relay.ts), so partitions need no root. A round injects every fault of
-// faults.ts once, in a seeded order. Each fault has a period of its own:
+// connections pass through a relay (../hosts/relay.ts), so partitions need no root. A round injects each chosen fault
+// of faults.ts once, in a seeded order. Each fault has a period of its own:
 //
 //   1. The workloads run, and the fault is injected and ended.
 //   2. The cluster must become safe by itself, and every workload must succeed again.
@@ -23,7 +23,7 @@ import { HostGroup, SETTLE_MS } from "../hosts/host-group.ts";
 import { Relay } from "../hosts/relay.ts";
 import { Random } from "../random.ts";
 import { assertNone } from "./checks.ts";
-import { BACKUP_USER, CONTRACTOR, type FaultContext, FAULTS } from "./faults.ts";
+import { BACKUP_USER, CONTRACTOR, type Fault, type FaultName, FAULTS } from "./faults.ts";
 import { Load } from "./load.ts";
 import { Period } from "./period.ts";
 import { RoutedClient } from "./routed-client.ts";
@@ -79,6 +79,7 @@ class Scenario {
     private readonly group: HostGroup,
     private readonly relay: Relay,
     private readonly random: Random,
+    private readonly faults: readonly FaultName[],
   ) {}
 
   async run(scope: Scope, hasTimeForFault: () => boolean): Promise<void> {
@@ -104,10 +105,10 @@ class Scenario {
 
   async #runRounds(hasTimeForFault: () => boolean): Promise<void> {
     for (let round = 1; round === 1 || hasTimeForFault(); round++) {
-      const faults = this.random.shuffle(Object.entries(FAULTS));
-      console.log(`round ${round}: ${faults.map(([name]) => name).join(", ")}`);
-      for (const [name, inject] of faults)
-        if (round === 1 || hasTimeForFault()) await this.#runPeriod(name, inject);
+      const names = this.random.shuffle([...this.faults]);
+      console.log(`round ${round}: ${names.join(", ")}`);
+      for (const name of names)
+        if (round === 1 || hasTimeForFault()) await this.#runPeriod(name, FAULTS[name]);
       for (const { kind, workload } of this.#loads)
         console.log(`  ${kind.name}: ${JSON.stringify(workload.counts)}`);
     }
@@ -117,7 +118,7 @@ class Scenario {
     assertNone(findShortfalls());
   }
 
-  async #runPeriod(name: string, inject: (context: FaultContext) => Promise<void>): Promise<void> {
+  async #runPeriod(name: string, inject: Fault): Promise<void> {
     const { group, relay } = this;
     const startedAtMs = performance.now();
     const workloads = this.#loads.map(({ workload }) => workload);
@@ -166,10 +167,12 @@ class Scenario {
 /**
  * Runs one round, and then further faults for as long as `hasTimeForFault` returns true. Rejects with the first
  * violation, after it has printed the end of the hosts' logs.
+ * @param faults must include the backup, because the minimum counts need a restore
  */
 export async function runScenario(
   scope: Scope,
   random: Random,
+  faults: readonly FaultName[],
   hasTimeForFault = () => false,
 ): Promise<void> {
   console.log(`application scenario with SLOTMESH_SEED=${random.seed}`);
@@ -193,7 +196,7 @@ export async function runScenario(
   await group.untilSafe(NODES_PER_HOST);
   const clients = new Scope();
   try {
-    await new Scenario(group, relay, random).run(clients, hasTimeForFault);
+    await new Scenario(group, relay, random, faults).run(clients, hasTimeForFault);
   } catch (error) {
     console.error(group.logs());
     throw error;

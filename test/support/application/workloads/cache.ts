@@ -24,6 +24,7 @@ const PREFIX = "app:cache:";
 const PADDING_BYTES = 30_000;
 /** These entries nearly fill the three masters. */
 const INITIAL_ENTRIES = 1800;
+const BATCH_ENTRIES = 100;
 /** Reads cover this many of the latest entries, which is more than fit. */
 const READ_ENTRIES = 3000;
 /** No key expires during a run. */
@@ -54,7 +55,7 @@ class CacheWorkload implements Workload {
       Promise.all(IDLE_KEYS.map((key) => this.#pinned.must("SET", key, "", "EX", TTL_SECONDS)));
     await eventually(writeIdleKeys, SETTLE_MS, "the idle keys are stored");
     const isFilled = async (): Promise<boolean> => {
-      await Promise.all(Array.from({ length: 100 }, () => this.#write()));
+      await this.#writeBatch();
       return this.#keys.length >= INITIAL_ENTRIES;
     };
     await eventually(isFilled, SETTLE_MS, "the cache is filled");
@@ -62,11 +63,20 @@ class CacheWorkload implements Workload {
 
   async begin(period: Period): Promise<void> {
     this.#evictionsBefore = await this.#readEvictions(period);
+    // A new master can have free memory, which the steps alone would need minutes to fill.
+    for (let written = 0; written < INITIAL_ENTRIES; written += BATCH_ENTRIES) {
+      await this.#writeBatch();
+      if ((await this.#readEvictions(period)) > this.#evictionsBefore) return;
+    }
   }
 
   async step(): Promise<boolean> {
     const [isWritten, isRead] = await Promise.all([this.#write(), this.#read()]);
     return isWritten && isRead;
+  }
+
+  async #writeBatch(): Promise<void> {
+    await Promise.all(Array.from({ length: BATCH_ENTRIES }, () => this.#write()));
   }
 
   /** A value starts with its key. SETRANGE makes it large without much traffic. */
