@@ -17,6 +17,7 @@ import type { Name } from "../config/directives.ts";
 import { FatalConfigError, type Line, printable, redactedLine } from "../config/lines.ts";
 import { NOT_A_SENTINEL } from "../config/parse.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
+import { withShared } from "../config/shared/stored.ts";
 import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "../config/start.ts";
 import { loadTlsContext } from "../config/tls.ts";
 import { TlsSettingError } from "../io/tls/settings.ts";
@@ -105,7 +106,8 @@ async function collectFindings(args: readonly string[], sources: Sources, mode: 
   } catch (error) {
     if (error instanceof DiskError)
       findings.errors.push(new FatalConfigError(`${error.path}: ${error.reason}`));
-    else if (error instanceof TlsSettingError) findings.errors.push(new FatalConfigError(error.message));
+    else if (error instanceof TlsSettingError || error instanceof StartError)
+      findings.errors.push(new FatalConfigError(error.message));
     else if (error instanceof FatalConfigError) findings.errors.push(error);
     else throw error;
   }
@@ -156,6 +158,7 @@ async function examine(
   const sentinelRole = config.isSentinel ? await import("../server/sentinel/role.ts") : undefined;
   const commands = sentinelRole?.sentinelTable(noSentinel) ?? commandTable;
   renameCommands(commands, config.renames, refuse);
+  withShared(config); // the cluster's settings may have replaced a certificate
   configuredUsers(config, commands, refuse, (text) => findings.warnings.push(text));
   findings.warnings.push(...(sentinelRole?.passwordWarnings(sentinelRole.readState(config, refuse)) ?? []));
   findings.warnings.push(...config.lineWarnings, ...(loadTlsContext(config)?.warnings ?? []));

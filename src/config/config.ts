@@ -33,6 +33,8 @@ export type SavedFile = "aclfile" | "configuration";
 export interface KeptLines {
   hasDirective(name: Name): boolean;
   hasUser(name: string): boolean;
+  /** True if the default user would get the cluster's rules without a line of its own. */
+  readonly needsDefaultLine?: boolean;
 }
 
 /** The users and settings of the cluster, which replace those of the node's files (shared/stored.ts). */

@@ -1,7 +1,7 @@
 // Computes the new configuration file for CONFIG REWRITE. Comments, blank lines and order are preserved.
 // Existing directives are replaced in place, and new ones are appended below a marker. In a `sentinel` line,
 // the second word is the directive.
-import type { Users } from "../acl/users.ts";
+import { DEFAULT_USER, type Users } from "../acl/users.ts";
 import type { Config, KeptLines } from "./config.ts";
 import { DIRECTIVES, type Name, findDirective } from "./directives.ts";
 import { fileLines, isComment } from "./file-text.ts";
@@ -84,7 +84,8 @@ function isKept(name: string, line: string, kept: KeptLines | undefined): boolea
  * take effect. A deleted user of an included file is written as a disabled user without permissions.
  */
 function userLines(config: Config, users: Users, kept: KeptLines | undefined): string[] {
-  const implied = declaredUsers(users.environment, config, config.userLines.included, () => {});
+  const implied = new Map(declaredUsers(users.environment, config, config.userLines.included, () => {}));
+  if (kept?.needsDefaultLine) implied.delete(DEFAULT_USER);
   const changed = users.all().filter(({ name, rules }) => implied.get(name)?.isEquivalentTo(rules) !== true);
   const deleted = [...implied.keys()].filter((name) => users.get(name) === undefined);
   return [

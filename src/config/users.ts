@@ -1,5 +1,5 @@
 // Builds a node's users from `requirepass` and from its `user` lines or its ACL file.
-import { type AclFile, formatUserLine, parseAclFile, parseUser, userLinesOf } from "../acl/acl-file.ts";
+import { type AclFile, parseAclFile, parseUser } from "../acl/acl-file.ts";
 import type { AclEnvironment } from "../acl/catalog.ts";
 import { RuleError } from "../acl/rule-error.ts";
 import type { UserRules } from "../acl/user-rules.ts";
@@ -7,11 +7,10 @@ import { DEFAULT_USER, passwordRules, unrestrictedRules, type UserDefinitions, U
 import { catalogOf } from "../commands/acl/catalog.ts";
 import type { CommandTable } from "../commands/table.ts";
 import { absolute, DiskError, exists, isFile, readByteText } from "../io/disk.ts";
-import { rewriteFile } from "../io/files/rewrite-file.ts";
 import { digest } from "../io/hash.ts";
-import { bytesOf, fromUnicode, toUnicode } from "../resp/byte-text.ts";
+import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
 import { onOneLine } from "../resp/words.ts";
-import type { Config, KeptLines } from "./config.ts";
+import type { Config } from "./config.ts";
 import { decodeFile } from "../resp/file-encoding.ts";
 import {
   type ConfigErrorHandler,
@@ -49,14 +48,6 @@ export function readAclFile(environment: AclEnvironment, path: string, shownPath
     if (error instanceof DiskError) return failure(error.reason);
     throw error;
   }
-}
-
-/** Writes the file of ACL SAVE. Throws a DiskError. */
-export function saveAclFile(path: string, users: Users, kept: KeptLines | undefined): void {
-  const old = kept !== undefined && isFile(path) ? userLinesOf(decodeFile(readByteText(path))) : [];
-  const keptLines = old.filter(({ name }) => kept?.hasUser(name)).map(({ line }) => line);
-  const changed = users.all().filter(({ name }) => !kept?.hasUser(name));
-  rewriteFile(path, bytesOf(`${[...keptLines, ...changed.map(formatUserLine)].join("\n")}\n`));
 }
 
 export const aclFilePath = (config: Config): string => absolute(config.path("aclfile"), config.path("dir"));

@@ -208,8 +208,9 @@ class SettingChange {
     ui.printLine(`${name} is set on ${count(changed.length, "node")}.`);
     const shared = await this.#store(changed);
     const unsaved: string[] = [];
-    const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server }) => {
-      if (shared?.isKeptBy(server) === true || (await rewriteConfiguration(server))) return server;
+    const saved = await this.#rollout.tryEach(changed, "not saved", async ({ server, wanted }) => {
+      const isStored = shared?.isKeptBy(server) && [...wanted.keys()].every((each) => shared.names.has(each));
+      if (isStored || (await rewriteConfiguration(server))) return server;
       unsaved.push(server.address);
       return undefined;
     });

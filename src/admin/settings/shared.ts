@@ -38,6 +38,8 @@ function isMajority(nodes: readonly LiveNode[], view: NodeView): boolean {
 export class SharedChange {
   /** The nodes that have stored the change. */
   #storedOn: readonly LiveNode[] = [];
+  /** The names of the stored entries. */
+  names: ReadonlySet<string> = new Set();
 
   private constructor(
     /** The nodes that will store the change. Empty if the reservation has not reached a majority. */
@@ -84,6 +86,7 @@ export class SharedChange {
       version: this.version,
       definition,
     }));
+    this.names = new Set(definitions.keys());
     const attempt = new Rollout(this.nodes.length);
     this.#storedOn = await attempt.tryEach(this.nodes, "not stored", (node) =>
       writeEntries(node, entries).then(() => node),

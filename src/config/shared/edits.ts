@@ -90,8 +90,7 @@ export class Edits {
 
   /** Records the operator's CONFIG REWRITE or ACL SAVE as an edit of these names. */
   save(files: Reading, names: readonly string[]): void {
-    // The marker of CONFIG REWRITE distinguishes the rewritten file from the operator's own copy.
-    if (this.#original === undefined && files.kind === "configuration" && files.stamp > this.#stamp) {
+    if (this.#original === undefined && files.kind !== "host") {
       this.#original = new Original(this.#lines, this.#stamp);
       this.#newerBehindSave = new Set(this.newer);
     }

@@ -15,11 +15,11 @@ export class Original {
   hasReplaced(rewritten: Version, rewrittenStamp: number, { kind, lines, stamp }: Reading): boolean {
     const isUntouched = stamp === rewrittenStamp && changedNames(rewritten, lines).length === 0;
     if (isUntouched || (stamp >= rewrittenStamp && stamp > this.stamp)) return false;
-    // An edit can remove the stamp of an ACL file, so the version with more identical lines is its origin. Only an ACL
-    // file that 0.3.0 or 0.4.0 has saved gets here.
+    if (kind !== "aclfile" && rewrittenStamp !== this.stamp) return true;
+    // No comment distinguishes the two versions, so the version with more identical lines is the origin.
     const countIdentical = (version: Version): number =>
       digestsOf(lines).filter(([name, digest]) => version.get(name) === digest).length;
-    return kind !== "aclfile" || countIdentical(this.lines) >= countIdentical(rewritten);
+    return countIdentical(this.lines) >= countIdentical(rewritten);
   }
 
   /** No node writes to an included file, so an edit there also belongs to this copy. */

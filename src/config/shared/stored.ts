@@ -1,14 +1,16 @@
 // A node's copy of the cluster's users and settings, in a file beside nodes.conf. The node stores them nowhere else. The
 // operator's latest change of a value wins: an entry applies unless the line in the operator's files is newer (edits.ts).
+import { userLinesOf } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
-import { DEFAULT_USER, type UserDefinitions, type Users } from "../../acl/users.ts";
+import { DEFAULT_USER, passwordRules, type UserDefinitions, type Users } from "../../acl/users.ts";
 import { isSameVersion, supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
 import { commandTable } from "../../commands/families.ts";
 import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
+import { decodeFile } from "../../resp/file-encoding.ts";
 import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
 import { type ConfigSnapshot, initialSnapshot, readRegularFile, readSnapshot, tryRead } from "../snapshot.ts";
@@ -37,6 +39,7 @@ interface Content {
   readonly directives: StoredEdits;
   readonly users: StoredEdits;
   readonly hasPasswordFlag?: boolean;
+  readonly password?: string;
 }
 
 const nodesFileOf = (config: Config): string =>
@@ -76,6 +79,8 @@ export class StoredSettings implements SharedOverlay {
   #aclText: string | undefined;
   readonly #passwordFlag: string | undefined;
   #usesClusterPassword = false;
+  /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
+  #password: string | undefined;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(private readonly config: Config) {
@@ -86,7 +91,8 @@ export class StoredSettings implements SharedOverlay {
     // Without nodes.conf, this is a new node, which may join another cluster. If nodes.conf is unreadable, the start
     // fails for that reason.
     if (!tryRead(() => exists(nodesFileOf(config)) && exists(this.path))) return;
-    const { hasPasswordFlag } = this.#load();
+    const { hasPasswordFlag, password } = this.#load();
+    this.#password = password;
     this.#findEdits(readSnapshot(config, true) ?? (this.#snapshot.isHosted ? undefined : this.#snapshot));
     this.#applyDirectives();
     if (this.#usesClusterPassword) this.#applyPassword(hasPasswordFlag);
@@ -96,9 +102,15 @@ export class StoredSettings implements SharedOverlay {
     // The removal of --requirepass uncovers the cluster's password. It is no edit of the default user.
     if (hadPasswordFlag) this.use(REQUIREPASS);
     if (this.isEdited(DEFAULT_USER)) return;
-    // The entry has only a hash, but supervisors and CONFIG REWRITE need the text, which masterauth usually has.
-    const password = ["", this.config.text("masterauth")].find((text) => this.#isClusterPassword(text));
+    const password = this.#findPassword();
     if (password !== undefined) this.config.override(REQUIREPASS, password);
+  }
+
+  /** The entry has only a hash. A node that was away during the change usually has the text in `masterauth`. */
+  #findPassword(): string | undefined {
+    if (this.catalog.get(REQUIREPASS) === undefined) return undefined;
+    const texts = [this.#password ?? "", "", this.config.text(REQUIREPASS), this.config.text("masterauth")];
+    return (this.#password = texts.find((text) => this.#isClusterPassword(text)));
   }
 
   #applyDirectives(): void {
@@ -271,9 +283,24 @@ export class StoredSettings implements SharedOverlay {
     for (const name of this.#edits.users.applyingIn(this.#userLines())) {
       const rules = (this.#edits.users.shadowed.has(name) ? included : files).get(name);
       if (rules === undefined) users.delete(name);
-      else users.set(name, rules);
+      else users.set(name, name === DEFAULT_USER ? this.#editedDefaultUser(rules, environment) : rules);
     }
     return users;
+  }
+
+  /** An edit of `requirepass` alone keeps the rules of `acl apply`, and never removes their password. */
+  #editedDefaultUser(own: UserRules, environment: AclEnvironment): UserRules {
+    const [entry, password] = [DEFAULT_RULES, REQUIREPASS].map((name) => this.catalog.get(name));
+    const rules = entry && usersOf(entry, environment).get(DEFAULT_USER);
+    const files = this.#edits.users.shadowed.has(DEFAULT_USER) ? this.#snapshot.included : this.#snapshot.all;
+    const hasLine =
+      files.userLines.effective.has(DEFAULT_USER) ||
+      userLinesOf(decodeFile(this.#aclText ?? "")).some(({ name }) => name === DEFAULT_USER);
+    if (rules === undefined || hasLine) return own;
+    if (!own.isPasswordless) return rules.with(passwordRules(this.config.text(REQUIREPASS)));
+    return password && supersedes(password, entry)
+      ? rules.with(["resetpass", this.valueOf(REQUIREPASS)])
+      : rules;
   }
 
   /** @param usesRules false to apply only the cluster's `requirepass` to `own` */
@@ -286,17 +313,26 @@ export class StoredSettings implements SharedOverlay {
 
   /** A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. */
   beforeSave(running: Users): KeptLines | undefined {
-    this.#findEdits();
-    if (this.catalog.definitions().length === 0) return undefined;
     const { config } = this;
+    const { hasDirective, hasUser } = this.clusterLines(running);
+    if (this.catalog.definitions().length === 0) return undefined;
+    // A copy in the main file would hide later edits of the included file.
+    const isIncluded = (name: Name): boolean =>
+      config.included.has(name) &&
+      this.#snapshot.all.text(name) === config.text(name) &&
+      !(name === REQUIREPASS && running.default.rules.isPasswordless);
+    const needsDefaultLine = this.catalog.get(DEFAULT_RULES) !== undefined;
+    return { hasDirective: (name) => hasDirective(name) || isIncluded(name), hasUser, needsDefaultLine };
+  }
+
+  /** Selects the names whose running value comes from an entry. `requirepass` is a part of the default user. */
+  clusterLines(running: Users): KeptLines {
+    this.#findEdits();
     const hasUser = this.#clusterUserTest(running);
-    const hasDirective = (name: Name): boolean => {
-      if (name === REQUIREPASS && hasUser(DEFAULT_USER)) return true;
-      // A copy in the main file would hide later edits of the included file.
-      const isIncluded = config.included.has(name) && this.#snapshot.all.text(name) === config.text(name);
-      return isIncluded || (name !== REQUIREPASS && this.#hasClusterValue(name));
+    return {
+      hasDirective: (name) => (name === REQUIREPASS ? hasUser(DEFAULT_USER) : this.#hasClusterValue(name)),
+      hasUser,
     };
-    return { hasDirective, hasUser };
   }
 
   #hasClusterValue(name: Name): boolean {
@@ -373,6 +409,7 @@ export class StoredSettings implements SharedOverlay {
       pending: [...this.pending],
       ...this.#tracked,
       hasPasswordFlag: this.#passwordFlag !== undefined,
+      password: this.#findPassword(),
     };
     try {
       if (entries.length > 0) updatePrivateFile(this.path, `${JSON.stringify(content)}\n`);

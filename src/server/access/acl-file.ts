@@ -1,7 +1,8 @@
 // ACL LOAD and ACL SAVE. Both throw a ReplyError on failure, and then change nothing.
 import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
-import { aclFilePath, readConfiguredAclFile, saveAclFile } from "../../config/users.ts";
+import { saveAclFile } from "../../config/save.ts";
+import { readConfiguredAclFile } from "../../config/users.ts";
 import { problemOf } from "../../io/disk.ts";
 import type { Log } from "../../io/serving/log.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
@@ -33,9 +34,8 @@ export class NodeAclFile {
 
   save(): void {
     if (this.config.text("aclfile") === "") throw new ReplyError(NO_FILE);
-    const kept = this.config.shared?.beforeSave(this.users);
-    const problem = problemOf(() => saveAclFile(aclFilePath(this.config), this.users, kept));
-    if (problem === undefined) return this.config.shared?.onSaved("aclfile", this.users);
+    const problem = problemOf(() => saveAclFile(this.config, this.users));
+    if (problem === undefined) return;
     this.log.warn(`ACL SAVE failed: ${problem.path}: ${problem.reason}`);
     throw new ReplyError(NOT_SAVED);
   }

@@ -8,10 +8,8 @@ import { reasonOf } from "../../io/reason.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import { connectionOf } from "../connections/client.ts";
 import type { Ports } from "../connections/ports.ts";
-import { rewriteConfiguration } from "../../config/rewrite.ts";
-import { DiskError, readBeforeRewrite } from "../../io/disk.ts";
-import { rewriteFile } from "../../io/files/rewrite-file.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { saveConfiguration } from "../../config/save.ts";
+import { DiskError } from "../../io/disk.ts";
 import type { MetricsPort } from "./metrics/port.ts";
 import type { Parts } from "./parts.ts";
 
@@ -52,13 +50,9 @@ export function configAdmin(
 }
 
 function rewrite({ config, log, users }: ConfigParts, includesDefaults: boolean): string | undefined {
-  const { file } = config;
-  if (file === undefined) return "The server is running without a config file";
+  if (config.file === undefined) return "The server is running without a config file";
   try {
-    const old = readBeforeRewrite(file);
-    const kept = config.shared?.beforeSave(users);
-    rewriteFile(file, bytesOf(rewriteConfiguration(old, config, { includesDefaults, kept, users })));
-    config.shared?.onSaved("configuration", users);
+    saveConfiguration(config, users, { includesDefaults });
     return undefined;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

@@ -32,5 +32,5 @@ export function overriddenUsers(stored: StoredSettings, users: Users): string[] 
       : users.get(name)!.rules.isEnabled; // CONFIG REWRITE saves a deleted user of an included file as disabled
   return [...new Set([...cluster.keys(), ...running])]
     .filter(isOverridden)
-    .map((name) => `${NEWER_FILE} overrides the cluster's user ${name}`);
+    .map((name) => `${NEWER_FILE} overrides the rules and passwords of the cluster's user ${name}`);
 }

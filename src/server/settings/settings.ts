@@ -4,7 +4,8 @@ import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { summaryOf } from "../../catalog/reconciliation.ts";
 import { hasAofAfterSnapshot } from "../../config/data-files.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config, KeptLines } from "../../config/config.ts";
+import { saveAclFile, saveConfiguration } from "../../config/save.ts";
 import {
   decodeEntry,
   DEFAULT_RULES,
@@ -33,8 +34,6 @@ import { overriddenDirectives, overriddenUsers } from "./overrides.ts";
 
 const UNLOADED_AOF =
   "the AOF is newer than the snapshot that this node has loaded. Restart the node with appendonly yes to load it, or run CONFIG SET appendonly yes to replace it";
-const FORGOTTEN =
-  "CLUSTER RESET has deleted the cluster's users and settings, so a restart loads only this node's own files. To keep the running ones, run CONFIG REWRITE, and ACL SAVE if there is an aclfile";
 
 /**
  * The sender of new entries:
@@ -161,11 +160,29 @@ export class NodeSettings {
   /** Deletes the entries at CLUSTER RESET, so that the node cannot bring them into another cluster. */
   forget(): void {
     const { log, stored } = this.parts;
-    if (stored.catalog.definitions().length > 0) log.warn(FORGOTTEN);
+    const reason = stored.catalog.definitions().length === 0 ? undefined : this.#moveToOwnFiles();
+    if (reason !== undefined)
+      log.warn(`After CLUSTER RESET, a restart loses the cluster's users and settings: ${reason}`);
     stored.clear();
     this.save();
     this.#updateVersion();
     this.changed.emit();
+  }
+
+  /** Saves the cluster's values as the node's own, so that it keeps its AOF and passwords. Returns the reason for a failure. */
+  #moveToOwnFiles(): string | undefined {
+    const { config, stored, users } = this.parts;
+    const { hasDirective, hasUser } = stored.clusterLines(users);
+    const kept: KeptLines = {
+      hasDirective: (name) => !hasDirective(name),
+      hasUser: (name) => !hasUser(name),
+    };
+    const problem = problemOf(() => {
+      if (config.text("aclfile") !== "" && stored.catalog.get(USERS)) saveAclFile(config, users, kept);
+      if (config.file !== undefined) saveConfiguration(config, users, { kept });
+    });
+    if (problem !== undefined) return `${problem.path}: ${problem.reason}`;
+    return config.file === undefined ? "the node has no configuration file" : undefined;
   }
 
   save(): void {

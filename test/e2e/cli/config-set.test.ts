@@ -218,5 +218,25 @@ test("a change outlasts the unchanged file, but an edit or a flag takes effect",
   expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lru");
   expect(await valueOf(await restart("hunter3", "--requirepass", "hunter3"), "masterauth")).toBe("");
   writeFileSync(file, original.replace("volatile-ttl", "allkeys-lfu"));
-  expect(await valueOf(await restart("hunter2"), "maxmemory-policy")).toBe("allkeys-lfu");
+  const client = await restart("hunter2");
+  expect(await valueOf(client, "maxmemory-policy")).toBe("allkeys-lfu");
+
+  // A node that leaves its cluster keeps the password as its own.
+  await client.ok("CLUSTER", "RESET");
+  expect(await valueOf(await restart("hunter2"), "requirepass")).toBe("hunter2");
+});
+
+test("a masterauth that only some nodes get is saved in their files", async () => {
+  const config = ["requirepass hunter1", "masterauth hunter1", "user peer on >hunter1 ~* &* +@all"];
+  const start = (...lines: string[]): Promise<Server> =>
+    startSlotmesh(scope, {}, { config: [...config, ...lines], password: "hunter1" });
+  const [named, anonymous] = await Promise.all([start("masteruser peer"), start()]);
+  await ownAllSlots(named);
+  const login = ["--pass", "hunter1", "--yes"];
+  expect(await run([...CLI, "add-node", anonymous.address, named.address, ...login])).toMatchObject({
+    code: 0,
+  });
+  expect(await configSet(named.port, "requirepass", "hunter2", ...login)).toEndWith("exit 0");
+  expect(fileOf(anonymous)).toContain('masterauth "hunter2"');
+  expect(fileOf(named)).not.toContain("hunter2");
 });

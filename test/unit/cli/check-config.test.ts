@@ -6,6 +6,7 @@ import { checkConfig } from "../../../src/cli/check-config.ts";
 import { Scope } from "../../support/cleanup.ts";
 import { filesIn, mustInit } from "../../support/deploy/init.ts";
 import { tempDir } from "../../support/temp.ts";
+import { ConfiguredNode } from "../config/configured-node.ts";
 
 const scope = new Scope();
 afterAll(() => scope.close());
@@ -143,4 +144,17 @@ test("a host's files from slotmesh init, which leave tls-port to the host, are v
   expect(report).not.toContain("7000");
   expect(isValid).toBe(true);
   expect(await check(files)).toEqual([expect.stringContaining("node.key"), false]);
+});
+
+test("the cluster's certificate is checked in place of the one in the file", async () => {
+  const dir = tempDir(scope);
+  const file = join(dir, "a.conf");
+  writeFileSync(
+    file,
+    `dir ${dir}\ntls-port 7000\ntls-auth-clients no\ntls-cert-file old.crt\ntls-key-file old.key\n`,
+  );
+  const node = new ConfiguredNode(file);
+  node.adopt("tls-cert-file", `${dir}/new.crt`);
+  node.adopt("tls-key-file", `${dir}/new.key`);
+  expect((await checkConfig([file])).report).toMatch(/cannot read \S*new\.(crt|key)/);
 });

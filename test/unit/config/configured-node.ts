@@ -1,14 +1,14 @@
 // The configuration and the users of a started cluster node, on real files but without sockets.
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { passwordRules, type Users } from "../../../src/acl/users.ts";
 import { commandTable } from "../../../src/commands/families.ts";
 import type { Config } from "../../../src/config/config.ts";
-import { rewriteConfiguration } from "../../../src/config/rewrite.ts";
+import { saveAclFile, saveConfiguration } from "../../../src/config/save.ts";
 import { passwordRuleOf, USERS, usersOf } from "../../../src/config/shared/entries.ts";
 import { type StoredSettings, withShared } from "../../../src/config/shared/stored.ts";
 import { configure } from "../../../src/config/start.ts";
-import { aclFilePath, configuredUsers, saveAclFile } from "../../../src/config/users.ts";
+import { configuredUsers } from "../../../src/config/users.ts";
 
 let counter = 1000;
 
@@ -50,18 +50,10 @@ export class ConfiguredNode {
   }
 
   rewrite(): void {
-    const { config, stored, users } = this;
-    const options = { users, kept: stored.beforeSave(users) };
-    writeFileSync(
-      config.file!,
-      rewriteConfiguration(readFileSync(config.file!, "latin1"), config, options),
-      "latin1",
-    );
-    stored.onSaved("configuration", users);
+    saveConfiguration(this.config, this.users);
   }
 
   saveUsers(): void {
-    saveAclFile(aclFilePath(this.config), this.users, this.stored.beforeSave(this.users));
-    this.stored.onSaved("aclfile", this.users);
+    saveAclFile(this.config, this.users);
   }
 }

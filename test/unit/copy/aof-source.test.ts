@@ -552,6 +552,12 @@ test("after a rewrite has removed an earlier FLUSHALL from one AOF, only --repla
   expect((await openPaths(paths, LAST_FLUSH, decoder, new RecordingUi())).flushDoubt).toContain("--flush-id");
 });
 
+test("a repeated FLUSHALL beside a rewritten AOF raises no doubt", async () => {
+  const rewritten = nodeWith("SET b 1; FLUSHALL; SET b 2", { rewrittenAt: 150 });
+  const paths = [nodeWith("SET a 1; FLUSHALL; FLUSHALL"), rewritten];
+  expect((await openPaths(paths, LAST_FLUSH, decoder, new RecordingUi())).flushDoubt).toBeUndefined();
+});
+
 test("a FLUSHALL needs IDs if neither the times nor the counts agree", async () => {
   // The second shard's FLUSHALL belongs to either of the first shard's.
   const paths = [

@@ -250,7 +250,7 @@ scenario("a node that only joins the bus, or has left another cluster, supplies 
   await newcomer.must("CLUSTER", "MEET", bed.servers[0]!.host, 6379);
   await sim.sleep(3000);
   expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
-  const warning = untilLogged(sim, newcomer, "a restart loads only this node's own files");
+  const warning = untilLogged(sim, newcomer, "a restart loses the cluster's users and settings");
   await Promise.all([warning, newcomer.must("CLUSTER", "RESET")]);
   expect(newcomer.volume.read("nodes.conf.settings")).toBeUndefined();
 });

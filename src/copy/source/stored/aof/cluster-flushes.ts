@@ -98,7 +98,8 @@ function endTogether(records: readonly FlushRecord[]): boolean {
 export function hasShortenedAof(all: readonly AofHistory[]): boolean {
   const histories = all.filter(({ flushes }) => flushes.some(isFlushAll));
   if (histories.some(hasTimestamps)) return false;
-  const countIn = ({ flushes }: AofHistory): number => flushes.filter(isFlushAll).length;
+  const countIn = ({ flushes }: AofHistory): number =>
+    flushes.filter((flush) => isFlushAll(flush) && !flush.isRepeat).length;
   const most = Math.max(...histories.map(countIn));
   const longest = histories.filter((history) => countIn(history) === most);
   const beganLater = (a: AofHistory, b: AofHistory): boolean =>
