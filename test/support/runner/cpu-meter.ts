@@ -4,7 +4,7 @@ import { appendFileSync, readFileSync } from "node:fs";
 
 const MS_PER_TICK = 10;
 
-/** The CPU time of the child processes that have exited, with their descendants. Only Linux reports it. */
+/** The CPU time of the child processes that have exited, with their descendants. Only Linux reports it, and without daemons. */
 function childrenMs(): number {
   if (process.platform !== "linux") return 0;
   const stat = readFileSync("/proc/self/stat", "utf8");

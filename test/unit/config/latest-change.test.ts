@@ -55,6 +55,8 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   const model = new Map(written);
   const fixedUsers = FIXED_USERS.slice(random.below(FIXED_USERS.length + 1));
   const steps = [JSON.stringify([...written, fixedUsers])];
+  /** The ACL file before its first save. Restoring one of its lines is the documented exception (shared.test.ts). */
+  let ownAclLines: readonly string[] | undefined;
 
   const deploy = (path: string): void => {
     const lines = [...written].flatMap(([name, value]) =>
@@ -88,7 +90,10 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     if (!isWritable || unloaded.size > 0) return;
     steps.push(`save ${path}`);
     if (path === own) node.rewrite();
-    else node.saveUsers();
+    else {
+      ownAclLines ??= readLines(aclFile);
+      node.saveUsers();
+    }
   };
   /** CONFIG SET or ACL SETUSER on this node alone, followed by a save. */
   const setLocally = (name: string, value: number): void => {
@@ -108,6 +113,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
       ...readLines(path).filter((line) => !line.startsWith(startOf(name))),
       ...linesOf(name, value),
     ];
+    if (layout === "in place" && linesOf(name, value).some((line) => ownAclLines?.includes(line))) return;
     steps.push(`edit ${name} ${value}`);
     unnoticed.add(name);
     unloaded.add(name);
