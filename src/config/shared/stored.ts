@@ -1,21 +1,18 @@
 // A node's copy of the cluster's users and settings, in a file beside nodes.conf. The node stores them nowhere else. The
 // operator's latest change of a value wins: an entry applies unless the line in the operator's files is newer (edits.ts).
-import { userLinesOf } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, passwordRules, type UserDefinitions, type Users } from "../../acl/users.ts";
 import { isSameVersion, supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
-import { commandTable } from "../../commands/families.ts";
 import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
-import { decodeFile } from "../../resp/file-encoding.ts";
 import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
-import { type ConfigSnapshot, initialSnapshot, readRegularFile, readSnapshot, tryRead } from "../snapshot.ts";
-import { aclEnvironment, aclFilePath, declaredUsers } from "../users.ts";
-import { Edits, type StoredEdits } from "./edits.ts";
+import { readSnapshot, tryRead } from "../snapshot.ts";
+import { declaredUsers } from "../users.ts";
+import type { StoredEdits } from "./edits.ts";
 import {
   decodeEntry,
   DEFAULT_RULES,
@@ -28,7 +25,8 @@ import {
   USERS,
   usersOf,
 } from "./entries.ts";
-import { readDirectives, type Reading, readUsers, writtenDigest } from "./lines.ts";
+import { writtenDigest } from "./lines.ts";
+import { OperatorFiles } from "./operator-files.ts";
 
 const FORMAT = 1;
 
@@ -73,11 +71,7 @@ export class StoredSettings implements SharedOverlay {
   /** Called when the content of the file has changed, except by `adopt`. */
   onChange: () => void = () => {};
   onUsersLoaded: () => void = () => {};
-  #tracked: Record<"directives" | "users", Edits> | undefined;
-  /** The files as the node last loaded or saved them. */
-  #snapshot: ConfigSnapshot;
-  #aclText: string | undefined;
-  readonly #passwordFlag: string | undefined;
+  readonly #files: OperatorFiles;
   #usesClusterPassword = false;
   /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
   #password: string | undefined;
@@ -85,15 +79,13 @@ export class StoredSettings implements SharedOverlay {
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(private readonly config: Config) {
     this.path = sharedFileOf(config);
-    this.#snapshot = initialSnapshot(config);
-    this.#aclText = this.#readAclFile();
-    this.#passwordFlag = config.flagged.has(REQUIREPASS) ? config.text(REQUIREPASS) : undefined;
+    const { snapshot } = (this.#files = new OperatorFiles(config));
     // Without nodes.conf, this is a new node, which may join another cluster. If nodes.conf is unreadable, the start
     // fails for that reason.
     if (!tryRead(() => exists(nodesFileOf(config)) && exists(this.path))) return;
     const { hasPasswordFlag, password } = this.#load();
     this.#password = password;
-    this.#findEdits(readSnapshot(config, true) ?? (this.#snapshot.isHosted ? undefined : this.#snapshot));
+    this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
     if (this.#usesClusterPassword) this.#applyPassword(hasPasswordFlag);
   }
@@ -115,11 +107,11 @@ export class StoredSettings implements SharedOverlay {
 
   #applyDirectives(): void {
     const { catalog, config, pending } = this;
-    const { directives } = this.#edits;
-    const edited = directives.applyingIn(readDirectives(this.#snapshot));
+    const { directives } = this.#files.edits;
+    const edited = directives.applyingIn(this.#files.directiveLines());
     for (const name of edited.filter(isShareable))
       if (directives.shadowed.has(name) && !config.flagged.has(name))
-        config.override(name, this.#snapshot.included.configuredText(name));
+        config.override(name, this.#files.snapshot.included.configuredText(name));
     const own = new Set([...edited, ...config.flagged]);
     const password = catalog.get(REQUIREPASS);
     this.#usesClusterPassword = password !== undefined && !own.has(REQUIREPASS);
@@ -139,7 +131,7 @@ export class StoredSettings implements SharedOverlay {
       if (!content.directives.seen || !content.users.seen) throw new Error("it is damaged");
       for (const entry of content.entries) this.catalog.put(decodeEntry(entry), "replayed");
       for (const name of content.pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
-      this.#tracked = this.#track(content);
+      this.#files.track(content);
       return content;
     } catch (error) {
       // A syntax error would quote the file, which has secrets.
@@ -149,41 +141,6 @@ export class StoredSettings implements SharedOverlay {
         `cannot load the cluster's users and settings from ${this.path}: ${reason}. Replace it with that of a node that has the same configuration files`,
       );
     }
-  }
-
-  /** Created on demand, because a node without entries starts faster without node:crypto. */
-  get #edits(): Record<"directives" | "users", Edits> {
-    return (this.#tracked ??= this.#track());
-  }
-
-  #track(stored?: Content): Record<"directives" | "users", Edits> {
-    return {
-      directives: new Edits(readDirectives(this.#snapshot), stored?.directives),
-      users: new Edits(this.#userLines(), stored?.users),
-    };
-  }
-
-  get #usersFile(): SavedFile {
-    return this.config.text("aclfile") === "" ? "configuration" : "aclfile";
-  }
-
-  #readAclFile(): string | undefined {
-    return this.#usersFile === "aclfile"
-      ? tryRead(() => readRegularFile(aclFilePath(this.config)))
-      : undefined;
-  }
-
-  #userLines(snapshot = this.#snapshot, aclText = this.#aclText): Reading {
-    return readUsers(snapshot, aclText, this.#passwordFlag, aclEnvironment(commandTable, this.config));
-  }
-
-  /** Reads the files without applying them. Doing so before each change orders edits and changes without a clock. */
-  #findEdits(snapshot = readSnapshot(this.config, true)): void {
-    const { directives, users } = this.#edits;
-    const aclText = this.#readAclFile();
-    if (snapshot !== undefined) directives.read(readDirectives(snapshot));
-    if ((this.#usersFile === "aclfile" ? aclText : snapshot) !== undefined)
-      users.read(this.#userLines(snapshot, aclText));
   }
 
   valueOf(name: string): string {
@@ -200,10 +157,8 @@ export class StoredSettings implements SharedOverlay {
   /** True if the directive has the cluster's value, and no later edit waits for a restart. */
   usesEntry(name: Name): boolean {
     if (this.appliedTextOf(name) !== this.config.text(name)) return false;
-    const { directives } = this.#edits;
-    return (
-      !directives.newer.has(name) || directives.applyingIn(readDirectives(this.#snapshot)).includes(name)
-    );
+    const { directives } = this.#files.edits;
+    return !directives.newer.has(name) || directives.applyingIn(this.#files.directiveLines()).includes(name);
   }
 
   /** True if a flag or an edit overrides the cluster's `requirepass`. */
@@ -222,7 +177,7 @@ export class StoredSettings implements SharedOverlay {
     for (const entry of entries) {
       const { name, version, definition } = entry;
       if (!supersedes(entry, this.catalog.get(name))) continue;
-      if (adopted.length === 0) this.#findEdits();
+      if (adopted.length === 0) this.#files.findEdits();
       if (definition !== undefined) this.#supersedeEdits(entry);
       this.catalog.put({ name, version, definition }, "local");
       adopted.push(entry);
@@ -232,8 +187,8 @@ export class StoredSettings implements SharedOverlay {
 
   /** Keeps only the lines that the sender has marked as newer than the entry (`SharedEntry.edited`). */
   #supersedeEdits(entry: SharedEntry): void {
-    const edits = this.#edits[isSetting(entry) ? "directives" : "users"];
-    const { lines } = isSetting(entry) ? readDirectives(this.#snapshot) : this.#userLines();
+    const edits = this.#files.edits[isSetting(entry) ? "directives" : "users"];
+    const { lines } = isSetting(entry) ? this.#files.directiveLines() : this.#files.userLines();
     const isFirst = this.catalog.get(entry.name) === undefined;
     const kept = (entry.edited ?? []).flatMap((text): [string, string][] => {
       const [digest = "", name = ""] = text.split(" ");
@@ -250,15 +205,15 @@ export class StoredSettings implements SharedOverlay {
   use(name: string): void {
     if (name === REQUIREPASS) {
       this.#usesClusterPassword = true;
-      this.#edits.users.supersede((user) => user === DEFAULT_USER);
+      this.#files.edits.users.supersede((user) => user === DEFAULT_USER);
     } else this.pending.add(name);
   }
 
   /** Returns the entries for another node, each with the lines of this node's files that are newer. */
   offer(): SharedEntry[] {
-    if (this.#tracked !== undefined) this.#findEdits();
+    if (this.#files.tracked !== undefined) this.#files.findEdits();
     return this.catalog.entries().map((entry) => {
-      const edits = this.#edits[isSetting(entry) ? "directives" : "users"];
+      const edits = this.#files.edits[isSetting(entry) ? "directives" : "users"];
       const names = [...edits.newer].filter((name) => covers(entry, name));
       return Object.assign({}, entry, { edited: names.map((name) => `${edits.digestOf(name)} ${name}`) });
     });
@@ -266,22 +221,22 @@ export class StoredSettings implements SharedOverlay {
 
   /** True if the node's files define the user, or its absence. */
   isEdited(user: string): boolean {
-    return this.#edits.users.newer.has(user);
+    return this.#files.edits.users.newer.has(user);
   }
 
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions {
     if (!isStart) {
-      this.#findEdits();
-      this.#aclText = this.#readAclFile() ?? this.#aclText;
+      this.#files.findEdits();
+      this.#files.reload("aclfile");
       this.onChange();
     }
-    if (this.#tracked === undefined) return files;
+    if (this.#files.tracked === undefined) return files;
     const entry = this.catalog.get(USERS);
     const users = new Map(entry === undefined ? files : usersOf(entry, environment));
     users.set(DEFAULT_USER, this.defaultUserOver(files.get(DEFAULT_USER)!, environment, true));
     const included = declaredUsers(environment, this.config, this.config.userLines.included, () => {});
-    for (const name of this.#edits.users.applyingIn(this.#userLines())) {
-      const rules = (this.#edits.users.shadowed.has(name) ? included : files).get(name);
+    for (const name of this.#files.edits.users.applyingIn(this.#files.userLines())) {
+      const rules = (this.#files.edits.users.shadowed.has(name) ? included : files).get(name);
       if (rules === undefined) users.delete(name);
       else users.set(name, name === DEFAULT_USER ? this.#editedDefaultUser(rules, environment) : rules);
     }
@@ -292,11 +247,7 @@ export class StoredSettings implements SharedOverlay {
   #editedDefaultUser(own: UserRules, environment: AclEnvironment): UserRules {
     const [entry, password] = [DEFAULT_RULES, REQUIREPASS].map((name) => this.catalog.get(name));
     const rules = entry && usersOf(entry, environment).get(DEFAULT_USER);
-    const files = this.#edits.users.shadowed.has(DEFAULT_USER) ? this.#snapshot.included : this.#snapshot.all;
-    const hasLine =
-      files.userLines.effective.has(DEFAULT_USER) ||
-      userLinesOf(decodeFile(this.#aclText ?? "")).some(({ name }) => name === DEFAULT_USER);
-    if (rules === undefined || hasLine) return own;
+    if (rules === undefined || this.#files.hasDefaultUserLine) return own;
     if (!own.isPasswordless) return rules.with(passwordRules(this.config.text(REQUIREPASS)));
     return password && supersedes(password, entry)
       ? rules.with(["resetpass", this.valueOf(REQUIREPASS)])
@@ -319,7 +270,7 @@ export class StoredSettings implements SharedOverlay {
     // A copy in the main file would hide later edits of the included file.
     const isIncluded = (name: Name): boolean =>
       config.included.has(name) &&
-      this.#snapshot.all.text(name) === config.text(name) &&
+      this.#files.snapshot.all.text(name) === config.text(name) &&
       !(name === REQUIREPASS && running.default.rules.isPasswordless);
     const needsDefaultLine = this.catalog.get(DEFAULT_RULES) !== undefined;
     return { hasDirective: (name) => hasDirective(name) || isIncluded(name), hasUser, needsDefaultLine };
@@ -327,7 +278,7 @@ export class StoredSettings implements SharedOverlay {
 
   /** Selects the names whose running value comes from an entry. `requirepass` is a part of the default user. */
   clusterLines(running: Users): KeptLines {
-    this.#findEdits();
+    this.#files.findEdits();
     const hasUser = this.#clusterUserTest(running);
     return {
       hasDirective: (name) => (name === REQUIREPASS ? hasUser(DEFAULT_USER) : this.#hasClusterValue(name)),
@@ -336,7 +287,9 @@ export class StoredSettings implements SharedOverlay {
   }
 
   #hasClusterValue(name: Name): boolean {
-    return this.appliedTextOf(name) === this.config.text(name) && !this.#edits.directives.newer.has(name);
+    return (
+      this.appliedTextOf(name) === this.config.text(name) && !this.#files.edits.directives.newer.has(name)
+    );
   }
 
   /** Returns a function that is true for a user whose rules, or whose absence, come from an entry. */
@@ -357,41 +310,43 @@ export class StoredSettings implements SharedOverlay {
   }
 
   #declaredUsers(environment: AclEnvironment): UserDefinitions {
-    const { all } = this.#snapshot;
+    const { all } = this.#files.snapshot;
     return declaredUsers(environment, all, all.userLines.effective, () => {});
   }
 
   /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
   onSaved(file: SavedFile, running: Users): void {
     const isClusterUser = this.#clusterUserTest(running);
-    if (file === "aclfile") this.#aclText = this.#readAclFile() ?? this.#aclText;
-    else this.#onDirectivesSaved();
-    if (file === this.#usersFile) this.#onUsersSaved(running, isClusterUser);
+    this.#files.reload(file);
+    if (file === "configuration") this.#onDirectivesSaved();
+    if (file === this.#files.usersFile) this.#onUsersSaved(running, isClusterUser);
     this.onChange();
   }
 
   #onDirectivesSaved(): void {
     const { catalog, config } = this;
-    this.#snapshot = readSnapshot(config) ?? this.#snapshot;
     // The running text of `requirepass` can be outdated, because its entry has only a hash.
     const isSaved = (name: Name): boolean =>
-      this.#snapshot.all.text(name) === config.text(name) &&
+      this.#files.snapshot.all.text(name) === config.text(name) &&
       !(name === REQUIREPASS || this.pending.has(name) || this.#hasClusterValue(name));
     const names = catalog.entries().map(({ name }) => name);
-    this.#edits.directives.save(readDirectives(this.#snapshot), names.filter(isShareable).filter(isSaved));
+    this.#files.edits.directives.save(
+      this.#files.directiveLines(),
+      names.filter(isShareable).filter(isSaved),
+    );
   }
 
   #onUsersSaved(running: Users, isClusterUser: (name: string) => boolean): void {
     const declared = this.#declaredUsers(running.environment);
     const isSaved = (name: string): boolean => {
       if (isClusterUser(name)) return false;
-      if (this.#usersFile === "aclfile") return true;
+      if (this.#files.usersFile === "aclfile") return true;
       const [line, user] = [declared.get(name), running.get(name)];
       return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;
     };
-    const reading = this.#userLines();
+    const reading = this.#files.userLines();
     const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
-    this.#edits.users.save(reading, [...shared, ...reading.lines.keys()].filter(isSaved));
+    this.#files.edits.users.save(reading, [...shared, ...reading.lines.keys()].filter(isSaved));
   }
 
   clear(): void {
@@ -407,8 +362,8 @@ export class StoredSettings implements SharedOverlay {
       format: FORMAT,
       entries,
       pending: [...this.pending],
-      ...this.#tracked,
-      hasPasswordFlag: this.#passwordFlag !== undefined,
+      ...this.#files.tracked,
+      hasPasswordFlag: this.#files.passwordFlag !== undefined,
       password: this.#findPassword(),
     };
     try {
