@@ -1,7 +1,7 @@
 // Steps that many scenarios share: starting servers, attaching replicas, waiting for a state, long scripts.
 import { test } from "bun:test";
 import { pickSeeds } from "../../support/random.ts";
-import { repetitions, untilSoakEnds } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, repetitions, untilSoakEnds } from "../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../support/timeouts.ts";
 import type { Argument, Plain } from "../../support/resp.ts";
 import { luaComputingFor, type Simulation, simulate } from "../io/simulation.ts";
@@ -23,6 +23,9 @@ export function scenario(name: string, body: (sim: Simulation) => Promise<void>)
   };
   test(name, run, TEST_TIMEOUT_MS);
 }
+
+/** Declares a scenario only in a soak. Another test must cover the feature outside a soak. */
+export const longScenario: typeof scenario = IS_LONG_RUN ? scenario : () => {};
 
 /** Starts a cluster whose full syncs begin without a delay. */
 export function startCluster(sim: Simulation, options: ClusterOptions = {}): Promise<Cluster> {

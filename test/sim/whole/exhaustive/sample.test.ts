@@ -1,7 +1,7 @@
 // A seeded sample of both sweeps. `bun run simulate exhaustive` runs them completely.
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../../support/random.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { TEST_TIMEOUT_MS } from "../../../support/timeouts.ts";
 import type { Job } from "./jobs.ts";
 import { type Part, planParts } from "./plan.ts";
@@ -22,7 +22,7 @@ function runPart(part: Part): { runCount: number; failures: string[] } {
 }
 
 for (const [sweep, sample] of [
-  ["sequences", repetitions(5, 100)],
+  ["sequences", repetitions(2, 100)],
   ["steps", repetitions(1, 25)],
 ] as const)
   for (const part of planParts({ seed, sweep, sample }))
@@ -39,7 +39,7 @@ for (const [sweep, sample] of [
 test(
   "the sweep of depth 1 runs the empty sequence and each first event once, with or without batches",
   () => {
-    for (const isolates of [false, true]) {
+    for (const isolates of variants([false, true], 0)) {
       const [part] = planParts({ seed, sweep: "sequences", configuration: "always", depth: 1, isolates });
       // Four faults of the master, four of one replica, a dropped link and a planned failover.
       expect(runPart(part!)).toEqual({ runCount: 11, failures: [] });

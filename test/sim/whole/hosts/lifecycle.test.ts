@@ -1,6 +1,6 @@
 // A formed cluster of hosts keeps its acknowledged writes, and becomes safe again, after each kind of change.
 import { expect } from "bun:test";
-import { variants } from "../../../support/repetitions.ts";
+import { IS_LONG_RUN, variants } from "../../../support/repetitions.ts";
 import type { Simulation } from "../../io/simulation.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
 import { fieldsOf } from "../server.ts";
@@ -23,6 +23,9 @@ function underLoad(name: string, change: Change, options: Partial<HostsOptions> 
   });
 }
 
+/** Declares a scenario only in a soak. Another test must cover the feature outside a soak. */
+const longUnderLoad: typeof underLoad = IS_LONG_RUN ? underLoad : () => {};
+
 async function countFullSyncs(hosts: readonly SimHost[]): Promise<number> {
   const infos = await Promise.all(
     hosts.flatMap((host) => host.servers.map((_, i) => host.call(i, "INFO", "stats"))),
@@ -40,7 +43,7 @@ underLoad("each host loses power and returns", async (group, _, sim) => {
 });
 
 // After the shorter time, the other hosts may never have seen the FAIL flag.
-for (const ms of [0, 2000])
+for (const ms of variants([0, 2000], 0))
   underLoad(`a host returns from a partition ${ms} ms after the failover`, async (group, _, sim) => {
     const [lost, ...others] = group.hosts.map(({ servers }) => servers);
     const heals = [cut(sim, lost!, others.flat()), cut(sim, others.flat(), lost!)];
@@ -52,7 +55,7 @@ for (const ms of [0, 2000])
     for (const heal of heals) heal();
   });
 
-underLoad("a rolling restart needs no full sync, and each host stops without masters", async (group) => {
+longUnderLoad("a rolling restart needs no full sync, and each host stops without masters", async (group) => {
   for (const host of group.hosts) {
     const others = group.hosts.filter((each) => each !== host);
     const before = await countFullSyncs(others);
@@ -63,11 +66,13 @@ underLoad("a rolling restart needs no full sync, and each host stops without mas
   }
 });
 
-for (const [where, hasNames, moves] of [
+const REPLACEMENTS = [
   ["at its address", false, false],
   ["under its name", true, true],
   ["in the list of peers", false, true],
-] as const)
+] as const;
+
+for (const [where, hasNames, moves] of variants(REPLACEMENTS, 1, 2))
   underLoad(
     `an empty host replaces a lost host ${where}`,
     async (group, _, sim) => {
@@ -210,7 +215,7 @@ scenario("a host that has formed a cluster alone gets replicas when two others j
   await writes.verify();
 });
 
-underLoad("all hosts stop at the same time, and start again", async ({ hosts }) => {
+longUnderLoad("all hosts stop at the same time, and start again", async ({ hosts }) => {
   await Promise.all(hosts.map((host) => host.stop()));
   for (const host of hosts) host.start();
 });

@@ -11,10 +11,11 @@ import { parseUsersFile } from "../../../../src/admin/users/definitions.ts";
 import { append } from "../../../../src/io/disk.ts";
 import { failureOf, takeBackup } from "../../../support/copy/backups.ts";
 import { RecordingUi } from "../../../support/copy/operator-ui.ts";
+import { variants } from "../../../support/repetitions.ts";
 import { NODE_TIMEOUT_MS } from "../cluster.ts";
 import { Connection } from "../connection.ts";
 import { usersFile } from "../settings/bed.ts";
-import { cut, scenario } from "../steps.ts";
+import { cut, longScenario, scenario } from "../steps.ts";
 import { HostsClient } from "./client.ts";
 import { BACKUP, Disaster, hasKey, slotOfKey } from "./disaster.ts";
 import { FIRST_PORT, type SimHost } from "./hosts.ts";
@@ -108,7 +109,7 @@ scenario("half-filled slots stay closed across a restart, while new hosts wait",
   await disaster.verify();
 });
 
-for (const kind of ["half-filled", "just claimed"])
+for (const kind of variants(["half-filled", "just claimed"], 1))
   scenario(`${kind} slots stay closed after a restart of the replica and a failover`, async (sim) => {
     const disaster = await Disaster.prepare(sim, { hosts: 5, nodes: 2 });
     const { survivor, group, lostKeys, expected } = disaster;
@@ -221,7 +222,7 @@ scenario("a master that returns between two runs does not open the unfilled slot
   await disaster.verify();
 });
 
-scenario("hosts that were started empty before the recovery take the lost slots", async (sim) => {
+longScenario("hosts that were started empty before the recovery take the lost slots", async (sim) => {
   const disaster = await Disaster.prepare(sim, ACKS);
   const { lost, group } = disaster;
   for (const host of group.hosts)

@@ -1,6 +1,7 @@
 // With cluster-write-acks, the nodes of a shard compare the positions in their files after a restart. A node with
 // older data never replaces one with newer data, and two nodes of three are enough to continue.
 import { describe, expect } from "bun:test";
+import { variants } from "../../../support/repetitions.ts";
 import { rootOf } from "../../io/simulation.ts";
 import { SetWriter, withAcks } from "./support/set-writer.ts";
 import { bedScenario, DURABLE, type Layout, NODE_TIMEOUT_MS, type Testbed } from "./support/testbed.ts";
@@ -108,7 +109,7 @@ describe("two nodes of three accept writes", () => {
     expect(await writer.untilAcked(3000)).toBe("r0a");
   });
 
-  for (const lost of ["m0", "r0a", "r0b"])
+  for (const lost of variants(["m0", "r0a", "r0b"], 0, 1))
     bedScenario(
       `after a power failure of the shard, from which ${lost} does not return`,
       ALWAYS,
@@ -256,7 +257,7 @@ bedScenario("a master keeps its position through an AOF rewrite during its recov
   await writer.untilAcked(PROGRESS_MS);
 });
 
-for (const restarted of [["m0"], ["m0", "r0a"]])
+for (const restarted of variants([["m0"], ["m0", "r0a"]], 1))
   bedScenario(
     `a shard with two lost replicas survives a power failure of ${restarted.join(" and ")}`,
     { ...ALWAYS, replicas: [3, 0, 0] },

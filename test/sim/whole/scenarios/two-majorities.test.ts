@@ -154,7 +154,7 @@ for (const lost of ["m0", "r0b"])
     await expectRecovery(bed, writer);
   });
 
-for (const restarted of [["r0a"], ["m0", "r0b"], ["m0", "r0a", "r0b"]])
+for (const restarted of variants([["r0a"], ["m0", "r0b"], ["m0", "r0a", "r0b"]], 2))
   bedScenario(`the writes survive a restart of ${restarted.join(", ")}`, layout(2, DURABLE), async (bed) => {
     const { writer } = await electTwice(bed);
     bed.kill(...restarted);

@@ -1,12 +1,20 @@
 // The target of an atomic slot migration and its replica index the keys before the target owns them.
 import { expect } from "bun:test";
+import { variants } from "../../../../support/repetitions.ts";
 import type { Plain } from "../../../../support/resp.ts";
 import type { Simulation } from "../../../io/simulation.ts";
 import type { Cluster } from "../../cluster.ts";
 import { beginAtomicMigration, isFinished } from "../../migrations.ts";
 import { keyIn } from "../../scenarios/support/testbed.ts";
 import type { Server } from "../../server.ts";
-import { killAndRestart, newestMigration, scenario, startCluster, untilPromoted } from "../../steps.ts";
+import {
+  killAndRestart,
+  longScenario,
+  newestMigration,
+  scenario,
+  startCluster,
+  untilPromoted,
+} from "../../steps.ts";
 import { countDocuments, countEntries, slowDownIndexing, untilEntries } from "./indexing.ts";
 import { attempt, mastersOf, run } from "./steps.ts";
 
@@ -71,7 +79,7 @@ async function untilEnded(sim: Simulation, { source }: Migration): Promise<strin
 const count = (server: Server, query = "*", name = "i"): Promise<Plain> =>
   attempt(server, `FT.SEARCH ${name} ${query} LIMIT 0 0`);
 
-for (const slow of ["target", "replica"] as const)
+for (const slow of variants(["target", "replica"] as const, 1))
   scenario(`the transfer waits beyond its timeouts for a slow ${slow}, and searches do not`, async (sim) => {
     const migration = await prepare(sim);
     const { source, sourceReplica, target, replica, other } = migration;
@@ -166,7 +174,7 @@ scenario("a cancelled import leaves no entries, and can be repeated", async (sim
   await untilEntries(sim, [target, replica], OWN + MOVED - 1);
 });
 
-for (const failed of ["source", "target"] as const) {
+for (const failed of variants(["source", "target"] as const, 1)) {
   const successorOf = (migration: Migration): Server =>
     failed === "source" ? migration.sourceReplica : migration.replica;
 
@@ -259,28 +267,33 @@ scenario(
   },
 );
 
-scenario("the indexes match the keys through random writes, migrations and cancellations", async (sim) => {
-  const { cluster, source, target, other } = await prepare(sim);
-  const { random } = sim;
-  const texts = new Map(Array.from({ length: MOVED }, (_, n) => [movedKey(n), "moved"]));
-  const resumes = cluster.servers.map((server) => slowDownIndexing(sim, server, random.pick([1, 5, 20])));
-  let [owner, next] = [source, target];
-  for (let round = 0; round < 6; round++) {
-    await sim.until("the nodes agree", async () => (await cluster.agreementProblem()) === undefined);
-    expect(await beginAtomicMigration(owner, next, 0, LAST_SLOT)).toBe("OK");
-    while (!isFinished(await stateOf(owner))) {
-      const [key, text] = [random.pick([...texts.keys()]), random.pick(["moved", "changed", ""])];
-      const reply = await (text === "" ? owner.call("DEL", key) : owner.call("HSET", key, "t", text));
-      if (typeof reply === "number") texts.set(key, text);
-      if (random.unit() < 0.02) void (await owner.call("CLUSTER", "CANCELSLOTMIGRATIONS"));
-      await sim.sleep(20 * random.unit());
+longScenario(
+  "the indexes match the keys through random writes, migrations and cancellations",
+  async (sim) => {
+    const { cluster, source, target, other } = await prepare(sim);
+    const { random } = sim;
+    const texts = new Map(Array.from({ length: MOVED }, (_, n) => [movedKey(n), "moved"]));
+    const resumes = cluster.servers.map((server) => slowDownIndexing(sim, server, random.pick([1, 5, 20])));
+    let [owner, next] = [source, target];
+    for (let round = 0; round < 6; round++) {
+      await sim.until("the nodes agree", async () => (await cluster.agreementProblem()) === undefined);
+      expect(await beginAtomicMigration(owner, next, 0, LAST_SLOT)).toBe("OK");
+      while (!isFinished(await stateOf(owner))) {
+        const [key, text] = [random.pick([...texts.keys()]), random.pick(["moved", "changed", ""])];
+        const reply = await (text === "" ? owner.call("DEL", key) : owner.call("HSET", key, "t", text));
+        if (typeof reply === "number") texts.set(key, text);
+        if (random.unit() < 0.02) void (await owner.call("CLUSTER", "CANCELSLOTMIGRATIONS"));
+        await sim.sleep(20 * random.unit());
+      }
+      if ((await stateOf(owner)) === "success") [owner, next] = [next, owner];
+      for (const text of ["moved", "changed"])
+        expect(await count(other, text)).toEqual([
+          [...texts.values()].filter((each) => each === text).length,
+        ]);
     }
-    if ((await stateOf(owner)) === "success") [owner, next] = [next, owner];
-    for (const text of ["moved", "changed"])
-      expect(await count(other, text)).toEqual([[...texts.values()].filter((each) => each === text).length]);
-  }
-  for (const resume of resumes) resume();
-  await cluster.untilHealthy();
-  for (const server of cluster.servers)
-    await untilEntries(sim, [server], Number(await server.must("DBSIZE")));
-});
+    for (const resume of resumes) resume();
+    await cluster.untilHealthy();
+    for (const server of cluster.servers)
+      await untilEntries(sim, [server], Number(await server.must("DBSIZE")));
+  },
+);
