@@ -98,7 +98,7 @@ describe("a blocked client", () => {
     ["BZMPOP 0 2 j k MIN", "ZADD k 1 a 2.5 b 3 c"],
     ["BZMPOP 0 1 k MAX COUNT 9", "ZADD k 1 a 2.5 b 3 c"],
   ] as const;
-  for (const [wait, write] of waits) {
+  for (const [wait, write] of waits)
     test(`${wait} is served by ${write}`, () =>
       same(async (group) => {
         await group.block("a", words(wait), ["PING"], ["GET", "nope"]);
@@ -106,6 +106,8 @@ describe("a blocked client", () => {
         await group.send("a", ["LRANGE", "m", "0", "-1"]);
       }));
 
+  // Outside a soak: a list pop, a move and a sorted set pop.
+  for (const [wait, write] of variants(waits, 2, 4, 7)) {
     test(`${wait} ignores other types and short-lived keys, and is served by RENAME, COPY, SWAPDB and MOVE`, () =>
       same(async (group) => {
         const isList = write.startsWith("RPUSH");
@@ -140,7 +142,10 @@ describe("a blocked client", () => {
           ["SELECT", "0"],
         );
       }));
+  }
 
+  // Outside a soak: one command of each family.
+  for (const [wait, write] of variants(waits, 0, 3, 4, 5, 8, 9)) {
     test(`${wait} is unblocked by its timeout and by CLIENT UNBLOCK`, () =>
       same(async (group) => {
         const short = wait.replace(/ 0$/, " 0.01").replace(/MPOP 0/, "MPOP 0.01");

@@ -409,7 +409,7 @@ test("an imported stream of a newer RDB version reaches a Redis 7.0 replica", as
   ]);
   rdb = rdbOf(source);
   const target = await Target.start();
-  const [redis] = await attachReplicas(target);
+  const redis = await attachReplica(await startRedis(scope), target);
   feedImport(target, 0, rdb.length);
   await expectSame(target, [redis]);
   expect(await redis.ask("XPENDING", "a", "g")).toEqual([1, "1-0", "1-0", [["", "1"]]]);

@@ -5,7 +5,7 @@ import { Scope } from "../../support/cleanup.ts";
 import { parseInfo } from "../../support/info.ts";
 import { PinnedDeployment } from "../../support/proxy/pinned.ts";
 import { pickSeeds, Random, seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { longTest, repetitions } from "../../support/repetitions.ts";
 import { type Server, startRedis, startSubject } from "../../support/servers.ts";
 import { ConversationComparison } from "../harness/conversation-comparison.ts";
 import { Conversation, DATABASE, type Endpoint } from "../harness/conversation.ts";
@@ -60,13 +60,15 @@ async function compare(random: Random, subject: Endpoint, move?: () => Promise<v
   for (const [what, count] of Object.entries(comparison.counts)) expect(count, what).toBeGreaterThan(0);
 }
 
-test.each(SEEDS)("a single server answers as Redis does, seed %d", (seed) =>
-  seeded(async (random) => compare(random, await endpointOf(await startSubject(scope, CONFIG))), seed),
-);
+for (const seed of SEEDS) {
+  longTest(`a single server answers as Redis does, seed ${seed}`, () =>
+    seeded(async (random) => compare(random, await endpointOf(await startSubject(scope, CONFIG))), seed),
+  );
 
-test.each(SEEDS)("a pinned database at rest answers as Redis does, seed %d", (seed) =>
-  seeded(async (random) => compare(random, await startProxied(random)), seed),
-);
+  longTest(`a pinned database at rest answers as Redis does, seed ${seed}`, () =>
+    seeded(async (random) => compare(random, await startProxied(random)), seed),
+  );
+}
 
 test.each(SEEDS)("a pinned database that moves answers as Redis does, seed %d", (seed) =>
   seeded(async (random) => {

@@ -107,7 +107,11 @@ async function read(paths: string | readonly string[], stop?: StopPoint) {
   const { description, fingerprint } = source;
   return { keys: Object.fromEntries(await readStrings(source)), warnings, description, fingerprint };
 }
-const keysOf = async (...args: Parameters<typeof read>): Promise<object> => (await read(...args)).keys;
+
+async function keysOf(paths: string | readonly string[], stop?: StopPoint): Promise<object> {
+  const source = await openPaths([paths].flat(), stop, decoder, new RecordingUi());
+  return Object.fromEntries(await readStrings(source));
+}
 
 test.each([
   ["the last flush", "SET a 1; FLUSHALL; SET b 2; flushdb async; SET c 3", 1, { b: "2" }],

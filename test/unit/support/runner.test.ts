@@ -43,28 +43,27 @@ test.each(["false", "true"])(
   },
 );
 
-test.each([
-  ["declares no test", "", 0],
-  ["exits with 0 before its last test", 'test("exits", () => process.exit(0));', 1],
-  [
-    "has an error outside its tests",
-    'describe("throws", () => JSON.parse("")); test("fails", () => JSON.parse(""));',
-    2,
-  ],
-])("the runner counts the failures of a file that %s", async (_, body, failed) => {
-  const file = join(tempDir(scope), "sample.test.ts");
-  writeFileSync(file, `import { describe, test } from "bun:test";\n${body}\n`);
-  const testRun = {
-    name: "sample",
-    paths: [relative(ROOT, file)],
-    workers: 1,
-    engine: "release",
-    timeoutMs: TEST_TIMEOUT_MS,
+test("the runner counts the failures of files that report none, or too few", async () => {
+  const bodies = {
+    "no test": "",
+    "an early exit with 0": 'test("exits", () => process.exit(0));',
+    "an error outside the tests":
+      'describe("throws", () => JSON.parse("")); test("fails", () => JSON.parse(""));',
   };
+  const testRuns = Object.entries(bodies).map(([name, body]) => {
+    const file = join(tempDir(scope), "sample.test.ts");
+    writeFileSync(file, `import { describe, test } from "bun:test";\n${body}\n`);
+    return { name, paths: [relative(ROOT, file)], workers: 1, engine: "release", timeoutMs: TEST_TIMEOUT_MS };
+  });
+  // The runs share a runner, because its start compiles the program.
   const script = `import { TestRunner } from "${ROOT}test/support/runner/bun-test.ts";
     const runner = await TestRunner.start();
-    console.log("failed:", String((await runner.run(${JSON.stringify(testRun)})).failed));`;
-  expect((await run([process.execPath, "--eval", script])).stdout).toContain(`failed: ${failed}\n`);
+    for (const run of ${JSON.stringify(testRuns)})
+      console.log("failed with " + run.name + ": " + (await runner.run(run)).failed);`;
+  const { stdout } = await run([process.execPath, "--eval", script]);
+  expect(stdout).toContain("failed with no test: 0\n");
+  expect(stdout).toContain("failed with an early exit with 0: 1\n");
+  expect(stdout).toContain("failed with an error outside the tests: 2\n");
 });
 
 test.skipIf(process.platform !== "linux")("a file's CPU time includes its child processes", async () => {

@@ -115,7 +115,7 @@ describe("with an eviction policy", () => {
     ["4gb", 20_000],
   ];
 
-  test.each(variants(CASES, 1, 2, 3))(
+  test.each(variants(CASES, 0, 1, 3))(
     "and maxmemory %s, large values replace values of %d bytes",
     (maxmemory, size) => {
       const subject = new Subject({ "maxmemory-policy": "allkeys-random", maxmemory });
@@ -295,7 +295,7 @@ describe("collections that load in a larger encoding", () => {
     ]],
   ]; // prettier-ignore
 
-  test.each(variants(KINDS, 2, 4))("a node that is full of %s restarts", (kind, requestsOf) => {
+  test.each(variants(KINDS, 2))("a node that is full of %s restarts", (kind, requestsOf) => {
     const ceiling = kind === "sets of integers" ? "20mb" : "48mb";
     const subject = new Subject({ ...LONG_MEMBERS, "memory-ceiling": ceiling });
     for (const request of requestsOf(0)) expect(subject.ask(...request)).toMatch(/^[:*]/);
