@@ -10,6 +10,7 @@ import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { ownAllSlots, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -142,7 +143,7 @@ test("a change that locks the operator out is undone, and a password from an ACL
   expect(await client.ask("ACL", "LIST")).toEqual(before);
 });
 
-for (const peer of PEERS)
+for (const peer of variants(PEERS, 1))
   test.skipIf(!hasPeer(peer))(`a standalone ${peer} server takes a value that is not UTF-8`, async () => {
     const server = await startPeer(scope, peer);
     const client = await server.connect();

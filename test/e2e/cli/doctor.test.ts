@@ -8,6 +8,7 @@ import { eventually } from "../../support/eventually.ts";
 import { hasPeer, startPeer } from "../../support/peers.ts";
 import { run } from "../../support/process.ts";
 import { startProxy } from "../../support/proxy/proxy.ts";
+import { variants } from "../../support/repetitions.ts";
 import { startSentinel } from "../../support/replication/sentinels.ts";
 import { type Flags, MAIN, type Server, startRedis, startSlotmesh } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -99,7 +100,7 @@ const PRODUCTS = {
   valkey: (flags: Flags, options: object) => startPeer(scope, "valkey", flags, options),
 };
 
-for (const product of ["Redis 7.0", "redis", "valkey"] as const)
+for (const product of variants(["Redis 7.0", "redis", "valkey"] as const, 0, 2))
   test.skipIf(product !== "Redis 7.0" && !hasPeer(product))(
     `the problems of a ${product} cluster with TLS`,
     async () => {

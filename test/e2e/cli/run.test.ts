@@ -51,12 +51,12 @@ const SIGNALS = [
 ] as const;
 /** The rows of each runtime outside a soak. run-platforms.test.ts checks a killed command under every runtime. */
 const ROWS = {
-  bun: { exits: variants(EXITS, 0, 1, 2), signals: variants(SIGNALS, 1, 2, 3) },
-  deno: { exits: variants(EXITS, 0), signals: variants(SIGNALS, 0) },
-  node: { exits: variants(EXITS, 1), signals: variants(SIGNALS, 0, 4) },
+  bun: { exits: variants(EXITS, 0, 2), signals: variants(SIGNALS, 1, 2, 3) },
+  deno: { exits: EXITS, signals: [...SIGNALS] },
+  node: { exits: variants(EXITS, 1), signals: variants(SIGNALS, 4) },
 };
 
-describe.each([...RUNTIMES])("under %s", (runtime) => {
+describe.each(variants(RUNTIMES, 0, 2))("under %s", (runtime) => {
   const commandLine = (...command: string[]): string[] => [...slotmesh(runtime), "run", "--", ...command];
 
   test("the command gets its arguments and streams, and no file remains", async () => {

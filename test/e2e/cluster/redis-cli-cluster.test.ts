@@ -159,7 +159,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     await expectDataIntact();
   });
 
-  test("reshard with flags rejects invalid sources and targets", async () => {
+  longTest("reshard with flags rejects invalid sources and targets", async () => {
     const refused = async (flags: string): Promise<string> => {
       const output = await twins.same(`reshard @b ${flags} --cluster-yes`);
       expect(output).toEndWith("\n(1)");
@@ -181,7 +181,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     await expectDataIntact();
   });
 
-  test("interactive reshard validates each answer and can be aborted", async () => {
+  longTest("interactive reshard validates each answer and can be aborted", async () => {
     expect(
       await runInteractive(
         "reshard @a",
@@ -286,7 +286,7 @@ describe("a cluster of three masters and two spare nodes", () => {
     written = await twins.both((twin) => twin.readContents(MASTERS));
   });
 
-  test("import authenticates to the source, and rejects a cluster node as the source", async () => {
+  longTest("import authenticates to the source, and rejects a cluster node as the source", async () => {
     await twins.both(async (twin) => {
       await (await twin.server("own").connect()).ok("CONFIG", "SET", "requirepass", "open");
     });

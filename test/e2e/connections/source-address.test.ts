@@ -19,8 +19,8 @@ const untilShown = (client: Client, request: string, text: string): Promise<unkn
   eventually(async () => (await client.text(...request.split(" "))).includes(text), `${request} has ${text}`);
 
 const ALL_CASES = RUNTIMES.flatMap((runtime) => ["TCP", "TLS"].map((kind) => [runtime, kind] as const));
-/** Outside a soak: Bun with TCP, Deno with TCP, and Node with TLS. */
-const CASES = variants(ALL_CASES, 0, 2, 5);
+/** Outside a soak: Bun with TCP, and Node with TLS. */
+const CASES = variants(ALL_CASES, 0, 5);
 
 test.each(CASES)("under %s, MIGRATE and replication use the address over %s", async (runtime, kind) => {
   const options = kind === "TLS" ? { tls: new TestCa(tempDir(scope)).issue() } : {};
@@ -86,7 +86,7 @@ test("a node joins an embedded cluster that has bind", async () => {
   ]);
 });
 
-test.each([{ bind: HOST }, { bind: HOST, "bind-source-addr": HOST }])(
+test.each(variants([{ bind: HOST }, { bind: HOST, "bind-source-addr": HOST }], 0))(
   "sentinels fail over with %j",
   async (config) => {
     const deployment = await startSentinels({ sentinels: 1, config });

@@ -7,6 +7,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { filesIn, mustInit, runInit } from "../../support/deploy/init.ts";
 import { RUNTIMES, slotmesh } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { openssl, opensslCertificate, P256 } from "../../support/system/openssl.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -38,7 +39,7 @@ function expectValid(directory: string, ip = "127.0.0.11"): void {
   expect(openssl(args, "", join(directory, "hosts/a"))).toContain("OK");
 }
 
-test.each([
+const AUTHORITIES: [name: string, extensions: string, options: string][] = [
   ["a short key identifier", OWN_ID, P256],
   ["a long key identifier", `${CA} & subjectKeyIdentifier=${"ab".repeat(32)}`, P256],
   ["no key identifier", `${CA} & subjectKeyIdentifier=none`, P256],
@@ -53,14 +54,19 @@ test.each([
   ["a P-521 key", CA, P256.replace("256", "521")],
   ["an RSA key", CA, "-newkey rsa:2048"],
   ["an Ed25519 key", CA, "-newkey ed25519"],
-])("a CA with %s issues valid certificates", async (_, extensions, options) => {
-  const directory = directoryWith(createCa(extensions, options));
-  await mustInit(directory, ...RENEW);
-  expectValid(directory);
-  expect(await mustInit(directory)).toContain("is up to date");
-});
+];
 
-test.each([...RUNTIMES])(
+test.each(variants(AUTHORITIES, 0, 2, 3, 4, 5, 6, 8, 9))(
+  "a CA with %s issues valid certificates",
+  async (_, extensions, options) => {
+    const directory = directoryWith(createCa(extensions, options));
+    await mustInit(directory, ...RENEW);
+    expectValid(directory);
+    expect(await mustInit(directory)).toContain("is up to date");
+  },
+);
+
+test.each(variants(RUNTIMES, 2))(
   "under %s, a certificate with the wrong key identifier is replaced once",
   async (runtime) => {
     const directory = directoryWith(createCa(CA));

@@ -7,6 +7,7 @@ import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
+import { variants } from "../../support/repetitions.ts";
 import { SENTINEL_TIMEOUT_MS } from "../../support/replication/sentinels.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
@@ -65,7 +66,7 @@ test("--tls with users: subcommands, faults and a restart from the same director
   expect(cluster.output).not.toContain(PASSWORD);
 
   const pem = readFileSync(ca, "utf8");
-  for (const tls of [["--tls"], []]) {
+  for (const tls of variants([["--tls"], []], 1)) {
     const again = await startCluster(...tls, ...flags);
     expect(await runSuggested(again, "get key")).toBe("value\n");
     expect(await runSuggested(again, "acl users")).toContain("app");

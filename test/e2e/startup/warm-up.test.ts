@@ -8,7 +8,7 @@ import { start, startSlotmesh } from "../../support/servers.ts";
 
 const scope = fileScope();
 
-test.each(variants(["bun", "node", "deno"] as const, 0, 1))(
+test.each(variants(["bun", "node", "deno"] as const, 1))(
   "under %s, a server warms up on scratch state",
   async (runtime) => {
     const flags = { "warm-up": "yes", loglevel: "verbose", "cluster-enabled": "no", engine: "release" };
