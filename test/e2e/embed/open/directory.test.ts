@@ -261,28 +261,33 @@ test.each(variants(RUNTIMES, 2))(
   },
 );
 
-test.each<[string, (dir: string) => void]>([
+const DAMAGES: [name: string, damage: (dir: string) => void][] = [
   ["the record is deleted", (dir) => fs.rmSync(`${dir}/open-server.json`)],
   ["the record is overwritten", (dir) => fs.writeFileSync(`${dir}/open-server.json`, "{")],
   ["the lock is deleted", (dir) => fs.rmSync(`${dir}/open-server.lock`, { recursive: true })],
-])("if %s, the server writes it again and keeps running", async (_, damage) => {
-  const options = { dir: tempDir(scope) };
-  const messages: string[] = [];
-  const report = ({ message }: Error) => void messages.push(message);
-  await using server = await openWithKey({ ...options, onCrash: report, onError: report });
-  const id = await server.command("CLIENT", "ID");
-  damage(options.dir);
-  await eventually(() => fs.readFileSync(`${options.dir}/node.log`, "utf8").includes(" again"));
-  const other = new Opener(scope, { dir: options.dir });
-  expect([await other.url, await other.servingPid()]).toEqual([server.url, process.pid]);
-  await other.finish();
-  expect([await server.command("CLIENT", "ID"), messages]).toEqual([id, []]);
+];
 
-  damage(options.dir);
-  await server.close();
-  await using next = await openServer({ dir: options.dir });
-  expect([next.url, await next.command("GET", "key")]).toEqual([server.url, "value"]);
-});
+test.each(variants(DAMAGES, 0, 2))(
+  "if %s, the server writes it again and keeps running",
+  async (_, damage) => {
+    const options = { dir: tempDir(scope) };
+    const messages: string[] = [];
+    const report = ({ message }: Error) => void messages.push(message);
+    await using server = await openWithKey({ ...options, onCrash: report, onError: report });
+    const id = await server.command("CLIENT", "ID");
+    damage(options.dir);
+    await eventually(() => fs.readFileSync(`${options.dir}/node.log`, "utf8").includes(" again"));
+    const other = new Opener(scope, { dir: options.dir });
+    expect([await other.url, await other.servingPid()]).toEqual([server.url, process.pid]);
+    await other.finish();
+    expect([await server.command("CLIENT", "ID"), messages]).toEqual([id, []]);
+
+    damage(options.dir);
+    await server.close();
+    await using next = await openServer({ dir: options.dir });
+    expect([next.url, await next.command("GET", "key")]).toEqual([server.url, "value"]);
+  },
+);
 
 test("a file: URL names its directory, unless a folder of that name has data", async () => {
   const cwd = tempDir(scope);
@@ -302,7 +307,7 @@ diskTest("a read-only disk is named", async () => {
     expect(await readKey({ dir })).toMatch(/^StartError: .*Read-only file system/);
 });
 
-diskTest.each(["everysec", "always"])(
+diskTest.each(variants(["everysec", "always"], 0))(
   "a full disk loses no acknowledged write with %s",
   async (appendfsync) => {
     const disk = await smallDisk(scope, 4);

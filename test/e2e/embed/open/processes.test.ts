@@ -10,7 +10,7 @@ import { provideRuntime } from "../../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run, spawn } from "../../../support/process.ts";
-import { repetitions, variants } from "../../../support/repetitions.ts";
+import { longTest, repetitions, variants } from "../../../support/repetitions.ts";
 import { ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -42,7 +42,7 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
       async () => expect(await owner.finish()).toBe(0),
       () => owner.evaluate("server.close()"),
     ];
-    for (const [i, end] of ends.entries()) {
+    for (const [i, end] of (runtime === "node" ? ends : variants(ends, 0, 3)).entries()) {
       const next = new Opener(scope, { dir: options.dir }, runtime);
       expect(await next.url).toBe(url);
       expect(await owner.command("INCR", "n")).toBe(i + 1);
@@ -57,7 +57,9 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
     // After SIGKILL, the log says what clients can lose.
     expect(await Bun.file(`${options.dir}/node.log`).text()).toContain("without its WATCH");
   });
+});
 
+describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
   test("a blocked application delays no other process, and a waiting process exits by itself", async () => {
     const options = await newOptions();
     const owner = new Opener(scope, options, runtime);
@@ -230,7 +232,7 @@ test("a frozen process keeps the directory when the backlog of its lock is full"
   })()`;
   const { output } = await run(["node", "-e", fillBacklog], { cwd: `${options.dir}/open-server.lock` });
   expect(output).toBe("EAGAIN\n");
-  for (const runtime of RUNTIMES) {
+  for (const runtime of variants(RUNTIMES, 0, 2)) {
     const late = new Opener(scope, { ...options, port: await freePort(), timeoutMs: 100 }, runtime);
     await expect(late.url).rejects.toThrow(`process ${owner.child.pid} has`);
   }
@@ -250,7 +252,7 @@ async function scriptOf(code: string) {
   return path;
 }
 
-test.each([...RUNTIMES])(
+test.each(variants(RUNTIMES, 0, 2))(
   "under %s, a finished worker thread does not keep the directory",
   async (runtime) => {
     const script = await scriptOf(`import { isMainThread, Worker } from "node:worker_threads";
@@ -261,7 +263,7 @@ test.each([...RUNTIMES])(
   },
 );
 
-test("the oldest Deno serves, and exits by itself", async () => {
+longTest("the oldest Deno serves, and exits by itself", async () => {
   const command = [provideRuntime("deno", "oldest"), "run", "-A", await scriptOf("await ping();")];
   expect(await run(command, { cwd: tempDir(scope) })).toMatchObject({ code: 0, output: "PONG\n" });
 });

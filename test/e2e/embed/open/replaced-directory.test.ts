@@ -7,6 +7,7 @@ import { Opener } from "../../../support/embed/opener.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { command } from "../../../support/persistence/disks.ts";
 import { freePort } from "../../../support/ports.ts";
+import { variants } from "../../../support/repetitions.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
@@ -17,28 +18,33 @@ async function freeze({ child }: Opener) {
   await eventually(() => fs.readFileSync(`/proc/${child.pid}/stat`, "latin1").includes(") T "));
 }
 
-test.each([
+const DAMAGES: [name: string, script: string][] = [
   ["the directory is deleted", "rm -r $0"],
   ["its files are deleted", "rm -r $0/*"],
   ["an older copy replaces the directory", "rm -r $0 && mv $0.copy $0"],
-])("if %s, a new process waits for the running server's data", async (_, script) => {
-  const options = await newOptions();
-  const owner = new Opener(scope, options);
-  await owner.url;
-  fs.cpSync(options.dir, `${options.dir}.copy`, { recursive: true });
-  await owner.command("SET", "key", "value");
-  await freeze(owner);
-  await command("sh", "-c", script, options.dir);
-  await expect(openServer({ dir: options.dir, timeoutMs: 100 })).rejects.toThrow(
-    `process ${owner.child.pid} has`,
-  );
-  const opening = openServer({ dir: options.dir });
-  owner.child.kill("SIGCONT");
-  await using second = await opening;
-  expect([second.url, await second.command("GET", "key")]).toEqual([await owner.url, "value"]);
-  await owner.finish();
-  expect(await second.command("GET", "key")).toBe("value");
-});
+];
+
+test.each(variants(DAMAGES, 0, 2))(
+  "if %s, a new process waits for the running server's data",
+  async (_, script) => {
+    const options = await newOptions();
+    const owner = new Opener(scope, options);
+    await owner.url;
+    fs.cpSync(options.dir, `${options.dir}.copy`, { recursive: true });
+    await owner.command("SET", "key", "value");
+    await freeze(owner);
+    await command("sh", "-c", script, options.dir);
+    await expect(openServer({ dir: options.dir, timeoutMs: 100 })).rejects.toThrow(
+      `process ${owner.child.pid} has`,
+    );
+    const opening = openServer({ dir: options.dir });
+    owner.child.kill("SIGCONT");
+    await using second = await opening;
+    expect([second.url, await second.command("GET", "key")]).toEqual([await owner.url, "value"]);
+    await owner.finish();
+    expect(await second.command("GET", "key")).toBe("value");
+  },
+);
 
 test("a second process joins after a copy has replaced the directory", async () => {
   const options = await newOptions();

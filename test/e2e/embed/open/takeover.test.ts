@@ -9,7 +9,7 @@ import { eventually } from "../../../support/eventually.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run } from "../../../support/process.ts";
-import { repetitions } from "../../../support/repetitions.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -27,7 +27,7 @@ test("short programs that run together get no error, and each command runs once"
     const server = await openServer(${JSON.stringify(options)});
     for (let i = 0; i < 50; i++) await server.command("INCR", "n");`,
   );
-  const [laneCount, jobCount] = [repetitions(3, 4), repetitions(2, 3)];
+  const [laneCount, jobCount] = [repetitions(3, 4), repetitions(1, 3)];
   const runJobs = async (lane: number) => {
     for (const job of counts(jobCount))
       expect(await run(commandOf(RUNTIMES[(lane + job) % 3]!, script))).toMatchObject({
@@ -53,7 +53,7 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
       while (!globalThis.isDone) (globalThis.replies ??= []).push(await server.command("INCR", "n"));
     })))`;
     let owner = new Opener(scope, options, runtime);
-    for (const end of ends) {
+    for (const end of runtime === "node" ? ends : variants(ends, 1)) {
       await owner.command("FLUSHALL");
       const client = new Redis(await owner.url, { retryStrategy: () => 10, maxRetriesPerRequest: null });
       client.on("error", () => {});
@@ -85,7 +85,9 @@ describe.each([...RUNTIMES])("under %s", (runtime) => {
     }
     await owner.finish();
   });
+});
 
+describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
   test("a process that was busy during the end sends its calls to the next server", async () => {
     const options = await newOptions();
     const owner = new Opener(scope, options, runtime);
