@@ -17,7 +17,7 @@ import { writeFiles } from "../../support/install/linked-project.ts";
 import { expectNotices } from "../../support/install/notices.ts";
 import { freePort } from "../../support/ports.ts";
 import { run, spawn } from "../../support/process.ts";
-import { IS_LONG_RUN } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, variants } from "../../support/repetitions.ts";
 import { redisCli, ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -62,10 +62,13 @@ test("the checksums cover the tarball and every archive", async () => {
   );
 });
 
-test.each([
+const SOURCES: [name: string, source: string][] = [
   ["the tarball", `${OUT}/${NAME}.tgz`],
   ["the prebuilt git tree", `git+file://${OUT}/prebuilt.git#prebuilt-${manifest.version}`],
-])(
+];
+
+// package.test.ts also installs a tarball.
+test.each(variants(SOURCES, 1))(
   "%s installs with scripts disabled, and runs the README's examples",
   async (_, source) => {
     const project = tempDir(scope);

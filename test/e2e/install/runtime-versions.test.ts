@@ -5,7 +5,11 @@ import manifest from "../../../package.json" with { type: "json" };
 import { fileScope } from "../../support/cleanup.ts";
 import { linkedProject } from "../../support/install/linked-project.ts";
 import { recipesOf } from "../../support/install/recipes.ts";
-import { PINNED_RUNTIMES, provideRuntime } from "../../support/install/runtime-versions.ts";
+import {
+  PINNED_RUNTIMES,
+  type PinnedRuntime,
+  provideRuntime,
+} from "../../support/install/runtime-versions.ts";
 import { run, spawn } from "../../support/process.ts";
 import { variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
@@ -23,36 +27,43 @@ const ARGUMENTS = { bun: [], deno: ["run", "-A"], node: [] };
 const WATCHER_LINES =
   /^(Watcher (Process started|Restarting! File change detected|File change detected).*|\(node:\d+\) ExperimentalWarning: Watch mode .*\n\(Use `node --trace-warnings.*)\n/gm;
 
-describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing, provide }) => {
-  function start(program: string, ...flags: string[]) {
-    // The example with openServer would otherwise write to the developer's own Redis.
-    const command = ["env", "-u", "REDIS_URL", provide(), ...ARGUMENTS[runtime], ...flags];
-    const cwd = mkdtempSync(`${project}/app-`);
-    writeFileSync(`${cwd}/app.mjs`, program);
-    const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
-    return {
-      child: spawn(scope, [...command, "app.mjs"], { cwd, env, group: true }),
-      file: `${cwd}/app.mjs`,
-    };
-  }
+function start({ runtime, provide }: PinnedRuntime, program: string, ...flags: string[]) {
+  // The example with openServer would otherwise write to the developer's own Redis.
+  const command = ["env", "-u", "REDIS_URL", provide(), ...ARGUMENTS[runtime], ...flags];
+  const cwd = mkdtempSync(`${project}/app-`);
+  writeFileSync(`${cwd}/app.mjs`, program);
+  const env = { NO_COLOR: "1", DENO_NO_UPDATE_CHECK: "1" };
+  return {
+    child: spawn(scope, [...command, "app.mjs"], { cwd, env, group: true }),
+    file: `${cwd}/app.mjs`,
+  };
+}
 
-  test.skipIf(isMissing).each(EXAMPLES)("the example with %s runs", async (name) => {
-    const { child } = start(exampleOf(name));
+describe.each(PINNED_RUNTIMES)("under $runtime $version", (pinned) => {
+  // intercept/witness.test.ts runs the set-up line under each version.
+  test.skipIf(pinned.isMissing).each(variants(EXAMPLES, 0, 2))("the example with %s runs", async (name) => {
+    const { child } = start(pinned, exampleOf(name));
     expect(await child.exited).toEqual({ code: 0, output: "hello\n" });
   });
+});
 
+// One version of Bun and of Node, and both of Deno, which release the lock in different ways.
+describe.each(variants(PINNED_RUNTIMES, 0, 2, 3, 6))("under $runtime $version", (pinned) => {
   // Only openServer has a worker thread, and a lock that must not outlive the restart.
-  test.skipIf(isMissing).each(variants(EXAMPLES, 2))("--watch restarts the example with %s", async (name) => {
-    // Like an application's server, the program is still running at the edit.
-    const program = (which: string): string =>
-      `${exampleOf(name)}console.log("${which} run"); setInterval(() => {}, 60_000);`;
-    const { child, file } = start(program("first"), "--watch");
-    await child.waitForOutput("hello\nfirst run\n");
-    writeFileSync(file, program("second"));
-    await child.waitForOutput("hello\nsecond run\n");
-    await child.stop();
-    expect((await child.stderr).replace(WATCHER_LINES, "")).toBe("");
-  });
+  test.skipIf(pinned.isMissing).each(variants(EXAMPLES, 2))(
+    "--watch restarts the example with %s",
+    async (name) => {
+      // Like an application's server, the program is still running at the edit.
+      const program = (which: string): string =>
+        `${exampleOf(name)}console.log("${which} run"); setInterval(() => {}, 60_000);`;
+      const { child, file } = start(pinned, program("first"), "--watch");
+      await child.waitForOutput("hello\nfirst run\n");
+      writeFileSync(file, program("second"));
+      await child.waitForOutput("hello\nsecond run\n");
+      await child.stop();
+      expect((await child.stderr).replace(WATCHER_LINES, "")).toBe("");
+    },
+  );
 });
 
 test("the tests of Bun's internals pass under the newest Bun", async () => {

@@ -27,7 +27,7 @@ const nodeOf = (age: Age): string => nodePathOf(RUNTIME_VERSIONS.node[age]);
 export const hasRuntime = (runtime: Runtime, age: Age): boolean =>
   runtime !== "node" || existsSync(nodeOf(age));
 
-interface PinnedRuntime {
+export interface PinnedRuntime {
   readonly runtime: Runtime;
   readonly version: string;
   readonly isMissing: boolean;
