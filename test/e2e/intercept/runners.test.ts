@@ -10,7 +10,7 @@ import { hasRuntime, provideRuntime } from "../../support/install/runtime-versio
 import { provideDeno } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -241,11 +241,13 @@ const NEWEST = hasRuntime("node", "newest")
   ? { name: "the newest Node", node: provideRuntime("node", "newest") }
   : INSTALLED;
 
-/** A soak runs each case under both Nodes. Otherwise each runner has the set-up line under one, and a file under the other. */
+/** A soak runs each case under both Nodes. Otherwise the set-up line runs under one, and the set-up files under the other. */
 const nodesFor = (preferred: typeof INSTALLED) => repetitions([preferred], [...new Set([INSTALLED, NEWEST])]);
 
+type RunnerCase = [name: string, args: string[], summary: string];
+
 describe.each(nodesFor(NEWEST))("under $name", ({ node }) => {
-  test.each([
+  const cases: RunnerCase[] = [
     ["Jest", [...JEST, "/jest-"], "8 passed"],
     ["Jest with --detectOpenHandles", [...JEST, "/handles-", "--detectOpenHandles"], "1 passed"],
     [
@@ -265,16 +267,26 @@ describe.each(nodesFor(NEWEST))("under $name", ({ node }) => {
       "# pass 5",
     ],
     ["Mocha", [...MOCHA, "--require=slotmesh/intercept", "mocha-clients.cjs"], "4 passing"],
-  ])("%s", (_, args, summary) => expectToPrint([node, ...args], summary, NO_SOCKETS), INSTALL_MS);
+  ];
+  test.each(variants(cases, 0, 1, 2, 3, 4, 5))(
+    "%s",
+    (_, args, summary) => expectToPrint([node, ...args], summary, NO_SOCKETS),
+    INSTALL_MS,
+  );
 });
 
 describe.each(nodesFor(INSTALLED))("under $name", ({ node }) => {
-  test.each([
+  const cases: RunnerCase[] = [
     ["Jest", [...JEST, "/configured-jest", ...setUpFiles("--setupFiles", "cjs")], "4 passed"],
     ["Vitest", [...VITEST_RUN, "configured-vitest", "--config=configured.config.mjs"], "3 passed"],
     ["node:test", ["--require=./configure.cjs", ...NODE, "configured-node.mjs"], "# pass 2"],
     ["Mocha", [...MOCHA, ...setUpFiles("--require"), "configured-mocha.mjs"], "2 passing"],
-  ])("%s with a set-up file", (_, args, summary) => expectToPrint([node, ...args], summary), INSTALL_MS);
+  ];
+  test.each(variants(cases, 0, 1, 3))(
+    "%s with a set-up file",
+    (_, args, summary) => expectToPrint([node, ...args], summary),
+    INSTALL_MS,
+  );
 
   // nock needs the real `connect` for its own sockets.
   test("nock and MSW can start and stop in any order", () => expectToPrint([node, "http-mocks.mjs"], "done"));

@@ -5,6 +5,7 @@ import { IMPLICIT_HOST } from "../../../src/embed/validation/redis-url.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { commandOf, provideDeno, RUNTIMES } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
+import { variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -23,12 +24,12 @@ async function outputOf(command: readonly string[], subdirectory = ""): Promise<
 const warningOf = (reason: string): RegExp =>
   new RegExp(`cannot save: cannot create the temporary directory \\S+: ${reason}.*\ndone\n$`);
 
-test.each([...RUNTIMES])("under %s, the server needs no temporary directory", async (runtime) => {
+test.each(variants(RUNTIMES, 0))("under %s, the server needs no temporary directory", async (runtime) => {
   const output = await outputOf([...commandOf(runtime, PROGRAM), "unwritable"], "/missing");
   expect(output).toMatch(warningOf("No such file"));
 });
 
-test.each([...RUNTIMES])("under %s, the first write creates a private directory", async (runtime) => {
+test.each(variants(RUNTIMES, 2))("under %s, the first write creates a private directory", async (runtime) => {
   expect(await outputOf([...commandOf(runtime, PROGRAM), "writable"])).toMatch(warningOf("File exists"));
 });
 
@@ -60,8 +61,11 @@ test.skipIf(lacksMockFs).each(["import", "require"])(
   },
 );
 
-test.each(["command", "client"])("deno test finds no leak if a %s starts the server", async (first) => {
-  const flags = ["-A", "--no-check", "--preload", "./dist/intercept.js"];
-  const file = "test/support/intercept/deno-leaks.mjs";
-  expect(await outputOf([provideDeno(), "test", ...flags, file, "--", first])).toContain("4 passed");
-});
+test.each(variants(["command", "client"], 0))(
+  "deno test finds no leak if a %s starts the server",
+  async (first) => {
+    const flags = ["-A", "--no-check", "--preload", "./dist/intercept.js"];
+    const file = "test/support/intercept/deno-leaks.mjs";
+    expect(await outputOf([provideDeno(), "test", ...flags, file, "--", first])).toContain("4 passed");
+  },
+);

@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { commandOf, type Runtime, RUNTIMES } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -21,13 +22,16 @@ async function expectToFinish(runtime: Runtime, program: string, ...args: string
   expect(readdirSync(env.TMPDIR)).toEqual([]);
 }
 
-test("the checks of a socket pass over TCP", () => expectToFinish("node", "sockets.mjs", "tcp"));
+longTest("the checks of a socket pass over TCP", () => expectToFinish("node", "sockets.mjs", "tcp"));
 
 describe.each([...RUNTIMES])("under %s", (runtime) => {
   test("a connection behaves like a socket", () => expectToFinish(runtime, "sockets.mjs", "memory"));
+  test("only a wait for a reply keeps the process alive", () => expectToFinish(runtime, "lifetime.mjs"));
+});
+
+describe.each(variants(RUNTIMES, 2))("under %s", (runtime) => {
   test("a TLS connection behaves like a socket", () => expectToFinish(runtime, "sockets.mjs", "tls"));
   test("only the given addresses are intercepted", () => expectToFinish(runtime, "addresses.mjs"));
-  test("only a wait for a reply keeps the process alive", () => expectToFinish(runtime, "lifetime.mjs"));
 });
 
 describe("the set-up line", () => {

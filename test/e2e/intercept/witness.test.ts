@@ -6,7 +6,7 @@ import { hasRuntime, PINNED_RUNTIMES, provideRuntime } from "../../support/insta
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { startWitness } from "../../support/intercept/witness.ts";
 import { run } from "../../support/process.ts";
-import { variants } from "../../support/repetitions.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 
 const scope = fileScope();
@@ -33,7 +33,7 @@ const evaluate = (runtime: "bun" | "deno" | "node", program: string, variables =
   return runProgram([launcherOf(runtime)[0]!, ...flags, program], variables);
 };
 
-describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
+describe.each(variants(ALL_RUNTIMES, 2))("under %s", (runtime) => {
   const start = (...args: string[]) => runProgram([...launcherOf(runtime), ...args]);
 
   test("the settings apply", async () => expect(await start("settings.mjs")).toEqual(SILENT));
@@ -45,8 +45,12 @@ describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
     );
     expect(reachedRedis).toBe(true);
   });
+});
 
-  test("a setting refuses that request", async () => {
+describe.each([...ALL_RUNTIMES])("under %s", (runtime) => {
+  const start = (...args: string[]) => runProgram([...launcherOf(runtime), ...args]);
+
+  test("a setting refuses a request to another address", async () => {
     const output = expect.stringMatching(/^.*was refused.*\ndone\n$/);
     expect(await start("unhandled.mjs", "error")).toEqual({ reachedRedis: false, output });
   });
@@ -105,7 +109,7 @@ describe.each(PINNED_RUNTIMES)("under $runtime $version", ({ runtime, isMissing,
   });
 });
 
-test("the checks of Deno's connections hold for a real server", async () => {
+longTest("the checks of Deno's connections hold for a real server", async () => {
   const command = [...launcherOf("deno"), "deno-connections.mjs", "tcp"];
   expect(await runProgram(command, { REDIS_URL: witness.url })).toEqual({ ...SILENT, reachedRedis: true });
 });
