@@ -4,7 +4,6 @@ import { fileScope } from "../../support/cleanup.ts";
 import { commandOf, RUNTIMES } from "../../support/install/runtimes.ts";
 import { freePortRun, freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
-import { variants } from "../../support/repetitions.ts";
 import { ROOT } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -28,7 +27,7 @@ test.each([...RUNTIMES])("under %s, two workers of node:cluster share no listene
   expect(new Set(reports.flatMap((report) => report.freePorts)).size).toBe(4);
 });
 
-test.each(variants(RUNTIMES, 2))("under %s, the running nodes with a dir save at exit", async (runtime) => {
+test.each([...RUNTIMES])("under %s, the running nodes with a dir save at exit", async (runtime) => {
   const command = [
     ...commandOf(runtime, `${SCRIPTS}/exit-without-stop.mjs`),
     tempDir(scope),

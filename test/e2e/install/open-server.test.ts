@@ -67,7 +67,7 @@ describe("openServer keeps its data after SIGKILL", () => {
     await expectDurable(commandOf(runtime, "app.mjs"), await install([], APP));
   });
 
-  longTest("required from the package", async () => {
+  test("required from the package", async () => {
     await expectDurable(["node", "app.cjs"], await install([], APP));
   });
 
@@ -94,7 +94,7 @@ describe("openServer keeps its data after SIGKILL", () => {
     await expectDurable([`${dir}/app`], dir);
   });
 
-  longTest("in a Next.js production build", () => expectDurableInNext(), 2 * INSTALL_MS);
+  test("in a Next.js production build", () => expectDurableInNext(), 2 * INSTALL_MS);
   longTest("in a Next.js build by webpack", () => expectDurableInNext("--webpack"), 2 * INSTALL_MS);
 });
 

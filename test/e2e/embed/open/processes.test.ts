@@ -10,7 +10,7 @@ import { provideRuntime } from "../../../support/install/runtime-versions.ts";
 import { commandOf, RUNTIMES } from "../../../support/install/runtimes.ts";
 import { freePort } from "../../../support/ports.ts";
 import { run, spawn } from "../../../support/process.ts";
-import { longTest, repetitions, variants } from "../../../support/repetitions.ts";
+import { repetitions, variants } from "../../../support/repetitions.ts";
 import { ROOT } from "../../../support/servers.ts";
 import { tempDir } from "../../../support/temp.ts";
 
@@ -263,7 +263,7 @@ test.each(variants(RUNTIMES, 0, 2))(
   },
 );
 
-longTest("the oldest Deno serves, and exits by itself", async () => {
+test("the oldest Deno serves, and exits by itself", async () => {
   const command = [provideRuntime("deno", "oldest"), "run", "-A", await scriptOf("await ping();")];
   expect(await run(command, { cwd: tempDir(scope) })).toMatchObject({ code: 0, output: "PONG\n" });
 });
