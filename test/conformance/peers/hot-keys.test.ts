@@ -25,7 +25,9 @@ const bytesByKey = async (client: Client): Promise<Record<string, Plain>> =>
 /** Sends one pipeline, and returns the replies with their times masked. */
 async function send(client: Client, ...lines: string[]): Promise<string[]> {
   const replies = await client.pipeline(lines.map((line) => line.trim().split(/ +/)));
-  return replies.map(({ raw }) => raw.toString("latin1").replaceAll(/(-[um]s\r\n:|cpu-time:|^\$)\d+/g, "$1"));
+  return replies.map(({ raw }) =>
+    raw.toString("latin1").replaceAll(/(-[um]s\r\n:|cpu-time:|^[$=])\d+/g, "$1"),
+  );
 }
 
 describe.skipIf(!hasPeer("redis")).each(["no", "yes"])("cluster-enabled %s", (mode) => {
