@@ -7,7 +7,6 @@ import { expect } from "bun:test";
 import type { Scope } from "../cleanup.ts";
 import { ClusterLoad, type Report } from "./cluster-load.ts";
 import { type RemovedNode, GrowingCluster, type Kind, type Step } from "./growing.ts";
-import { IS_LONG_RUN } from "../repetitions.ts";
 import { subjectIsRedis } from "../servers.ts";
 
 const SIX = ["8001", "8002", "8003", "8004", "8005", "8006"];
@@ -136,29 +135,17 @@ export async function runScenario(
   });
   scope.defer(() => load.close());
   await load.start();
-  /** Outside a soak, the load runs only while slots move or their former owner leaves. */
-  const withoutLoad = async <T>(work: () => Promise<T>): Promise<T> => {
-    if (IS_LONG_RUN) return work();
-    await load.pause();
-    return work().finally(() => load.resume());
-  };
 
-  const joined = await withoutLoad(async () => {
-    await cluster.startClone("8007");
-    return cluster.run(["add-node", at("8007"), at("8006")], SEVEN);
-  });
+  await cluster.startClone("8007");
+  const joined = await cluster.run(["add-node", at("8007"), at("8006")], SEVEN);
   const all = ["8001", "8002", "8003"].map(id).join(",");
   const away = ["reshard", at("8003"), "--cluster-from", all, "--cluster-to", id("8007")];
   const given = await cluster.run(away, SEVEN, answers);
-  const { replicated, replicaChanges, withoutReplica } = await withoutLoad(async () => {
-    await cluster.startClone("8008");
-    const asReplica = ["--cluster-slave", "--cluster-master-id", id("8007")];
-    return {
-      replicated: await cluster.run(["add-node", at("8008"), at("8001"), ...asReplica], EIGHT),
-      replicaChanges: await cluster.replicaChanges(),
-      withoutReplica: await cluster.run(["del-node", at("8001"), id("8008")], SEVEN),
-    };
-  });
+  await cluster.startClone("8008");
+  const asReplica = ["--cluster-slave", "--cluster-master-id", id("8007")];
+  const replicated = await cluster.run(["add-node", at("8008"), at("8001"), ...asReplica], EIGHT);
+  const replicaChanges = await cluster.replicaChanges();
+  const withoutReplica = await cluster.run(["del-node", at("8001"), id("8008")], SEVEN);
   const back = ["reshard", at("8003"), "--cluster-from", id("8007"), "--cluster-to", id("8003")];
   const gathered = await cluster.run(back, SEVEN, answers);
   // Make every client read all its keys, to refresh its slot map. Otherwise a client could contact 8007 after

@@ -17,7 +17,6 @@ import {
 } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { freePort, freePorts } from "../ports.ts";
-import { repetitions } from "../repetitions.ts";
 import { type Server, startRedis, startSubject } from "../servers.ts";
 import { tempDir } from "../temp.ts";
 
@@ -42,7 +41,7 @@ export interface RemovedNode {
 /** Nodes are named 8001, 8002 and so on, regardless of their actual ports. */
 const FIRST_NAME = 8001;
 const SIX = 6;
-const KEYS_PER_FORM = repetitions(40, 60);
+const KEYS_PER_FORM = 60;
 
 const CONFIG = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
 
