@@ -7,6 +7,7 @@ import { startCluster, startServer } from "../../../src/embed/index.ts";
 import { Scope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
 import { info } from "../../support/cluster.ts";
+import { operate } from "../../support/clusters/operations.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePortRun } from "../../support/ports.ts";
 import { type Child, spawn } from "../../support/process.ts";
@@ -42,15 +43,14 @@ async function valueAfterRestart(dir: string): Promise<unknown> {
 }
 
 describe("one node", () => {
-  test.each(variants(["SIGTERM", "SIGINT"] as const, 0))(
-    "%s saves the data if save points are configured",
-    async (signal) => {
+  // Outside a soak, "every write acknowledged before shutdown is in the RDB file" covers the save on a signal.
+  for (const signal of ["SIGTERM", "SIGINT"] as const)
+    longTest(`${signal} saves the data if save points are configured`, async () => {
       const { server } = await startWithKey(SAVES);
       expect((await server.child.stop(signal)).code).toBe(0);
       expect(await valueAfterRestart(server.dir)).toBe("value");
       expect(readdirSync(server.dir).filter((name) => name.includes("tmp"))).toEqual([]);
-    },
-  );
+    });
 
   test.each(
     variants(
@@ -61,7 +61,6 @@ describe("one node", () => {
         ["SHUTDOWN SAVE", { save: "" }, "value"],
         ["SHUTDOWN NOW", SAVES, "value"],
       ] as const,
-      0,
       1,
       3,
     ),
@@ -73,20 +72,17 @@ describe("one node", () => {
     expect(await valueAfterRestart(server.dir)).toBe(expected);
   });
 
-  test.each(
-    variants(
-      [
-        ["SIGTERM", "nosave", SAVES, null],
-        ["SIGTERM", "save now", { save: "" }, "value"],
-        ["SIGINT", "nosave", SAVES, null],
-      ] as const,
-      1,
-    ),
-  )("shutdown-on-%s %s", async (signal, how, flags, expected) => {
-    const { server } = await startWithKey({ ...flags, [`shutdown-on-${signal.toLowerCase()}`]: how });
-    expect((await server.child.stop(signal)).code).toBe(0);
-    expect(await valueAfterRestart(server.dir)).toBe(expected);
-  });
+  // Outside a soak, conformance/persistence/persistence.test.ts covers these directives.
+  for (const [signal, how, flags, expected] of [
+    ["SIGTERM", "nosave", SAVES, null],
+    ["SIGTERM", "save now", { save: "" }, "value"],
+    ["SIGINT", "nosave", SAVES, null],
+  ] as const)
+    longTest(`shutdown-on-${signal} ${how}`, async () => {
+      const { server } = await startWithKey({ ...flags, [`shutdown-on-${signal.toLowerCase()}`]: how });
+      expect((await server.child.stop(signal)).code).toBe(0);
+      expect(await valueAfterRestart(server.dir)).toBe(expected);
+    });
 
   test("a second SIGINT stops a node that is waiting for a replica, without saving", async () => {
     const { server, client } = await startWithKey(SAVES);
@@ -128,7 +124,8 @@ describe("one node", () => {
     await eventually(hasBegun, "all clients have written");
     server.child.kill("SIGTERM");
     const lastAcked = await Promise.all(answered);
-    await server.child.exited;
+    expect((await server.child.exited).code).toBe(0);
+    expect(readdirSync(server.dir).filter((name) => name.includes("tmp"))).toEqual([]);
     const again = await startSlotmesh(scope, SAVES, { dir: server.dir });
     const client = await again.connect();
     for (const [i, last] of lastAcked.entries()) {
@@ -253,14 +250,9 @@ describe("slotmesh cluster --dir", () => {
     const ports = [firstPort, firstPort + 1, firstPort + 2];
     const first = await start(ports, dir, 0);
     const later = await startSlotmesh(scope, { "cluster-enabled": "yes" });
-    const change = async (...words: (string | number)[]): Promise<void> => {
-      const command = [process.execPath, MAIN, ...words.map(String), "--port", String(firstPort), "--yes"];
-      const { code, output } = await spawn(scope, command).exited;
-      expect(code, output).toBe(0);
-    };
-    await change("add-node", later.port);
-    await change("drain", firstPort + 1);
-    await change("drain", firstPort + 2); // the first drained node still lists this node in its nodes.conf
+    await operate(firstPort, `add-node ${later.port}`);
+    await operate(firstPort, `drain ${firstPort + 1}`);
+    await operate(firstPort, `drain ${firstPort + 2}`); // the first drained node still lists this node in its nodes.conf
     await first.stop("SIGINT");
     const second = await start(ports, dir, 0);
     await second.waitForOutput(`${later.port}  -        master  slots`);

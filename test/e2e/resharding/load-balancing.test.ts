@@ -11,7 +11,7 @@ import { operate } from "../../support/clusters/operations.ts";
 import { slotOf } from "../../support/load/slots.ts";
 import { hasPeer, PEERS, startPeer } from "../../support/peers.ts";
 import { type Child, spawn } from "../../support/process.ts";
-import { longTest } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, longTest } from "../../support/repetitions.ts";
 import { MAIN, type Server, startSlotmesh } from "../../support/servers.ts";
 import { SkewedTraffic } from "../../support/clusters/skewed-traffic.ts";
 import { startDeployment } from "../../support/copy/deployments.ts";
@@ -70,8 +70,11 @@ test(
     expect(await run(servers[0], "rebalance")).toMatch(/Turned on .* 3 masters.*load +after.*Moved/s);
     await expectBalanced(traffic, servers);
     const layout = await layoutOf(servers);
-    // The masters may be read one round apart, which must be a small part of the window.
-    expect(await run(servers[1], "rebalance", await traffic.secondsFor(60))).toContain("already balanced");
+    // Outside a soak, the test of --watch checks that a balanced load stays in place.
+    if (IS_LONG_RUN) {
+      // The masters may be read one round apart, which must be a small part of the window.
+      expect(await run(servers[1], "rebalance", await traffic.secondsFor(60))).toContain("already balanced");
+    }
 
     traffic.keys = traffic.keys.map((key) => `{hot}${key}`);
     await traffic.measureShares(servers);

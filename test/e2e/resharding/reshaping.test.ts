@@ -67,10 +67,10 @@ test(
     scope.defer(() => load.close());
     await load.start();
 
-    await run(a, "add-node", d.address);
+    await operate(a.port, `add-node ${d.address}`);
     expect(await (await d.connect()).ask("FCALL", "f", 0)).toBe("é");
     expect(await shares(b)).toEqual({ [a.port]: 4096, [b.port]: 4096, [c.port]: 4096, [d.port]: 4096 });
-    await run(a, "add-node", e.port, "--replica-of", d.port);
+    await operate(a.port, `add-node ${e.port} --replica-of ${d.port}`);
     await untilReplicating([e.port]);
     expect(changes(data, await readContents([a.port, b.port, c.port, d.port]))).toEqual([]);
 
@@ -80,7 +80,7 @@ test(
     expect([left[a.port], left[b.port], left[c.port]].toSorted()).toEqual([5461, 5461, 5462]);
     expect(left[d.port]).toBeUndefined();
     expect([a.port, b.port, c.port].map((port) => `replica of ${port}`)).toContain(String(left[e.port]));
-    await run(b, "drain", e.address);
+    await operate(b.port, `drain ${e.address}`);
     expect(Object.keys(await shares(b))).toEqual([a.port, b.port, c.port].map(String).toSorted());
     expect(changes(data, await readContents([a.port, b.port, c.port]))).toEqual([]);
     expect(await load.stop()).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
