@@ -11,6 +11,7 @@ import { eventually } from "../../support/eventually.ts";
 import { slotOf } from "../../support/load/slots.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 afterEach(() => scope.close());
@@ -24,6 +25,10 @@ const sharedCluster = await startDeployment(fileScope(), CLUSTER);
 async function cleanCluster(): Promise<TestDeployment> {
   await sharedCluster.empty();
   await rewriteAofs(sharedCluster);
+  // A rewrite in the same second as a flush may have removed that flush, so the restore would refuse.
+  // The extra 100 ms allow for the coarse clock of file times.
+  const nextSecondAtMs = (Math.floor(Date.now() / 1000) + 1) * 1000;
+  await eventually(() => Date.now() > nextSecondAtMs + 100, "the second of the rewrite has passed");
   return sharedCluster;
 }
 
@@ -40,7 +45,7 @@ async function undoWithCli({ masters, address }: TestDeployment, flags: string):
   return reportOf(await mustRunCli(["restore", ...args]));
 }
 
-test.each(["a node", "the proxy"])(
+test.each(variants(["a node", "the proxy"], 1))(
   "--replace through %s rewinds only the flushed database",
   async (entry) => {
     const cluster = await cleanCluster();
@@ -89,28 +94,32 @@ test("another shard's intended flush stays, and an empty target gets every datab
   }
 });
 
-test("a queue that was written again is named, and the printed flag restores it in the same slot", async () => {
-  const cluster = await cleanCluster();
-  const { client } = cluster;
-  await client.mustAll([
-    ["RPUSH", "jobs", ...Array.from({ length: 1000 }, (_, i) => i)],
-    ["SET", "a", 1],
-    ["SET", "b", 1],
-  ]);
-  await cluster.onMasters("FLUSHALL");
-  await client.must("RPUSH", "jobs", "new");
-  const conflict = { database: 0, key: "jobs" };
-  expect((await undoFlush(cluster, "--keep-existing --dry-run")).conflicts).toEqual([conflict]);
-  const { output } = await undoFlush(cluster, "--keep-existing");
-  const [, flag] = /(--conflict-prefix \S+).*\n {2}db 0 {2}jobs/.exec(output)!;
-  expect(await undoWithCli(cluster, `--keep-existing ${flag}`)).toMatchObject({
-    keys: 1,
-    conflicts: [{ ...conflict, restoredAs: "restored:{jobs}" }],
-  });
-  expect(await client.must("LLEN", "restored:{jobs}")).toBe(1000);
-  await client.must("LMOVE", "restored:{jobs}", "jobs", "RIGHT", "LEFT");
-  expect(await client.must("LRANGE", "jobs", 0, -1)).toEqual(["999", "new"]);
-});
+// Outside a soak, the runbook in manual.test.ts covers --conflict-prefix after a flush.
+longTest(
+  "a queue that was written again is named, and the printed flag restores it in the same slot",
+  async () => {
+    const cluster = await cleanCluster();
+    const { client } = cluster;
+    await client.mustAll([
+      ["RPUSH", "jobs", ...Array.from({ length: 1000 }, (_, i) => i)],
+      ["SET", "a", 1],
+      ["SET", "b", 1],
+    ]);
+    await cluster.onMasters("FLUSHALL");
+    await client.must("RPUSH", "jobs", "new");
+    const conflict = { database: 0, key: "jobs" };
+    expect((await undoFlush(cluster, "--keep-existing --dry-run")).conflicts).toEqual([conflict]);
+    const { output } = await undoFlush(cluster, "--keep-existing");
+    const [, flag] = /(--conflict-prefix \S+).*\n {2}db 0 {2}jobs/.exec(output)!;
+    expect(await undoWithCli(cluster, `--keep-existing ${flag}`)).toMatchObject({
+      keys: 1,
+      conflicts: [{ ...conflict, restoredAs: "restored:{jobs}" }],
+    });
+    expect(await client.must("LLEN", "restored:{jobs}")).toBe(1000);
+    await client.must("LMOVE", "restored:{jobs}", "jobs", "RIGHT", "LEFT");
+    expect(await client.must("LRANGE", "jobs", 0, -1)).toEqual(["999", "new"]);
+  },
+);
 
 test("--replace harms neither a swapped database nor the successor of an expired key", async () => {
   const server = await startDeployment(scope, { flags: AOF });
@@ -163,7 +172,7 @@ test("--replace overwrites no key if the FLUSHDB of one shard may have been inte
   for (const harmless of ["--keep-existing", "--replace --match b"])
     await undoFlush(cluster, `${harmless} --dry-run`);
   const [, choice] = /(--flush-id \S+): [^,]*, followed by 0 writes/.exec(refusal)!;
-  await undoWithCli(cluster, `--replace ${choice}`);
+  await undoFlush(cluster, `--replace ${choice}`);
   expect([await first!.must("GET", "b"), await second!.must("GET", "a")]).toEqual(["lost", "new"]);
 });
 
@@ -189,7 +198,8 @@ test("the result has the size of the written keys only", async () => {
   expect(await outputOf("--keep-existing --conflict-prefix r:")).toContain("Restored 1 key (4 B");
 });
 
-test("keys return to a slot and a pinned database that have migrated since the flush", async () => {
+// Outside a soak, aof-source.test.ts covers migrations after a flush.
+longTest("keys return to a slot and a pinned database that have migrated since the flush", async () => {
   const cluster = await startDeployment(scope, CLUSTER);
   const [first, second] = await Promise.all(cluster.masters.map((master) => master.connect()));
   const clients = [0, 1].map((database) => cluster.clientOf(database));
