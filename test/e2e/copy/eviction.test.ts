@@ -5,12 +5,12 @@ import { restore, type RestoreOptions } from "../../../src/copy/restore/restore.
 import { Selection } from "../../../src/copy/selection.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { mustRunCli } from "../../support/copy/cli.ts";
-import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
+import { type ProductName, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { Following, runImport } from "../../support/copy/imports.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { saveRdb } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
-import { IS_LONG_RUN } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, longTest } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const [source, ...targets] = await Promise.all([
@@ -37,6 +37,8 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
   /** Outside a soak, each case runs with only one of the two targets. */
   const shareOf = <T>(cases: readonly T[]): T[] =>
     cases.filter((__, i) => IS_LONG_RUN || targets[i % targets.length] === target);
+  /** Outside a soak, such a test runs only with the target of the given product. */
+  const testWith = (product: ProductName) => (product === target.product ? test : longTest);
   const field = async (section: string, name: string): Promise<number[]> =>
     (await target.onMasters("INFO", section)).map((info) =>
       Number(new RegExp(`${name}:(\\d+)`).exec(String(info))![1]),
@@ -74,23 +76,28 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     await leaveFree(3e6);
   });
 
-  test("restore refuses the plan, stops if the estimate is skipped, and evicts only with the flag", async () => {
-    await fill(source, "new", 6000, 1000);
-    for (const mode of [{ keepsExisting: true }, { replaces: true }])
-      expect(await failureOf(restoreSource(mode))).toMatch(/would evict its own keys.*--allow-eviction/);
-    expect(await target.keyCount()).toBe(OWN_KEYS);
-    expect(await failureOf(restoreSource({ keepsExisting: true, skipsMemoryCheck: true }))).toMatch(STOPPED);
-    expect(await evictedKeys()).toBe(0);
-    const { output } = await mustRunCli([
-      "restore",
-      await saveRdb(scope, source),
-      target.address,
-      "--keep-existing",
-      "--allow-eviction",
-      "--yes",
-    ]);
-    expect(output).toContain("The target has evicted");
-  });
+  testWith("slotmesh")(
+    "restore refuses the plan, stops if the estimate is skipped, and evicts only with the flag",
+    async () => {
+      await fill(source, "new", 6000, 1000);
+      for (const mode of [{ keepsExisting: true }, { replaces: true }])
+        expect(await failureOf(restoreSource(mode))).toMatch(/would evict its own keys.*--allow-eviction/);
+      expect(await target.keyCount()).toBe(OWN_KEYS);
+      expect(await failureOf(restoreSource({ keepsExisting: true, skipsMemoryCheck: true }))).toMatch(
+        STOPPED,
+      );
+      expect(await evictedKeys()).toBe(0);
+      const { output } = await mustRunCli([
+        "restore",
+        await saveRdb(scope, source),
+        target.address,
+        "--keep-existing",
+        "--allow-eviction",
+        "--yes",
+      ]);
+      expect(output).toContain("The target has evicted");
+    },
+  );
 
   test.each(shareOf([{ replaces: true }, { keepsExisting: true }]))(
     "with %j, allowed evictions leave no part of a large value",
@@ -111,7 +118,7 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     },
   );
 
-  test("a list may fill most of the free memory", async () => {
+  testWith("redis-7.0")("a list may fill most of the free memory", async () => {
     await leaveFree(12e6 * target.masters.length);
     await source.onMasters(
       "EVAL",
@@ -122,7 +129,7 @@ describe.each(targets.map((target) => [target.product, target] as const))("into 
     expect(await restoreSource({ replaces: true })).toMatchObject({ ok: true, keys: 1 });
   });
 
-  test("keys that the target already has need no free memory", async () => {
+  testWith("redis-7.0")("keys that the target already has need no free memory", async () => {
     await fill(source, "own", OWN_KEYS + 10, 8000);
     expect(await restoreSource({ keepsExisting: true })).toMatchObject({ ok: true, keys: 10 });
     expect(await runImport(source, target, { replaces: true })).toMatchObject({ keys: OWN_KEYS + 10 });

@@ -51,7 +51,7 @@ async function follow(
 }
 
 const SOURCES = PRODUCTS.flatMap((product) => [{ product }, { product, masters: 2 }]);
-for (const options of variants(SOURCES, 2, 5, 6)) {
+for (const options of variants(SOURCES, 2, 5)) {
   const isCluster = "masters" in options;
   const name = `a ${options.product} ${isCluster ? "cluster" : "server"} under random writes ends equal`;
   test.skipIf(!hasProduct(options.product))(name, async () => {

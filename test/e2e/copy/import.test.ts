@@ -50,8 +50,8 @@ describe("a user denied PSYNC, SYNC, MIGRATE and CONFIG", () => {
     { product },
     { product, masters: 2 },
   ]);
-  // import-tracking.test.ts reads the other three sources.
-  const cases = variants(all, 1, 2, 5);
+  // import-tracking.test.ts reads both versions of Redis.
+  const cases = variants(all, 5);
   const sources = new Map<DeploymentOptions, TestDeployment>();
 
   // A cluster takes seconds to become ok, so all start together.

@@ -17,6 +17,7 @@ import { eventually } from "../../support/eventually.ts";
 import { FakeTarget } from "../../support/migration/fake-target.ts";
 import { integerField, moduleForm } from "../../support/rdb/module-forms.ts";
 import { text } from "../../support/rdb/rdbforms.ts";
+import { variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -167,7 +168,7 @@ test("a manifest may have a byte order mark, and a file that it does not list is
   }
 });
 
-test.each(["psync", "scan"] as const)(
+test.each(variants(["psync", "scan"] as const, 1))(
   "%s: stopping while the source has writes fails, and the same import starts over",
   async (method) => {
     const following = new Following(source, target, { method }, Infinity);

@@ -23,7 +23,7 @@ import { eventually } from "../../support/eventually.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
 import { startInProcessProxy } from "../../support/proxy/proxy.ts";
 import { pickSeed, seeded } from "../../support/random.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -80,7 +80,7 @@ async function whileMoved(work: () => Promise<void>): Promise<void> {
   }
 }
 
-test.each([...METHODS])(
+test.each(variants(METHODS, 0))(
   "import with %s moves a Redis with several databases into a cluster and back",
   async (method) => {
     await fill(redis);
@@ -233,7 +233,7 @@ test("the writer keeps the order of a database that has moved, and pipelines aga
   });
 });
 
-test.each([...METHODS])("--follow with %s writes to a database while it moves", (method) => {
+test.each(variants(METHODS, 0))("--follow with %s writes to a database while it moves", (method) => {
   const seed = pickSeed();
   return seeded(async () => {
     const writes = new RandomWrites(redis, seed, { databases: [0, 1, 2], hasShortExpiries: false });
@@ -270,7 +270,7 @@ test.each([...METHODS])(
   },
 );
 
-test.each([[["FLUSHDB"]], [["SWAPDB", 1, 4]]])(
+test.each(variants([[["FLUSHDB"]], [["SWAPDB", 1, 4]]], 1))(
   "%j in a pinned database stops PSYNC, and makes SCAN start over",
   async (request) => {
     await cluster.clientOf(1).must("MSET", "a", 1, "b", 2);

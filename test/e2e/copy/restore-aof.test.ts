@@ -12,7 +12,7 @@ import { hasProduct, startDeployment, type TestDeployment } from "../../support/
 import { eventually } from "../../support/eventually.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
-import { repetitions } from "../../support/repetitions.ts";
+import { repetitions, variants } from "../../support/repetitions.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -31,7 +31,8 @@ const incrementsOf = ({ masters }: TestDeployment): string[] =>
   masters.map(({ dir }) => readFileSync(`${dir}/appendonlydir/appendonly.aof.2.incr.aof`, "latin1"));
 
 test("one command undoes a FLUSHALL on three shards, alone or in a transaction or script, into an empty cluster", async () => {
-  const cluster = await startDeployment(testScope, { masters: 3, replicas: 1, flags: { ...AOF, ...SEARCH } });
+  const replicas = repetitions(0, 1); // the runbook in manual.test.ts has the directories of replicas
+  const cluster = await startDeployment(testScope, { masters: 3, replicas, flags: { ...AOF, ...SEARCH } });
   const [first, second, third] = await Promise.all(cluster.masters.map((master) => master.connect()));
   await fillDeployment(cluster, BASE);
   await rewriteAofs(cluster);
@@ -82,7 +83,7 @@ test("one command undoes a FLUSHALL on three shards, alone or in a transaction o
   expect(reportOf(dryRun)).toMatchObject({ dryRun: true, keys: 1, indexes: 0 });
 });
 
-for (const product of ["redis-7.0", "redis", "valkey"] as const)
+for (const product of variants(["redis-7.0", "redis", "valkey"] as const, 1))
   test.skipIf(!hasProduct(product))(`the AOF of ${product} is restored`, async () => {
     const source = await startDeployment(testScope, { product, flags: AOF });
     await fillDeployment(source, BASE);

@@ -17,6 +17,7 @@ import { eventually } from "../../support/eventually.ts";
 import { moduleForm, textField } from "../../support/rdb/module-forms.ts";
 import { PEER_FILES } from "../../support/rdb/peer-data.ts";
 import { text } from "../../support/rdb/rdbforms.ts";
+import { longTest, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -181,7 +182,7 @@ async function startRelay(
 test("the same command completes a restore that was interrupted or killed", async () => {
   const relay = await startRelay(single.port);
   const args = ["restore", FILE, relay.address, "--yes", "--json"];
-  for (const signal of ["SIGINT", "SIGKILL"] as const) {
+  for (const signal of variants(["SIGINT", "SIGKILL"] as const, 0)) {
     await single.empty();
     relay.limitBytes = 1_500_000;
     const child = spawnCli(scope, args);
@@ -200,7 +201,8 @@ test("the same command completes a restore that was interrupted or killed", asyn
   expect(await differences(CONTENTS, single)).toEqual([]);
 });
 
-test("a user without administrative commands restores over TLS", async () => {
+// Outside a soak, manual.test.ts restores as a narrow user, and import.test.ts writes over TLS.
+longTest("a user without administrative commands restores over TLS", async () => {
   const tls = new TestCa(tempDir(scope)).issue();
   const target = await startDeployment(scope, { masters: 2, tls, password: "admin-secret" });
   const rules = "~* +@write +@connection +get +info +cluster|nodes +function|list -flushall -flushdb";

@@ -15,7 +15,7 @@ import { fillDeployment, type FillOptions, LIBRARIES } from "../../support/copy/
 import { hasProduct, startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
 import { saveRdb } from "../../support/copy/rdb-files.ts";
-import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, longTest, repetitions, variants } from "../../support/repetitions.ts";
 import { tempDir } from "../../support/temp.ts";
 import { TestCa } from "../../support/tls.ts";
 
@@ -70,9 +70,9 @@ const fillBoth = (options: FillOptions): Promise<Buffer[][]> =>
   Promise.all([cluster, redis].map((side) => fillDeployment(side, options)));
 
 describe("data that the same commands have written", () => {
-  test("is equal on slotmesh, on Redis 7.0 and in a file", async () => {
-    // "names every key and library that differs" compares large values.
-    const [keys] = await fillBoth({ hasFieldExpiries: false, hasLargeValues: IS_LONG_RUN });
+  // Outside a soak, "names every key and library that differs" compares the same sides.
+  longTest("is equal on slotmesh, on Redis 7.0 and in a file", async () => {
+    const [keys] = await fillBoth({ hasFieldExpiries: false });
     await cluster.client.must("PFCOUNT", "sparse-hll:0");
     const counts = { keys: keys!.length, libraries: LIBRARIES.length };
     expect(await run(cluster, redis)).toMatchObject({ ok: true, a: counts, b: counts, notes: [] });
@@ -82,7 +82,8 @@ describe("data that the same commands have written", () => {
   for (const product of variants(["redis", "valkey"] as const, 0))
     test.skipIf(!hasProduct(product))(`is equal on ${product}, until a field's expiry changes`, async () => {
       const peer = await startDeployment(scope, { product, flags: OTHER_ENCODINGS });
-      await Promise.all([cluster, peer].map((side) => fillDeployment(side, { copies: repetitions(1, 3) })));
+      const data = { copies: repetitions(1, 3), hasLargeValues: IS_LONG_RUN };
+      await Promise.all([cluster, peer].map((side) => fillDeployment(side, data)));
       const file = await saveRdb(scope, peer);
       expect(await differences(peer, cluster)).toEqual([]);
       expect(await differences(cluster, file)).toEqual([]);
@@ -253,7 +254,8 @@ describe("the command", () => {
     });
   });
 
-  test("compares a backup with a deployment, and refuses the backup once it is truncated", async () => {
+  // Outside a soak, manual.test.ts verifies a backup, and backup.test.ts damages one.
+  longTest("compares a backup with a deployment, and refuses the backup once it is truncated", async () => {
     await fillBoth(SMALL_DATA);
     const directory = join(tempDir(scope), "backup");
     await mustRunCli(["backup", cluster.address, directory]);

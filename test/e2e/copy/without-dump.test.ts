@@ -21,7 +21,7 @@ import { bulk, type Rewrite, startRelay } from "../../support/copy/rewriting-rel
 import { pickSeed } from "../../support/random.ts";
 import { jsonForm } from "../../support/rdb/module-forms.ts";
 import { payload, text } from "../../support/rdb/rdbforms.ts";
-import { IS_LONG_RUN, repetitions } from "../../support/repetitions.ts";
+import { IS_LONG_RUN, repetitions, variants } from "../../support/repetitions.ts";
 
 const scope = fileScope();
 const flags = { "compat-version": 8 };
@@ -120,7 +120,7 @@ describe.skipIf(!hasProduct("redis"))("Redis 8.8", () => {
   });
 });
 
-test.each(PRODUCTS.filter((product) => product !== "slotmesh" && hasProduct(product)))(
+test.each(variants(PRODUCTS.slice(1), 2).filter(hasProduct))(
   "%s is a source and a target",
   async (product) => {
     const peer = await startDeployment(scope, { product });
@@ -172,11 +172,14 @@ test("verify finds the same differences with and without DUMP on either side", a
   await writeAll(source.client);
   await runImport(source, target);
   const [a, b] = [(await asUser(source, RULES)).source, (await asUser(target, RULES)).source];
-  const pairs = [
-    [a, target.target],
-    [source.target, b],
-    [a, b],
-  ] as const;
+  const pairs = variants(
+    [
+      [a, target.target],
+      [source.target, b],
+      [a, b],
+    ] as const,
+    0,
+  );
   for (const [first, second] of pairs) expect(await compare(first, second)).toMatchObject({ ok: true });
   const changes = [
     "ZADD zset:0 0.10000000000000002 -3000",
@@ -195,7 +198,7 @@ test("verify finds the same differences with and without DUMP on either side", a
   for (const [first, second] of pairs) expect((await compare(first, second)).differences).toEqual(expected);
 });
 
-test.each([
+const RACES: readonly [trigger: string, write: string][] = [
   ["TYPE hash", "SET hash string"],
   ["TYPE hash", "DEL hash"],
   ["HGETALL hash", "DEL hash"],
@@ -206,25 +209,30 @@ test.each([
   ["XRANGE stream", "SET stream string"],
   ["BF.SCANDUMP filter", "DEL filter"],
   ["BF.SCANDUMP filter", "SET filter string"],
-])("after %s, the write %s leaves no torn value", async (trigger, write) => {
-  const entryCount = trigger.endsWith("stream") ? 300 : 1;
-  await source.client.mustAll([
-    ["HSET", "hash", "a", 1, "b", 2],
-    ["BF.ADD", "filter", "item"],
-    ...numbered(entryCount).map((element) => ["XADD", "stream", "*", "field", element]),
-    ["XGROUP", "CREATE", "stream", "g", 0],
-    ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "stream", ">"],
-  ]);
-  let written: Promise<unknown> | undefined;
-  const relay = await viaRelay(async (words) => {
-    if (words.join(" ").startsWith(trigger)) await (written ??= source.client.must(...write.split(" ")));
-    return undefined;
-  });
-  const login = await source.addUser("reader", RULES);
-  await runImport(source, target, { source: { ...relay.source, ...login }, largeValueBytes: 2000 });
-  expect(written).toBeDefined();
-  expect(await differences(source, target)).toEqual([]);
-});
+];
+
+test.each(variants(RACES, 0, 2, 3, 5, 6, 7, 8))(
+  "after %s, the write %s leaves no torn value",
+  async (trigger, write) => {
+    const entryCount = trigger.endsWith("stream") ? 300 : 1;
+    await source.client.mustAll([
+      ["HSET", "hash", "a", 1, "b", 2],
+      ["BF.ADD", "filter", "item"],
+      ...numbered(entryCount).map((element) => ["XADD", "stream", "*", "field", element]),
+      ["XGROUP", "CREATE", "stream", "g", 0],
+      ["XREADGROUP", "GROUP", "g", "ann", "STREAMS", "stream", ">"],
+    ]);
+    let written: Promise<unknown> | undefined;
+    const relay = await viaRelay(async (words) => {
+      if (words.join(" ").startsWith(trigger)) await (written ??= source.client.must(...write.split(" ")));
+      return undefined;
+    });
+    const login = await source.addUser("reader", RULES);
+    await runImport(source, target, { source: { ...relay.source, ...login }, largeValueBytes: 2000 });
+    expect(written).toBeDefined();
+    expect(await differences(source, target)).toEqual([]);
+  },
+);
 
 test("a hash whose fields are replaced in every round trip is left out with a warning", async () => {
   await source.client.must("HSET", "jobs", 0, "running");
@@ -282,12 +290,14 @@ describe("an unknown format", () => {
   const replacingSnapshot = (snapshot: Buffer) =>
     viaRelay((words) => (words.join(" ") === "PSYNC ? -1" ? snapshot : undefined));
 
-  test.each([
+  const PAYLOADS = [
     ["a type of a newer Redis", payload([40, 1, 2, 3], 16)],
     ["a type of Dragonfly", payload([30, ...text("{}")], 9)],
     ["a newer encoding of a module", payload(NEWER_JSON, 16)],
     ["another checksum", payload([0, ...text("v")], 10, () => 1n)],
-  ])("in DUMP payloads is bypassed: %s", async (name, dump) => {
+  ] as const;
+
+  test.each(variants(PAYLOADS, 0, 2, 3))("in DUMP payloads is bypassed: %s", async (name, dump) => {
     // The fallback is the same for every format, so one format suffices for the basic types.
     if (IS_LONG_RUN || name === "a type of a newer Redis")
       await fillDeployment(source, { copies: 1, hasLargeValues: false });
@@ -299,21 +309,26 @@ describe("an unknown format", () => {
     expect(await compare(relay.source)).toMatchObject({ ok: true });
   });
 
-  test.each([
+  const SNAPSHOTS = [
     ["a type", snapshotOf("0016", [40, 1, 2, 3])],
     ["an opcode", snapshotOf("0016", [230])],
     ["an encoding of a module", snapshotOf("0016", NEWER_JSON)],
     ["a type of Dragonfly", snapshotOf("0009", [30, ...text("{}")])],
-  ])("in a snapshot starts the import over with SCAN: %s", async (_, snapshot) => {
-    await writeAll(source.client);
-    const relay = await replacingSnapshot(snapshot);
-    await expect(runImport(source, target, { ...relay, method: "psync" })).rejects.toThrow("--method scan");
-    await target.empty();
-    const ui = new RecordingUi();
-    expect(await runImport(source, target, relay, ui)).toMatchObject({ method: "scan" });
-    expect(ui.text).toContain("Starting over without PSYNC");
-    expect(await readModuleValues(target.client)).toEqual(await readModuleValues(source.client));
-  });
+  ] as const;
+
+  test.each(variants(SNAPSHOTS, 1, 3))(
+    "in a snapshot starts the import over with SCAN: %s",
+    async (_, snapshot) => {
+      await writeAll(source.client);
+      const relay = await replacingSnapshot(snapshot);
+      await expect(runImport(source, target, { ...relay, method: "psync" })).rejects.toThrow("--method scan");
+      await target.empty();
+      const ui = new RecordingUi();
+      expect(await runImport(source, target, relay, ui)).toMatchObject({ method: "scan" });
+      expect(ui.text).toContain("Starting over without PSYNC");
+      expect(await readModuleValues(target.client)).toEqual(await readModuleValues(source.client));
+    },
+  );
 
   test("in a snapshot starts --follow over with SCAN", async () => {
     await writeAll(source.client);
