@@ -12,7 +12,7 @@ import { hasProduct, startDeployment, type TestDeployment } from "../../support/
 import { eventually } from "../../support/eventually.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { migrateAtomically } from "../../support/migration/atomic-migration.ts";
-import { repetitions, variants } from "../../support/repetitions.ts";
+import { repetitions } from "../../support/repetitions.ts";
 import { encodeRequest } from "../../support/resp.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -83,7 +83,7 @@ test("one command undoes a FLUSHALL on three shards, alone or in a transaction o
   expect(reportOf(dryRun)).toMatchObject({ dryRun: true, keys: 1, indexes: 0 });
 });
 
-for (const product of variants(["redis-7.0", "redis", "valkey"] as const, 1))
+for (const product of ["redis-7.0", "redis", "valkey"] as const)
   test.skipIf(!hasProduct(product))(`the AOF of ${product} is restored`, async () => {
     const source = await startDeployment(testScope, { product, flags: AOF });
     await fillDeployment(source, BASE);
