@@ -58,6 +58,8 @@ export function readSnapshot(
   let isHosted = false;
   const read = (path: string): string => {
     const text = readRegularFile(path);
+    // That file has flags, of which only the users count.
+    if (path.endsWith(SECRET_FLAGS_FILE)) return text.replaceAll(/^(?!user\b).*/gim, "");
     if (!isFlattened(text)) return text;
     isHosted = true;
     return readsHostSources ? flattenAgain(text, SOURCES) : text;

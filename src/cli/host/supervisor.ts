@@ -71,7 +71,7 @@ export class HostSupervisor {
       log,
       onChange,
     });
-    this.#nodes = members.map((member) => this.#supervise(member));
+    this.#nodes = members.map((member) => this.#supervise(member, members[0]!));
     const nodes = addressesOf(settings);
     if (plan.proxyPort !== undefined) {
       const listen = { host: address.listenIp, port: plan.proxyPort };
@@ -121,7 +121,7 @@ export class HostSupervisor {
     for (const child of [...this.#nodes, this.#proxy]) void child?.stop("SIGKILL");
   }
 
-  #supervise(member: Member): SupervisedProcess {
+  #supervise(member: Member, first: Member): SupervisedProcess {
     const network = { ask: this.#pool.ask, resolve: this.#resolve };
     const options = {
       name: `node ${member.port}`,
@@ -130,7 +130,7 @@ export class HostSupervisor {
         const config = configOf(member);
         const stopped = readStoppedNode(config);
         if ((stopped?.view.nodes.length ?? 1) === 1)
-          await fetchSettings(this.#pool, this.#resolve, this.plan.peers, config);
+          await fetchSettings(this.#pool, this.#resolve, this.plan.peers, config, configOf(first));
         return stopped && (await prepareStart(network, this.#settings, stopped, waitedMs));
       },
       onChange: () => this.#reportReadiness(),

@@ -76,6 +76,8 @@ export class Edits {
 
   /** Records the edits since the last call. */
   read(files: Reading): void {
+    // Another node that reads the same file has rewritten it.
+    if (files.stamp > this.#stamp) this.#rememberOriginal(files);
     if (this.#original?.hasReplaced(this.#lines, this.#stamp, files)) {
       for (const name of changedNames(this.#lines, files.lines)) this.#uncover(name);
       this.#record(files, changedNames(this.#original.lines, files.lines));
@@ -90,10 +92,7 @@ export class Edits {
 
   /** Records the operator's CONFIG REWRITE or ACL SAVE as an edit of these names. */
   save(files: Reading, names: readonly string[]): void {
-    if (this.#original === undefined && files.kind !== "host") {
-      this.#original = new Original(this.#lines, this.#stamp);
-      this.#newerBehindSave = new Set(this.newer);
-    }
+    this.#rememberOriginal(files);
     this.#record(files, names);
     this.shadowed.clear();
   }
@@ -136,6 +135,12 @@ export class Edits {
       if (!hasLine(main, name, this.#main.get(name))) this.shadowed.delete(name);
     }
     this.#record(files, []);
+  }
+
+  #rememberOriginal({ kind }: Reading): void {
+    if (this.#original !== undefined || kind === "host") return;
+    this.#original = new Original(this.#lines, this.#stamp);
+    this.#newerBehindSave = new Set(this.newer);
   }
 
   #uncover(name: string): void {

@@ -178,7 +178,9 @@ export class NodeSettings {
       hasUser: (name) => !hasUser(name),
     };
     const problem = problemOf(() => {
-      if (config.text("aclfile") !== "" && stored.catalog.get(USERS)) saveAclFile(config, users, kept);
+      // Other nodes may read the same ACL file, and recognize it as saved only if all its lines are.
+      if (config.text("aclfile") !== "" && stored.catalog.get(USERS))
+        saveAclFile(config, users, { ...kept, hasUser: (name) => stored.isEdited(name) });
       if (config.file !== undefined) saveConfiguration(config, users, { kept });
     });
     if (problem !== undefined) return `${problem.path}: ${problem.reason}`;

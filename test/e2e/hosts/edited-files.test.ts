@@ -71,9 +71,9 @@ test("servers keep their password, their AOF and their keys when the original fi
 });
 
 test.each(["an ACL file", "user lines", "requirepass"])(
-  "a host with %s restarts with the second rotation of a password, although its files have the first",
+  "a host with %s restarts and adds a node with the second rotation of a password, although its files have the first",
   async (form) => {
-    const [port, dir] = [await freePortRun(1), tempDir(scope)];
+    const [port, dir] = [await freePortRun(2), tempDir(scope)];
     const username = form === "requirepass" ? "default" : "node";
     const usersWith = (...passwords: string[]): string =>
       `${username === "node" ? "user default off\n" : ""}user ${username} on >${passwords.join(" >")} ~* &* +@all\n`;
@@ -90,23 +90,23 @@ test.each(["an ACL file", "user lines", "requirepass"])(
       await operate(port, "config", "set", "masterauth", to, "--user", username, "--pass", to);
       await operate(port, "acl", "apply", `${dir}/final.acl`, "--user", username, "--pass", to);
     };
-    const start = async (): Promise<Child> => {
-      const flags = ["--dir", `${dir}/data`, "--port", String(port), "--nodes", "1", "--memory", "1gb"];
+    const start = async (nodes: string): Promise<Child> => {
+      const flags = ["--dir", `${dir}/data`, "--port", String(port), "--nodes", nodes, "--memory", "1gb"];
       const child = spawn(scope, [...CLI, "host", `${dir}/host.conf`, ...flags], { group: true });
       await child.waitForOutput("The host is ready", SETTLE_MS);
       return child;
     };
     deploy("first");
-    const host = await start();
+    const host = await start("1");
     await rotate("first", "second");
     deploy("second");
     await rotate("second", "third");
     await host.stop();
-    await start();
-    expect(await must(port, { username, password: "third" }, "CONFIG", "GET", "masterauth")).toEqual([
-      "masterauth",
-      "third",
-    ]);
-    await expect(must(port, { username, password: "second" }, "PING")).rejects.toThrow("WRONGPASS");
+    await start("2");
+    for (const each of [port, port + 1]) {
+      const reply = await must(each, { username, password: "third" }, "CONFIG", "GET", "masterauth");
+      expect(reply).toEqual(["masterauth", "third"]);
+      await expect(must(each, { username, password: "second" }, "PING")).rejects.toThrow("WRONGPASS");
+    }
   },
 );

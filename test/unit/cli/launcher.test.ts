@@ -106,3 +106,18 @@ test.each([false, true])("the latest change of a TLS setting wins (rewritten: %p
   expect(valuesOf(start())).toEqual([third["tls-cert-file"], "2"]);
   expect(valuesOf(start("--tls-session-cache-size 1"))).toEqual([third["tls-cert-file"], "1"]);
 });
+
+test("the cluster's masterauth replaces the one that requirepass implies", () => {
+  const dir = tempDir(scope);
+  const shared = `${dir}/shared.conf`;
+  writeFileSync(shared, "requirepass old\n");
+  const start = (): ConfiguredNode => {
+    const launcher = new Launcher(planCluster([shared]), undefined);
+    const [, file, ...args] = launcher.server(8001, dir, makeNodeConfiguration(dir, shared)).args();
+    return new ConfiguredNode(file!, ...args);
+  };
+  const node = start();
+  node.adopt("masterauth", "new");
+  node.adopt("acl:default", "default on >new ~* &* +@all");
+  expect([start(), start()].map(({ config }) => config.text("masterauth"))).toEqual(["new", "new"]);
+});

@@ -254,3 +254,18 @@ scenario("a node that only joins the bus, or has left another cluster, supplies 
   await Promise.all([warning, newcomer.must("CLUSTER", "RESET")]);
   expect(newcomer.volume.read("nodes.conf.settings")).toBeUndefined();
 });
+
+scenario(
+  "the original ACL file undoes nothing after a node that shares it has left the cluster",
+  async (sim) => {
+    const bed = await SettingsBed.start(sim, { masters: 1, isWritable: true });
+    const [master, replica] = bed.servers;
+    await bed.apply(usersFile("kept"));
+    await replica!.must("CLUSTER", "RESET");
+    expect(bed.etc.read("users.acl")!.toString()).not.toContain("revoked");
+    await master!.must("ACL", "LOAD");
+    bed.editFile(usersFile("kept", "revoked"));
+    await master!.must("ACL", "LOAD");
+    expect((await bed.usersByNode())[0]).toBe("kept");
+  },
+);
