@@ -89,7 +89,7 @@ function judge(foundKeys: number, evictedKeys: number, options: CountOptions): C
     );
   const detail =
     mostKeys === undefined
-      ? `. Only the minimum of ${grouped(leastKeys)} was checked`
+      ? `, and only the minimum of ${grouped(leastKeys)} was checked`
       : leastKeys === mostKeys
         ? ", as expected"
         : `, within the expected ${expected}${leastKeys + evictedKeys < options.expected.least ? " (keys are expiring)" : ""}`;
