@@ -211,6 +211,12 @@ for (const peer of PEERS)
       await untilListed(({ id }) => ["127.0.0.9", 300, id, ["availability-zone", "west-1"]]);
       await announce("", "", 0);
       await untilListed(({ id, port }) => ["127.0.0.1", port, id, []]);
+      // The next tests follow the redirects of every node.
+      for (const { client } of members())
+        await eventually(
+          async () => !String(await client.ask("CLUSTER", "SLOTS")).includes("127.0.0.9"),
+          WAIT_MS,
+        );
     });
 
     test("Pub/Sub messages cross the bus in both directions", async () => {
