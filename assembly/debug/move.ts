@@ -1,7 +1,7 @@
 // Lets tests move every block that defragmentation and compaction could move, however full the pages are.
 //
 // Defragmentation empties the slabs (pages of equal blocks) that are in quarantine: the allocator does not use them,
-// and a pass over the keyspace moves their blocks elsewhere (heap/quarantine.ts). Normally, only sparse slabs qualify.
+// and a scan of the keyspace moves their blocks elsewhere (heap/quarantine.ts). Normally, only sparse slabs qualify.
 import { CLASS_SIZE } from "../heap/classes";
 import { USED } from "../heap/heap";
 import { CLASS, Page } from "../heap/pages";

@@ -29,7 +29,7 @@ const FIRST_NEGATIVE_ADDRESS = 2 ** 31;
 const START_TIMEOUT_MS = 60_000;
 
 /** The pair is available once the `beforeAll` hooks have run. */
-interface PairHolder {
+interface StartedPair {
   readonly servers: ServerPair;
 }
 
@@ -37,7 +37,7 @@ interface PairHolder {
  * Starts redis-server or a peer, and the server under test with the same flags, in a `beforeAll` hook. In
  * cluster mode, each server owns all slots.
  */
-export function useServerPair(mode: Mode, peer?: PeerName): PairHolder {
+export function useServerPair(mode: Mode, peer?: PeerName): StartedPair {
   const scope = fileScope();
   return usePair(() => startPair(scope, mode, peer));
 }
@@ -49,7 +49,7 @@ const sharedPairs = new Map<string, () => Promise<ServerPair>>();
  * Like `useServerPair`, but reuses a running pair from an earlier call, with its initial configuration. The keys
  * remain. A new pair runs until `scope` closes.
  */
-export function useSharedPair(scope: Scope, mode: Mode, peer?: PeerName): PairHolder {
+export function useSharedPair(scope: Scope, mode: Mode, peer?: PeerName): StartedPair {
   const key = `${mode} ${peer}`;
   return usePair(async () => {
     const reuse = sharedPairs.get(key);
@@ -80,7 +80,7 @@ async function configurationOf(server: Server): Promise<Map<string, string>> {
   return new Map(words.flatMap((name, i) => (i % 2 === 0 ? [[name, words[i + 1]!] as const] : [])));
 }
 
-function usePair(provide: () => Promise<ServerPair>): PairHolder {
+function usePair(provide: () => Promise<ServerPair>): StartedPair {
   let servers: ServerPair | undefined;
   beforeAll(async () => void (servers = await provide()), START_TIMEOUT_MS);
   return {

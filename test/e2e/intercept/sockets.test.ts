@@ -22,7 +22,9 @@ async function expectToFinish(runtime: Runtime, program: string, ...args: string
   expect(readdirSync(env.TMPDIR)).toEqual([]);
 }
 
-longTest("the checks of a socket pass over TCP", () => expectToFinish("node", "sockets.mjs", "tcp"));
+longTest("the checks of a socket hold for a TCP connection", () =>
+  expectToFinish("node", "sockets.mjs", "tcp"),
+);
 
 describe.each([...RUNTIMES])("under %s", (runtime) => {
   test("a connection behaves like a socket", () => expectToFinish(runtime, "sockets.mjs", "memory"));
