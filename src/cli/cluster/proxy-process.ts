@@ -2,7 +2,7 @@
 import type { HostLog } from "../../admin/host/host.ts";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
-import { sharedFileOf } from "../../config/shared/stored.ts";
+import { sharedFileOf } from "../../config/shared/owner.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { absolute, versionOf } from "../../io/disk.ts";
 import type { ProxySource } from "../../proxy/config/cluster-pool.ts";

@@ -2,6 +2,7 @@
 // change only the cluster's entries. So an edit is a line whose digest has changed, and that line is newer than the cluster's
 // entry until the next command for its name (`supersede`).
 import { changedNames, type Digests, digestsOf, hasLine, type Reading, writtenDigest } from "./lines.ts";
+import { type LoginPart, type StoredLogins, UneditedLogins } from "./logins.ts";
 import { Original } from "./original.ts";
 
 /** Release 0.3.0 reads and writes only the first four fields. */
@@ -14,6 +15,14 @@ export interface StoredEdits {
   readonly mainLines?: Digests;
   readonly included?: Digests;
   readonly shadowed?: readonly string[];
+  readonly logins?: StoredLogins;
+}
+
+/** A line that another node has found to be newer than an entry. */
+export interface NewerLine {
+  readonly name: string;
+  readonly digest: string;
+  readonly uneditedParts: readonly string[];
 }
 
 /** Release 0.3.0 stores a digest of the whole file under this name. */
@@ -28,6 +37,7 @@ export class Edits {
   readonly newer: Set<string>;
   /** The names that were edited in an included file, behind an older line that a node has saved in the main file. */
   readonly shadowed: Set<string>;
+  readonly logins: UneditedLogins;
   /** The names that become newer again when a node's saved line is removed. */
   #newerBehindSave: Set<string>;
   #lines: Map<string, string>;
@@ -41,6 +51,7 @@ export class Edits {
     const { seen = digestsOf(loaded.lines), original = seen, edited = [], saved = [], stamps } = stored ?? {};
     this.newer = new Set(stamps === undefined ? [...edited, ...saved] : saved);
     this.shadowed = new Set(stored?.shadowed);
+    this.logins = new UneditedLogins(loaded.logins, stored?.logins);
     this.#newerBehindSave = new Set(edited);
     this.#lines = linesOf(seen);
     this.#main = new Map(stored?.mainLines ?? digestsOf(loaded.main));
@@ -66,6 +77,7 @@ export class Edits {
       mainLines: [...this.#main],
       included: [...this.#included],
       shadowed: [...this.shadowed],
+      logins: this.logins.toJSON(),
     };
   }
 
@@ -78,9 +90,11 @@ export class Edits {
   read(files: Reading): void {
     // Another node that reads the same file has rewritten it.
     if (files.stamp > this.#stamp) this.#rememberOriginal(files);
-    if (this.#original?.hasReplaced(this.#lines, this.#stamp, files)) {
+    const original = this.#original;
+    const isReplaced = original?.hasReplaced(this.#lines, this.#stamp, files) === true;
+    if (isReplaced) {
       for (const name of changedNames(this.#lines, files.lines)) this.#uncover(name);
-      this.#record(files, changedNames(this.#original.lines, files.lines));
+      this.#record(files, changedNames(original.lines, files.lines));
       this.shadowed.clear();
       this.#original = undefined;
     } else {
@@ -88,24 +102,34 @@ export class Edits {
       this.#readMainFile(files);
     }
     this.#included = new Map(digestsOf(files.included));
+    this.logins.read(files.logins, isReplaced || files.kind === "host");
+    this.logins.supersedeAllExcept(this.newer);
   }
 
   /** Records the operator's CONFIG REWRITE or ACL SAVE as an edit of these names. */
-  save(files: Reading, names: readonly string[]): void {
+  save(
+    files: Reading,
+    names: readonly string[],
+    hasClusterValue: (user: string, part: LoginPart) => boolean = () => false,
+  ): void {
     this.#rememberOriginal(files);
     this.#record(files, names);
     this.shadowed.clear();
+    this.logins.save(files.logins, hasClusterValue);
+    this.logins.supersedeAllExcept(this.newer);
   }
 
-  /** Marks lines as older than an entry. `kept` has the digests of the lines that are newer even than that entry. */
-  supersede(isCovered: (name: string) => boolean, kept: Digests = []): void {
+  /** Marks lines as older than an entry. `kept` has the lines that are newer even than that entry. */
+  supersede(isCovered: (name: string) => boolean, kept: readonly NewerLine[] = []): void {
     for (const names of [this.newer, this.shadowed, this.#newerBehindSave])
       for (const name of names) if (isCovered(name)) names.delete(name);
     const behindSave = this.#original?.lines ?? this.#included;
-    for (const [name, digest] of kept) {
+    for (const { name, digest, uneditedParts } of kept) {
+      this.logins.supersede(name, uneditedParts);
       if ((this.#lines.get(name) ?? "") === digest) this.newer.add(name);
       if ((behindSave.get(name) ?? "") === digest) this.#newerBehindSave.add(name);
     }
+    this.logins.supersedeAllExcept(this.newer);
   }
 
   /** Returns the names for which the loaded lines apply. A host's copy of the files can lack the latest edits. */

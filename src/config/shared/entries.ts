@@ -21,6 +21,7 @@ export interface SharedEntry extends Entry<readonly string[]> {
   /**
    * Only between nodes: `DIGEST NAME` for each user or directive for which the sender's own file applies. A receiver with
    * the same line keeps it too. Otherwise a new node would get a user that the operator has since removed from all files.
+   * Further words name the parts of a `user` line that the operator has not edited (logins.ts).
    */
   readonly edited?: readonly string[];
 }

@@ -2,6 +2,7 @@
 import { parseUser, userLinesOf } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import { RuleError } from "../../acl/rule-error.ts";
+import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { digest } from "../../io/hash.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
@@ -9,6 +10,7 @@ import type { Config, SavedFile } from "../config.ts";
 import { fileLines } from "../file-text.ts";
 import { MARKER } from "../rewrite.ts";
 import type { ConfigSnapshot } from "../snapshot.ts";
+import { type LoginPart, loginRules, type Logins } from "./logins.ts";
 
 /** The digests of each line: first as written, then in equivalent spellings, which may depend on the release. */
 export type Lines = ReadonlyMap<string, readonly string[]>;
@@ -23,6 +25,8 @@ export interface Reading {
   readonly lines: Lines;
   readonly included: Lines;
   readonly main: Lines;
+  /** Empty for directives. */
+  readonly logins: Logins;
   /**
    * Identifies a file that a node has rewritten (original.ts). An ACL file allows no comment: its stamp is 1 if
    * all lines are as ACL SAVE writes them, and else 0.
@@ -59,6 +63,7 @@ const readingOf = (snapshot: ConfigSnapshot, linesOf: (config: Config) => Lines)
   lines: linesOf(snapshot.all),
   included: linesOf(snapshot.included),
   main: linesOf(snapshot.main),
+  logins: new Map(),
   stamp: stampOf(snapshot.text),
 });
 
@@ -88,22 +93,55 @@ export function readUsers(
     }
     return lines;
   };
-  if (aclText === undefined) return readingOf(snapshot, linesOf);
+  if (aclText === undefined) {
+    // An included line counts too, because a saved line in the main file can hide it.
+    const declared = [snapshot.included, snapshot.all].flatMap((config) =>
+      Array.from(config.userLines.effective, ([name, { words }]) => ({ name, words: words.slice(2) })),
+    );
+    const requirepass =
+      passwordFlag ?? `${snapshot.included.text("requirepass")} ${snapshot.all.text("requirepass")}`;
+    return { ...readingOf(snapshot, linesOf), logins: loginsOf(environment, declared, requirepass) };
+  }
+  const declared = userLinesOf(decodeFile(aclText));
   const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
-  for (const { name, words } of userLinesOf(decodeFile(aclText))) {
+  for (const { name, words } of declared) {
     const texts = spellingsOf(environment, name, words).map((rules) => rules.join(" "));
     lines.set(name, texts.map(digestOf));
   }
   const isSaved = [...lines.values()].every(([written, saved]) => written === saved);
-  return { kind: "aclfile", lines, included: new Map(), main: new Map(), stamp: isSaved ? 1 : 0 };
+  const logins = loginsOf(environment, declared);
+  return { kind: "aclfile", lines, included: new Map(), main: new Map(), logins, stamp: isSaved ? 1 : 0 };
+}
+
+/** If a user has several lines, each digest covers all of them. */
+function loginsOf(
+  environment: AclEnvironment,
+  declared: readonly { name: string; words: string[] }[],
+  requirepass = "",
+): Logins {
+  const logins = new Map<string, Record<LoginPart, string>>();
+  for (const { name, words } of declared) {
+    const rules = tryParse(environment, name, words);
+    if (rules === undefined) continue;
+    const earlier = logins.get(name) ?? { state: "", passwords: name === DEFAULT_USER ? requirepass : "" };
+    const digestOfPart = (part: LoginPart): string =>
+      digestOf([earlier[part], ...loginRules(rules, part)].join(" "));
+    logins.set(name, { state: digestOfPart("state"), passwords: digestOfPart("passwords") });
+  }
+  return logins;
 }
 
 /** Returns a user's rules as written and, if they are valid, as a node saves them. */
 function spellingsOf(environment: AclEnvironment, name: string, words: string[]): string[][] {
+  const rules = tryParse(environment, name, words);
+  return rules === undefined ? [words] : [words, rules.describe()];
+}
+
+function tryParse(environment: AclEnvironment, name: string, words: string[]): UserRules | undefined {
   try {
-    return [words, parseUser(environment, name, words).describe()];
+    return parseUser(environment, name, words);
   } catch (error) {
-    if (error instanceof RuleError) return [words];
+    if (error instanceof RuleError) return undefined;
     throw error;
   }
 }

@@ -1,18 +1,16 @@
 // A node's copy of the cluster's users and settings, in a file beside nodes.conf. The node stores them nowhere else. The
 // operator's latest change of a value wins: an entry applies unless the line in the operator's files is newer (edits.ts).
 import type { AclEnvironment } from "../../acl/catalog.ts";
-import type { UserRules } from "../../acl/user-rules.ts";
-import { DEFAULT_USER, passwordRules, type UserDefinitions, type Users } from "../../acl/users.ts";
+import { DEFAULT_USER, type UserDefinitions, type Users } from "../../acl/users.ts";
 import { isSameVersion, supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
-import { absolute, DiskError, exists, readByteText, remove } from "../../io/disk.ts";
+import { DiskError, exists, readByteText, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
 import { readSnapshot, tryRead } from "../snapshot.ts";
-import { declaredUsers } from "../users.ts";
-import type { StoredEdits } from "./edits.ts";
+import type { NewerLine, StoredEdits } from "./edits.ts";
 import {
   decodeEntry,
   DEFAULT_RULES,
@@ -23,10 +21,11 @@ import {
   REQUIREPASS,
   type SharedEntry,
   USERS,
-  usersOf,
 } from "./entries.ts";
 import { writtenDigest } from "./lines.ts";
 import { OperatorFiles } from "./operator-files.ts";
+import { findOwnFile, isOwnerOf, nodesFileOf, ownerOf, sharedFileOf } from "./owner.ts";
+import { SharedUsers } from "./users.ts";
 
 const FORMAT = 1;
 
@@ -40,17 +39,14 @@ interface Content {
   readonly password?: string;
 }
 
-const nodesFileOf = (config: Config): string =>
-  absolute(config.path("cluster-config-file"), absolute(config.path("dir")));
-
-export const sharedFileOf = (config: Config): string => `${nodesFileOf(config)}.settings`;
-
 /** A host writes entries to this file, one per line, for a new node to adopt before it accepts a client. */
 export const incomingFileOf = (config: Config): string => `${nodesFileOf(config)}.incoming`;
 
 /** Applies the cluster's users and settings to the configuration. Throws a StartError if their file is damaged. */
 export function withShared(config: Config): Config {
-  if (config.mode === "cluster") config.shared = new StoredSettings(config);
+  if (config.isSentinel) return config;
+  const path = config.mode === "cluster" ? sharedFileOf(config) : findOwnFile(config);
+  if (path !== undefined) config.shared = new StoredSettings(config, path);
   return config;
 }
 
@@ -62,38 +58,44 @@ function covers(entry: SharedEntry, name: string): boolean {
 
 export class StoredSettings implements SharedOverlay {
   readonly catalog = new VersionedCatalog<readonly string[]>();
-  readonly path: string;
   /**
    * The directives whose entries have not taken effect yet. A start skips them, because only CONFIG SET checks that a
    * value works, and writes the first AOF.
    */
   readonly pending = new Set<string>();
+  /** True if the entries have outlasted nodes.conf. The node is new then, and must not bring them into another cluster. */
+  isOrphaned = false;
   /** Called when the content of the file has changed, except by `adopt`. */
   onChange: () => void = () => {};
   onUsersLoaded: () => void = () => {};
+  readonly users: SharedUsers;
   readonly #files: OperatorFiles;
-  #usesClusterPassword = false;
   /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
   #password: string | undefined;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
-  constructor(private readonly config: Config) {
-    this.path = sharedFileOf(config);
+  constructor(
+    private readonly config: Config,
+    readonly path: string,
+  ) {
     const { snapshot } = (this.#files = new OperatorFiles(config));
-    // Without nodes.conf, this is a new node, which may join another cluster. If nodes.conf is unreadable, the start
-    // fails for that reason.
-    if (!tryRead(() => exists(nodesFileOf(config)) && exists(this.path))) return;
+    this.users = new SharedUsers(this.catalog, config, this.#files);
+    // If the directory is unreadable, the start fails for that reason.
+    if (!tryRead(() => exists(path))) return;
+    const isNewNode = config.mode === "cluster" && !tryRead(() => exists(nodesFileOf(config)));
+    if (isNewNode && !isOwnerOf(config, path)) return;
+    this.isOrphaned = isNewNode;
     const { hasPasswordFlag, password } = this.#load();
     this.#password = password;
     this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
-    if (this.#usesClusterPassword) this.#applyPassword(hasPasswordFlag);
+    if (this.users.usesPassword) this.#applyPassword(hasPasswordFlag);
   }
 
   #applyPassword(hadPasswordFlag = false): void {
     // The removal of --requirepass uncovers the cluster's password. It is no edit of the default user.
     if (hadPasswordFlag) this.use(REQUIREPASS);
-    if (this.isEdited(DEFAULT_USER)) return;
+    if (this.users.hasEditedPasswords(DEFAULT_USER)) return;
     const password = this.#findPassword();
     if (password !== undefined) this.config.override(REQUIREPASS, password);
   }
@@ -114,7 +116,7 @@ export class StoredSettings implements SharedOverlay {
         config.override(name, this.#files.snapshot.included.configuredText(name));
     const own = new Set([...edited, ...config.flagged]);
     const password = catalog.get(REQUIREPASS);
-    this.#usesClusterPassword = password !== undefined && !own.has(REQUIREPASS);
+    this.users.usesPassword = password !== undefined && !own.has(REQUIREPASS);
     for (const { name, version } of catalog.entries()) {
       if (!isShareable(name) || name === REQUIREPASS) continue;
       // `config set requirepass` also sets masterauth, which is wrong with another password.
@@ -163,7 +165,7 @@ export class StoredSettings implements SharedOverlay {
 
   /** True if a flag or an edit overrides the cluster's `requirepass`. */
   get hasOtherPassword(): boolean {
-    if (this.#usesClusterPassword || this.catalog.get(REQUIREPASS) === undefined) return false;
+    if (this.users.usesPassword || this.catalog.get(REQUIREPASS) === undefined) return false;
     return !this.#isClusterPassword(this.config.text(REQUIREPASS));
   }
 
@@ -190,10 +192,10 @@ export class StoredSettings implements SharedOverlay {
     const edits = this.#files.edits[isSetting(entry) ? "directives" : "users"];
     const { lines } = isSetting(entry) ? this.#files.directiveLines() : this.#files.userLines();
     const isFirst = this.catalog.get(entry.name) === undefined;
-    const kept = (entry.edited ?? []).flatMap((text): [string, string][] => {
-      const [digest = "", name = ""] = text.split(" ");
+    const kept = (entry.edited ?? []).flatMap((text): NewerLine[] => {
+      const [digest = "", name = "", ...uneditedParts] = text.split(" ");
       const hasSameLine = covers(entry, name) && digest === writtenDigest(lines, name);
-      return hasSameLine && (isFirst || edits.newer.has(name)) ? [[name, digest]] : [];
+      return hasSameLine && (isFirst || edits.newer.has(name)) ? [{ name, digest, uneditedParts }] : [];
     });
     edits.supersede((name) => covers(entry, name), kept);
     if (!isSetting(entry)) return;
@@ -204,24 +206,23 @@ export class StoredSettings implements SharedOverlay {
   /** Makes the entry of a directive apply. */
   use(name: string): void {
     if (name === REQUIREPASS) {
-      this.#usesClusterPassword = true;
+      this.users.usesPassword = true;
       this.#files.edits.users.supersede((user) => user === DEFAULT_USER);
     } else this.pending.add(name);
   }
 
   /** Returns the entries for another node, each with the lines of this node's files that are newer. */
   offer(): SharedEntry[] {
+    if (this.isOrphaned) return [];
     if (this.#files.tracked !== undefined) this.#files.findEdits();
     return this.catalog.entries().map((entry) => {
       const edits = this.#files.edits[isSetting(entry) ? "directives" : "users"];
       const names = [...edits.newer].filter((name) => covers(entry, name));
-      return Object.assign({}, entry, { edited: names.map((name) => `${edits.digestOf(name)} ${name}`) });
+      const edited = names.map((name) =>
+        [edits.digestOf(name), name, ...edits.logins.partsOf(name)].join(" "),
+      );
+      return Object.assign({}, entry, { edited });
     });
-  }
-
-  /** True if the node's files define the user, or its absence. */
-  isEdited(user: string): boolean {
-    return this.#files.edits.users.newer.has(user);
   }
 
   usersOver(files: UserDefinitions, environment: AclEnvironment, isStart: boolean): UserDefinitions {
@@ -230,36 +231,7 @@ export class StoredSettings implements SharedOverlay {
       this.#files.reload("aclfile");
       this.onChange();
     }
-    if (this.#files.tracked === undefined) return files;
-    const entry = this.catalog.get(USERS);
-    const users = new Map(entry === undefined ? files : usersOf(entry, environment));
-    users.set(DEFAULT_USER, this.defaultUserOver(files.get(DEFAULT_USER)!, environment, true));
-    const included = declaredUsers(environment, this.config, this.config.userLines.included, () => {});
-    for (const name of this.#files.edits.users.applyingIn(this.#files.userLines())) {
-      const rules = (this.#files.edits.users.shadowed.has(name) ? included : files).get(name);
-      if (rules === undefined) users.delete(name);
-      else users.set(name, name === DEFAULT_USER ? this.#editedDefaultUser(rules, environment) : rules);
-    }
-    return users;
-  }
-
-  /** An edit of `requirepass` alone keeps the rules of `acl apply`, and never removes their password. */
-  #editedDefaultUser(own: UserRules, environment: AclEnvironment): UserRules {
-    const [entry, password] = [DEFAULT_RULES, REQUIREPASS].map((name) => this.catalog.get(name));
-    const rules = entry && usersOf(entry, environment).get(DEFAULT_USER);
-    if (rules === undefined || this.#files.hasDefaultUserLine) return own;
-    if (!own.isPasswordless) return rules.with(passwordRules(this.config.text(REQUIREPASS)));
-    return password && supersedes(password, entry)
-      ? rules.with(["resetpass", this.valueOf(REQUIREPASS)])
-      : rules;
-  }
-
-  /** @param usesRules false to apply only the cluster's `requirepass` to `own` */
-  defaultUserOver(own: UserRules, environment: AclEnvironment, usesRules: boolean): UserRules {
-    const [entry, password] = [DEFAULT_RULES, REQUIREPASS].map((name) => this.catalog.get(name));
-    const rules = (usesRules && entry && usersOf(entry, environment).get(DEFAULT_USER)) || own;
-    const hasPassword = this.#usesClusterPassword && supersedes(password!, entry);
-    return hasPassword ? rules.with(["resetpass", this.valueOf(REQUIREPASS)]) : rules;
+    return this.users.over(files, environment);
   }
 
   /** A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. */
@@ -279,7 +251,7 @@ export class StoredSettings implements SharedOverlay {
   /** Selects the names whose running value comes from an entry. `requirepass` is a part of the default user. */
   clusterLines(running: Users): KeptLines {
     this.#files.findEdits();
-    const hasUser = this.#clusterUserTest(running);
+    const hasUser = this.users.clusterUserTest(running);
     return {
       hasDirective: (name) => (name === REQUIREPASS ? hasUser(DEFAULT_USER) : this.#hasClusterValue(name)),
       hasUser,
@@ -292,34 +264,12 @@ export class StoredSettings implements SharedOverlay {
     );
   }
 
-  /** Returns a function that is true for a user whose rules, or whose absence, come from an entry. */
-  #clusterUserTest(running: Users): (name: string) => boolean {
-    const { environment } = running;
-    const entry = this.catalog.get(USERS);
-    const cluster = new Map(entry && usersOf(entry, environment));
-    const hasDefault = this.#usesClusterPassword || this.catalog.get(DEFAULT_RULES) !== undefined;
-    const own = this.#declaredUsers(environment).get(DEFAULT_USER)!;
-    cluster.set(DEFAULT_USER, this.defaultUserOver(own, environment, true));
-    return (name) => {
-      if (this.isEdited(name) || !(name === DEFAULT_USER ? hasDefault : entry)) return false;
-      const rules = cluster.get(name);
-      return rules === undefined
-        ? !running.get(name)
-        : running.get(name)?.rules.isEquivalentTo(rules) === true;
-    };
-  }
-
-  #declaredUsers(environment: AclEnvironment): UserDefinitions {
-    const { all } = this.#files.snapshot;
-    return declaredUsers(environment, all, all.userLines.effective, () => {});
-  }
-
   /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
   onSaved(file: SavedFile, running: Users): void {
-    const isClusterUser = this.#clusterUserTest(running);
+    const isClusterUser = this.users.clusterUserTest(running);
     this.#files.reload(file);
     if (file === "configuration") this.#onDirectivesSaved();
-    if (file === this.#files.usersFile) this.#onUsersSaved(running, isClusterUser);
+    if (file === this.#files.usersFile) this.users.onSaved(running, isClusterUser);
     this.onChange();
   }
 
@@ -336,23 +286,11 @@ export class StoredSettings implements SharedOverlay {
     );
   }
 
-  #onUsersSaved(running: Users, isClusterUser: (name: string) => boolean): void {
-    const declared = this.#declaredUsers(running.environment);
-    const isSaved = (name: string): boolean => {
-      if (isClusterUser(name)) return false;
-      if (this.#files.usersFile === "aclfile") return true;
-      const [line, user] = [declared.get(name), running.get(name)];
-      return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;
-    };
-    const reading = this.#files.userLines();
-    const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
-    this.#files.edits.users.save(reading, [...shared, ...reading.lines.keys()].filter(isSaved));
-  }
-
   clear(): void {
     this.catalog.replace([], "local");
     this.pending.clear();
-    this.#usesClusterPassword = false;
+    this.users.usesPassword = false;
+    this.isOrphaned = false;
   }
 
   /** Returns the reason for a failure. */
@@ -360,6 +298,7 @@ export class StoredSettings implements SharedOverlay {
     const entries = this.catalog.entries().map(encodeEntry);
     const content = {
       format: FORMAT,
+      owner: ownerOf(this.config),
       entries,
       pending: [...this.pending],
       ...this.#files.tracked,

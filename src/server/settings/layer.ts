@@ -1,7 +1,8 @@
 // Builds the settings layer: the users and settings that `slotmesh acl apply` and `config set` give a whole cluster.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Server } from "../../commands/context.ts";
-import { sharedFileOf, StoredSettings } from "../../config/shared/stored.ts";
+import { sharedFileOf } from "../../config/shared/owner.ts";
+import { StoredSettings } from "../../config/shared/stored.ts";
 import { tryRead } from "../../config/snapshot.ts";
 import { exists } from "../../io/disk.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
@@ -39,14 +40,17 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   const { clients, tls, users } = lower.connections;
   const { admission, scripting } = lower.execution;
   const { cluster } = lower.cluster;
-  const { shared: stored } = config;
+  const stored = config.shared instanceof StoredSettings ? config.shared : undefined;
   const path = sharedFileOf(config);
-  const hasEntries = stored instanceof StoredSettings && stored.catalog.entries().length > 0;
+  const hasEntries = stored !== undefined && stored.catalog.entries().length > 0;
   if (!hasEntries && tryRead(() => exists(path)))
     log.warn(
       `Ignoring the cluster's users and settings in ${path}, including any password, because ${stored ? "the node has no cluster configuration file" : "cluster mode is off"}. Only the node's own configuration applies`,
     );
-  if (cluster === undefined || !(stored instanceof StoredSettings)) {
+  const { frame } = lower.writes;
+  const settings =
+    stored && new NodeSettings({ clients, conditions, config, frame, log, scripting, stored, users });
+  if (cluster === undefined || stored === undefined || settings === undefined) {
     links.connect(admission, "settings", undefined);
     return undefined;
   }
@@ -57,8 +61,6 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
     const name = fromUnicode((usesName && tls.contextFor("tls-cluster")?.commonName) || "");
     return users.get(name)?.rules.isEnabled === true ? name : DEFAULT_USER;
   };
-  const { frame } = lower.writes;
-  const settings = new NodeSettings({ clients, conditions, config, frame, log, scripting, stored, users });
   const sync = new SettingsSync({ cluster, config, log, settings, tls });
   const hold = new SettingsHold({ args, conditions, config, gates, nodeUser, settings, sync, table });
 

@@ -1,8 +1,8 @@
-// Describes where a node's flags or files override the cluster's entries. The messages omit values, which may be secret.
-import { DEFAULT_USER, type Users } from "../../acl/users.ts";
+// Describes where a node's flags or files differ from the cluster's entries. The messages omit values, which may be secret.
+import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { Name } from "../../config/directives.ts";
-import { isShareable, REQUIREPASS, USERS, usersOf } from "../../config/shared/entries.ts";
+import { isShareable, REQUIREPASS, USERS } from "../../config/shared/entries.ts";
 import type { StoredSettings } from "../../config/shared/stored.ts";
 
 const NEWER_FILE = "A later change in this node's files";
@@ -22,15 +22,18 @@ export function overriddenDirectives(stored: StoredSettings, config: Config): st
 }
 
 export function overriddenUsers(stored: StoredSettings, users: Users): string[] {
-  const entry = stored.catalog.get(USERS);
-  const cluster = new Map(entry && usersOf(entry, users.environment));
-  cluster.set(DEFAULT_USER, stored.defaultUserOver(users.default.rules, users.environment, true));
-  const running = entry === undefined ? [] : users.all().map(({ name }) => name);
+  const cluster = stored.users.clusterUsers(users.default.rules, users.environment);
+  const running = stored.catalog.get(USERS) === undefined ? [] : users.all().map(({ name }) => name);
   const isOverridden = (name: string): boolean =>
     cluster.has(name)
       ? users.get(name)?.rules.isEquivalentTo(cluster.get(name)!) !== true
       : users.get(name)!.rules.isEnabled; // CONFIG REWRITE saves a deleted user of an included file as disabled
   return [...new Set([...cluster.keys(), ...running])]
     .filter(isOverridden)
-    .map((name) => `${NEWER_FILE} overrides the rules and passwords of the cluster's user ${name}`);
+    .map((name) => `${NEWER_FILE} overrides the cluster's user ${name}`);
 }
+
+export const outdatedUsers = (stored: StoredSettings, users: Users): string[] =>
+  [...stored.users.loaded]
+    .filter(([name, line]) => users.get(name)?.rules.isEquivalentTo(line) !== true)
+    .map(([name]) => `A later change of the cluster overrides this node's line for user ${name}`);

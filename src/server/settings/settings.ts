@@ -30,7 +30,7 @@ import type { Conditions } from "../base/conditions.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { Clients } from "../connections/clients.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
-import { overriddenDirectives, overriddenUsers } from "./overrides.ts";
+import { outdatedUsers, overriddenDirectives, overriddenUsers } from "./overrides.ts";
 
 const UNLOADED_AOF =
   "the AOF is newer than the snapshot that this node has loaded. Restart the node with appendonly yes to load it, or run CONFIG SET appendonly yes to replace it";
@@ -79,18 +79,21 @@ export class NodeSettings {
       !config.flag("appendonly") &&
       tryRead(() => hasAofAfterSnapshot(config, config.path("dir"))) === true;
     stored.onChange = () => this.save();
+    if (stored.isOrphaned) this.forget();
     this.hasPending = stored.pending.size > 0;
     this.#updateVersion();
     this.#adoptIncoming();
     this.save();
-    stored.onUsersLoaded = () => this.#logOverrides(overriddenUsers(stored, users));
+    stored.onUsersLoaded = () => this.#logDifferences(overriddenUsers(stored, users));
     if (stored.catalog.definitions().length === 0) return;
     log.notice(`Loaded the cluster's users and settings from ${stored.path}`);
-    this.#logOverrides([...overriddenDirectives(stored, config), ...overriddenUsers(stored, users)]);
+    this.#logDifferences([...overriddenDirectives(stored, config), ...overriddenUsers(stored, users)]);
   }
 
-  #logOverrides(messages: readonly string[]): void {
-    for (const message of messages) this.parts.log.warn(printableLine(toUnicode(message)));
+  #logDifferences(overrides: readonly string[]): void {
+    const { log, stored, users } = this.parts;
+    for (const message of overrides) log.warn(printableLine(toUnicode(message)));
+    for (const message of outdatedUsers(stored, users)) log.notice(printableLine(toUnicode(message)));
   }
 
   get entries(): SharedEntry[] {
@@ -157,12 +160,14 @@ export class NodeSettings {
     return isEnabling && this.#hasUnloadedAof;
   }
 
-  /** Deletes the entries at CLUSTER RESET, so that the node cannot bring them into another cluster. */
+  /** Deletes the entries after CLUSTER RESET or the loss of nodes.conf, so that the node cannot bring them into another cluster. */
   forget(): void {
     const { log, stored } = this.parts;
     const reason = stored.catalog.definitions().length === 0 ? undefined : this.#moveToOwnFiles();
     if (reason !== undefined)
-      log.warn(`After CLUSTER RESET, a restart loses the cluster's users and settings: ${reason}`);
+      log.warn(
+        `The node has left its cluster, and a restart loses the cluster's users and settings: ${reason}`,
+      );
     stored.clear();
     this.save();
     this.#updateVersion();
@@ -175,12 +180,13 @@ export class NodeSettings {
     const { hasDirective, hasUser } = stored.clusterLines(users);
     const kept: KeptLines = {
       hasDirective: (name) => !hasDirective(name),
-      hasUser: (name) => !hasUser(name),
+      hasUser: (name) =>
+        stored.users.isEdited(name) ? stored.users.hasCompleteLine(name, users) : !hasUser(name),
     };
     const problem = problemOf(() => {
       // Other nodes may read the same ACL file, and recognize it as saved only if all its lines are.
       if (config.text("aclfile") !== "" && stored.catalog.get(USERS))
-        saveAclFile(config, users, { ...kept, hasUser: (name) => stored.isEdited(name) });
+        saveAclFile(config, users, { ...kept, hasUser: (name) => stored.users.hasCompleteLine(name, users) });
       if (config.file !== undefined) saveConfiguration(config, users, { kept });
     });
     if (problem !== undefined) return `${problem.path}: ${problem.reason}`;
@@ -219,7 +225,7 @@ export class NodeSettings {
   }
 
   /**
-   * Creates, changes and deletes users as the entries specify. Skips the users that the operator has edited in this node's files.
+   * Creates, changes and deletes users as the entries specify. The operator's later edits in this node's files remain.
    * @param isLate true if the change was made some time ago. Clients that may have logged in with a revoked password since
    * then are disconnected.
    */
@@ -230,17 +236,21 @@ export class NodeSettings {
       entries.find(({ name }) => name === entryName),
     );
     const wanted = new Map(userList && usersOf(userList, environment));
-    if (userList !== undefined) users.retain({ has: (name) => wanted.has(name) || stored.isEdited(name) });
+    if (userList !== undefined)
+      users.retain({ has: (name) => wanted.has(name) || stored.users.isEdited(name) });
     wanted.delete(DEFAULT_USER);
     if (defaultRules !== undefined || password !== undefined)
       wanted.set(
         DEFAULT_USER,
-        stored.defaultUserOver(users.default.rules, environment, defaultRules !== undefined),
+        stored.users.defaultUserOver(users.default.rules, environment, defaultRules !== undefined),
       );
     const withRevokedLogin = new Set<User>();
-    for (const [name, next] of wanted) {
+    for (const [name, rules] of wanted) {
       const user = users.get(name);
-      if (stored.isEdited(name) || user?.rules.isEquivalentTo(next) === true) continue;
+      const next = stored.users.isEdited(name)
+        ? user && stored.users.withClusterLogin(name, user.rules, rules)
+        : rules;
+      if (next === undefined || user?.rules.isEquivalentTo(next) === true) continue;
       if (user !== undefined && revokesLogin(user.rules, next)) withRevokedLogin.add(user);
       users.define(name, next);
     }

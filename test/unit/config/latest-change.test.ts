@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import type { HostPlan } from "../../../src/cli/host/host-plan.ts";
 import { writeNodeFiles } from "../../../src/cli/host/node-files.ts";
 import { fileLines } from "../../../src/config/file-text.ts";
+import { passwordRuleOf } from "../../../src/config/shared/entries.ts";
 import { configure } from "../../../src/config/start.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { pickSeeds, type Random, seeded } from "../../support/random.ts";
@@ -25,8 +26,8 @@ const LAYOUTS = ["deployed", "in place", "included", "included by a flag", "host
 type Layout = (typeof LAYOUTS)[number];
 
 const startOf = (name: string): string => (USERS.includes(name) ? `user ${name} ` : `${name} `);
-const linesOf = (name: string, value: number): string[] =>
-  value === 0 ? [] : [startOf(name) + (USERS.includes(name) ? `on >${value}` : value)];
+const linesOf = (name: string, value: number, permissions = ""): string[] =>
+  value === 0 ? [] : [startOf(name) + (USERS.includes(name) ? `on >${value}${permissions}` : value)];
 
 /** Writes the lines in any order, with the comments, line ends and encodings that editors produce. */
 function writeVariant(random: Random, path: string, lines: readonly string[]): void {
@@ -53,6 +54,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   /** The values in the files that the operator edits. */
   const written = new Map(names.map((name) => [name, random.pick(VALUES)]));
   const model = new Map(written);
+  const permissions = new Map<string, string>();
   const fixedUsers = FIXED_USERS.slice(random.below(FIXED_USERS.length + 1));
   const steps = [JSON.stringify([...written, fixedUsers])];
   /** The ACL file before its first save. Restoring one of its lines is the documented exception (shared.test.ts). */
@@ -60,7 +62,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
 
   const deploy = (path: string): void => {
     const lines = [...written].flatMap(([name, value]) =>
-      fileOf(name) === path ? linesOf(name, value) : [],
+      fileOf(name) === path ? linesOf(name, value, permissions.get(name)) : [],
     );
     writeVariant(random, path, [
       ...lines,
@@ -94,6 +96,11 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
       ownAclLines ??= readLines(aclFile);
       node.saveUsers();
     }
+    // A save gives an edited line the cluster's password.
+    for (const name of layout === "in place" ? USERS : []) {
+      const line = readLines(path).find((each) => each.startsWith(startOf(name)));
+      if (line?.includes(passwordRuleOf(String(model.get(name))))) written.set(name, model.get(name)!);
+    }
   };
   /** CONFIG SET or ACL SETUSER on this node alone, followed by a save. */
   const setLocally = (name: string, value: number): void => {
@@ -109,11 +116,9 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   const edit = (name: string, value: number): void => {
     if (written.get(name) === value || unnoticed.has(name)) return;
     const path = fileOf(name);
-    const lines = [
-      ...readLines(path).filter((line) => !line.startsWith(startOf(name))),
-      ...linesOf(name, value),
-    ];
-    if (layout === "in place" && linesOf(name, value).some((line) => ownAclLines?.includes(line))) return;
+    const added = linesOf(name, value, permissions.get(name));
+    const lines = [...readLines(path).filter((line) => !line.startsWith(startOf(name))), ...added];
+    if (layout === "in place" && added.some((line) => ownAclLines?.includes(line))) return;
     steps.push(`edit ${name} ${value}`);
     unnoticed.add(name);
     unloaded.add(name);
@@ -121,6 +126,17 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
     written.set(name, value);
     if (layout === "in place") writeVariant(random, path, lines);
     else deploy(path);
+  };
+  /** Leaves the password in the line as it is, whether or not a command has replaced it. */
+  const editPermissions = (name: string): void => {
+    if (written.get(name) === 0 || model.get(name) === 0) return;
+    const [path, pattern] = [fileOf(name), ` ~${steps.length}`];
+    steps.push(`permit ${name}${pattern}`);
+    unloaded.add(name);
+    permissions.set(name, pattern);
+    if (layout !== "in place") return deploy(path);
+    const lines = readLines(path).map((line) => (line.startsWith(startOf(name)) ? line + pattern : line));
+    writeVariant(random, path, lines);
   };
   const command = (name: string, value: number): void => {
     steps.push(`command ${name} ${value}`);
@@ -148,6 +164,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   for (let step = 0; step < STEPS; step++)
     random.weighted([
       [3, () => edit(random.pick(names), random.pick(VALUES))],
+      [2, () => editPermissions(random.pick(USERS))],
       [3, () => command(random.pick(names), random.pick(VALUES))],
       [3, () => save(fileOf(random.pick(names)))],
       [layout === "in place" ? 2 : 0, () => setLocally(random.pick(names), random.pick(VALUES))],

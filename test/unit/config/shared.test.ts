@@ -4,7 +4,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { passwordRuleOf } from "../../../src/config/shared/entries.ts";
 import { formatUserLine } from "../../../src/acl/acl-file.ts";
 import { supervisorLogin } from "../../../src/cli/cluster/access.ts";
-import { overriddenDirectives, overriddenUsers } from "../../../src/server/settings/overrides.ts";
+import {
+  outdatedUsers,
+  overriddenDirectives,
+  overriddenUsers,
+} from "../../../src/server/settings/overrides.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 import { ConfiguredNode } from "./configured-node.ts";
@@ -354,3 +358,47 @@ test("a supervisor logs in with the cluster's password, although masterauth has 
   start("--requirepass", "flag");
   expect(supervisorLogin(start().config).password).toBe("new");
 });
+
+test("an edit of a user's permissions keeps the cluster's state and passwords, until these are edited too", () => {
+  const { edit, start } = machine("user app off >old ~a\n");
+  const rulesOf = ({ users }: ConfiguredNode) => users.get("app")!.rules;
+  const summary = () => {
+    const rules = rulesOf(start());
+    return [rules.isEnabled, ["old", "new", "own"].filter((each) => rules.hasPassword(each))];
+  };
+  start().adopt("acl:users", "app on >new ~a");
+  edit("~a", "~b");
+  const node = start();
+  expect(rulesOf(node).describe()).toContain("~b");
+  expect(outdatedUsers(node.stored, node.users)).toEqual([expect.stringMatching(/line for user app$/)]);
+  expect(summary()).toEqual([true, ["new"]]);
+  edit(">old", ">own");
+  expect(summary()).toEqual([true, ["own"]]);
+  edit(">own", ">old");
+  expect(summary()).toEqual([true, ["old"]]);
+});
+
+test("an edit of a disabled user's permissions does not enable the user", () => {
+  const { edit, start } = machine("user app on >old ~a\n");
+  start().adopt("acl:users", "app off >old ~a");
+  edit("~a", "~b");
+  expect(start().users.get("app")!.rules.isEnabled).toBe(false);
+});
+
+test.each(["user default on nopass +@all\n", "requirepass old\nuser default on >old +@all\n"])(
+  "an edit of the default user's permissions keeps the cluster's requirepass: %j",
+  (original) => {
+    const { edit, start } = machine(original);
+    start().setPassword("new");
+    edit("+@all", "+@all -flushall");
+    const { config, users } = start();
+    const { rules } = users.default;
+    expect([rules.isPasswordless, rules.hasPassword("old"), rules.hasPassword("new")]).toEqual([
+      false,
+      false,
+      true,
+    ]);
+    expect(rules.describe().join(" ")).toContain("-flushall");
+    expect(supervisorLogin(config).password).toBe("new");
+  },
+);

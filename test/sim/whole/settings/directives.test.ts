@@ -108,14 +108,18 @@ scenario("requirepass reaches other nodes only as a hash, and survives a restart
 });
 
 for (const cause of ["has lost nodes.conf", "leaves cluster mode"])
-  scenario(`a node that ${cause} warns that it ignores the cluster's settings`, async (sim) => {
-    const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0 });
-    const server = bed.servers[0]!;
-    await bed.set("hz", "20");
-    await shutDown(sim, server);
-    if (cause === "has lost nodes.conf") sim.disk.rmSync(`${server.volume.root}/nodes.conf`);
-    else server.directives = { ...server.directives, "cluster-enabled": "no" };
-    const warning = untilLogged(sim, server, "Ignoring the cluster's users and settings");
-    await Promise.all([warning, start(sim, server)]);
-    expect(await bed.valuesOf("hz")).toEqual(new Set(["10"]));
-  });
+  scenario(
+    `a node with only flags that ${cause} warns that it ignores the cluster's settings`,
+    async (sim) => {
+      const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0 });
+      const server = bed.servers[0]!;
+      await bed.set("hz", "20");
+      await shutDown(sim, server);
+      server.directives = { ...server.directives, aclfile: "" };
+      if (cause === "has lost nodes.conf") sim.disk.rmSync(`${server.volume.root}/nodes.conf`);
+      else server.directives = { ...server.directives, "cluster-enabled": "no" };
+      const warning = untilLogged(sim, server, "Ignoring the cluster's users and settings");
+      await Promise.all([warning, start(sim, server)]);
+      expect(await bed.valuesOf("hz")).toEqual(new Set(["10"]));
+    },
+  );

@@ -1,5 +1,6 @@
 // The users that `slotmesh acl apply` gives a cluster, beside the nodes' own files.
 import { expect } from "bun:test";
+import type { Server } from "../server.ts";
 import { addReplica, cut, killAndRestart, scenario, start, untilInfo, untilLogged } from "../steps.ts";
 import { firstLogin, SettingsBed, tryLogin, usersFile } from "./bed.ts";
 
@@ -269,3 +270,20 @@ scenario(
     expect((await bed.usersByNode())[0]).toBe("kept");
   },
 );
+
+scenario("a new node and a reset node refuse the outdated password of an edited line", async (sim) => {
+  const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0, isWritable: true });
+  await bed.apply(usersFile("kept").replace(">secret", ">rotated"));
+  bed.editFile(usersFile("kept").replace("secret ~* &* +@all", "secret ~* &* +@all -dbsize"));
+  await bed.servers[0]!.must("ACL", "LOAD");
+  await bed.addNode();
+  const expectEditedUser = async (server: Server) => {
+    expect((await tryLogin(server, "kept"))[0]).toEqual(WRONGPASS);
+    expect(await tryLogin(server, "kept", "rotated")).toEqual(["OK", expect.stringMatching(/^-NOPERM/)]);
+  };
+  await bed.restartAll();
+  for (const server of bed.servers) await expectEditedUser(server);
+  await bed.servers[1]!.must("CLUSTER", "RESET");
+  await bed.servers[1]!.must("ACL", "LOAD");
+  await expectEditedUser(bed.servers[1]!);
+});
