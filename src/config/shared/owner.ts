@@ -4,7 +4,7 @@ import { absolute, listDirectory } from "../../io/disk.ts";
 import type { Config } from "../config.ts";
 import { readRegularFile, tryRead } from "../snapshot.ts";
 
-export interface Owner {
+export interface SettingsOwner {
   readonly file: string | undefined;
   readonly port: number;
 }
@@ -14,7 +14,7 @@ export const nodesFileOf = (config: Config): string =>
 
 export const sharedFileOf = (config: Config): string => `${nodesFileOf(config)}.settings`;
 
-export const ownerOf = (config: Config): Owner => ({
+export const ownerOf = (config: Config): SettingsOwner => ({
   file: config.file,
   port: config.value("port") || config.value("tls-port"),
 });
@@ -37,9 +37,10 @@ export function findOwnFile(config: Config): string | undefined {
   return [usual, ...others].find((path) => isOwnerOf(config, path));
 }
 
-function readOwner(path: string): Owner | undefined {
+function readOwner(path: string): SettingsOwner | undefined {
   try {
-    return (JSON.parse(tryRead(() => readRegularFile(path)) ?? "null") as { owner?: Owner } | null)?.owner;
+    return (JSON.parse(tryRead(() => readRegularFile(path)) ?? "null") as { owner?: SettingsOwner } | null)
+      ?.owner;
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;
