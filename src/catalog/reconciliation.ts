@@ -16,9 +16,8 @@ export const newestOf = <D>(entries: readonly Entry<D>[]): Entry<D> | undefined 
  * Returns a text that is equal for catalogs with the same definitions. It omits the tombstones, so that nodes need not
  * agree on the tombstones that they forget.
  */
-export const summaryOf = <D>(catalog: VersionedCatalog<D>): string =>
-  catalog
-    .entries()
+export const summaryOf = (entries: readonly Entry[]): string =>
+  entries
     .filter((entry) => !isTombstone(entry))
     .map(({ name, version }) => JSON.stringify([name, version.counter, version.origin]))
     .toSorted()

@@ -10,11 +10,8 @@ import { rewriteConfiguration } from "./rewrite.ts";
 import { aclFilePath } from "./users.ts";
 
 /** The configuration must have a file. */
-export function saveConfiguration(
-  config: Config,
-  users: Users,
-  { includesDefaults = false, kept = config.shared?.beforeSave(users) } = {},
-): void {
+export function saveConfiguration(config: Config, users: Users, { includesDefaults = false } = {}): void {
+  const kept = config.shared?.beforeSave(users);
   const text = rewriteConfiguration(readBeforeRewrite(config.file!), config, {
     includesDefaults,
     kept,
@@ -24,7 +21,8 @@ export function saveConfiguration(
   config.shared?.onSaved("configuration", users);
 }
 
-export function saveAclFile(config: Config, users: Users, kept = config.shared?.beforeSave(users)): void {
+export function saveAclFile(config: Config, users: Users): void {
+  const kept = config.shared?.beforeSave(users);
   const path = aclFilePath(config);
   const old = kept !== undefined && isFile(path) ? userLinesOf(decodeFile(readByteText(path))) : [];
   const keptLines = old.filter(({ name }) => kept?.hasUser(name)).map(({ line }) => line);

@@ -90,11 +90,9 @@ export class Edits {
   read(files: Reading): void {
     // Another node that reads the same file has rewritten it.
     if (files.stamp > this.#stamp) this.#rememberOriginal(files);
-    const original = this.#original;
-    const isReplaced = original?.hasReplaced(this.#lines, this.#stamp, files) === true;
-    if (isReplaced) {
+    if (this.#original?.hasReplaced(this.#lines, this.#stamp, files)) {
       for (const name of changedNames(this.#lines, files.lines)) this.#uncover(name);
-      this.#record(files, changedNames(original.lines, files.lines));
+      this.#record(files, changedNames(this.#original.lines, files.lines));
       this.shadowed.clear();
       this.#original = undefined;
     } else {
@@ -102,7 +100,7 @@ export class Edits {
       this.#readMainFile(files);
     }
     this.#included = new Map(digestsOf(files.included));
-    this.logins.read(files.logins, isReplaced || files.kind === "host");
+    this.logins.read(files.logins, this.#original === undefined);
     this.logins.supersedeAllExcept(this.newer);
   }
 

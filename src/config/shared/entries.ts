@@ -33,6 +33,21 @@ export const RESERVATION = "reservation:";
 
 export const isSetting = ({ name }: Pick<SharedEntry, "name">): boolean => !name.includes(":");
 
+/** Exceeds every version counter. */
+const ORPHAN_OFFSET = 2 ** 50;
+
+/**
+ * An orphan is an entry of a cluster that the node has left. It applies on that node alone. Its version counter is
+ * negative, so any entry of another cluster replaces it.
+ */
+export const isOrphan = ({ version }: SharedEntry): boolean => version.counter < 0;
+
+/** Keeps the order of the versions, which decides between `requirepass` and the default user's rules. */
+export function asOrphan(entry: SharedEntry): SharedEntry {
+  const { counter, origin } = entry.version;
+  return isOrphan(entry) ? entry : { ...entry, version: { counter: counter - ORPHAN_OFFSET, origin } };
+}
+
 export const passwordRuleOf = (password: string): string =>
   password === "" ? "nopass" : `#${digest("sha256", bytesOf(password))}`;
 
@@ -97,4 +112,13 @@ export function usersOf(entry: SharedEntry, environment: AclEnvironment): UserDe
     }
   }
   return users;
+}
+
+const userNames = new WeakMap<SharedEntry, ReadonlySet<string>>();
+
+/** Returns the names of an entry's users. They are cached, because callers ask once for each user. */
+export function namesIn(entry: SharedEntry): ReadonlySet<string> {
+  if (!userNames.has(entry))
+    userNames.set(entry, new Set(entry.definition!.map((line) => line.split(" ", 1)[0]!)));
+  return userNames.get(entry)!;
 }

@@ -10,7 +10,7 @@ import type { Config, SavedFile } from "../config.ts";
 import { fileLines } from "../file-text.ts";
 import { MARKER } from "../rewrite.ts";
 import type { ConfigSnapshot } from "../snapshot.ts";
-import { type LoginPart, loginRules, type Logins } from "./logins.ts";
+import { type LoginPart, loginRules, type Logins, type PartDigests } from "./logins.ts";
 
 /** The digests of each line: first as written, then in equivalent spellings, which may depend on the release. */
 export type Lines = ReadonlyMap<string, readonly string[]>;
@@ -94,13 +94,18 @@ export function readUsers(
     return lines;
   };
   if (aclText === undefined) {
-    // An included line counts too, because a saved line in the main file can hide it.
-    const declared = [snapshot.included, snapshot.all].flatMap((config) =>
-      Array.from(config.userLines.effective, ([name, { words }]) => ({ name, words: words.slice(2) })),
-    );
-    const requirepass =
-      passwordFlag ?? `${snapshot.included.text("requirepass")} ${snapshot.all.text("requirepass")}`;
-    return { ...readingOf(snapshot, linesOf), logins: loginsOf(environment, declared, requirepass) };
+    const rulesIn = (config: Config, isIncluded: boolean): DeclaredRules => ({
+      lines: [...config.userLines.effective]
+        .filter(([, line]) => line.isIncluded === isIncluded)
+        .map(([name, { words }]) => ({ name, words: words.slice(2) })),
+      requirepass: passwordFlag ?? (isIncluded ? config : snapshot.main).text("requirepass"),
+    });
+    // A host's main file has only saved lines, which the operator does not edit.
+    const main = snapshot.isHosted ? NO_RULES : rulesIn(snapshot.all, false);
+    return {
+      ...readingOf(snapshot, linesOf),
+      logins: loginsOf(environment, rulesIn(snapshot.included, true), main),
+    };
   }
   const declared = userLinesOf(decodeFile(aclText));
   const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
@@ -109,26 +114,39 @@ export function readUsers(
     lines.set(name, texts.map(digestOf));
   }
   const isSaved = [...lines.values()].every(([written, saved]) => written === saved);
-  const logins = loginsOf(environment, declared);
+  const logins = loginsOf(environment, NO_RULES, { lines: declared, requirepass: "" });
   return { kind: "aclfile", lines, included: new Map(), main: new Map(), logins, stamp: isSaved ? 1 : 0 };
 }
 
-/** If a user has several lines, each digest covers all of them. */
+interface DeclaredRules {
+  readonly lines: readonly { readonly name: string; readonly words: string[] }[];
+  /** Counts as one of the default user's passwords. */
+  readonly requirepass: string;
+}
+
+const NO_RULES: DeclaredRules = { lines: [], requirepass: "" };
+
 function loginsOf(
   environment: AclEnvironment,
-  declared: readonly { name: string; words: string[] }[],
-  requirepass = "",
+  ...files: [included: DeclaredRules, main: DeclaredRules]
 ): Logins {
-  const logins = new Map<string, Record<LoginPart, string>>();
-  for (const { name, words } of declared) {
-    const rules = tryParse(environment, name, words);
-    if (rules === undefined) continue;
-    const earlier = logins.get(name) ?? { state: "", passwords: name === DEFAULT_USER ? requirepass : "" };
-    const digestOfPart = (part: LoginPart): string =>
-      digestOf([earlier[part], ...loginRules(rules, part)].join(" "));
-    logins.set(name, { state: digestOfPart("state"), passwords: digestOfPart("passwords") });
-  }
-  return logins;
+  const parsed = files.map(
+    ({ lines }) => new Map(lines.map(({ name, words }) => [name, tryParse(environment, name, words)])),
+  );
+  const digestIn = (file: number, name: string, part: LoginPart): string => {
+    const rules = parsed[file]!.get(name);
+    const requirepass = name === DEFAULT_USER && part === "passwords" ? files[file]!.requirepass : "";
+    const words = [requirepass, ...(rules === undefined ? [] : loginRules(rules, part))].join(" ");
+    return words === "" ? "" : digestOf(words);
+  };
+  const partOf = (name: string, part: LoginPart): PartDigests => [
+    digestIn(0, name, part),
+    digestIn(1, name, part),
+  ];
+  const names = parsed.flatMap((users) => [...users.keys()]);
+  return new Map(
+    names.map((name) => [name, { state: partOf(name, "state"), passwords: partOf(name, "passwords") }]),
+  );
 }
 
 /** Returns a user's rules as written and, if they are valid, as a node saves them. */

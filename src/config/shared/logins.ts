@@ -15,39 +15,49 @@ export function loginRules(rules: UserRules, part: LoginPart): string[] {
 export const hasSamePart = (a: UserRules, b: UserRules, part: LoginPart): boolean =>
   loginRules(a, part).join() === loginRules(b, part).join();
 
-/** The digests of the parts of each `user` line. */
-export type Logins = ReadonlyMap<string, Readonly<Record<LoginPart, string>>>;
+/** The digests of one part of a user's line, in an included file and in the main file or ACL file. Empty without a line. */
+export type PartDigests = readonly [included: string, main: string];
 
-/** The digests of a part when an entry superseded it, and at the last reading. They differ after a node's save. */
-type Versions = readonly [first: string, last: string];
+export type Logins = ReadonlyMap<string, Readonly<Record<LoginPart, PartDigests>>>;
 
-export type StoredLogins = Record<LoginPart, readonly (readonly [name: string, Versions])[]>;
+type Pairs<Value> = readonly (readonly [name: string, Value])[];
+
+export interface StoredLogins extends Record<LoginPart, Pairs<PartDigests>> {
+  readonly own: Pairs<Record<LoginPart, PartDigests>>;
+}
 
 /** The parts of `user` lines that the operator has not changed since the cluster's entry. */
 export class UneditedLogins {
-  readonly #parts: Record<LoginPart, Map<string, Versions>>;
+  /** The digests of each such part at the last reading. */
+  readonly #parts: Record<LoginPart, Map<string, PartDigests>>;
+  /** The lines of the operator's own copy of the files, which may return after a node has saved them. */
+  #own: Logins;
 
   constructor(
     private logins: Logins,
     stored?: StoredLogins,
   ) {
     this.#parts = { state: new Map(stored?.state), passwords: new Map(stored?.passwords) };
+    this.#own = stored === undefined ? logins : new Map(stored.own);
   }
 
   toJSON(): StoredLogins {
-    return { state: [...this.#parts.state], passwords: [...this.#parts.passwords] };
+    return { state: [...this.#parts.state], passwords: [...this.#parts.passwords], own: [...this.#own] };
   }
 
   partsOf(name: string): LoginPart[] {
     return LOGIN_PARTS.filter((part) => this.#parts[part].has(name));
   }
 
-  /** @param isDeployed true if the operator's own copy has replaced a file that a node had saved */
-  read(logins: Logins, isDeployed: boolean): void {
-    this.#update(logins, (name, part, [first, last]) => {
-      const digest = logins.get(name)![part];
-      return digest === last || (isDeployed && digest === first);
+  /** @param isOwnCopy false if the files are a version of those that a node has saved */
+  read(logins: Logins, isOwnCopy: boolean): void {
+    this.#update(logins, (name, part) => {
+      const [included, main] = logins.get(name)![part];
+      const [lastIncluded, lastMain] = this.#parts[part].get(name)!;
+      const ownMain = this.#own.get(name)?.[part][1] ?? "";
+      return included === lastIncluded && (main === lastMain || (isOwnCopy && main === ownMain));
     });
+    if (isOwnCopy) this.#own = logins;
   }
 
   /** A saved part is no edit if it has the cluster's value. */
@@ -58,9 +68,9 @@ export class UneditedLogins {
   /** Marks parts of the user's line as older than the cluster's entry, and the other parts as newer. */
   supersede(name: string, parts: readonly string[] = LOGIN_PARTS): void {
     for (const part of LOGIN_PARTS) {
-      const digest = this.logins.get(name)?.[part];
-      if (digest === undefined || !parts.includes(part)) this.#parts[part].delete(name);
-      else if (!this.#parts[part].has(name)) this.#parts[part].set(name, [digest, digest]);
+      const digests = this.logins.get(name)?.[part];
+      if (digests === undefined || !parts.includes(part)) this.#parts[part].delete(name);
+      else this.#parts[part].set(name, digests);
     }
   }
 
@@ -69,12 +79,11 @@ export class UneditedLogins {
     for (const name of this.logins.keys()) if (!newer.has(name)) this.supersede(name);
   }
 
-  #update(logins: Logins, isUnedited: (name: string, part: LoginPart, versions: Versions) => boolean): void {
+  #update(logins: Logins, isUnedited: (name: string, part: LoginPart) => boolean): void {
     this.logins = logins;
     for (const part of LOGIN_PARTS)
-      for (const [name, versions] of this.#parts[part])
-        if (logins.has(name) && isUnedited(name, part, versions))
-          this.#parts[part].set(name, [versions[0], logins.get(name)![part]]);
+      for (const name of this.#parts[part].keys())
+        if (logins.has(name) && isUnedited(name, part)) this.#parts[part].set(name, logins.get(name)![part]);
         else this.#parts[part].delete(name);
   }
 }

@@ -7,6 +7,7 @@ import { readRegularFile, tryRead } from "../snapshot.ts";
 export interface SettingsOwner {
   readonly file: string | undefined;
   readonly port: number;
+  readonly dbfilename: string;
 }
 
 export const nodesFileOf = (config: Config): string =>
@@ -17,16 +18,28 @@ export const sharedFileOf = (config: Config): string => `${nodesFileOf(config)}.
 export const ownerOf = (config: Config): SettingsOwner => ({
   file: config.file,
   port: config.value("port") || config.value("tls-port"),
+  dbfilename: config.text("dbfilename"),
 });
 
-/**
- * False for a node that has only flags, which are its whole configuration outside a cluster. Also false for a file of
- * release 0.3.0 or 0.4.0, which names no owner: these releases saved the values in the node's own files too.
- */
-export function isOwnerOf(config: Config, path: string): boolean {
-  if (config.file === undefined && config.text("aclfile") === "") return false;
-  const [stored, { file, port }] = [readOwner(path), ownerOf(config)];
-  return (file !== undefined && stored?.file === file) || (port !== 0 && stored?.port === port);
+/** Outside a cluster, the flags of such a node are its whole configuration. */
+export const hasOnlyFlags = (config: Config): boolean =>
+  config.file === undefined && config.text("aclfile") === "";
+
+/** Returns why a node outside a cluster does not use a settings file, or undefined if it does. */
+export function reasonToIgnore(config: Config, path: string): string | undefined {
+  if (hasOnlyFlags(config)) return "the node has neither a cluster nor a configuration file";
+  const content = readContent(path);
+  if (content === undefined) return "the file is unreadable or damaged";
+  // Releases 0.3.0 and 0.4.0 saved the values in the node's own files too.
+  if (content.owner === undefined)
+    return "the node has left the cluster for which an earlier release wrote the file";
+  const [stored, { file, port, dbfilename }] = [content.owner, ownerOf(config)];
+  const hasSameData = path === sharedFileOf(config) && stored.dbfilename === dbfilename;
+  const isOwner =
+    hasSameData || (file !== undefined && stored.file === file) || (port !== 0 && stored.port === port);
+  return isOwner
+    ? undefined
+    : "the file belongs to a node with another configuration file, port and dbfilename";
 }
 
 /** Searches the directory, because the operator may have removed `cluster-config-file` together with `cluster-enabled`. */
@@ -34,13 +47,15 @@ export function findOwnFile(config: Config): string | undefined {
   const [dir, usual] = [absolute(config.path("dir")), sharedFileOf(config)];
   const names = (config.file !== undefined && tryRead(() => listDirectory(dir))) || [];
   const others = names.filter((name) => name.endsWith(".settings")).map((name) => absolute(name, dir));
-  return [usual, ...others].find((path) => isOwnerOf(config, path));
+  return [usual, ...others].find((path) => reasonToIgnore(config, path) === undefined);
 }
 
-function readOwner(path: string): SettingsOwner | undefined {
+function readContent(path: string): { readonly owner: SettingsOwner | undefined } | undefined {
   try {
-    return (JSON.parse(tryRead(() => readRegularFile(path)) ?? "null") as { owner?: SettingsOwner } | null)
-      ?.owner;
+    const content = JSON.parse(tryRead(() => readRegularFile(path)) ?? "") as {
+      owner?: SettingsOwner;
+    } | null;
+    return { owner: content?.owner ?? undefined };
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;

@@ -12,9 +12,11 @@ import type { Name } from "../directives.ts";
 import { readSnapshot, tryRead } from "../snapshot.ts";
 import type { NewerLine, StoredEdits } from "./edits.ts";
 import {
+  asOrphan,
   decodeEntry,
   DEFAULT_RULES,
   encodeEntry,
+  isOrphan,
   isSetting,
   isShareable,
   passwordRuleOf,
@@ -24,13 +26,21 @@ import {
 } from "./entries.ts";
 import { writtenDigest } from "./lines.ts";
 import { OperatorFiles } from "./operator-files.ts";
-import { findOwnFile, isOwnerOf, nodesFileOf, ownerOf, sharedFileOf } from "./owner.ts";
+import {
+  findOwnFile,
+  nodesFileOf,
+  ownerOf,
+  reasonToIgnore,
+  type SettingsOwner,
+  sharedFileOf,
+} from "./owner.ts";
 import { SharedUsers } from "./users.ts";
 
 const FORMAT = 1;
 
 interface Content {
   readonly format: number;
+  readonly owner?: SettingsOwner;
   readonly entries: readonly string[];
   readonly pending: readonly string[];
   readonly directives: StoredEdits;
@@ -63,8 +73,6 @@ export class StoredSettings implements SharedOverlay {
    * value works, and writes the first AOF.
    */
   readonly pending = new Set<string>();
-  /** True if the entries have outlasted nodes.conf. The node is new then, and must not bring them into another cluster. */
-  isOrphaned = false;
   /** Called when the content of the file has changed, except by `adopt`. */
   onChange: () => void = () => {};
   onUsersLoaded: () => void = () => {};
@@ -72,6 +80,8 @@ export class StoredSettings implements SharedOverlay {
   readonly #files: OperatorFiles;
   /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
   #password: string | undefined;
+  /** True for a standalone server whose configuration file is not the one whose edits the file records. */
+  #isForeign = false;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(
@@ -83,9 +93,10 @@ export class StoredSettings implements SharedOverlay {
     // If the directory is unreadable, the start fails for that reason.
     if (!tryRead(() => exists(path))) return;
     const isNewNode = config.mode === "cluster" && !tryRead(() => exists(nodesFileOf(config)));
-    if (isNewNode && !isOwnerOf(config, path)) return;
-    this.isOrphaned = isNewNode;
-    const { hasPasswordFlag, password } = this.#load();
+    if (isNewNode && reasonToIgnore(config, path) !== undefined) return;
+    const { hasPasswordFlag, owner, password } = this.#load();
+    if (isNewNode) this.leaveCluster();
+    this.#isForeign = config.mode !== "cluster" && owner?.file !== config.file;
     this.#password = password;
     this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
@@ -118,12 +129,17 @@ export class StoredSettings implements SharedOverlay {
     const password = catalog.get(REQUIREPASS);
     this.users.usesPassword = password !== undefined && !own.has(REQUIREPASS);
     for (const { name, version } of catalog.entries()) {
-      if (!isShareable(name) || name === REQUIREPASS) continue;
+      if (!isShareable(name) || name === REQUIREPASS || this.#needsCluster(name)) continue;
       // `config set requirepass` also sets masterauth, which is wrong with another password.
       if (own.has(name) || (this.hasOtherPassword && isSameVersion(version, password!.version)))
         pending.delete(name);
       else if (!pending.has(name) && !config.override(name, this.valueOf(name))) pending.add(name);
     }
+  }
+
+  /** A standalone server with `cluster-write-acks` would refuse every write. */
+  #needsCluster(name: Name): boolean {
+    return this.config.mode !== "cluster" && name.startsWith("cluster-");
   }
 
   #load(): Content {
@@ -151,7 +167,8 @@ export class StoredSettings implements SharedOverlay {
 
   /** The value of an entry that has taken effect, as CONFIG GET prints it. Undefined without a valid one. */
   appliedTextOf(name: Name): string | undefined {
-    if (this.catalog.get(name) === undefined || this.pending.has(name)) return undefined;
+    if (this.catalog.get(name) === undefined || this.pending.has(name) || this.#needsCluster(name))
+      return undefined;
     const cluster = new Config();
     return cluster.override(name, this.valueOf(name)) ? cluster.text(name) : undefined;
   }
@@ -191,7 +208,8 @@ export class StoredSettings implements SharedOverlay {
   #supersedeEdits(entry: SharedEntry): void {
     const edits = this.#files.edits[isSetting(entry) ? "directives" : "users"];
     const { lines } = isSetting(entry) ? this.#files.directiveLines() : this.#files.userLines();
-    const isFirst = this.catalog.get(entry.name) === undefined;
+    const known = this.catalog.get(entry.name);
+    const isFirst = known === undefined || isOrphan(known);
     const kept = (entry.edited ?? []).flatMap((text): NewerLine[] => {
       const [digest = "", name = "", ...uneditedParts] = text.split(" ");
       const hasSameLine = covers(entry, name) && digest === writtenDigest(lines, name);
@@ -211,11 +229,15 @@ export class StoredSettings implements SharedOverlay {
     } else this.pending.add(name);
   }
 
+  /** The entries that the node shares with its cluster. */
+  get entries(): SharedEntry[] {
+    return this.catalog.entries().filter((entry) => !isOrphan(entry));
+  }
+
   /** Returns the entries for another node, each with the lines of this node's files that are newer. */
   offer(): SharedEntry[] {
-    if (this.isOrphaned) return [];
     if (this.#files.tracked !== undefined) this.#files.findEdits();
-    return this.catalog.entries().map((entry) => {
+    return this.entries.map((entry) => {
       const edits = this.#files.edits[isSetting(entry) ? "directives" : "users"];
       const names = [...edits.newer].filter((name) => covers(entry, name));
       const edited = names.map((name) =>
@@ -234,11 +256,18 @@ export class StoredSettings implements SharedOverlay {
     return this.users.over(files, environment);
   }
 
-  /** A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. */
+  /**
+   * A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. A
+   * standalone server saves all values, so that its files suffice.
+   */
   beforeSave(running: Users): KeptLines | undefined {
     const { config } = this;
-    const { hasDirective, hasUser } = this.clusterLines(running);
-    if (this.catalog.definitions().length === 0) return undefined;
+    this.#files.findEdits();
+    if (config.mode !== "cluster" || this.catalog.definitions().length === 0) return undefined;
+    const hasUser = this.users.clusterUserTest(running);
+    // `requirepass` is a part of the default user.
+    const hasDirective = (name: Name): boolean =>
+      name === REQUIREPASS ? hasUser(DEFAULT_USER) : this.#hasClusterValue(name);
     // A copy in the main file would hide later edits of the included file.
     const isIncluded = (name: Name): boolean =>
       config.included.has(name) &&
@@ -246,16 +275,6 @@ export class StoredSettings implements SharedOverlay {
       !(name === REQUIREPASS && running.default.rules.isPasswordless);
     const needsDefaultLine = this.catalog.get(DEFAULT_RULES) !== undefined;
     return { hasDirective: (name) => hasDirective(name) || isIncluded(name), hasUser, needsDefaultLine };
-  }
-
-  /** Selects the names whose running value comes from an entry. `requirepass` is a part of the default user. */
-  clusterLines(running: Users): KeptLines {
-    this.#files.findEdits();
-    const hasUser = this.users.clusterUserTest(running);
-    return {
-      hasDirective: (name) => (name === REQUIREPASS ? hasUser(DEFAULT_USER) : this.#hasClusterValue(name)),
-      hasUser,
-    };
   }
 
   #hasClusterValue(name: Name): boolean {
@@ -278,7 +297,12 @@ export class StoredSettings implements SharedOverlay {
     // The running text of `requirepass` can be outdated, because its entry has only a hash.
     const isSaved = (name: Name): boolean =>
       this.#files.snapshot.all.text(name) === config.text(name) &&
-      !(name === REQUIREPASS || this.pending.has(name) || this.#hasClusterValue(name));
+      !(
+        name === REQUIREPASS ||
+        this.pending.has(name) ||
+        this.#needsCluster(name) ||
+        this.#hasClusterValue(name)
+      );
     const names = catalog.entries().map(({ name }) => name);
     this.#files.edits.directives.save(
       this.#files.directiveLines(),
@@ -286,15 +310,21 @@ export class StoredSettings implements SharedOverlay {
     );
   }
 
+  /** Keeps the entries for this node alone. Writing them to its files could give outdated values to other nodes. */
+  leaveCluster(): void {
+    const defined = this.catalog.entries().filter(({ definition }) => definition !== undefined);
+    this.catalog.replace(defined.map(asOrphan), "local");
+  }
+
   clear(): void {
     this.catalog.replace([], "local");
     this.pending.clear();
     this.users.usesPassword = false;
-    this.isOrphaned = false;
   }
 
   /** Returns the reason for a failure. */
   write(): string | undefined {
+    if (this.#isForeign) return "it belongs to another configuration file";
     const entries = this.catalog.entries().map(encodeEntry);
     const content = {
       format: FORMAT,

@@ -5,8 +5,8 @@ import { DEFAULT_USER, passwordRules, type UserDefinitions, type Users } from ".
 import { supersedes, type VersionedCatalog } from "../../catalog/catalog.ts";
 import type { Config } from "../config.ts";
 import { declaredUsers } from "../users.ts";
-import { DEFAULT_RULES, REQUIREPASS, USERS, usersOf } from "./entries.ts";
-import { hasSamePart, type LoginPart, loginRules } from "./logins.ts";
+import { DEFAULT_RULES, namesIn, REQUIREPASS, USERS, usersOf } from "./entries.ts";
+import { hasSamePart, LOGIN_PARTS, type LoginPart, loginRules } from "./logins.ts";
 import type { OperatorFiles } from "./operator-files.ts";
 
 export class SharedUsers {
@@ -23,19 +23,18 @@ export class SharedUsers {
 
   /** True if the node's files define the user, or its absence. */
   isEdited(user: string): boolean {
-    return this.files.edits.users.newer.has(user);
+    return this.files.edits.users.newer.has(user) && !this.#staysDeleted(user);
+  }
+
+  /** An edit of the permissions alone does not restore a user that `acl apply` has deleted. */
+  #staysDeleted(user: string): boolean {
+    const entry = this.catalog.get(USERS);
+    if (entry === undefined || user === DEFAULT_USER || namesIn(entry).has(user)) return false;
+    return this.#uneditedPartsOf(user).length === LOGIN_PARTS.length;
   }
 
   hasEditedPasswords(user: string): boolean {
     return this.isEdited(user) && !this.#uneditedPartsOf(user).includes("passwords");
-  }
-
-  /** True if the user's line is edited, and would give the same state and passwords without the cluster's entry. */
-  hasCompleteLine(user: string, running: Users): boolean {
-    if (!this.isEdited(user)) return false;
-    const [line, rules] = [this.loaded.get(user), running.get(user)?.rules];
-    if (line === undefined || rules === undefined) return true;
-    return this.#uneditedPartsOf(user).every((part) => hasSamePart(line, rules, part));
   }
 
   #uneditedPartsOf(user: string): LoginPart[] {
@@ -56,6 +55,7 @@ export class SharedUsers {
     const users = new Map([...(this.catalog.get(USERS) === undefined ? files : []), ...cluster]);
     const included = declaredUsers(environment, this.config, this.config.userLines.included, () => {});
     for (const name of this.files.edits.users.applyingIn(this.files.userLines())) {
+      if (this.#staysDeleted(name)) continue;
       const rules = (this.files.edits.users.shadowed.has(name) ? included : files).get(name);
       const own = rules && name === DEFAULT_USER ? this.#editedDefaultUser(rules, environment) : rules;
       if (own === undefined) users.delete(name);
@@ -119,11 +119,12 @@ export class SharedUsers {
       return user === undefined ? line?.isEnabled !== true : line?.isEquivalentTo(user.rules) === true;
     };
     const reading = this.files.userLines();
-    const shared = (this.catalog.get(USERS)?.definition ?? []).map((line) => line.split(" ", 1)[0]!);
+    const entry = this.catalog.get(USERS);
+    const shared = entry === undefined ? [] : namesIn(entry);
     const cluster = this.clusterUsers(declared.get(DEFAULT_USER)!, running.environment);
     const hasClusterValue = (name: string, part: LoginPart): boolean => {
       const [own, theirs] = [running.get(name)?.rules, cluster.get(name)];
-      return own !== undefined && theirs !== undefined && hasSamePart(own, theirs, part);
+      return own && theirs ? hasSamePart(own, theirs, part) : own === theirs;
     };
     this.files.edits.users.save(
       reading,

@@ -1,7 +1,7 @@
 // Builds the settings layer: the users and settings that `slotmesh acl apply` and `config set` give a whole cluster.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import type { Server } from "../../commands/context.ts";
-import { sharedFileOf } from "../../config/shared/owner.ts";
+import { reasonToIgnore, sharedFileOf } from "../../config/shared/owner.ts";
 import { StoredSettings } from "../../config/shared/stored.ts";
 import { tryRead } from "../../config/snapshot.ts";
 import { exists } from "../../io/disk.ts";
@@ -45,7 +45,7 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   const hasEntries = stored !== undefined && stored.catalog.entries().length > 0;
   if (!hasEntries && tryRead(() => exists(path)))
     log.warn(
-      `Ignoring the cluster's users and settings in ${path}, including any password, because ${stored ? "the node has no cluster configuration file" : "cluster mode is off"}. Only the node's own configuration applies`,
+      `Ignoring the cluster's users and settings in ${path}, including any password, because ${reasonToIgnore(config, path) ?? "it has no entries"}. Only the node's own configuration applies`,
     );
   const { frame } = lower.writes;
   const settings =
@@ -67,7 +67,7 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
   cluster.routesChanged.on(() => hold.update());
   cluster.wasReset.on(() => {
     sync.restart();
-    settings.forget();
+    settings.leaveCluster();
   });
   settings.changed.on(() => {
     settings.applyPending();

@@ -36,4 +36,8 @@ export function overriddenUsers(stored: StoredSettings, users: Users): string[] 
 export const outdatedUsers = (stored: StoredSettings, users: Users): string[] =>
   [...stored.users.loaded]
     .filter(([name, line]) => users.get(name)?.rules.isEquivalentTo(line) !== true)
-    .map(([name]) => `A later change of the cluster overrides this node's line for user ${name}`);
+    .map(([name]) =>
+      stored.users.isEdited(name)
+        ? `User ${name} keeps the cluster's passwords or state, which the edit of this node's line has not changed`
+        : `A later change of the cluster overrides this node's line for user ${name}`,
+    );

@@ -4,8 +4,7 @@ import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { summaryOf } from "../../catalog/reconciliation.ts";
 import { hasAofAfterSnapshot } from "../../config/data-files.ts";
-import type { Config, KeptLines } from "../../config/config.ts";
-import { saveAclFile, saveConfiguration } from "../../config/save.ts";
+import type { Config } from "../../config/config.ts";
 import {
   decodeEntry,
   DEFAULT_RULES,
@@ -16,6 +15,7 @@ import {
   USERS,
   usersOf,
 } from "../../config/shared/entries.ts";
+import { hasOnlyFlags } from "../../config/shared/owner.ts";
 import { incomingFileOf, type StoredSettings } from "../../config/shared/stored.ts";
 import { tryRead } from "../../config/snapshot.ts";
 import { toWallMs } from "../../io/clock.ts";
@@ -79,7 +79,6 @@ export class NodeSettings {
       !config.flag("appendonly") &&
       tryRead(() => hasAofAfterSnapshot(config, config.path("dir"))) === true;
     stored.onChange = () => this.save();
-    if (stored.isOrphaned) this.forget();
     this.hasPending = stored.pending.size > 0;
     this.#updateVersion();
     this.#adoptIncoming();
@@ -97,7 +96,7 @@ export class NodeSettings {
   }
 
   get entries(): SharedEntry[] {
-    return this.parts.stored.catalog.entries();
+    return this.parts.stored.entries;
   }
 
   /** Stores the entries that are newer than this node's, and applies their users. `applyPending` applies their settings. */
@@ -160,37 +159,19 @@ export class NodeSettings {
     return isEnabling && this.#hasUnloadedAof;
   }
 
-  /** Deletes the entries after CLUSTER RESET or the loss of nodes.conf, so that the node cannot bring them into another cluster. */
-  forget(): void {
-    const { log, stored } = this.parts;
-    const reason = stored.catalog.definitions().length === 0 ? undefined : this.#moveToOwnFiles();
-    if (reason !== undefined)
+  /** Called at CLUSTER RESET, so that the node cannot bring the entries into another cluster. */
+  leaveCluster(): void {
+    const { config, log, stored } = this.parts;
+    stored.leaveCluster();
+    if (hasOnlyFlags(config) && stored.catalog.entries().length > 0) {
       log.warn(
-        `The node has left its cluster, and a restart loses the cluster's users and settings: ${reason}`,
+        "After CLUSTER RESET, a restart loses the cluster's users and settings: the node has no configuration file",
       );
-    stored.clear();
+      stored.clear();
+    }
     this.save();
     this.#updateVersion();
     this.changed.emit();
-  }
-
-  /** Saves the cluster's values as the node's own, so that it keeps its AOF and passwords. Returns the reason for a failure. */
-  #moveToOwnFiles(): string | undefined {
-    const { config, stored, users } = this.parts;
-    const { hasDirective, hasUser } = stored.clusterLines(users);
-    const kept: KeptLines = {
-      hasDirective: (name) => !hasDirective(name),
-      hasUser: (name) =>
-        stored.users.isEdited(name) ? stored.users.hasCompleteLine(name, users) : !hasUser(name),
-    };
-    const problem = problemOf(() => {
-      // Other nodes may read the same ACL file, and recognize it as saved only if all its lines are.
-      if (config.text("aclfile") !== "" && stored.catalog.get(USERS))
-        saveAclFile(config, users, { ...kept, hasUser: (name) => stored.users.hasCompleteLine(name, users) });
-      if (config.file !== undefined) saveConfiguration(config, users, { kept });
-    });
-    if (problem !== undefined) return `${problem.path}: ${problem.reason}`;
-    return config.file === undefined ? "the node has no configuration file" : undefined;
   }
 
   save(): void {
@@ -204,11 +185,10 @@ export class NodeSettings {
   }
 
   #updateVersion(): void {
-    const { catalog } = this.parts.stored;
-    const defined = catalog.entries().filter(({ definition }) => definition !== undefined);
+    const defined = this.entries.filter(({ definition }) => definition !== undefined);
     this.versionSum = defined.reduce((sum, { version }) => sum + version.counter, 0);
     // Most nodes have no entries, and start faster without node:crypto.
-    this.digest = defined.length === 0 ? "" : digest("sha1", summaryOf(catalog));
+    this.digest = defined.length === 0 ? "" : digest("sha1", summaryOf(defined));
   }
 
   /** Adopts the entries that `slotmesh host` has fetched for this node before its first start. */

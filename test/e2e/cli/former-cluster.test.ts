@@ -1,6 +1,6 @@
 // A node that leaves its cluster keeps the values of `slotmesh config set`, although its own file lacks them.
 import { beforeAll, expect, test } from "bun:test";
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { slotmesh, TESTED_RUNTIME } from "../../support/install/runtimes.ts";
@@ -13,7 +13,7 @@ const CLI = slotmesh(TESTED_RUNTIME);
 const OWN_LINES = 'warm-up no\nsave ""\n';
 const CLUSTER_LINES = `${OWN_LINES}cluster-config-file members.conf\n`;
 const [dir, stopped] = [tempDir(scope), tempDir(scope)];
-const [file, settingsFile] = [`${dir}/redis.conf`, `${dir}/members.conf.settings`];
+const file = `${dir}/redis.conf`;
 let port: number;
 let child: Child | undefined;
 
@@ -62,19 +62,20 @@ test("with cluster mode off, the node keeps its password and its AOF, and a late
   await expectProtectedKey(await restart(), "own");
 });
 
-test("a copy of the file keeps them on the node's port, but another server in the directory does not", async () => {
+test("a copy of the file keeps them on another port, but a server with other data does not", async () => {
   await restoreStoppedNode();
   const copy = `${dir}/standalone.conf`;
-  writeFileSync(copy, `${CLUSTER_LINES}cluster-enabled no\n`);
+  writeFileSync(copy, `${CLUSTER_LINES}cluster-enabled no\ndbfilename other.rdb\n`);
   expect(await (await restart(copy, port + 1)).ask("PING")).toBe("PONG");
   expect(child!.output).toContain("Ignoring the cluster's users and settings");
-  await expectProtectedKey(await restart(copy));
+  writeFileSync(copy, `${CLUSTER_LINES}cluster-enabled no\n`);
+  await expectProtectedKey(await restart(copy, port + 1));
 });
 
-test("without nodes.conf, the node moves the values to its own file", async () => {
+test("without nodes.conf, the node keeps the values and leaves its file alone", async () => {
   await restoreStoppedNode();
   rmSync(`${dir}/members.conf`);
   await expectProtectedKey(await restart());
-  expect(existsSync(settingsFile)).toBe(false);
   await expectProtectedKey(await restart());
+  expect(readFileSync(file, "utf8")).toBe(CLUSTER_LINES);
 });

@@ -129,7 +129,7 @@ function run(random: Random, layout: Layout, hasAclFile: boolean, isWritable: bo
   };
   /** Leaves the password in the line as it is, whether or not a command has replaced it. */
   const editPermissions = (name: string): void => {
-    if (written.get(name) === 0 || model.get(name) === 0) return;
+    if (written.get(name) === 0) return;
     const [path, pattern] = [fileOf(name), ` ~${steps.length}`];
     steps.push(`permit ${name}${pattern}`);
     unloaded.add(name);

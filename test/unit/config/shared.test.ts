@@ -370,7 +370,9 @@ test("an edit of a user's permissions keeps the cluster's state and passwords, u
   edit("~a", "~b");
   const node = start();
   expect(rulesOf(node).describe()).toContain("~b");
-  expect(outdatedUsers(node.stored, node.users)).toEqual([expect.stringMatching(/line for user app$/)]);
+  expect(outdatedUsers(node.stored, node.users)).toEqual([
+    expect.stringMatching(/^User app keeps the cluster's passwords/),
+  ]);
   expect(summary()).toEqual([true, ["new"]]);
   edit(">old", ">own");
   expect(summary()).toEqual([true, ["own"]]);
@@ -402,3 +404,60 @@ test.each(["user default on nopass +@all\n", "requirepass old\nuser default on >
     expect(supervisorLogin(config).password).toBe("new");
   },
 );
+
+test("an edit of a deleted user's permissions does not restore the user, but a new password does", () => {
+  const { edit, start } = machine("user app on >old ~a\n");
+  start().adopt("acl:users", "other on");
+  edit("~a", "~b");
+  start().rewrite();
+  expect(start().users.get("app")).toBeUndefined();
+  edit(">old", ">new");
+  expect(start().users.get("app")!.rules.hasPassword("new")).toBe(true);
+});
+
+test("the original file with edited permissions restores no password that a save had replaced", () => {
+  const { start, write } = machine("user app on >first ~a\n");
+  const node = start();
+  node.users.set("app", ["resetpass", ">second"]);
+  node.rewrite();
+  node.adopt("acl:users", "app on >third ~a");
+  write("user app on >first ~b\n");
+  const { rules } = start().users.get("app")!;
+  expect([rules.hasPassword("third"), rules.describe().includes("~b")]).toEqual([true, true]);
+});
+
+test("a node that has left its cluster keeps the entries to itself, and any entry of another cluster replaces them", () => {
+  const { read, start } = machine("hz 15\n");
+  const former = start();
+  former.adopt("hz", "20");
+  former.setPassword("secret");
+  former.stored.leaveCluster();
+  former.stored.write();
+  const { config, stored } = start();
+  expect([config.text("hz"), config.text("requirepass"), read()]).toEqual(["20", "secret", "hz 15\n"]);
+  expect(stored.offer()).toEqual([]);
+  const entry = { name: "hz", version: { counter: 1, origin: "" }, definition: ["30"] };
+  expect(stored.adopt([entry])).toEqual([entry]);
+  expect(stored.offer()).toMatchObject([entry]);
+});
+
+test("a standalone server skips the settings of cluster mode, and a rewrite keeps them for its return", () => {
+  const { read, start } = machine("");
+  const node = start();
+  node.adopt("cluster-write-acks", "1");
+  node.adopt("hz", "20");
+  const standalone = start("--cluster-enabled", "no");
+  expect(standalone.config.text("cluster-write-acks")).toBe("0");
+  expect(overriddenDirectives(standalone.stored, standalone.config)).toEqual([]);
+  standalone.rewrite();
+  expect(read()).toContain("hz 20\n");
+  expect(start("--cluster-enabled", "yes").config.text("cluster-write-acks")).toBe("1");
+});
+
+test("a standalone server with another configuration file changes nothing for the node", () => {
+  const { dir, start } = machine("requirepass old\n");
+  start().setPassword("new");
+  writeFileSync(`${dir}/other.conf`, "cluster-enabled no\n");
+  expect(new ConfiguredNode(`${dir}/other.conf`).stored.write()).toContain("another configuration file");
+  expect(start().config.text("requirepass")).toBe("new");
+});

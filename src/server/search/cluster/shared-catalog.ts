@@ -40,7 +40,7 @@ export class SharedCatalog {
 
   /** Equal on nodes with the same definitions. */
   get digest(): string {
-    return (this.#digest ??= digest("sha1", summaryOf(this.catalog)));
+    return (this.#digest ??= digest("sha1", summaryOf(this.catalog.entries())));
   }
 
   /** True on a master that may log a change now. */

@@ -123,3 +123,17 @@ for (const cause of ["has lost nodes.conf", "leaves cluster mode"])
       expect(await bed.valuesOf("hz")).toEqual(new Set(["10"]));
     },
   );
+
+scenario(
+  "a node with only flags warns at CLUSTER RESET that it loses the cluster's settings",
+  async (sim) => {
+    const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0 });
+    const server = bed.servers[0]!;
+    server.directives = { ...server.directives, aclfile: "" };
+    await killAndRestart(sim, server);
+    await bed.set("hz", "20");
+    const warning = untilLogged(sim, server, "a restart loses the cluster's users and settings");
+    await Promise.all([warning, server.must("CLUSTER", "RESET")]);
+    expect(server.volume.read("nodes.conf.settings")).toBeUndefined();
+  },
+);

@@ -1,7 +1,16 @@
 // The users that `slotmesh acl apply` gives a cluster, beside the nodes' own files.
 import { expect } from "bun:test";
 import type { Server } from "../server.ts";
-import { addReplica, cut, killAndRestart, scenario, start, untilInfo, untilLogged } from "../steps.ts";
+import {
+  addReplica,
+  cut,
+  killAndRestart,
+  scenario,
+  shutDown,
+  start,
+  untilInfo,
+  untilLogged,
+} from "../steps.ts";
 import { firstLogin, SettingsBed, tryLogin, usersFile } from "./bed.ts";
 
 const WRONGPASS = expect.stringMatching(/^-WRONGPASS/);
@@ -251,25 +260,26 @@ scenario("a node that only joins the bus, or has left another cluster, supplies 
   await newcomer.must("CLUSTER", "MEET", bed.servers[0]!.host, 6379);
   await sim.sleep(3000);
   expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept"));
-  const warning = untilLogged(sim, newcomer, "a restart loses the cluster's users and settings");
-  await Promise.all([warning, newcomer.must("CLUSTER", "RESET")]);
-  expect(newcomer.volume.read("nodes.conf.settings")).toBeUndefined();
+  await newcomer.must("CLUSTER", "RESET");
+  expect(await newcomer.must("REPLCONF", "SETTINGS", "compare", "", "")).toEqual(["equal"]);
 });
 
-scenario(
-  "the original ACL file undoes nothing after a node that shares it has left the cluster",
-  async (sim) => {
+for (const cause of ["CLUSTER RESET", "the loss of nodes.conf"])
+  scenario(`an outdated node keeps its users to itself after ${cause}`, async (sim) => {
     const bed = await SettingsBed.start(sim, { masters: 1, isWritable: true });
     const [master, replica] = bed.servers;
+    await bed.apply(usersFile("kept", "temporary"));
+    if (cause === "CLUSTER RESET") await replica!.must("CLUSTER", "RESET");
+    await shutDown(sim, replica!);
     await bed.apply(usersFile("kept"));
-    await replica!.must("CLUSTER", "RESET");
-    expect(bed.etc.read("users.acl")!.toString()).not.toContain("revoked");
+    if (cause !== "CLUSTER RESET") sim.disk.rmSync(`${replica!.volume.root}/nodes.conf`);
+    await start(sim, replica!);
     await master!.must("ACL", "LOAD");
-    bed.editFile(usersFile("kept", "revoked"));
-    await master!.must("ACL", "LOAD");
-    expect((await bed.usersByNode())[0]).toBe("kept");
-  },
-);
+    expect(await bed.usersByNode()).toEqual(["kept", "kept temporary"]);
+    expect(bed.etc.read("users.acl")!.toString()).toBe(usersFile("kept", "revoked"));
+    await replica!.must("CLUSTER", "MEET", master!.host, 6379);
+    await sim.until("the node has the cluster's users", async () => (await bed.usersByNode())[1] === "kept");
+  });
 
 scenario("a new node and a reset node refuse the outdated password of an edited line", async (sim) => {
   const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0, isWritable: true });
