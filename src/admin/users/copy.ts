@@ -2,6 +2,7 @@
 // none, and it lacks the changes of ACL SETUSER.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { forgetWords } from "../../config/shared/messages.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
@@ -113,6 +114,8 @@ async function copy(
     if (!(await target.save()) && !hasEntries) ui.printLine(unsavedWarning([node.address]));
   } catch (error) {
     if (!(error instanceof NodeReplyError)) throw error;
+    // Otherwise a restart would restore the users of a cluster that the node has left.
+    await node.ask("REPLCONF", ...forgetWords(node.id)).catch(ignoreErrorReply);
     ui.printLine(`Warning: the users were not saved: ${error.message}`);
   }
 }

@@ -3,14 +3,16 @@ import { parseUser, userLinesOf } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
-import { DEFAULT_USER } from "../../acl/users.ts";
+import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
 import { digest } from "../../io/hash.ts";
 import { decodeFile } from "../../resp/file-encoding.ts";
 import type { Config, SavedFile } from "../config.ts";
 import { fileLines } from "../file-text.ts";
+import type { Line } from "../lines.ts";
 import { MARKER } from "../rewrite.ts";
 import type { ConfigSnapshot } from "../snapshot.ts";
-import { type LoginPart, loginRules, type Logins, type PartDigests } from "./logins.ts";
+import { declaredUsers } from "../users.ts";
+import { isLoginRule, type LoginPart, loginRules, type Logins, type PartDigests } from "./logins.ts";
 
 /** The digests of each line: first as written, then in equivalent spellings, which may depend on the release. */
 export type Lines = ReadonlyMap<string, readonly string[]>;
@@ -94,18 +96,11 @@ export function readUsers(
     return lines;
   };
   if (aclText === undefined) {
-    const rulesIn = (config: Config, isIncluded: boolean): DeclaredRules => ({
-      lines: [...config.userLines.effective]
-        .filter(([, line]) => line.isIncluded === isIncluded)
-        .map(([name, { words }]) => ({ name, words: words.slice(2) })),
-      requirepass: passwordFlag ?? (isIncluded ? config : snapshot.main).text("requirepass"),
-    });
+    const included = loginLinesOf(environment, snapshot.included, snapshot.included.userLines.effective);
+    const mainLines = [...snapshot.all.userLines.effective].filter(([, { isIncluded }]) => !isIncluded);
     // A host's main file has only saved lines, which the operator does not edit.
-    const main = snapshot.isHosted ? NO_RULES : rulesIn(snapshot.all, false);
-    return {
-      ...readingOf(snapshot, linesOf),
-      logins: loginsOf(environment, rulesIn(snapshot.included, true), main),
-    };
+    const main = snapshot.isHosted ? new Map() : loginLinesOf(environment, snapshot.main, mainLines);
+    return { ...readingOf(snapshot, linesOf), logins: loginsOf(included, main, passwordFlag) };
   }
   const declared = userLinesOf(decodeFile(aclText));
   const lines = linesOf(snapshot.isHosted ? snapshot.included : snapshot.all);
@@ -114,36 +109,38 @@ export function readUsers(
     lines.set(name, texts.map(digestOf));
   }
   const isSaved = [...lines.values()].every(([written, saved]) => written === saved);
-  const logins = loginsOf(environment, NO_RULES, { lines: declared, requirepass: "" });
+  const parsed = declared.map(
+    ({ name, words }) => [name, tryParse(environment, name, words.filter(isLoginRule))] as const,
+  );
+  const logins = loginsOf(new Map(), new Map(parsed));
   return { kind: "aclfile", lines, included: new Map(), main: new Map(), logins, stamp: isSaved ? 1 : 0 };
 }
 
-interface DeclaredRules {
-  readonly lines: readonly { readonly name: string; readonly words: string[] }[];
-  /** Counts as one of the default user's passwords. */
-  readonly requirepass: string;
+/** Returns the users of `lines` without their permissions, and the default user with `requirepass`. */
+function loginLinesOf(
+  environment: AclEnvironment,
+  config: Config,
+  lines: Iterable<[string, Line]>,
+): UserDefinitions {
+  const reduced = Array.from(lines, ([name, line]): [string, Line] => [
+    name,
+    { ...line, words: line.words.filter((word, i) => i < 2 || isLoginRule(word)) },
+  ]);
+  return declaredUsers(environment, config, new Map(reduced), () => {});
 }
 
-const NO_RULES: DeclaredRules = { lines: [], requirepass: "" };
+type ParsedUsers = ReadonlyMap<string, UserRules | undefined>;
 
-function loginsOf(
-  environment: AclEnvironment,
-  ...files: [included: DeclaredRules, main: DeclaredRules]
-): Logins {
-  const parsed = files.map(
-    ({ lines }) => new Map(lines.map(({ name, words }) => [name, tryParse(environment, name, words)])),
-  );
-  const digestIn = (file: number, name: string, part: LoginPart): string => {
-    const rules = parsed[file]!.get(name);
-    const requirepass = name === DEFAULT_USER && part === "passwords" ? files[file]!.requirepass : "";
-    const words = [requirepass, ...(rules === undefined ? [] : loginRules(rules, part))].join(" ");
-    return words === "" ? "" : digestOf(words);
+function loginsOf(included: ParsedUsers, main: ParsedUsers, passwordFlag = ""): Logins {
+  const partOf = (name: string, part: LoginPart): PartDigests => {
+    const flag = name === DEFAULT_USER && part === "passwords" ? passwordFlag : "";
+    const digestIn = (users: ParsedUsers): string => {
+      const rules = users.get(name);
+      return rules === undefined ? "" : digestOf([flag, ...loginRules(rules, part)].join(" "));
+    };
+    return [digestIn(included), digestIn(main)];
   };
-  const partOf = (name: string, part: LoginPart): PartDigests => [
-    digestIn(0, name, part),
-    digestIn(1, name, part),
-  ];
-  const names = parsed.flatMap((users) => [...users.keys()]);
+  const names = [...included.keys(), ...main.keys()];
   return new Map(
     names.map((name) => [name, { state: partOf(name, "state"), passwords: partOf(name, "passwords") }]),
   );

@@ -5,6 +5,10 @@ import type { UserRules } from "../../acl/user-rules.ts";
 export const LOGIN_PARTS = ["state", "passwords"] as const;
 export type LoginPart = (typeof LOGIN_PARTS)[number];
 
+/** Only these rules are compared, so that a typing error in the permissions is no edit of the passwords. */
+export const isLoginRule = (rule: string): boolean =>
+  /^([><#!]|(on|off|nopass|resetpass|reset)$)/i.test(rule);
+
 /** Returns the rules that give another user the same state or the same passwords. */
 export function loginRules(rules: UserRules, part: LoginPart): string[] {
   if (part === "state") return [rules.isEnabled ? "on" : "off"];

@@ -21,6 +21,10 @@ export const ownerOf = (config: Config): SettingsOwner => ({
   dbfilename: config.text("dbfilename"),
 });
 
+/** Several nodes may share a configuration file, but they differ in both their port and their data. */
+export const isSameNode = (a: SettingsOwner, b: SettingsOwner): boolean =>
+  a.file === b.file && (a.port === b.port || a.dbfilename === b.dbfilename);
+
 /** Outside a cluster, the flags of such a node are its whole configuration. */
 export const hasOnlyFlags = (config: Config): boolean =>
   config.file === undefined && config.text("aclfile") === "";

@@ -15,6 +15,7 @@ import {
   asOrphan,
   decodeEntry,
   DEFAULT_RULES,
+  definesUsers,
   encodeEntry,
   isOrphan,
   isSetting,
@@ -28,6 +29,7 @@ import { writtenDigest } from "./lines.ts";
 import { OperatorFiles } from "./operator-files.ts";
 import {
   findOwnFile,
+  isSameNode,
   nodesFileOf,
   ownerOf,
   reasonToIgnore,
@@ -80,7 +82,7 @@ export class StoredSettings implements SharedOverlay {
   readonly #files: OperatorFiles;
   /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
   #password: string | undefined;
-  /** True for a standalone server whose configuration file is not the one whose edits the file records. */
+  /** True for a standalone server that may not be the node whose edits the file records, until it saves its own files. */
   #isForeign = false;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
@@ -96,7 +98,7 @@ export class StoredSettings implements SharedOverlay {
     if (isNewNode && reasonToIgnore(config, path) !== undefined) return;
     const { hasPasswordFlag, owner, password } = this.#load();
     if (isNewNode) this.leaveCluster();
-    this.#isForeign = config.mode !== "cluster" && owner?.file !== config.file;
+    this.#isForeign = config.mode !== "cluster" && !isSameNode(owner!, ownerOf(config));
     this.#password = password;
     this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
@@ -257,7 +259,7 @@ export class StoredSettings implements SharedOverlay {
   }
 
   /**
-   * A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. A
+   * A save keeps the lines of the names that have the cluster's value. Any other value, including an orphan, becomes the node's own. A
    * standalone server saves all values, so that its files suffice.
    */
   beforeSave(running: Users): KeptLines | undefined {
@@ -278,9 +280,9 @@ export class StoredSettings implements SharedOverlay {
   }
 
   #hasClusterValue(name: Name): boolean {
-    return (
-      this.appliedTextOf(name) === this.config.text(name) && !this.#files.edits.directives.newer.has(name)
-    );
+    if (this.appliedTextOf(name) !== this.config.text(name) || isOrphan(this.catalog.get(name)!))
+      return false;
+    return !this.#files.edits.directives.newer.has(name);
   }
 
   /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
@@ -289,6 +291,8 @@ export class StoredSettings implements SharedOverlay {
     this.#files.reload(file);
     if (file === "configuration") this.#onDirectivesSaved();
     if (file === this.#files.usersFile) this.users.onSaved(running, isClusterUser);
+    this.forgetOrphans((name) => file === (definesUsers(name) ? this.#files.usersFile : "configuration"));
+    this.#isForeign = false;
     this.onChange();
   }
 
@@ -316,15 +320,19 @@ export class StoredSettings implements SharedOverlay {
     this.catalog.replace(defined.map(asOrphan), "local");
   }
 
-  clear(): void {
-    this.catalog.replace([], "local");
-    this.pending.clear();
-    this.users.usesPassword = false;
+  /** The running values stay as they are. */
+  forgetOrphans(isSelected: (name: string) => boolean = () => true): void {
+    for (const { name } of this.catalog.entries().filter(isOrphan)) {
+      if (!isSelected(name)) continue;
+      this.catalog.forget(name, "local");
+      this.pending.delete(name);
+      if (name === REQUIREPASS) this.users.usesPassword = false;
+    }
   }
 
   /** Returns the reason for a failure. */
   write(): string | undefined {
-    if (this.#isForeign) return "it belongs to another configuration file";
+    if (this.#isForeign) return "it belongs to another node or configuration file";
     const entries = this.catalog.entries().map(encodeEntry);
     const content = {
       format: FORMAT,

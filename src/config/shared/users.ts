@@ -5,7 +5,7 @@ import { DEFAULT_USER, passwordRules, type UserDefinitions, type Users } from ".
 import { supersedes, type VersionedCatalog } from "../../catalog/catalog.ts";
 import type { Config } from "../config.ts";
 import { declaredUsers } from "../users.ts";
-import { DEFAULT_RULES, namesIn, REQUIREPASS, USERS, usersOf } from "./entries.ts";
+import { DEFAULT_RULES, isOrphan, namesIn, REQUIREPASS, USERS, usersOf } from "./entries.ts";
 import { hasSamePart, LOGIN_PARTS, type LoginPart, loginRules } from "./logins.ts";
 import type { OperatorFiles } from "./operator-files.ts";
 
@@ -90,14 +90,18 @@ export class SharedUsers {
     return hasPassword ? rules.with(["resetpass", ...password!.definition!]) : rules;
   }
 
-  /** Returns a function that is true for a user whose rules, or whose absence, come from an entry. */
+  /** Returns a function that is true for a user whose rules, or whose absence, come from an entry that is no orphan. */
   clusterUserTest(running: Users): (name: string) => boolean {
     const { environment } = running;
-    const entry = this.catalog.get(USERS);
-    const hasDefault = this.usesPassword || this.catalog.get(DEFAULT_RULES) !== undefined;
+    const areShared = (...names: string[]): boolean => {
+      const entries = names.flatMap((name) => this.catalog.get(name) ?? []);
+      return entries.length > 0 && !entries.some(isOrphan);
+    };
+    const hasOthers = areShared(USERS);
+    const hasDefault = this.usesPassword ? areShared(DEFAULT_RULES, REQUIREPASS) : areShared(DEFAULT_RULES);
     const cluster = this.clusterUsers(this.#declaredUsers(environment).get(DEFAULT_USER)!, environment);
     return (name) => {
-      if (this.isEdited(name) || !(name === DEFAULT_USER ? hasDefault : entry)) return false;
+      if (this.isEdited(name) || !(name === DEFAULT_USER ? hasDefault : hasOthers)) return false;
       const rules = cluster.get(name);
       return rules === undefined
         ? !running.get(name)

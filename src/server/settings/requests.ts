@@ -5,7 +5,13 @@ import { supersedes } from "../../catalog/catalog.ts";
 import type { Client } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
-import { decodeEntry, encodeEntry, isSetting, RESERVATION } from "../../config/shared/entries.ts";
+import {
+  decodeEntry,
+  definesUsers,
+  encodeEntry,
+  isSetting,
+  RESERVATION,
+} from "../../config/shared/entries.ts";
 import type { StoredSettings } from "../../config/shared/stored.ts";
 import { nowMs } from "../../io/clock.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
@@ -46,6 +52,7 @@ export function serveSettings(
   if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
   if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
   if (type === "write") return reply.integer(write(parts, client.user, words));
+  if (type === "forget") return reply.integer(forget(parts, client.user));
   if (type === "edited") return reply.integer(1);
   if (type !== "compare" || words.length !== 1) throw SYNTAX;
   const { config, nodeUser, settings, stored, table } = parts;
@@ -58,6 +65,13 @@ export function serveSettings(
   const response = words[0] === settings.digest ? ["equal"] : ["entries", ...stored.offer().map(encodeEntry)];
   reply.array(response.length);
   for (const word of response) reply.bulkLatin1(word);
+}
+
+function forget({ settings, stored, table }: RequestParts, user: User): 1 {
+  if (!canRun(table, user, "acl|setuser")) throw needs("ACL SETUSER");
+  stored.forgetOrphans(definesUsers);
+  settings.save();
+  return 1;
 }
 
 /** Adopts and saves an operator's entries. Returns the greatest version counter that this node has. */

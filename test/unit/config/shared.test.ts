@@ -458,6 +458,53 @@ test("a standalone server with another configuration file changes nothing for th
   const { dir, start } = machine("requirepass old\n");
   start().setPassword("new");
   writeFileSync(`${dir}/other.conf`, "cluster-enabled no\n");
-  expect(new ConfiguredNode(`${dir}/other.conf`).stored.write()).toContain("another configuration file");
+  expect(new ConfiguredNode(`${dir}/other.conf`).stored.write()).toContain("belongs to another node");
   expect(start().config.text("requirepass")).toBe("new");
+});
+
+test("a standalone server with a copy of the file keeps what it has saved", () => {
+  const { dir, start } = machine("hz 15\n");
+  start().adopt("hz", "20");
+  const copy = `${dir}/copy.conf`;
+  writeFileSync(copy, "hz 15\ncluster-enabled no\n");
+  const standalone = new ConfiguredNode(copy);
+  expect(standalone.config.text("hz")).toBe("20");
+  standalone.setLocally("hz", "15");
+  standalone.rewrite();
+  expect(new ConfiguredNode(copy).config.text("hz")).toBe("15");
+});
+
+test("a rewrite makes a former cluster's values the node's own, so a replaced password cannot return", () => {
+  const { start, write } = machine("requirepass first\n");
+  const node = start();
+  node.adopt("hz", "20");
+  node.adopt("acl:users", "app on");
+  node.setPassword("second");
+  node.stored.leaveCluster();
+  node.setLocally("requirepass", "third");
+  node.rewrite();
+  const { config, users } = start();
+  expect([config.text("hz"), config.text("requirepass")]).toEqual(["20", "third"]);
+  expect(users.get("app")).toBeDefined();
+  write();
+  expect(start().config.text("requirepass")).toBe("first");
+});
+
+test("a typing error in the permissions is no edit of the passwords", () => {
+  const { edit, start } = machine("user app on >old +get\n");
+  const node = start();
+  node.adopt("acl:users", "app on >new +get");
+  edit("+get", "+gett");
+  node.adopt("hz", "20");
+  edit("+gett", "+set");
+  expect(start().users.get("app")!.rules.hasPassword("new")).toBe(true);
+});
+
+test.each(["nopass", ">old"])("an added default user with %s keeps the cluster's requirepass", (rule) => {
+  const { start, write } = machine("requirepass old\n");
+  start().setPassword("new");
+  write(`requirepass old\nuser default on ${rule} +@all -flushall\n`);
+  const { rules } = start().users.default;
+  expect([rules.hasPassword("old"), rules.hasPassword("new")]).toEqual([false, true]);
+  expect(rules.describe().join(" ")).toContain("-flushall");
 });

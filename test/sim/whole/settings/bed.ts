@@ -74,9 +74,9 @@ export class SettingsBed {
   }
 
   /** Runs `slotmesh add-node` for a new replica of the first master. */
-  async addNode(): Promise<void> {
+  async addNode(server?: Server): Promise<void> {
     const [shard] = this.cluster.shards;
-    const added = await this.cluster.startServer();
+    const added = server ?? (await this.cluster.startServer());
     const options = {
       node: `${added.host}:${PORT}`,
       by: "slots",

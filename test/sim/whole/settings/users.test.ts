@@ -1,16 +1,7 @@
 // The users that `slotmesh acl apply` gives a cluster, beside the nodes' own files.
 import { expect } from "bun:test";
 import type { Server } from "../server.ts";
-import {
-  addReplica,
-  cut,
-  killAndRestart,
-  scenario,
-  shutDown,
-  start,
-  untilInfo,
-  untilLogged,
-} from "../steps.ts";
+import { addReplica, cut, killAndRestart, scenario, shutDown, start, untilInfo } from "../steps.ts";
 import { firstLogin, SettingsBed, tryLogin, usersFile } from "./bed.ts";
 
 const WRONGPASS = expect.stringMatching(/^-WRONGPASS/);
@@ -297,3 +288,19 @@ scenario("a new node and a reset node refuse the outdated password of an edited 
   await bed.servers[1]!.must("ACL", "LOAD");
   await expectEditedUser(bed.servers[1]!);
 });
+
+scenario(
+  "add-node removes a former cluster's users, although it cannot save the node's files",
+  async (sim) => {
+    const bed = await SettingsBed.start(sim, { masters: 1, replicas: 0 });
+    const newcomer = await bed.cluster.startServer();
+    const users = JSON.stringify(["acl:users", 1, "x", ["former on nopass +@all"]]);
+    await newcomer.must("REPLCONF", "SETTINGS", "write", "", users);
+    await newcomer.must("CLUSTER", "RESET");
+    await killAndRestart(sim, newcomer);
+    expect(await newcomer.must("ACL", "USERS")).toContain("former");
+    await bed.addNode(newcomer);
+    await bed.restartAll();
+    expect(await bed.usersByNode()).toEqual(everywhere(bed, "kept revoked"));
+  },
+);
