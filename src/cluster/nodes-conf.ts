@@ -151,12 +151,14 @@ function writeAcksText(state: ClusterState): string {
   const { durabilityId, formerMasterEpoch, myself, nodes, options } = state;
   let text = durabilityId === undefined ? "" : ` ${DURABLE}${durabilityId} 1`;
   if (options.writeAcks > 0 && formerMasterEpoch > 0) text += ` formerMasterEpoch ${formerMasterEpoch}`;
+  // A node that has replicas may still appear as a replica itself.
+  const replicated = new Set(nodes.all.map(({ masterId }) => masterId));
   for (const node of nodes.values()) {
     const { id, configEpoch, listsRevokedAtEpoch, shardId } = node;
     if (listsRevokedAtEpoch > configEpoch) text += ` revoked-${id} ${listsRevokedAtEpoch}`;
     // Without the directive, only a restarted master needs the ID, to find the replicas of its predecessor.
     const isNeeded = options.writeAcks > 0 || (isMaster(myself) && shardId === state.shardIdOf(myself));
-    if (isNeeded && node !== myself && isMaster(node) && shardId !== undefined)
+    if (isNeeded && node !== myself && (isMaster(node) || replicated.has(id)) && shardId !== undefined)
       text += ` ${PEER}${id}-${shardId} 1`;
   }
   return text;

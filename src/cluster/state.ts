@@ -403,11 +403,13 @@ export class ClusterState extends PersistedState {
 
   /** Makes a node the replica of `masterId`, and unassigns its slots. */
   setReplicaRole(node: ClusterNode, masterId: NodeId): void {
+    const master = this.nodes.get(masterId);
+    // A master that still appears as a replica was promoted without this node's knowledge. Its shard is the same.
+    if (master !== undefined && master.masterId !== null) master.shardId = this.shardIdOf(master);
     if (isMaster(node)) this.slots.clear(node);
     dropFlags(node, FLAG_MASTER | FLAG_MIGRATE_TO);
     addFlags(node, FLAG_REPLICA);
     node.masterId = intern(masterId);
-    const master = this.nodes.get(masterId);
     if (master !== undefined) addFlags(master, FLAG_MIGRATE_TO);
     // If this node is migrating slots to `node`, make the new master of `node` the target. ASK redirections
     // then still lead to the keys that have already moved. If the new master is this node, end the migration.
