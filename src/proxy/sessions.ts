@@ -57,6 +57,10 @@ export class SessionSwitch implements Session {
     else this.#current().handle(row);
   }
 
+  postponeLocalReply(): boolean {
+    return this.#selected?.session.postponeLocalReply?.() === true;
+  }
+
   /** Returns what the request must wait for. A pinned database, and the way to it, depend on no other shard. */
   #checkHubs({ group }: Row): Promise<void> | undefined {
     const subscribed = this.view.set.redirects?.subscribed;

@@ -174,20 +174,25 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
       this.connection.abort(); // HTTP, possibly a cross-protocol attack from a web page: send nothing more
       return this.closed();
     }
-    if (row === undefined) return this.reject(notFound(table, args, settings.compatVersion));
-    if (!table.acceptsCount(id, requests.count)) return this.reject(wrongArity(table, id));
+    if (row === undefined) return this.#refuse(notFound(table, args, settings.compatVersion));
+    if (!table.acceptsCount(id, requests.count)) return this.#refuse(wrongArity(table, id));
     if (!this.isAuthenticated && (table.flags[id]! & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
     const refusal = this.user.isRestricted ? refusalOf(this.user, commands.builtInId[id]!, args) : undefined;
-    if (refusal !== undefined) return this.reject(refusal);
+    if (refusal !== undefined) return this.#refuse(refusal);
     if (this.isInSubscribedMode && row.command.whileSubscribed !== true)
-      return this.reject(subscribedModeError(row.fullName));
+      return this.#refuse(subscribedModeError(row.fullName));
     try {
       this.session.handle(row);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      if (row.command.duringMulti === undefined) this.reject(error);
+      if (row.command.duringMulti === undefined) this.#refuse(error);
       else this.replyError(error);
     }
+  }
+
+  /** Like `reject`, but after the pushes that a shard has already sent. */
+  #refuse(error: ReplyError): void {
+    if (this.session.postponeLocalReply?.() !== true) this.reject(error);
   }
 
   onProtocolError(error: ReplyError): void {

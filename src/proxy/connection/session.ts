@@ -8,6 +8,8 @@ export interface Session {
   readonly isWatching: boolean;
   /** Handles the current request, which the user may send. Either reserves one reply, postpones or throws a ReplyError. */
   handle(row: Row): void;
+  /** Postpones the current request if a reply of the proxy itself could overtake a push. Returns true if it did. */
+  postponeLocalReply?(): boolean;
   /** Handles EXEC, and ends the watch. */
   execute(queue: readonly QueuedRequest[]): void;
   unwatch(): void;

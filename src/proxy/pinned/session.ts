@@ -104,12 +104,15 @@ export class PinnedSession implements Session, LinkStates, StatefulSession {
     if (client.transaction !== undefined && row.command.duringMulti === undefined)
       return this.#enqueue(row, route);
     if (route.isBarrier === true && client.replies.pendingCount > 0) return client.loop.drain();
-    // A local reply must not overtake the pushes that the owner has already sent.
-    if (route.isLocal === true && this.receivesPushes && !this.catchUp()) return;
+    if (route.isLocal === true && this.postponeLocalReply()) return;
     if (client.transaction === undefined && (this.tracking.isActive || this.#caching !== undefined))
       this.#caching = row.container?.fullName === "client" ? undefined : this.tracking.takeCaching();
     if (route.handle !== undefined) route.handle(this, args, row);
     else this.forward(typeof route.plan === "function" ? route.plan(this, args, row) : route.plan!);
+  }
+
+  postponeLocalReply(): boolean {
+    return this.receivesPushes && !this.catchUp();
   }
 
   #enqueue(row: Row, { plan }: PinnedRoute): void {

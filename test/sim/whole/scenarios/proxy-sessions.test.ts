@@ -87,6 +87,20 @@ scenario("PUBLISH does not overtake a pipeline of unconfirmed subscriptions", as
   expect(await publisher.call("PUBLISH", "c", "m")).toBe(1);
 });
 
+scenario("an error of the proxy does not overtake the message of an earlier request", async (sim) => {
+  const { proxy, owner } = await startBoth(sim);
+  const [client, publisher] = [await proxy.connect(2, 3), await proxy.connect(2)];
+  await client.must("SUBSCRIBE", "c");
+  await publisher.must("GET", "k");
+  sim.network.route(owner.host, proxy.host).extraDelayMs = 20;
+  for (const refused of ["NOSUCHCOMMAND", "GET"]) {
+    void publisher.call("PUBLISH", "c", refused);
+    await sim.sleep(10);
+    expect(await client.call(refused)).toStartWith("-ERR");
+    expect(client.messages.at(-1)).toBe(refused);
+  }
+});
+
 scenario("a watch survives a move, and still notices a change", async (sim) => {
   const { proxy, owner, other } = await startBoth(sim);
   const [first, second] = [await proxy.connect(2), await proxy.connect(2)];
