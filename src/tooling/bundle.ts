@@ -144,7 +144,13 @@ async function buildCommandLine(folder: string, assetsImport: string): Promise<B
     plugins: PLUGINS,
   });
   tuneForV8(`${folder}/main.js`);
+  removePathComments(`${folder}/main.js`);
   return build;
+}
+
+/** The source map names each module's file too. The empty lines remain, so that the map stays valid. */
+function removePathComments(file: string): void {
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^\/\/ src\/\S+\.ts$/gm, ""));
 }
 
 /** Writes the library, and then the CLI, which uses the same assets. */
