@@ -2,7 +2,7 @@
 // none, and it lacks the changes of ACL SETUSER.
 import { DEFAULT_USER } from "../../acl/users.ts";
 import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
-import { forgetWords } from "../../config/shared/messages.ts";
+import { keepWords } from "../../config/shared/messages.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { LiveNode } from "../live-cluster.ts";
 import type { OperatorUi } from "../operator-ui.ts";
@@ -115,7 +115,7 @@ async function copy(
   } catch (error) {
     if (!(error instanceof NodeReplyError)) throw error;
     // Otherwise a restart would restore the users of a cluster that the node has left.
-    await node.ask("REPLCONF", ...forgetWords(node.id)).catch(ignoreErrorReply);
+    await node.ask("REPLCONF", ...keepWords(node.id)).catch(ignoreErrorReply);
     ui.printLine(`Warning: the users were not saved: ${error.message}`);
   }
 }

@@ -33,13 +33,11 @@ export const RESERVATION = "reservation:";
 
 export const isSetting = ({ name }: Pick<SharedEntry, "name">): boolean => !name.includes(":");
 
-export const definesUsers = (name: string): boolean => [USERS, DEFAULT_RULES, REQUIREPASS].includes(name);
-
 /** Exceeds every version counter. */
 const ORPHAN_OFFSET = 2 ** 50;
 
 /**
- * An orphan is an entry of a cluster that the node has left. It applies on that node alone, until the node saves its files. Its version counter is
+ * An orphan is an entry of a cluster that the node has left. It applies on that node alone. Its version counter is
  * negative, so any entry of another cluster replaces it.
  */
 export const isOrphan = ({ version }: SharedEntry): boolean => version.counter < 0;

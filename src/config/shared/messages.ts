@@ -2,7 +2,7 @@
 //
 //   REPLCONF SETTINGS compare ID DIGEST     replies `equal`, or `entries` followed by all entries
 //   REPLCONF SETTINGS write ID [ENTRY ...]  stores the newer entries, and replies with the greatest version counter
-//   REPLCONF SETTINGS forget ID             drops the stored users of a cluster that the node has left, and replies 1
+//   REPLCONF SETTINGS keep ID               replaces the stored users of a former cluster with the running ones, and replies 1
 //   REPLCONF SETTINGS edited ID FILE        replies 1, on which the commands of release 0.4.0 leave that file alone
 //
 // Only operators write. A node reads from the masters instead, so the nodes' user cannot change any user.
@@ -20,7 +20,7 @@ export const writeWords = (id: string, entries: readonly SharedEntry[]): string[
   ...entries.map(encodeEntry),
 ];
 
-export const forgetWords = (id: string): string[] => ["SETTINGS", "forget", id];
+export const keepWords = (id: string): string[] => ["SETTINGS", "keep", id];
 
 /** Throws a ReplyError. */
 export const parseComparison = ([type, ...entries]: readonly string[]): SharedResponse =>

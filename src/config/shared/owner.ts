@@ -1,5 +1,6 @@
 // A node keeps the cluster's users and settings when it starts without nodes.conf, or with cluster mode off: its own
 // files lack them, and they may protect its keys or enable its AOF. Nodes can share a directory, so the file names its owner.
+import { basename } from "node:path";
 import { absolute, listDirectory } from "../../io/disk.ts";
 import type { Config } from "../config.ts";
 import { readRegularFile, tryRead } from "../snapshot.ts";
@@ -14,6 +15,10 @@ export const nodesFileOf = (config: Config): string =>
   absolute(config.path("cluster-config-file"), absolute(config.path("dir")));
 
 export const sharedFileOf = (config: Config): string => `${nodesFileOf(config)}.settings`;
+
+/** The settings file of a standalone server that has taken its values from another node's file. */
+export const ownCopyOf = (config: Config): string =>
+  absolute(`${basename(config.file ?? "standalone")}.settings`, absolute(config.path("dir")));
 
 export const ownerOf = (config: Config): SettingsOwner => ({
   file: config.file,
@@ -51,7 +56,14 @@ export function findOwnFile(config: Config): string | undefined {
   const [dir, usual] = [absolute(config.path("dir")), sharedFileOf(config)];
   const names = (config.file !== undefined && tryRead(() => listDirectory(dir))) || [];
   const others = names.filter((name) => name.endsWith(".settings")).map((name) => absolute(name, dir));
-  return [usual, ...others].find((path) => reasonToIgnore(config, path) === undefined);
+  const usable = [usual, ownCopyOf(config), ...others].filter(
+    (path) => reasonToIgnore(config, path) === undefined,
+  );
+  const isOwn = (path: string): boolean => {
+    const owner = readContent(path)?.owner;
+    return owner !== undefined && isSameNode(owner, ownerOf(config));
+  };
+  return usable.find(isOwn) ?? usable[0];
 }
 
 function readContent(path: string): { readonly owner: SettingsOwner | undefined } | undefined {

@@ -15,7 +15,6 @@ import {
   asOrphan,
   decodeEntry,
   DEFAULT_RULES,
-  definesUsers,
   encodeEntry,
   isOrphan,
   isSetting,
@@ -31,6 +30,7 @@ import {
   findOwnFile,
   isSameNode,
   nodesFileOf,
+  ownCopyOf,
   ownerOf,
   reasonToIgnore,
   type SettingsOwner,
@@ -82,13 +82,11 @@ export class StoredSettings implements SharedOverlay {
   readonly #files: OperatorFiles;
   /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
   #password: string | undefined;
-  /** True for a standalone server that may not be the node whose edits the file records, until it saves its own files. */
-  #isForeign = false;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(
     private readonly config: Config,
-    readonly path: string,
+    public path: string,
   ) {
     const { snapshot } = (this.#files = new OperatorFiles(config));
     this.users = new SharedUsers(this.catalog, config, this.#files);
@@ -98,7 +96,8 @@ export class StoredSettings implements SharedOverlay {
     if (isNewNode && reasonToIgnore(config, path) !== undefined) return;
     const { hasPasswordFlag, owner, password } = this.#load();
     if (isNewNode) this.leaveCluster();
-    this.#isForeign = config.mode !== "cluster" && !isSameNode(owner!, ownerOf(config));
+    // The file records the edits of its owner's files, so a server with other files continues in a copy.
+    if (config.mode !== "cluster" && !isSameNode(owner!, ownerOf(config))) this.path = ownCopyOf(config);
     this.#password = password;
     this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
@@ -259,7 +258,7 @@ export class StoredSettings implements SharedOverlay {
   }
 
   /**
-   * A save keeps the lines of the names that have the cluster's value. Any other value, including an orphan, becomes the node's own. A
+   * A save keeps the lines of the names that have the cluster's value. Any other value is the operator's own change. A
    * standalone server saves all values, so that its files suffice.
    */
   beforeSave(running: Users): KeptLines | undefined {
@@ -280,9 +279,9 @@ export class StoredSettings implements SharedOverlay {
   }
 
   #hasClusterValue(name: Name): boolean {
-    if (this.appliedTextOf(name) !== this.config.text(name) || isOrphan(this.catalog.get(name)!))
-      return false;
-    return !this.#files.edits.directives.newer.has(name);
+    return (
+      this.appliedTextOf(name) === this.config.text(name) && !this.#files.edits.directives.newer.has(name)
+    );
   }
 
   /** A line counts as saved only if a start would load the running value. A flag or an included file can prevent that. */
@@ -291,8 +290,6 @@ export class StoredSettings implements SharedOverlay {
     this.#files.reload(file);
     if (file === "configuration") this.#onDirectivesSaved();
     if (file === this.#files.usersFile) this.users.onSaved(running, isClusterUser);
-    this.forgetOrphans((name) => file === (definesUsers(name) ? this.#files.usersFile : "configuration"));
-    this.#isForeign = false;
     this.onChange();
   }
 
@@ -308,10 +305,10 @@ export class StoredSettings implements SharedOverlay {
         this.#hasClusterValue(name)
       );
     const names = catalog.entries().map(({ name }) => name);
-    this.#files.edits.directives.save(
-      this.#files.directiveLines(),
-      names.filter(isShareable).filter(isSaved),
-    );
+    const saved = names.filter(isShareable).filter(isSaved);
+    this.#files.edits.directives.save(this.#files.directiveLines(), saved);
+    // Otherwise the replaced value would return with the operator's own copy of the file.
+    for (const name of saved) if (isOrphan(catalog.get(name)!)) catalog.forget(name, "local");
   }
 
   /** Keeps the entries for this node alone. Writing them to its files could give outdated values to other nodes. */
@@ -320,19 +317,14 @@ export class StoredSettings implements SharedOverlay {
     this.catalog.replace(defined.map(asOrphan), "local");
   }
 
-  /** The running values stay as they are. */
-  forgetOrphans(isSelected: (name: string) => boolean = () => true): void {
-    for (const { name } of this.catalog.entries().filter(isOrphan)) {
-      if (!isSelected(name)) continue;
-      this.catalog.forget(name, "local");
-      this.pending.delete(name);
-      if (name === REQUIREPASS) this.users.usesPassword = false;
-    }
+  clear(): void {
+    this.catalog.replace([], "local");
+    this.pending.clear();
+    this.users.usesPassword = false;
   }
 
   /** Returns the reason for a failure. */
   write(): string | undefined {
-    if (this.#isForeign) return "it belongs to another node or configuration file";
     const entries = this.catalog.entries().map(encodeEntry);
     const content = {
       format: FORMAT,

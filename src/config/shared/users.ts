@@ -1,8 +1,9 @@
 // Combines the users of the cluster's entries with the `user` lines that the operator has edited since.
+import { formatUserLine } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
-import { DEFAULT_USER, passwordRules, type UserDefinitions, type Users } from "../../acl/users.ts";
-import { supersedes, type VersionedCatalog } from "../../catalog/catalog.ts";
+import { DEFAULT_USER, passwordRules, type User, type UserDefinitions, type Users } from "../../acl/users.ts";
+import { supersedes, type Version, type VersionedCatalog } from "../../catalog/catalog.ts";
 import type { Config } from "../config.ts";
 import { declaredUsers } from "../users.ts";
 import { DEFAULT_RULES, isOrphan, namesIn, REQUIREPASS, USERS, usersOf } from "./entries.ts";
@@ -90,18 +91,14 @@ export class SharedUsers {
     return hasPassword ? rules.with(["resetpass", ...password!.definition!]) : rules;
   }
 
-  /** Returns a function that is true for a user whose rules, or whose absence, come from an entry that is no orphan. */
+  /** Returns a function that is true for a user whose rules, or whose absence, come from an entry. */
   clusterUserTest(running: Users): (name: string) => boolean {
     const { environment } = running;
-    const areShared = (...names: string[]): boolean => {
-      const entries = names.flatMap((name) => this.catalog.get(name) ?? []);
-      return entries.length > 0 && !entries.some(isOrphan);
-    };
-    const hasOthers = areShared(USERS);
-    const hasDefault = this.usesPassword ? areShared(DEFAULT_RULES, REQUIREPASS) : areShared(DEFAULT_RULES);
+    const entry = this.catalog.get(USERS);
+    const hasDefault = this.usesPassword || this.catalog.get(DEFAULT_RULES) !== undefined;
     const cluster = this.clusterUsers(this.#declaredUsers(environment).get(DEFAULT_USER)!, environment);
     return (name) => {
-      if (this.isEdited(name) || !(name === DEFAULT_USER ? hasDefault : hasOthers)) return false;
+      if (this.isEdited(name) || !(name === DEFAULT_USER ? hasDefault : entry)) return false;
       const rules = cluster.get(name);
       return rules === undefined
         ? !running.get(name)
@@ -130,10 +127,31 @@ export class SharedUsers {
       const [own, theirs] = [running.get(name)?.rules, cluster.get(name)];
       return own && theirs ? hasSamePart(own, theirs, part) : own === theirs;
     };
-    this.files.edits.users.save(
-      reading,
-      [...shared, ...reading.lines.keys()].filter(isSaved),
-      hasClusterValue,
+    const saved = [...shared, ...reading.lines.keys()].filter(isSaved);
+    this.files.edits.users.save(reading, saved, hasClusterValue);
+    this.updateOrphans(running, new Set(saved));
+  }
+
+  /** Gives the orphans the running rules of these users, so that a former cluster's logins cannot return. */
+  updateOrphans(running: Users, names: Pick<ReadonlySet<string>, "has">): void {
+    const [others, rules, password] = [USERS, DEFAULT_RULES, REQUIREPASS].map((name) =>
+      this.catalog.get(name),
     );
+    const lineOf = (user: User): string => formatUserLine(user).slice("user ".length);
+    const replace = (name: string, version: Version, definition: string[]): void => {
+      this.catalog.forget(name, "local");
+      this.catalog.put({ name, version, definition }, "local");
+    };
+    if (others !== undefined && isOrphan(others)) {
+      const kept = others.definition!.filter((line) => !names.has(line.split(" ", 1)[0]!));
+      const changed = running.all().filter(({ name }) => name !== DEFAULT_USER && names.has(name));
+      replace(USERS, others.version, [...kept, ...changed.map(lineOf)]);
+    }
+    const entry = rules ?? password;
+    if (!names.has(DEFAULT_USER) || entry === undefined || !isOrphan(entry)) return;
+    replace(DEFAULT_RULES, entry.version, [lineOf(running.default)]);
+    if (password === undefined || !isOrphan(password)) return;
+    this.catalog.forget(REQUIREPASS, "local");
+    this.usesPassword = false;
   }
 }

@@ -86,7 +86,8 @@ export function createSettings(lower: LowerLayers): SettingsLayer | undefined {
       // The lock of nodes.conf protects this file too.
       restore: () => void (cluster.isSaved && settings.save()),
     },
-    serve: (...request) => serveSettings({ cluster, config, nodeUser, settings, stored, table }, ...request),
+    serve: (...request) =>
+      serveSettings({ cluster, config, nodeUser, settings, stored, table, users }, ...request),
     stop: () => {
       hold.stop();
       sync.stop();

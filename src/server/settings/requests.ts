@@ -1,17 +1,11 @@
 // Serves REPLCONF SETTINGS (config/shared/messages.ts). Each request needs the permissions of the equivalent
 // CONFIG or ACL command.
-import { DEFAULT_USER, type User } from "../../acl/users.ts";
+import { DEFAULT_USER, type User, type Users } from "../../acl/users.ts";
 import { supersedes } from "../../catalog/catalog.ts";
 import type { Client } from "../../commands/context.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Config } from "../../config/config.ts";
-import {
-  decodeEntry,
-  definesUsers,
-  encodeEntry,
-  isSetting,
-  RESERVATION,
-} from "../../config/shared/entries.ts";
+import { decodeEntry, encodeEntry, isSetting, RESERVATION } from "../../config/shared/entries.ts";
 import type { StoredSettings } from "../../config/shared/stored.ts";
 import { nowMs } from "../../io/clock.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
@@ -41,6 +35,7 @@ interface RequestParts {
   readonly settings: NodeSettings;
   readonly stored: StoredSettings;
   readonly table: CommandTable;
+  readonly users: Users;
 }
 
 export function serveSettings(
@@ -52,7 +47,7 @@ export function serveSettings(
   if (client.cannotBlock || client.kind !== "normal") throw NOT_ALLOWED;
   if (id !== "" && id !== parts.cluster.id) throw OTHER_NODE;
   if (type === "write") return reply.integer(write(parts, client.user, words));
-  if (type === "forget") return reply.integer(forget(parts, client.user));
+  if (type === "keep") return reply.integer(keepUsers(parts, client.user));
   if (type === "edited") return reply.integer(1);
   if (type !== "compare" || words.length !== 1) throw SYNTAX;
   const { config, nodeUser, settings, stored, table } = parts;
@@ -67,9 +62,9 @@ export function serveSettings(
   for (const word of response) reply.bulkLatin1(word);
 }
 
-function forget({ settings, stored, table }: RequestParts, user: User): 1 {
+function keepUsers({ settings, stored, table, users }: RequestParts, user: User): 1 {
   if (!canRun(table, user, "acl|setuser")) throw needs("ACL SETUSER");
-  stored.forgetOrphans(definesUsers);
+  stored.users.updateOrphans(users, { has: () => true });
   settings.save();
   return 1;
 }

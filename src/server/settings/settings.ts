@@ -167,7 +167,7 @@ export class NodeSettings {
       log.warn(
         "After CLUSTER RESET, a restart loses the cluster's users and settings: the node has no configuration file",
       );
-      stored.forgetOrphans();
+      stored.clear();
     }
     this.save();
     this.#updateVersion();

@@ -458,7 +458,7 @@ test("a standalone server with another configuration file changes nothing for th
   const { dir, start } = machine("requirepass old\n");
   start().setPassword("new");
   writeFileSync(`${dir}/other.conf`, "cluster-enabled no\n");
-  expect(new ConfiguredNode(`${dir}/other.conf`).stored.write()).toContain("belongs to another node");
+  new ConfiguredNode(`${dir}/other.conf`).rewrite();
   expect(start().config.text("requirepass")).toBe("new");
 });
 
@@ -474,20 +474,36 @@ test("a standalone server with a copy of the file keeps what it has saved", () =
   expect(new ConfiguredNode(copy).config.text("hz")).toBe("15");
 });
 
-test("a rewrite makes a former cluster's values the node's own, so a replaced password cannot return", () => {
-  const { start, write } = machine("requirepass first\n");
+test("a save replaces only the changed values of a former cluster, and these do not return", () => {
+  const { read, start, write } = machine("requirepass first\nuser app on >first\n");
   const node = start();
   node.adopt("hz", "20");
-  node.adopt("acl:users", "app on");
+  node.adopt("timeout", "5");
+  node.adopt("acl:users", "app on >second", "kept on", "deleted on");
   node.setPassword("second");
   node.stored.leaveCluster();
   node.setLocally("requirepass", "third");
+  node.setLocally("timeout", "6");
+  node.users.set("app", ["resetpass", ">third"]);
+  node.users.retain({ has: (name) => name !== "deleted" });
   node.rewrite();
-  const { config, users } = start();
-  expect([config.text("hz"), config.text("requirepass")]).toEqual(["20", "third"]);
-  expect(users.get("app")).toBeDefined();
+  expect(read()).not.toMatch(/hz|kept/);
   write();
-  expect(start().config.text("requirepass")).toBe("first");
+  const { config, users } = start();
+  expect([config.text("hz"), config.text("timeout")]).toEqual(["20", "0"]);
+  expect(users.all().map(({ name }) => name)).toEqual(["app", "default", "kept"]);
+  for (const name of ["app", "default"]) expect(users.get(name)!.rules.hasPassword("third")).toBe(true);
+});
+
+test("a save keeps a former cluster's value that an included file would override", () => {
+  const { dir, start } = machine("");
+  writeFileSync(`${dir}/own.conf`, "hz 15\n");
+  const flags = ["--include", `${dir}/own.conf`];
+  const node = start(...flags);
+  node.adopt("hz", "20");
+  node.stored.leaveCluster();
+  node.rewrite();
+  expect(start(...flags).config.text("hz")).toBe("20");
 });
 
 test("a typing error in the permissions is no edit of the passwords", () => {
