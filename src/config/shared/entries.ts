@@ -11,7 +11,7 @@ import type { AclEnvironment } from "../../acl/catalog.ts";
 import { RuleError } from "../../acl/rule-error.ts";
 import { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, type UserDefinitions } from "../../acl/users.ts";
-import type { Entry } from "../../catalog/catalog.ts";
+import type { Entry, VersionedCatalog } from "../../catalog/catalog.ts";
 import { digest } from "../../io/hash.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -46,6 +46,16 @@ export const isOrphan = ({ version }: SharedEntry): boolean => version.counter <
 export function asOrphan(entry: SharedEntry): SharedEntry {
   const { counter, origin } = entry.version;
   return isOrphan(entry) ? entry : { ...entry, version: { counter: counter - ORPHAN_OFFSET, origin } };
+}
+
+/** Changes an orphan's value without changing its place in the order of the versions. */
+export function redefine(
+  catalog: VersionedCatalog<readonly string[]>,
+  orphan: SharedEntry,
+  definition: readonly string[],
+): void {
+  catalog.forget(orphan.name, "local");
+  catalog.put({ ...orphan, definition }, "local");
 }
 
 export const passwordRuleOf = (password: string): string =>

@@ -20,6 +20,7 @@ import {
   isSetting,
   isShareable,
   passwordRuleOf,
+  redefine,
   REQUIREPASS,
   type SharedEntry,
   USERS,
@@ -308,7 +309,10 @@ export class StoredSettings implements SharedOverlay {
     const saved = names.filter(isShareable).filter(isSaved);
     this.#files.edits.directives.save(this.#files.directiveLines(), saved);
     // Otherwise the replaced value would return with the operator's own copy of the file.
-    for (const name of saved) if (isOrphan(catalog.get(name)!)) catalog.forget(name, "local");
+    for (const name of saved) {
+      const entry = catalog.get(name)!;
+      if (isOrphan(entry)) redefine(catalog, entry, [config.text(name)]);
+    }
   }
 
   /** Keeps the entries for this node alone. Writing them to its files could give outdated values to other nodes. */

@@ -3,10 +3,10 @@ import { formatUserLine } from "../../acl/acl-file.ts";
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER, passwordRules, type User, type UserDefinitions, type Users } from "../../acl/users.ts";
-import { supersedes, type Version, type VersionedCatalog } from "../../catalog/catalog.ts";
+import { supersedes, type VersionedCatalog } from "../../catalog/catalog.ts";
 import type { Config } from "../config.ts";
 import { declaredUsers } from "../users.ts";
-import { DEFAULT_RULES, isOrphan, namesIn, REQUIREPASS, USERS, usersOf } from "./entries.ts";
+import { DEFAULT_RULES, isOrphan, namesIn, redefine, REQUIREPASS, USERS, usersOf } from "./entries.ts";
 import { hasSamePart, LOGIN_PARTS, type LoginPart, loginRules } from "./logins.ts";
 import type { OperatorFiles } from "./operator-files.ts";
 
@@ -138,18 +138,14 @@ export class SharedUsers {
       this.catalog.get(name),
     );
     const lineOf = (user: User): string => formatUserLine(user).slice("user ".length);
-    const replace = (name: string, version: Version, definition: string[]): void => {
-      this.catalog.forget(name, "local");
-      this.catalog.put({ name, version, definition }, "local");
-    };
     if (others !== undefined && isOrphan(others)) {
       const kept = others.definition!.filter((line) => !names.has(line.split(" ", 1)[0]!));
       const changed = running.all().filter(({ name }) => name !== DEFAULT_USER && names.has(name));
-      replace(USERS, others.version, [...kept, ...changed.map(lineOf)]);
+      redefine(this.catalog, others, [...kept, ...changed.map(lineOf)]);
     }
     const entry = rules ?? password;
     if (!names.has(DEFAULT_USER) || entry === undefined || !isOrphan(entry)) return;
-    replace(DEFAULT_RULES, entry.version, [lineOf(running.default)]);
+    redefine(this.catalog, { ...entry, name: DEFAULT_RULES }, [lineOf(running.default)]);
     if (password === undefined || !isOrphan(password)) return;
     this.catalog.forget(REQUIREPASS, "local");
     this.usesPassword = false;

@@ -490,7 +490,7 @@ test("a save replaces only the changed values of a former cluster, and these do 
   expect(read()).not.toMatch(/hz|kept/);
   write();
   const { config, users } = start();
-  expect([config.text("hz"), config.text("timeout")]).toEqual(["20", "0"]);
+  expect([config.text("hz"), config.text("timeout")]).toEqual(["20", "6"]);
   expect(users.all().map(({ name }) => name)).toEqual(["app", "default", "kept"]);
   for (const name of ["app", "default"]) expect(users.get(name)!.rules.hasPassword("third")).toBe(true);
 });
@@ -523,4 +523,18 @@ test.each(["nopass", ">old"])("an added default user with %s keeps the cluster's
   const { rules } = start().users.default;
   expect([rules.hasPassword("old"), rules.hasPassword("new")]).toEqual([false, true]);
   expect(rules.describe().join(" ")).toContain("-flushall");
+});
+
+test("a standalone server with a copy of the file keeps its change of a former cluster's only value", () => {
+  const { dir, start } = machine("appendonly yes\n");
+  const node = start();
+  node.adopt("appendonly", "no");
+  node.stored.leaveCluster();
+  node.stored.write();
+  const copy = `${dir}/copy.conf`;
+  writeFileSync(copy, "appendonly yes\ncluster-enabled no\n");
+  const standalone = new ConfiguredNode(copy);
+  standalone.setLocally("appendonly", "yes");
+  standalone.rewrite();
+  expect(new ConfiguredNode(copy).config.text("appendonly")).toBe("yes");
 });
