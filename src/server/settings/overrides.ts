@@ -3,6 +3,7 @@ import type { Users } from "../../acl/users.ts";
 import type { Config } from "../../config/config.ts";
 import type { Name } from "../../config/directives.ts";
 import { isShareable, REQUIREPASS, USERS } from "../../config/shared/entries.ts";
+import { hasSamePart } from "../../config/shared/logins.ts";
 import type { StoredSettings } from "../../config/shared/stored.ts";
 
 const NEWER_FILE = "A later change in this node's files";
@@ -28,9 +29,13 @@ export function overriddenUsers(stored: StoredSettings, users: Users): string[] 
     cluster.has(name)
       ? users.get(name)?.rules.isEquivalentTo(cluster.get(name)!) !== true
       : users.get(name)!.rules.isEnabled; // CONFIG REWRITE saves a deleted user of an included file as disabled
-  return [...new Set([...cluster.keys(), ...running])]
-    .filter(isOverridden)
-    .map((name) => `${NEWER_FILE} overrides the cluster's user ${name}`);
+  const describe = (name: string): string => {
+    const [own, theirs] = [users.get(name)?.rules, cluster.get(name)];
+    const hasOtherPasswords =
+      own !== undefined && theirs !== undefined && !hasSamePart(own, theirs, "passwords");
+    return `${NEWER_FILE} overrides ${hasOtherPasswords ? "the passwords of " : ""}the cluster's user ${name}`;
+  };
+  return [...new Set([...cluster.keys(), ...running])].filter(isOverridden).map(describe);
 }
 
 export const outdatedUsers = (stored: StoredSettings, users: Users): string[] =>

@@ -538,3 +538,18 @@ test("a standalone server with a copy of the file keeps its change of a former c
   standalone.rewrite();
   expect(new ConfiguredNode(copy).config.text("appendonly")).toBe("yes");
 });
+
+test("the warning about an edited user says whether the edit has replaced the passwords", () => {
+  const { edit, start } = machine("user app on >old ~a\n");
+  const warnings = () => {
+    const { stored, users } = start();
+    return overriddenUsers(stored, users);
+  };
+  start().adopt("acl:users", "app on >new ~a");
+  edit("~a", "~b");
+  expect(warnings()).toEqual(["A later change in this node's files overrides the cluster's user app"]);
+  edit(">old", ">own");
+  expect(warnings()).toEqual([
+    "A later change in this node's files overrides the passwords of the cluster's user app",
+  ]);
+});
