@@ -56,9 +56,8 @@ export function findOwnFile(config: Config): string | undefined {
   const [dir, usual] = [absolute(config.path("dir")), sharedFileOf(config)];
   const names = (config.file !== undefined && tryRead(() => listDirectory(dir))) || [];
   const others = names.filter((name) => name.endsWith(".settings")).map((name) => absolute(name, dir));
-  const usable = [usual, ownCopyOf(config), ...others].filter(
-    (path) => reasonToIgnore(config, path) === undefined,
-  );
+  const candidates = new Set([usual, ownCopyOf(config), ...others]);
+  const usable = [...candidates].filter((path) => reasonToIgnore(config, path) === undefined);
   const isOwn = (path: string): boolean => {
     const owner = readContent(path)?.owner;
     return owner !== undefined && isSameNode(owner, ownerOf(config));
