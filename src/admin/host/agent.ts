@@ -5,6 +5,7 @@ import type { LinkPool } from "../../client/link-pool.ts";
 import type { Target } from "../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
+import { SharedQuery } from "../../io/shared-query.ts";
 import { idOf, type NodeReport } from "../node-view.ts";
 import { failOverUnhealthy } from "./planned-failover.ts";
 import { addressesOf, type HostLog, type HostSettings, type RecordStore } from "./host.ts";
@@ -40,10 +41,10 @@ export class HostAgent {
   readonly #membership: Membership;
   readonly #repair: HostRepair;
   readonly #schedule = new RepairSchedule();
+  readonly #check = new SharedQuery(() => this.#runCheck());
   #membershipProblem: string | undefined = STARTING;
   #nodeProblem: string | undefined = STARTING;
   #checks: readonly NodeCheck[] = [];
-  #runningCheck: Promise<void> | undefined;
   /**
    * After a start or a disk error, a repair precedes the readiness, so that a rolling restart stops the next host
    * only when this one has its masters back.
@@ -73,9 +74,9 @@ export class HostAgent {
     return this.problem ?? STARTING;
   }
 
-  /** Updates `problem` from the nodes' current state. Concurrent calls share one check. */
+  /** Updates `problem` from a check of the nodes that starts after this call. */
   checkNodes(): Promise<void> {
-    return (this.#runningCheck ??= this.#runCheck().finally(() => (this.#runningCheck = undefined)));
+    return this.#check.run();
   }
 
   start(): void {
@@ -168,7 +169,6 @@ export class HostAgent {
       if (!(await this.#repair.run(entry, isJoining))) return "busy";
       this.#schedule.onSuccess();
       this.#repairError = undefined;
-      await this.#runningCheck;
       await this.checkNodes(); // the repair may have changed the roles of this host's nodes
       return "done";
     } catch (error) {

@@ -1,6 +1,7 @@
 // Finds out whether a cluster has pinned databases. A successful SELECT does not show that: a solo node and Valkey
 // also have several databases.
 import { PINNED_DATABASES_FIELD, PINNED_SLOTS } from "../../engine/pinned-slots.ts";
+import { SharedQuery } from "../../io/shared-query.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { DEFAULT_PROFILE } from "./profile.ts";
@@ -21,7 +22,11 @@ export class Pinning {
   highest = 0;
   /** True once clients may have selected a pinned database. They stay in it while the directive is off. */
   wasOn = false;
-  #check: Promise<boolean> | undefined;
+  readonly #check = new SharedQuery(async () => {
+    const highest = await this.#ask();
+    if (highest !== undefined) this.#update(highest);
+    return highest !== undefined;
+  });
 
   constructor(
     private readonly masters: () => readonly ProxyShard[],
@@ -36,11 +41,7 @@ export class Pinning {
 
   /** Asks the masters until one has pinned databases. Resolves to false if none has replied. */
   check(): Promise<boolean> {
-    return (this.#check ??= this.#ask().then((highest) => {
-      this.#check = undefined;
-      if (highest !== undefined) this.#update(highest);
-      return highest !== undefined;
-    }));
+    return this.#check.run();
   }
 
   /** Called at a reload. The earlier answer stays if no master replies. */

@@ -1,6 +1,6 @@
 // The replies of the masters to INFO, and their totals. A total is omitted unless every master has contributed.
 import { PINNED_DATABASES_FIELD, pinnedSlotOf } from "../../../engine/pinned-slots.ts";
-import { Sequence } from "../../../io/clock.ts";
+import { SharedQuery } from "../../../io/shared-query.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import {
   attributesIn,
@@ -21,8 +21,8 @@ const TIMEOUT_MS = 500;
 const INFO = encodeRequest(["INFO"]);
 const SIZES = ["used_memory", "used_memory_rss", "used_memory_peak"];
 
-/** The clients that ask during one round share the next one, so a wave of connections costs the masters little. */
-const rounds = new WeakMap<ShardSet, { readonly order: Sequence; next?: Promise<MasterInfos> | undefined }>();
+/** Concurrent clients share a query, so a wave of connections costs the masters little. */
+const queries = new WeakMap<ShardSet, SharedQuery<MasterInfos>>();
 
 /** Returns the master of a pinned database, or undefined for a database that is sharded by key. */
 export function ownerOfDatabase({ slots }: ShardSet, database: number): ProxyShard | undefined {
@@ -41,19 +41,20 @@ export class MasterInfos {
 
   /** Never rejects. */
   static read(set: ShardSet): Promise<MasterInfos> {
-    const round = rounds.get(set) ?? { order: new Sequence() };
-    rounds.set(set, round);
-    return (round.next ??= round.order.run(async () => {
-      round.next = undefined;
-      const entries = (await currentMasters(set)).map(async (master) => {
-        // Without a slot map, the shards are the seed nodes, which may be replicas or only some of the masters.
-        const reply = set.isLocated && (await query(master, INFO, TIMEOUT_MS).catch(() => undefined));
-        const info = typeof reply === "string" ? infoFields(reply) : undefined;
-        // A master that is loading reports only the keys that it has read so far.
-        return [master, info?.get("loading") === "1" ? undefined : info] as const;
-      });
-      return new MasterInfos(set, new Map(await Promise.all(entries)));
-    }));
+    const shared = queries.get(set) ?? new SharedQuery(() => MasterInfos.#queryMasters(set));
+    queries.set(set, shared);
+    return shared.run();
+  }
+
+  static async #queryMasters(set: ShardSet): Promise<MasterInfos> {
+    const entries = (await currentMasters(set)).map(async (master) => {
+      // Without a slot map, the shards are the seed nodes, which may be replicas or only some of the masters.
+      const reply = set.isLocated && (await query(master, INFO, TIMEOUT_MS).catch(() => undefined));
+      const info = typeof reply === "string" ? infoFields(reply) : undefined;
+      // A master that is loading reports only the keys that it has read so far.
+      return [master, info?.get("loading") === "1" ? undefined : info] as const;
+    });
+    return new MasterInfos(set, new Map(await Promise.all(entries)));
   }
 
   get missingCount(): number {

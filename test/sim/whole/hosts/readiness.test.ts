@@ -46,6 +46,24 @@ scenario(
   },
 );
 
+scenario("a probe does not take its answer from a check that began before it", async (sim) => {
+  const [group, host] = await startHosts(sim);
+  const [socket] = await socketsToReplicas(sim, host);
+  const replicaHost = group.hostOf(socket!.peer.process);
+  // The first check finds the replica healthy, and then waits for the host's other node.
+  const otherNode = replicaHost.masters[0]!.process!;
+  otherNode.isPaused = true;
+  const earlier = sim.spawn(replicaHost.probe());
+  await sim.sleep(100);
+  void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<->"));
+  await host.must(host.servers.indexOf(host.masters[0]!), "FLUSHALL");
+  const later = replicaHost.probe();
+  await sim.sleep(10);
+  otherNode.isPaused = false;
+  expect(await later).toContain("behind its master");
+  await earlier;
+});
+
 scenario("a restarted host takes its master back only when it has built its indexes", async (sim) => {
   const [group, host] = await startHosts(sim);
   const searches = await Searches.start(group);

@@ -303,6 +303,17 @@ scenario("the proxy names the missing directive once when it refuses SELECT", as
   expect(sim.lines.filter((line) => line.includes("lack 'cluster-pinned-databases yes'"))).toHaveLength(1);
 });
 
+scenario("SELECT is not refused because of a check that began before the directive was set", async (sim) => {
+  const { cluster, proxy, other } = await startBoth(sim, {}, 0, { "cluster-pinned-databases": "no" });
+  const [earlier, later] = [await proxy.connect(), await proxy.connect()];
+  other.process!.isPaused = true;
+  void earlier.call("SELECT", 2);
+  await sim.sleep(100);
+  for (const server of cluster.servers.filter((each) => each !== other))
+    await server.must("CONFIG", "SET", "cluster-pinned-databases", "yes");
+  expect(await later.pipeline([["SELECT", 2]], 5000)).toEqual(["OK"]);
+});
+
 scenario("a subscriber is closed soon if the owner's machine reboots with its request", async (sim) => {
   const { proxy, owner } = await startBoth(sim);
   const subscriber = await proxy.connect(2, 3);
