@@ -3,17 +3,23 @@
 import type { AclEnvironment } from "../../acl/catalog.ts";
 import { DEFAULT_USER, type UserDefinitions, type Users } from "../../acl/users.ts";
 import { isSameVersion, supersedes, VersionedCatalog } from "../../catalog/catalog.ts";
-import { DiskError, exists, readByteText, remove } from "../../io/disk.ts";
+import { DiskError, exists, remove } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
-import { reasonOf } from "../../io/reason.ts";
-import { StartError } from "../../io/serving/start-error.ts";
 import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../config.ts";
 import type { Name } from "../directives.ts";
 import { readSnapshot, tryRead } from "../snapshot.ts";
-import type { NewerLine, StoredEdits } from "./edits.ts";
+import {
+  changesSince,
+  type Content,
+  fingerprintOf,
+  FORMAT,
+  loading,
+  readContent,
+  updatedCopy,
+} from "./content.ts";
+import type { NewerLine } from "./edits.ts";
 import {
   asOrphan,
-  decodeEntry,
   DEFAULT_RULES,
   encodeEntry,
   isOrphan,
@@ -28,29 +34,15 @@ import {
 import { writtenDigest } from "./lines.ts";
 import { OperatorFiles } from "./operator-files.ts";
 import {
+  copyOf,
   findOwnFile,
-  isSameNode,
+  isOwnFile,
   nodesFileOf,
-  ownCopyOf,
   ownerOf,
   reasonToIgnore,
-  type SettingsOwner,
   sharedFileOf,
 } from "./owner.ts";
 import { SharedUsers } from "./users.ts";
-
-const FORMAT = 1;
-
-interface Content {
-  readonly format: number;
-  readonly owner?: SettingsOwner;
-  readonly entries: readonly string[];
-  readonly pending: readonly string[];
-  readonly directives: StoredEdits;
-  readonly users: StoredEdits;
-  readonly hasPasswordFlag?: boolean;
-  readonly password?: string;
-}
 
 /** A host writes entries to this file, one per line, for a new node to adopt before it accepts a client. */
 export const incomingFileOf = (config: Config): string => `${nodesFileOf(config)}.incoming`;
@@ -83,6 +75,9 @@ export class StoredSettings implements SharedOverlay {
   readonly #files: OperatorFiles;
   /** The text of the cluster's `requirepass`, if this node has seen it. Supervisors log in with it. */
   #password: string | undefined;
+  #base: Content["base"];
+  /** The copy that this node wrote with cluster mode off. The next write moves its content to the node's file. */
+  #replacedCopy: string | undefined;
 
   /** Changes `config`. Throws a StartError if the file is damaged. */
   constructor(
@@ -95,10 +90,8 @@ export class StoredSettings implements SharedOverlay {
     if (!tryRead(() => exists(path))) return;
     const isNewNode = config.mode === "cluster" && !tryRead(() => exists(nodesFileOf(config)));
     if (isNewNode && reasonToIgnore(config, path) !== undefined) return;
-    const { hasPasswordFlag, owner, password } = this.#load();
+    const { hasPasswordFlag, password } = this.#load();
     if (isNewNode) this.leaveCluster();
-    // The file records the edits of its owner's files, so a server with other files continues in a copy.
-    if (config.mode !== "cluster" && !isSameNode(owner!, ownerOf(config))) this.path = ownCopyOf(config);
     this.#password = password;
     this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
@@ -144,23 +137,33 @@ export class StoredSettings implements SharedOverlay {
     return this.config.mode !== "cluster" && name.startsWith("cluster-");
   }
 
+  /** Loads the node's file, or the copy that belongs to this server. Sets `path` to the file to write. */
   #load(): Content {
-    try {
-      const content = JSON.parse(readByteText(this.path)) as Content;
-      if (content.format !== FORMAT) throw new Error("its format is unknown");
-      if (!content.directives.seen || !content.users.seen) throw new Error("it is damaged");
-      for (const entry of content.entries) this.catalog.put(decodeEntry(entry), "replayed");
-      for (const name of content.pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
-      this.#files.track(content);
-      return content;
-    } catch (error) {
-      // A syntax error would quote the file, which has secrets.
-      const reason =
-        error instanceof SyntaxError || error instanceof TypeError ? "it is damaged" : reasonOf(error);
-      throw new StartError(
-        `cannot load the cluster's users and settings from ${this.path}: ${reason}. Replace it with that of a node that has the same configuration files`,
-      );
+    const { config, path } = this;
+    const [node, copyPath] = [readContent(path), copyOf(path)];
+    this.#base = node.base;
+    if (isOwnFile(config, path)) return this.#restore(path, node);
+    if (config.mode !== "cluster") {
+      this.path = copyPath;
+      this.#base = node.entries.map(fingerprintOf);
+    } else if (isOwnFile(config, copyPath)) this.#replacedCopy = copyPath;
+    else return this.#restore(path, node);
+    if (!exists(copyPath)) return this.#restore(path, node);
+    const copy = readContent(copyPath);
+    const content = this.#restore(copyPath, updatedCopy(copy, node));
+    const { directives, users } = this.#files.edits;
+    for (const entry of changesSince(copy, node)) {
+      (isSetting(entry) ? directives : users).supersede((name) => covers(entry, name));
+      if (entry.name === REQUIREPASS) this.use(REQUIREPASS);
     }
+    return content;
+  }
+
+  #restore(path: string, content: Content): Content {
+    for (const entry of content.entries) this.catalog.put(entry, "replayed");
+    for (const name of content.pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
+    loading(path, () => this.#files.track(content));
+    return content;
   }
 
   valueOf(name: string): string {
@@ -338,10 +341,13 @@ export class StoredSettings implements SharedOverlay {
       ...this.#files.tracked,
       hasPasswordFlag: this.#files.passwordFlag !== undefined,
       password: this.#findPassword(),
+      base: this.#base,
     };
     try {
       if (entries.length > 0) updatePrivateFile(this.path, `${JSON.stringify(content)}\n`);
       else if (exists(this.path)) remove(this.path);
+      if (this.#replacedCopy !== undefined && exists(this.#replacedCopy)) remove(this.#replacedCopy);
+      this.#replacedCopy = undefined;
       return undefined;
     } catch (error) {
       if (error instanceof DiskError) return error.reason;

@@ -6,7 +6,16 @@ import { DEFAULT_USER, passwordRules, type User, type UserDefinitions, type User
 import { supersedes, type VersionedCatalog } from "../../catalog/catalog.ts";
 import type { Config } from "../config.ts";
 import { declaredUsers } from "../users.ts";
-import { DEFAULT_RULES, isOrphan, namesIn, redefine, REQUIREPASS, USERS, usersOf } from "./entries.ts";
+import {
+  DEFAULT_RULES,
+  isOrphan,
+  namesIn,
+  passwordRuleOf,
+  redefine,
+  REQUIREPASS,
+  USERS,
+  usersOf,
+} from "./entries.ts";
 import { hasSamePart, LOGIN_PARTS, type LoginPart, loginRules } from "./logins.ts";
 import type { OperatorFiles } from "./operator-files.ts";
 
@@ -143,10 +152,14 @@ export class SharedUsers {
       const changed = running.all().filter(({ name }) => name !== DEFAULT_USER && names.has(name));
       redefine(this.catalog, others, [...kept, ...changed.map(lineOf)]);
     }
-    const entry = rules ?? password;
+    const entry = password && isOrphan(password) && supersedes(password, rules) ? password : rules;
     if (!names.has(DEFAULT_USER) || entry === undefined || !isOrphan(entry)) return;
     redefine(this.catalog, { ...entry, name: DEFAULT_RULES }, [lineOf(running.default)]);
     if (password === undefined || !isOrphan(password)) return;
+    // The saved rules decide who logs in. The entry keeps the text of the password, with which supervisors log in.
+    const text = this.config.text(REQUIREPASS);
+    if (running.default.rules.hasPassword(text))
+      return redefine(this.catalog, password, [passwordRuleOf(text)]);
     this.catalog.forget(REQUIREPASS, "local");
     this.usesPassword = false;
   }

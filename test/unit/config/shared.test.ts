@@ -553,3 +553,18 @@ test("the warning about an edited user says whether the edit has replaced the pa
     "A later change in this node's files overrides the passwords of the cluster's user app",
   ]);
 });
+
+test("a save of the default user keeps the text of a former cluster's password, and further passwords", () => {
+  const { start, write } = machine("requirepass first\n");
+  const node = start();
+  node.adopt("acl:default", "default on >first +@all");
+  node.setPassword("second");
+  node.stored.leaveCluster();
+  node.users.set("default", ["-flushall", ">third"]);
+  node.rewrite();
+  write();
+  const { config, users } = start();
+  expect(config.text("requirepass")).toBe("second");
+  const isAccepted = (password: string) => users.default.rules.hasPassword(password);
+  expect(["first", "second", "third"].filter(isAccepted)).toEqual(["second", "third"]);
+});
