@@ -255,7 +255,8 @@ class Machine implements ClusterMachine {
       case "partialData": {
         const link = state.links.get(event.link);
         if (link?.node === undefined) return; // only a complete message keeps an unknown peer's link alive
-        link.lastReceivedAtMs = link.node.dataReceivedAtMs = step.nowMs;
+        link.lastReceivedAtMs = step.nowMs;
+        if (link.node.dataReceivedAtMs !== 0) link.node.dataReceivedAtMs = step.nowMs;
         return;
       }
       case "received":

@@ -95,7 +95,7 @@ export interface ClusterNode {
   isJoinPending: boolean;
   /** When the handshake completed, or when MEET was last repeated. */
   metAtMs: number;
-  /** When any data was last received from the node. */
+  /** When any data was last received from the node. 0 until a whole packet has arrived. */
   dataReceivedAtMs: number;
   /** The node's last Pub/Sub message, if it was numbered (see handover.ts). Outlives the link. */
   lastPosition: StreamPosition | undefined;

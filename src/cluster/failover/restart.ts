@@ -28,6 +28,8 @@ import { endRecovery } from "./write-acks/recovery.ts";
 /** Time to connect to a replica that an outdated nodes.conf flags FAIL. ../health.ts waits only for the other peers. */
 const CONNECT_MS = 300;
 
+const hasReportedOffset = (node: ClusterNode): boolean => node.replicationOffsetAtMs !== 0;
+
 export class RestartCheck {
   /** The replicas that were asked to take over. */
   readonly #asked = new Set<NodeId>();
@@ -46,7 +48,7 @@ export class RestartCheck {
     if (loaded === undefined || !isVoter(myself)) return endRecovery(step);
 
     const mayBeAhead = (node: ClusterNode): boolean =>
-      node.replicationOffset > loaded.offset || node.dataReceivedAtMs === 0;
+      node.replicationOffset > loaded.offset || !hasReportedOffset(node);
     // A master that has crashed just after its election may still see its siblings as replicas of its predecessor.
     const siblings = membersOf(state, myself, 0).filter(isReplica);
     const replicas = [...new Set([...state.replicasOf(myself), ...siblings])].filter(mayBeAhead);
@@ -82,15 +84,15 @@ export class RestartCheck {
 
 function isWorthWaitingFor({ state }: StepContext, replica: ClusterNode): boolean {
   // A test that has paused or partitioned a replica relies on the master serving after the delay of ../health.ts.
-  if (state.options.isTemporary === true && replica.dataReceivedAtMs === 0) return false;
+  if (state.options.isTemporary === true && !hasReportedOffset(replica)) return false;
   // Silence alone proves nothing: after a reboot, the network can come up later than this process.
   return replica.linkUp || !(isSuspectedOrFailed(replica) || replica.wasLinkRefused || hasNoAddress(replica));
 }
 
 /** Warns if a replica that is not promoted may have later writes than the master. */
 function warnOfLoss(step: StepContext, replica: ClusterNode, loaded: DataPosition): void {
-  const { id, dataReceivedAtMs, replicationOffset } = replica;
-  if (dataReceivedAtMs === 0)
+  const { id, replicationOffset } = replica;
+  if (!hasReportedOffset(replica))
     step.log(
       "warning",
       `Replica ${id} has not replied since this master's restart. If it has writes that this master's files lack, it will discard them when it resynchronizes.`,

@@ -151,6 +151,22 @@ for (const peers of ["its replica", "all nodes"])
     await expectLength(5);
   });
 
+scenario("a rebooted master does not mistake a part of a packet for its replica's offset", async (sim) => {
+  const { master, replica, expectLength } = await setUp(sim, {
+    directives: { "cluster-node-timeout": 15_000 },
+  });
+  await push(master, 5);
+  const heals = [cut(sim, [replica], [master]), cut(sim, [master], [replica])];
+  master.losePower();
+  await start(sim, master);
+  await sim.sleep(1000);
+  const { bus, state } = master.node!.cluster!;
+  master.process!.post(() => bus.feed({ type: "partialData", link: state.nodes.get(replica.id)!.link! }));
+  await sim.sleep(3000);
+  for (const heal of heals) heal();
+  await expectLength(5);
+});
+
 scenario(
   "a restarted master warns and serves once its replica is silent for the node timeout",
   async (sim) => {
