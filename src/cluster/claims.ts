@@ -28,6 +28,7 @@ import {
   noteTakenSlots,
   rejoinShard,
   replicateFromGrandmaster,
+  replicateUnnoticedSuccessor,
 } from "./failover/successor.ts";
 import { adoptSlots, UNFILLED } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
@@ -80,6 +81,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   }
   replicateSuccessor(step);
   if (!isMaster(sender)) return;
+  replicateUnnoticedSuccessor(step, sender);
   checkClaims(step, sender, header);
   if (!isPromotedReplica) unmarkSlotsOf(step, sender);
   resolveEpochCollision(step, sender, header.configEpoch);

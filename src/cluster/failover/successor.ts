@@ -145,6 +145,21 @@ function mostSlotsTaken(nodes: readonly ClusterNode[], { takers }: ShardChange):
 }
 
 /**
+ * A new replica can crash before it has saved its master's slots. It then sees no slot change its owner in a
+ * failover, so only the shard ID identifies the successor.
+ * @param claimant a master that has sent a heartbeat
+ */
+export function replicateUnnoticedSuccessor(step: StepContext, claimant: ClusterNode): void {
+  const { state } = step;
+  const master = state.masterOf(state.myself);
+  if (master === undefined || master.slotCount > 0 || !hasFailed(master) || claimant.slotCount === 0) return;
+  if (state.shardChange?.pending !== undefined || state.shardIdOf(claimant) !== state.shardIdOf(master))
+    return;
+  step.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${claimant.id}`);
+  becomeReplicaOf(step, claimant);
+}
+
+/**
  * Called at every tick. Discards `state.shardChange` if the old master still serves slots two node timeouts
  * after the change. The old master and the promoted replica then remain separate shards.
  */

@@ -125,6 +125,18 @@ describe("two nodes of three accept writes", () => {
       },
     );
 
+  bedScenario("although a new replica had not saved its master's slots", ALWAYS, async (bed) => {
+    const writer = await SetWriter.start(bed, 0, 1500);
+    for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
+    const { volume } = bed.server("r0b");
+    const path = volume.list().find((each) => each.endsWith("nodes.conf"))!;
+    const saved = volume.read(path)!.toString();
+    expect(saved).toContain(" 0-5460\n");
+    volume.write(path, Buffer.from(saved.replace(" 0-5460\n", "\n")));
+    bed.restart("r0a", "r0b");
+    expect(await writer.untilAcked(PROGRESS_MS)).toBe("r0a");
+  });
+
   bedScenario("after an AOF rewrite and a restart of both replicas", ALWAYS, async (bed) => {
     const writer = await SetWriter.start(bed, 0, 500);
     bed.server("m0").losePower();
