@@ -37,6 +37,7 @@ scenario(
     const [socket] = await socketsToReplicas(sim, host);
     const { peer } = socket!;
     const replicaHost = group.hostOf(peer.process);
+    await writes.untilProgress(); // a replica would replace a link that was already idle sooner
     void sim.spawn(silenceConnection(sim, socket!, SILENCE_MS, "<->"));
     await sim.until("the master has sent a write", () => socket!.hasBytesInTransit);
     expect(await replicaHost.probe()).toContain("behind its master");
