@@ -145,6 +145,7 @@ export function applyClaim(
   if (claimant === myself) return;
   const myShardMaster = state.shardMasterOf(myself);
   const isOwnShard = isReplica(myself) && (claimant === myShardMaster || isPromotedReplica);
+  const isFirstOfOwnMaster = claimant === myShardMaster && claimant.slotCount === 0;
   const withKeys: number[] = [];
   const transferred: number[] = [];
   const lost: number[] = [];
@@ -188,6 +189,8 @@ export function applyClaim(
     // not served after a restart.
     if (lost.length > transferred.length) step.saveWithoutFsync();
     else step.saveSoon();
+    // Only this master sends its first slots, and a replica that has forgotten them cannot replace it.
+    if (isFirstOfOwnMaster) step.saveNow();
     step.markTopologyChanged();
   }
   if (myShardMaster === undefined || lost.length === 0) return;

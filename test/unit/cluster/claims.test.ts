@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { FLAG_REPLICA } from "../../../src/cluster/bus/message.ts";
 import { addSlot, emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { ScriptedNode, pong } from "./scripted-node.ts";
-import { A, B, C, D, THREE_MASTERS } from "./one-node.ts";
+import { A, AS_REPLICA, B, C, D, THREE_MASTERS } from "./one-node.ts";
 
 /** The node under test is A. In the last known state, B owns slot 1 and C owns all other slots. */
 const CONF = [
@@ -63,4 +63,13 @@ test("a master resolves an epoch collision only after its replica has given up t
   expect(collide()).toBe(1);
   node.receiveExtension(D, "statusReply", `${node.nowMs} - -1 0 0`);
   expect(collide()).toBe(4);
+});
+
+test("a new replica syncs nodes.conf when it learns of its master's first slots", () => {
+  const node = new ScriptedNode(AS_REPLICA.replace(" 5461-10922", ""));
+  node.take("persist");
+  node.receive(B, pong([]), { slots: bitmap(5461), configEpoch: 2 });
+  expect(node.take("persist")).toMatchObject([{ sync: true }]);
+  node.receive(B, pong([]), { slots: bitmap(5461, 5462), configEpoch: 2 });
+  expect(node.take("persist")).toMatchObject([{ sync: false }]);
 });
