@@ -80,7 +80,12 @@ class Machines {
   /** Waits until the cluster is healthy, and checks that every nodes.conf has every current address. */
   async untilRecovered(timeoutMs: number): Promise<void> {
     const { sim, cluster, names } = this.bed;
-    await cluster.untilHealthy(timeoutMs);
+    // Restarted nodes report a healthy cluster until the node timeout, even if they reach no peer.
+    const seesAll = (observer: string): boolean =>
+      names.every((name) => name === observer || this.seenAddress(observer, name) === this.addressOf(name));
+    const deadlineMs = sim.nowMs + timeoutMs;
+    await sim.until("every node has every address", () => names.every(seesAll), timeoutMs);
+    await cluster.untilHealthy(deadlineMs - sim.nowMs);
     await sim.sleep(CONFIG_SAVED_MS);
     for (const { host } of cluster.servers) {
       const saved = sim.disk.readFileSync(`${rootOf(host)}/nodes.conf`, "utf8");

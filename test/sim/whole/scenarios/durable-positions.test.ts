@@ -127,6 +127,8 @@ describe("two nodes of three accept writes", () => {
 
   bedScenario("although a new replica had not saved its master's slots", ALWAYS, async (bed) => {
     const writer = await SetWriter.start(bed, 0, 1500);
+    bed.pause("r0b");
+    await writer.untilAcked(1000);
     for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
     const { volume } = bed.server("r0b");
     const path = volume.list().find((each) => each.endsWith("nodes.conf"))!;
@@ -295,7 +297,8 @@ bedScenario("replicas that reconnect during CLIENT PAUSE cause no failover", ALW
 
 bedScenario(
   "a candidate that gives up lifts its revocation",
-  layoutWith({ "cluster-write-acks": 2 }),
+  // The candidate gives up before its sibling could fail over in order to exclude it.
+  layoutWith({ "cluster-write-acks": 2, "cluster-manual-failover-timeout": NODE_TIMEOUT_MS }),
   async (bed) => {
     await SetWriter.start(bed, 0, 300);
     const revokedAt = (): number => bed.state("m1").nodes.get(bed.server("m0").id)!.listsRevokedAtEpoch;

@@ -14,10 +14,11 @@ import {
 } from "./support/testbed.ts";
 
 const VOTERS = ["m1", "m2"];
+const DELAY_MS = 30;
 
 const layout = (replicas: number): Layout => ({
   replicas: [replicas, 0, 0],
-  delayMs: 30,
+  delayMs: DELAY_MS,
   directives: DURABLE,
 });
 
@@ -37,7 +38,8 @@ async function delayVotes(bed: Testbed, delayMs: number): Promise<void> {
 
 /** Writes until every election has ended. Rejects if an acknowledged write is lost. */
 async function keepWriting(bed: Testbed): Promise<void> {
-  await bed.sim.sleep(100); // a master that was partitioned needs a heartbeat to learn of the election
+  // A master that has not noticed its partition serves until it learns of the election, within two round trips.
+  await bed.until(() => bed.server("m0").node?.cluster?.state.ok !== true, 5 * DELAY_MS);
   const writer = await SetWriter.start(bed, 0, 2 * NODE_TIMEOUT_MS);
   await writer.untilAcked(5000);
 }
