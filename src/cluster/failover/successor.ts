@@ -155,6 +155,7 @@ export function replicateUnnoticedSuccessor(step: StepContext, claimant: Cluster
   if (master === undefined || master.slotCount > 0 || !hasFailed(master) || claimant.slotCount === 0) return;
   if (state.shardChange?.pending !== undefined || state.shardIdOf(claimant) !== state.shardIdOf(master))
     return;
+  if (claimant.configEpoch <= master.configEpoch) return; // a predecessor that has returned
   step.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${claimant.id}`);
   becomeReplicaOf(step, claimant);
 }

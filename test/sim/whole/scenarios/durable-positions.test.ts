@@ -31,6 +31,30 @@ async function outdateReplica(bed: Testbed): Promise<SetWriter> {
   return writer;
 }
 
+/** Removes the first shard's slots from the nodes.conf of a stopped replica. */
+function forgetSlotsOfMaster(bed: Testbed, name: string): void {
+  const { volume } = bed.server(name);
+  const path = volume.list().find((each) => each.endsWith("nodes.conf"))!;
+  const saved = volume.read(path)!.toString();
+  expect(saved).toContain(" 0-5460\n");
+  volume.write(path, Buffer.from(saved.replace(" 0-5460\n", "\n")));
+}
+
+bedScenario("a replica that lacks its master's slots does not follow a predecessor", ALWAYS, async (bed) => {
+  const writer = await SetWriter.start(bed, 0, 1500);
+  bed.kill("m0");
+  await bed.until(() => bed.isMaster("r0a") || bed.isMaster("r0b"), PROGRESS_MS);
+  const winner = await writer.untilAcked(PROGRESS_MS);
+  const replica = winner === "r0a" ? "r0b" : "r0a";
+  bed.kill(winner, replica);
+  forgetSlotsOfMaster(bed, replica);
+  bed.restart(replica);
+  await bed.sim.sleep(2 * NODE_TIMEOUT_MS);
+  bed.restart("m0");
+  await bed.sim.sleep(NODE_TIMEOUT_MS);
+  expect(bed.masterOf(replica)).toBe(winner);
+});
+
 describe("an outdated replica does not replace two restarted nodes", () => {
   const files = { "appendfsync always": DURABLE, "appendfsync everysec": { appendonly: "yes" } };
   for (const [name, directives] of Object.entries(files))
@@ -130,11 +154,7 @@ describe("two nodes of three accept writes", () => {
     bed.pause("r0b");
     await writer.untilAcked(1000);
     for (const name of ["m0", "r0a", "r0b"]) bed.server(name).losePower();
-    const { volume } = bed.server("r0b");
-    const path = volume.list().find((each) => each.endsWith("nodes.conf"))!;
-    const saved = volume.read(path)!.toString();
-    expect(saved).toContain(" 0-5460\n");
-    volume.write(path, Buffer.from(saved.replace(" 0-5460\n", "\n")));
+    forgetSlotsOfMaster(bed, "r0b");
     bed.restart("r0a", "r0b");
     expect(await writer.untilAcked(PROGRESS_MS)).toBe("r0a");
   });
