@@ -1,14 +1,27 @@
 // The content of a settings file. It records the edits of its owner's files, so a standalone server with another
 // configuration file continues in a copy. That copy takes over each later change of the node's entries.
+import { DEFAULT_USER } from "../../acl/users.ts";
 import { readByteText } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import type { StoredEdits } from "./edits.ts";
-import { asOrphan, decodeEntry, encodeEntry, isOrphan, REQUIREPASS, type SharedEntry } from "./entries.ts";
+import {
+  asOrphan,
+  covers,
+  decodeEntry,
+  encodeEntry,
+  isOrphan,
+  REQUIREPASS,
+  type SharedEntry,
+} from "./entries.ts";
+import { changedNames, type Reading } from "./lines.ts";
+import { LOGIN_PARTS, type LoginPart } from "./logins.ts";
+import type { OperatorFiles } from "./operator-files.ts";
 import type { SettingsOwner } from "./owner.ts";
 
 export const FORMAT = 1;
+const KINDS = ["directives", "users"] as const;
 
 export interface Content {
   readonly owner?: SettingsOwner;
@@ -18,7 +31,7 @@ export interface Content {
   readonly users: StoredEdits;
   readonly hasPasswordFlag?: boolean;
   readonly password?: string | undefined;
-  /** Only in a copy: the fingerprints of the node's entries that the copy has taken over. */
+  /** Only in a copy: identifies the node's entries and newer lines that the copy has taken over. */
   readonly base?: readonly string[] | undefined;
 }
 
@@ -50,10 +63,20 @@ export const readContent = (path: string): Content =>
     return { ...content, entries: content.entries.map(decodeEntry), pending: [...content.pending] };
   });
 
-/** `CLUSTER RESET` does not change it. */
-export const fingerprintOf = (entry: SharedEntry): string => digest("sha1", encodeEntry(asOrphan(entry)));
+/** True if the configuration file differs from the recorded one at most in `cluster-enabled`. */
+export const hasLines = (content: Content | undefined, { lines }: Reading): boolean =>
+  content !== undefined &&
+  changedNames(new Map(content.directives.seen), lines).every((name) => name === "cluster-enabled");
 
-export const changesSince = (copy: Content, node: Content): SharedEntry[] =>
+/** `CLUSTER RESET` does not change it. */
+const fingerprintOf = (entry: SharedEntry): string => digest("sha1", encodeEntry(asOrphan(entry)));
+
+export const baseOf = (node: Content): string[] => [
+  ...node.entries.map(fingerprintOf),
+  ...KINDS.flatMap((kind) => node[kind].saved.map((name) => `${kind} ${name}`)),
+];
+
+const changesSince = (copy: Content, node: Content): SharedEntry[] =>
   node.entries.filter((entry) => copy.base?.includes(fingerprintOf(entry)) !== true);
 
 /** Gives a copy the node's changes. A standalone server changes only orphans, so it keeps no other entry. */
@@ -67,3 +90,27 @@ export function updatedCopy(copy: Content, node: Content): Content {
   const password = isChanged(REQUIREPASS) ? node.password : copy.password;
   return { ...copy, entries: [...kept, ...changes], pending, password };
 }
+
+/** A changed entry replaces each line that either file has recorded. A line that the node has since saved is newer. */
+export function updateEdits(edits: OperatorFiles["edits"], copy: Content, node: Content): void {
+  const [changes, base] = [changesSince(copy, node), new Set(copy.base)];
+  for (const kind of KINDS) {
+    const [own, theirs] = [new Map(copy[kind].seen), new Map(node[kind].seen)];
+    const hasLineOf = (seen: Map<string, string>, name: string): boolean =>
+      (seen.get(name) ?? "") === edits[kind].digestOf(name);
+    const isReplaced = (name: string): boolean =>
+      (hasLineOf(own, name) || hasLineOf(theirs, name)) &&
+      changes.some((entry) => covers(entry, name) || (entry.name === REQUIREPASS && name === DEFAULT_USER));
+    const newer = node[kind].saved
+      .filter((name) => !base.has(`${kind} ${name}`) && hasLineOf(theirs, name))
+      .map((name) => ({
+        name,
+        digest: edits[kind].digestOf(name),
+        uneditedParts: uneditedIn(node[kind], name),
+      }));
+    edits[kind].supersede(isReplaced, newer);
+  }
+}
+
+const uneditedIn = ({ logins }: StoredEdits, user: string): LoginPart[] =>
+  LOGIN_PARTS.filter((part) => logins?.[part].some(([name]) => name === user));

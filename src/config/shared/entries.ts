@@ -33,6 +33,12 @@ export const RESERVATION = "reservation:";
 
 export const isSetting = ({ name }: Pick<SharedEntry, "name">): boolean => !name.includes(":");
 
+/** True if the entry defines this directive or user. */
+export function covers(entry: SharedEntry, name: string): boolean {
+  if (isSetting(entry)) return name === entry.name;
+  return entry.name === (name === DEFAULT_USER ? DEFAULT_RULES : USERS);
+}
+
 /** Exceeds every version counter. */
 const ORPHAN_OFFSET = 2 ** 50;
 

@@ -9,17 +9,19 @@ import { Config, type KeptLines, type SavedFile, type SharedOverlay } from "../c
 import type { Name } from "../directives.ts";
 import { readSnapshot, tryRead } from "../snapshot.ts";
 import {
-  changesSince,
+  baseOf,
   type Content,
-  fingerprintOf,
   FORMAT,
+  hasLines,
   loading,
   readContent,
   updatedCopy,
+  updateEdits,
 } from "./content.ts";
 import type { NewerLine } from "./edits.ts";
 import {
   asOrphan,
+  covers,
   DEFAULT_RULES,
   encodeEntry,
   isOrphan,
@@ -29,7 +31,6 @@ import {
   redefine,
   REQUIREPASS,
   type SharedEntry,
-  USERS,
 } from "./entries.ts";
 import { writtenDigest } from "./lines.ts";
 import { OperatorFiles } from "./operator-files.ts";
@@ -55,12 +56,6 @@ export function withShared(config: Config): Config {
   return config;
 }
 
-/** True if the entry defines this directive or user. */
-function covers(entry: SharedEntry, name: string): boolean {
-  if (isSetting(entry)) return name === entry.name;
-  return entry.name === (name === DEFAULT_USER ? DEFAULT_RULES : USERS);
-}
-
 export class StoredSettings implements SharedOverlay {
   readonly catalog = new VersionedCatalog<readonly string[]>();
   /**
@@ -84,16 +79,16 @@ export class StoredSettings implements SharedOverlay {
     private readonly config: Config,
     public path: string,
   ) {
-    const { snapshot } = (this.#files = new OperatorFiles(config));
+    this.#files = new OperatorFiles(config);
     this.users = new SharedUsers(this.catalog, config, this.#files);
     // If the directory is unreadable, the start fails for that reason.
-    if (!tryRead(() => exists(path))) return;
+    const source = tryRead(() => exists(path)) ? path : copyOf(path);
+    if (source !== path && !isOwnFile(config, source)) return;
     const isNewNode = config.mode === "cluster" && !tryRead(() => exists(nodesFileOf(config)));
-    if (isNewNode && reasonToIgnore(config, path) !== undefined) return;
-    const { hasPasswordFlag, password } = this.#load();
+    if (isNewNode && reasonToIgnore(config, source) !== undefined) return;
+    const { hasPasswordFlag, password } = this.#load(source);
     if (isNewNode) this.leaveCluster();
     this.#password = password;
-    this.#files.findEdits(readSnapshot(config, true) ?? (snapshot.isHosted ? undefined : snapshot));
     this.#applyDirectives();
     if (this.users.usesPassword) this.#applyPassword(hasPasswordFlag);
   }
@@ -138,31 +133,27 @@ export class StoredSettings implements SharedOverlay {
   }
 
   /** Loads the node's file, or the copy that belongs to this server. Sets `path` to the file to write. */
-  #load(): Content {
+  #load(source: string): Content {
     const { config, path } = this;
-    const [node, copyPath] = [readContent(path), copyOf(path)];
-    this.#base = node.base;
-    if (isOwnFile(config, path)) return this.#restore(path, node);
-    if (config.mode !== "cluster") {
-      this.path = copyPath;
-      this.#base = node.entries.map(fingerprintOf);
-    } else if (isOwnFile(config, copyPath)) this.#replacedCopy = copyPath;
-    else return this.#restore(path, node);
-    if (!exists(copyPath)) return this.#restore(path, node);
-    const copy = readContent(copyPath);
-    const content = this.#restore(copyPath, updatedCopy(copy, node));
-    const { directives, users } = this.#files.edits;
-    for (const entry of changesSince(copy, node)) {
-      (isSetting(entry) ? directives : users).supersede((name) => covers(entry, name));
-      if (entry.name === REQUIREPASS) this.use(REQUIREPASS);
-    }
-    return content;
-  }
+    const [node, copyPath, files] = [readContent(source), copyOf(path), this.#files];
+    const isOwner = isOwnFile(config, path);
+    const isGuest = !isOwner && config.mode !== "cluster";
+    const hasCopy = isGuest ? exists(copyPath) : reasonToIgnore(config, copyPath) === undefined;
+    const copy = hasCopy ? readContent(copyPath) : undefined;
+    // The operator may have turned cluster mode on in the copy's configuration file, or installed it as the node's.
+    const isInstalled = hasLines(copy, files.directiveLines()) && !hasLines(node, files.directiveLines());
+    const usesCopy =
+      copy !== undefined && (isGuest || isInstalled || (!isOwner && isOwnFile(config, copyPath)));
+    if (isGuest) this.path = copyPath;
+    else if (usesCopy) this.#replacedCopy = copyPath;
+    this.#base = isGuest ? baseOf(node) : node.base;
 
-  #restore(path: string, content: Content): Content {
+    const content = usesCopy ? updatedCopy(copy, node) : node;
     for (const entry of content.entries) this.catalog.put(entry, "replayed");
     for (const name of content.pending) if (this.catalog.get(name) !== undefined) this.pending.add(name);
-    loading(path, () => this.#files.track(content));
+    loading(usesCopy ? copyPath : source, () => files.track(content));
+    files.findEdits(readSnapshot(config, true) ?? (files.snapshot.isHosted ? undefined : files.snapshot));
+    if (usesCopy) updateEdits(files.edits, copy, node);
     return content;
   }
 

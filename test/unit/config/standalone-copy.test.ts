@@ -1,6 +1,14 @@
 // A node's data can be opened with a second configuration file that turns cluster mode off. The latest change applies.
 import { expect, test } from "bun:test";
-import { appendFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  copyFileSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { fileScope } from "../../support/cleanup.ts";
 import { tempDir } from "../../support/temp.ts";
 import { ConfiguredNode } from "./configured-node.ts";
@@ -85,10 +93,17 @@ for (const isReset of [false, true]) {
     expect(readdirSync(dir).filter((name) => name.endsWith(".settings"))).toEqual(["nodes.conf.settings"]);
   });
 
-  test(`saved values survive renaming the file${suffix}`, () => {
+  test(`saved values survive renaming the file and changing the port${suffix}`, () => {
     const { dir, start } = afterSave();
     renameSync(`${dir}/solo.conf`, `${dir}/renamed.conf`);
+    appendFileSync(`${dir}/renamed.conf`, "port 7777\n");
     expect(valuesOf(start("renamed"))).toEqual(NEW);
+  });
+
+  test(`saved values survive installing the file as the node's${suffix}`, () => {
+    const { dir, start } = afterSave();
+    copyFileSync(`${dir}/solo.conf`, `${dir}/cluster.conf`);
+    expect([valuesOf(start("cluster")), valuesOf(start("cluster"))]).toEqual([NEW, NEW]);
   });
 
   test(`saved values survive a start of the node that changes nothing${suffix}`, () => {
@@ -97,6 +112,39 @@ for (const isReset of [false, true]) {
     expect(valuesOf(start("solo"))).toEqual(NEW);
   });
 }
+
+test("a standalone server gets the node's later saves of lines that both files have", () => {
+  const { start } = withOldValues("appendonly yes\n");
+  start("solo");
+  saveNewValues(start("cluster"));
+  expect(valuesOf(start("solo"))).toMatchObject({ appendonly: "yes", users: ["default"] });
+});
+
+test("an edit that a later command has replaced does not return on a standalone server", () => {
+  const { dir, start } = withOldValues("requirepass first\n");
+  start("solo");
+  for (const name of ["cluster", "solo"]) appendFileSync(`${dir}/${name}.conf`, "requirepass old\n");
+  start("cluster").setPassword("new");
+  expect(valuesOf(start("solo"))).toMatchObject({ requirepass: "new", accepted: ["new"] });
+  appendFileSync(`${dir}/solo.conf`, "requirepass own\n");
+  start("cluster").setPassword("old");
+  expect(valuesOf(start("solo"))).toMatchObject({ requirepass: "own", accepted: [] });
+});
+
+test("an edit of a user's permissions in both files keeps the cluster's password", () => {
+  const { dir, start } = twoFiles("user app on >old ~a\n");
+  start("cluster").adopt("acl:users", "app on >new ~a");
+  start("solo");
+  for (const path of [`${dir}/cluster.conf`, `${dir}/solo.conf`])
+    writeFileSync(path, readFileSync(path, "utf8").replace("~a", "~b"));
+  start("cluster");
+  const { rules } = start("solo").users.get("app")!;
+  expect([rules.hasPassword("old"), rules.hasPassword("new"), rules.describe().includes("~b")]).toEqual([
+    false,
+    true,
+    true,
+  ]);
+});
 
 test("a later CLUSTER RESET undoes no saved value, and the copy brings no entry into another cluster", () => {
   const { dir, start } = withOldValues();
@@ -112,4 +160,6 @@ test("a standalone server keeps its values without the node's settings file", ()
   start("solo");
   rmSync(`${dir}/nodes.conf.settings`);
   expect(valuesOf(start("solo"))).toEqual(OLD);
+  appendFileSync(`${dir}/solo.conf`, "cluster-enabled yes\n");
+  expect([valuesOf(start("solo")), valuesOf(start("solo"))]).toEqual([OLD, OLD]);
 });
