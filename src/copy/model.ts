@@ -21,6 +21,16 @@ export type SplittableType = "string" | "list" | "set" | "zset" | "hash";
 /** Streams are split only if they are stored (source/stream-pieces.ts) or read without DUMP (source/plain/). */
 export type PiecesType = SplittableType | "stream";
 
+/** The command that returns the length of a value, by type. */
+export const LENGTH_COMMANDS: Readonly<Record<PiecesType, string>> = {
+  string: "STRLEN",
+  list: "LLEN",
+  set: "SCARD",
+  zset: "ZCARD",
+  hash: "HLEN",
+  stream: "XLEN",
+};
+
 /** Receives one value in pieces, so that its size does not affect memory usage. */
 export interface PieceSink {
   /**

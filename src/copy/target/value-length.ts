@@ -1,16 +1,6 @@
 // Counts the elements of a value that is written in pieces. If the target evicts the key between two pieces, the later
 // pieces create it again, and only its length shows that the start is missing.
-import type { PiecesType } from "../model.ts";
 import { CommandCursor } from "../resp-cursor.ts";
-
-export const LENGTH_COMMANDS: Readonly<Record<PiecesType, string>> = {
-  string: "STRLEN",
-  list: "LLEN",
-  set: "SCARD",
-  zset: "ZCARD",
-  hash: "HLEN",
-  stream: "XLEN",
-};
 
 export class ValueLength {
   #added = 0;

@@ -6,7 +6,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import { type Deployment, REPLY_TIMEOUT_MS } from "../deployment.ts";
 import { keySlot, layoutOf, type SlotLayout } from "../key-slots.ts";
-import type { KeySink, PieceSink, PiecesType, SourceKey } from "../model.ts";
+import { type KeySink, LENGTH_COMMANDS, type PieceSink, type PiecesType, type SourceKey } from "../model.ts";
 import { Omissions } from "../omissions.ts";
 import { CommandCursor } from "../resp-cursor.ts";
 import { TargetClock } from "./clock.ts";
@@ -18,7 +18,7 @@ import { refusalError } from "./routing/errors.ts";
 import { Router } from "./routing/router.ts";
 import { ANY_DATABASE, type TargetLink } from "./routing/target-link.ts";
 import { Tally } from "./tally.ts";
-import { LENGTH_COMMANDS, ValueLength } from "./value-length.ts";
+import { ValueLength } from "./value-length.ts";
 
 /**
  * The methods that write return at once and copy their arguments. `ready`, `flushed` and `failure` report their

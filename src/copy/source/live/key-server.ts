@@ -3,19 +3,11 @@ import { nowMs } from "../../../io/clock.ts";
 import type { Request, CommandLink } from "../../../client/command-link.ts";
 import { isError, isRefusal } from "../../../client/replies.ts";
 import type { RawReply } from "../../../resp/reply-reader.ts";
+import { LENGTH_COMMANDS, type PiecesType } from "../../model.ts";
 
 /** The reply of PEXPIRETIME and PTTL for a key that does not exist. */
 export const NO_KEY = -2;
 
-/** The command that returns the length of a value, by type. */
-export const LENGTH_COMMANDS: Readonly<Record<string, string>> = {
-  string: "STRLEN",
-  list: "LLEN",
-  set: "SCARD",
-  zset: "ZCARD",
-  hash: "HLEN",
-  stream: "XLEN",
-};
 /** Returns true for the error of a command whose key or consumer group was deleted, or now has another type. */
 export const isChangeError = (reply: string): boolean =>
   /^(WRONGTYPE|NOGROUP|ERR no such key|ERR not found)|wrong Redis type/.test(reply);
@@ -73,7 +65,7 @@ export class KeyServer {
     }
     const types = await this.pipeline(keys.map((key) => ["TYPE", key]));
     const lengths = await this.pipeline(
-      keys.map((key, i) => [LENGTH_COMMANDS[String(types[i])] ?? "EXISTS", key]),
+      keys.map((key, i) => [LENGTH_COMMANDS[String(types[i]) as PiecesType] ?? "EXISTS", key]),
     );
     return lengths.map((length, i) => {
       if (typeof length !== "number") return GUESSED_BYTES;

@@ -2,16 +2,9 @@
 import { NodeReplyError } from "../../../client/errors.ts";
 import { parseRedirect } from "../../../client/redirect.ts";
 import { monotonicMs } from "../../../io/clock.ts";
-import type { KeySink, PiecesType, SplittableType } from "../../model.ts";
+import { type KeySink, LENGTH_COMMANDS, type PiecesType, type SplittableType } from "../../model.ts";
 import { type Steps, type ValueQueries } from "./elements.ts";
-import {
-  expireAtOf,
-  isChangeError,
-  isSameExpiry,
-  type KeyServer,
-  LENGTH_COMMANDS,
-  NO_KEY,
-} from "./key-server.ts";
+import { expireAtOf, isChangeError, isSameExpiry, type KeyServer, NO_KEY } from "./key-server.ts";
 import type { Request } from "../../../client/command-link.ts";
 import { isUnknownCommand, itemsOf, textOf } from "../../../client/replies.ts";
 
@@ -87,7 +80,7 @@ export class LargeValue implements ValueQueries {
   async #outline(): Promise<string> {
     const { key, type } = this;
     const ends: Request[] = type === "list" ? [0, -1].map((index) => ["LRANGE", key, index, index]) : [];
-    const [length, ...elements] = await Promise.all([[LENGTH_COMMANDS[type]!, key], ...ends].map(this.ask));
+    const [length, ...elements] = await Promise.all([[LENGTH_COMMANDS[type], key], ...ends].map(this.ask));
     return [length, ...elements.flatMap(itemsOf).map(textOf)].join();
   }
 }
