@@ -1,6 +1,7 @@
 // Prepares the directory for the node of a worker thread, and restricts how that thread creates files.
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
+import { pause } from "../../io/clock.ts";
 import { isSocketEntry } from "../../io/lock-entry.ts";
 import {
   attempt,
@@ -12,7 +13,7 @@ import {
   setMode,
   sizeOf,
 } from "../../io/disk.ts";
-import { fs, replaceFileSystem } from "../../io/files/file-system.ts";
+import { type FileSystem, fs, replaceFileSystem } from "../../io/files/file-system.ts";
 import { lockFile, releaseAbandonedLock } from "../../io/lock.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { recordPathOf } from "../../server/base/opened-directory.ts";
@@ -23,6 +24,23 @@ import { AOF_FOLDER } from "./record.ts";
 /** A node that has data in the directory has locked at least one of these files. */
 const NODE_LOCKS = ["appendonly.aof.lock", "dump.rdb.lock", "nodes.conf.lock"];
 const MAX_LOG_BYTES = 262_144;
+
+const background = { calls: 0 };
+
+const counted =
+  (call: FileSystem["close"]): FileSystem["close"] =>
+  (file, done) => {
+    call(file, (error) => {
+      background.calls--;
+      done(error);
+    });
+    background.calls++;
+  };
+
+/** A file is closed on another thread, after its fsync. Terminating this thread earlier would leave it open. */
+export async function filesClosed(): Promise<void> {
+  while (background.calls > 0) await pause(1);
+}
 
 /**
  * Makes the new files of this thread private, and refuses to open a file without the lock. The umask is not an
@@ -41,6 +59,9 @@ export function restrictFileSystem(lockPath: string, onProgress: () => void): vo
   };
   replaceFileSystem({
     ...real,
+    close: counted(real.close),
+    fsync: counted(real.fsync),
+    fdatasync: counted(real.fdatasync),
     readSync: (...call) => withProgress(real.readSync(...call)),
     writeSync: (...call) => withProgress(real.writeSync(...call)),
     writevSync: (...call) => withProgress(real.writevSync(...call)),

@@ -20,7 +20,13 @@ import { applyDirectives, ChangeTracker, withoutListeners } from "./run-time-cha
 import { pauseForSubscribers } from "./subscribers.ts";
 import { ThreadStatus } from "./thread-status.ts";
 import { disconnectClients, finishRequests, finishSequences } from "./worker-clients.ts";
-import { makeFilesPrivate, refuseOtherNodes, restrictFileSystem, rotateLog } from "./worker-files.ts";
+import {
+  filesClosed,
+  makeFilesPrivate,
+  refuseOtherNodes,
+  restrictFileSystem,
+  rotateLog,
+} from "./worker-files.ts";
 
 /** In a web worker, the global object is the port. */
 const parent = parentPort ?? (globalThis as unknown as MessagePort);
@@ -43,7 +49,8 @@ function finish(cause: string | undefined): void {
   if (hasStopped) return;
   hasStopped = true;
   node?.domain.abort();
-  void socketsReleased().then(() => {
+  void socketsReleased().then(async () => {
+    await filesClosed();
     status?.markStopped();
     send({ kind: "stopped", cause });
   });
