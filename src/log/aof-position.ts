@@ -9,6 +9,7 @@ import { bytesOf } from "../resp/byte-text.ts";
 /** A place in a replication history. */
 export interface StreamPosition {
   readonly replId: string;
+  /** The number of bytes before this point, as in `master_repl_offset`. */
   readonly offset: number;
 }
 

@@ -18,6 +18,7 @@ import { ReplyError, withoutArguments } from "../../resp/errors.ts";
 import { printableLine } from "../../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
 import { withHint } from "../../admin/text/connection-hints.ts";
+import type { StreamPosition } from "../../log/aof-position.ts";
 import { REPLY_TIMEOUT_MS } from "../deployment.ts";
 import { LinkInput, LinkLost } from "./link-input.ts";
 
@@ -34,13 +35,6 @@ export class PsyncRefused extends OperatorError {}
 
 /** The server cannot serve a replica now, for example because it is loading. */
 export class PsyncPostponed extends OperatorError {}
-
-/** A point in a master's replication stream. */
-export interface StreamPosition {
-  readonly replId: string;
-  /** The number of bytes before this point, as in `master_repl_offset`. */
-  readonly offset: number;
-}
 
 /** After a full resync, the position is that of the RDB. */
 export interface SyncStart extends StreamPosition {

@@ -4,13 +4,14 @@
 // The slots are therefore checked right before and after that moment. Later migrations do not matter.
 import { sum } from "../../admin/text/numbers.ts";
 import { OperatorError } from "../../client/errors.ts";
+import type { StreamPosition } from "../../log/aof-position.ts";
 import { readKeyCount } from "../connected-masters.ts";
 import { type CopiedShard, ownershipOf } from "../deployment.ts";
 import type { KeySink, SourceKey } from "../model.ts";
 import { overrideSink } from "../sinks.ts";
 import { MasterChanged, SourceMaster, migrationError } from "./source-master.ts";
 import { RdbKeys } from "./rdb-keys.ts";
-import { type LinkOptions, ReplicaLink, type StreamPosition } from "./replica-link.ts";
+import { type LinkOptions, ReplicaLink } from "./replica-link.ts";
 import type { ValueDecoder } from "./values.ts";
 
 const MAX_ATTEMPTS = 3;

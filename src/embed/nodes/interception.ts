@@ -13,14 +13,11 @@ import { type Dialer, MemoryHost } from "../../io/transport/memory-host.ts";
 import type { MemorySocket } from "../../io/transport/memory-socket.ts";
 import type { Directives } from "../api.ts";
 import { IMPLICIT_HOST, parseRedisUrl, type RedisUrl } from "../validation/redis-url.ts";
+import type { Service } from "../services.ts";
 
 const MAX_PORT = 65_535;
 /** The HTTP API sends this login to check that the default user still needs no password. */
 const EMPTY_LOGIN = { username: "default", password: "" };
-
-interface Stoppable {
-  stop(): Promise<void>;
-}
 
 const keyOf = ({ host, port }: Pick<RedisUrl, "host" | "port">): string => `${host} ${port}`;
 
@@ -39,7 +36,7 @@ export class Interception implements Route {
   #nodeCount = 1;
   /** Exceeds `#nodeCount` if another handle has one of those ports. */
   #wantedCount = 1;
-  #started: Promise<Stoppable> | undefined;
+  #started: Promise<Service> | undefined;
 
   constructor(
     private readonly urls: readonly RedisUrl[],
@@ -58,7 +55,7 @@ export class Interception implements Route {
    * Intercepts the addresses and starts the nodes. The application's connections wait for the start. After a failed
    * start they are refused, so that a test which continues cannot reach a real server.
    */
-  start<Handle extends Stoppable>(launch: () => Promise<Handle>): Promise<Handle> {
+  start<Handle extends Service>(launch: () => Promise<Handle>): Promise<Handle> {
     try {
       this.enable();
     } catch (error) {

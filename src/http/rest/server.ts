@@ -4,7 +4,8 @@ import type { Socket } from "node:net";
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { builtin, isDenoBefore, runtime } from "../../io/runtime.ts";
 import { formatAddress, hostOfListener } from "../../io/serving/addresses.ts";
-import { type HttpListener, listenHttp } from "../../io/serving/http-listener.ts";
+import { listenHttp } from "../../io/serving/http-listener.ts";
+import type { RawListener } from "../../io/transport/transport.ts";
 import { Log } from "../../io/serving/log.ts";
 import { StartError } from "../../io/serving/start-error.ts";
 import { openSockets } from "../../io/sockets.ts";
@@ -42,7 +43,7 @@ export class RestServer {
   /** Such as `http://127.0.0.1:8079`. Like `port`, it is set by `listen`. */
   url = "";
   port = 0;
-  #listener: HttpListener | undefined;
+  #listener: RawListener | undefined;
   readonly #timer: Timer = every(TICK_MS, () => this.#tick());
 
   private constructor(

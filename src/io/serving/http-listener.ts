@@ -6,16 +6,11 @@ import type { AddressInfo, Socket } from "node:net";
 import { builtin } from "../runtime.ts";
 import { type Connection, type ConnectionHandler, openSockets } from "../sockets.ts";
 import type { TlsListenOptions } from "../tls/acceptor.ts";
+import type { RawListener } from "../transport/transport.ts";
 import { addressOf, listenError, listenOnAll } from "./listen.ts";
 
 /** TCP keepalive finds the vanished clients of long requests. */
 const KEEP_ALIVE_S = 60;
-
-export interface HttpListener {
-  readonly port: number;
-  /** Stops accepting. The caller closes the established connections. */
-  stop(): void;
-}
 
 /** The caller must enforce the time limits for requests. Rejects with a StartError. */
 export async function listenHttp(
@@ -23,7 +18,7 @@ export async function listenHttp(
   host: string,
   port: number,
   tls: TlsListenOptions | undefined,
-): Promise<HttpListener> {
+): Promise<RawListener> {
   if (tls === undefined) return listenPlain(server, addressOf(host), port);
   // Deno closes each connection after its response if the server is not listening.
   Object.defineProperty(server, "listening", { value: true });
@@ -35,7 +30,7 @@ export async function listenHttp(
   return listener!;
 }
 
-function listenPlain(server: Server, host: string, port: number): Promise<HttpListener> {
+function listenPlain(server: Server, host: string, port: number): Promise<RawListener> {
   // This listener starts an interval for the runtime's timeouts, which a test's `runAllTimers()` would run forever.
   server.removeAllListeners("listening");
   server.prependListener("connection", (socket: Socket) => {

@@ -1,4 +1,5 @@
 // The figures that FT.INFO reports about an index on one node, or on all shards together.
+import type { EngineIndexStats } from "../../engine/search/model.ts";
 
 /** Why a key could not be indexed. */
 export interface IndexingError {
@@ -16,17 +17,7 @@ export interface FieldStats {
 }
 
 /** All numbers are sums over the shards. */
-export interface IndexStats {
-  readonly documents: number;
-  /** The number of document ids in use or free for reuse. */
-  readonly documentIds: number;
-  readonly terms: number;
-  /** The entries of all posting lists. */
-  readonly records: number;
-  readonly postingBytes: number;
-  readonly documentBytes: number;
-  /** The size of the whole index, which includes the other sizes. */
-  readonly totalBytes: number;
+export interface IndexStats extends Omit<EngineIndexStats, "vectorBytes"> {
   readonly failures: number;
   /** Undefined if there was no failure, or if the user may not read the key. */
   readonly lastError: IndexingError | undefined;

@@ -16,7 +16,7 @@ export interface PortsParts {
   readonly domain: FaultDomain;
 }
 
-interface BindSettings {
+export interface BindSettings {
   readonly hosts: readonly string[];
   /** 0 disables TCP. */
   readonly port: number;

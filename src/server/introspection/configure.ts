@@ -7,7 +7,7 @@ import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { isLocal } from "../../io/serving/addresses.ts";
 import { connectionOf } from "../connections/client.ts";
-import type { Ports } from "../connections/ports.ts";
+import type { BindSettings, Ports } from "../connections/ports.ts";
 import { saveConfiguration } from "../../config/save.ts";
 import { DiskError } from "../../io/disk.ts";
 import type { MetricsPort } from "./metrics/port.ts";
@@ -27,16 +27,11 @@ type PortName = (typeof PORT_NAMES)[number];
 const PORT_ERROR = "Unable to listen on this port. Check server logs.";
 const BIND_ERROR = "Failed to bind to specified addresses.";
 
-interface Address {
-  readonly hosts: readonly string[];
-  readonly port: number;
-}
-
 /** A listener whose address changes. */
 interface Move {
   readonly name: PortName;
-  readonly from: Address;
-  readonly to: Address;
+  readonly from: BindSettings;
+  readonly to: BindSettings;
 }
 
 export function configAdmin(

@@ -1,7 +1,7 @@
 // Reads from the source whatever the replay of one shard's stream has left stale on the target.
 import { monotonicMs } from "../../../io/clock.ts";
+import type { StreamPosition } from "../../../log/aof-position.ts";
 import type { SourceMaster } from "../../source/source-master.ts";
-import type { StreamPosition } from "../../source/replica-link.ts";
 import type { Change, Unit } from "./changes.ts";
 import type { DivergedKeys } from "./diverged-keys.ts";
 import { GroupCounters } from "./group-counters.ts";

@@ -4,10 +4,11 @@ import { OperatorError } from "../../../client/errors.ts";
 import type { Target } from "../../../client/resp-client.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
 import { type NodeLine, viewOf } from "../../../admin/node-view.ts";
+import type { StreamPosition } from "../../../log/aof-position.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import { LinkLost } from "../../source/link-input.ts";
 import { SourceMaster } from "../../source/source-master.ts";
-import { PsyncPostponed, ReplicaLink, type StreamPosition } from "../../source/replica-link.ts";
+import { PsyncPostponed, ReplicaLink } from "../../source/replica-link.ts";
 import { requireMasterRole } from "./requirements.ts";
 
 /** Long enough for a failover with the default `cluster-node-timeout`. */

@@ -3,11 +3,12 @@
 //   snapshot -> streaming <-> resuming (partial resync, after a failover with the promoted replica)
 import { OperatorError } from "../../../client/errors.ts";
 import { monotonicMs, pause } from "../../../io/clock.ts";
+import type { StreamPosition } from "../../../log/aof-position.ts";
 import type { CopiedShard } from "../../deployment.ts";
 import type { SourceKey } from "../../model.ts";
 import { LinkLost } from "../../source/link-input.ts";
 import { MasterChanged, SourceMaster } from "../../source/source-master.ts";
-import type { ReplicaLink, StreamPosition } from "../../source/replica-link.ts";
+import type { ReplicaLink } from "../../source/replica-link.ts";
 import { overrideSink } from "../../sinks.ts";
 import { ShardSnapshot } from "../../source/shard-snapshot.ts";
 import type { FollowOptions } from "../model.ts";
