@@ -64,8 +64,7 @@ export const readContent = (path: string): Content =>
   });
 
 /** True if the configuration file differs from the recorded one at most in `cluster-enabled`. */
-export const hasLines = (content: Content | undefined, { lines }: Reading): boolean =>
-  content !== undefined &&
+export const describes = (content: Content, { lines }: Reading): boolean =>
   changedNames(new Map(content.directives.seen), lines).every((name) => name === "cluster-enabled");
 
 /** `CLUSTER RESET` does not change it. */

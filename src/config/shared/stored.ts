@@ -11,8 +11,8 @@ import { readSnapshot, tryRead } from "../snapshot.ts";
 import {
   baseOf,
   type Content,
+  describes,
   FORMAT,
-  hasLines,
   loading,
   readContent,
   updatedCopy,
@@ -141,7 +141,8 @@ export class StoredSettings implements SharedOverlay {
     const hasCopy = isGuest ? exists(copyPath) : reasonToIgnore(config, copyPath) === undefined;
     const copy = hasCopy ? readContent(copyPath) : undefined;
     // The operator may have turned cluster mode on in the copy's configuration file, or installed it as the node's.
-    const isInstalled = hasLines(copy, files.directiveLines()) && !hasLines(node, files.directiveLines());
+    const describesFiles = (content: Content): boolean => describes(content, files.directiveLines());
+    const isInstalled = copy !== undefined && describesFiles(copy) && !describesFiles(node);
     const usesCopy =
       copy !== undefined && (isGuest || isInstalled || (!isOwner && isOwnFile(config, copyPath)));
     if (isGuest) this.path = copyPath;
