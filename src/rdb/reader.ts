@@ -67,7 +67,7 @@ import { DRAGONFLY_JSON, foreignTypeName } from "./foreign-formats.ts";
 import { HashTemplates, isTemplateType } from "./hash-templates.ts";
 import { knownVersion, parseHeader, RDB_HEADER_BYTES } from "./header.ts";
 import { searchDataParser } from "./indexes/redisearch.ts";
-import { INDEX_FIELD, parseIndex } from "./indexes/stored-index.ts";
+import { parseIndexField } from "./indexes/stored-index.ts";
 import type { RdbCodec, RdbKey, RdbPiece, RdbSink, RdbValue } from "./sink.ts";
 import { skipUnusedModule } from "./skipped-values.ts";
 import {
@@ -296,7 +296,8 @@ export class RdbReader {
       case RDB_AUX: {
         const name = decoder.decode(this.#string());
         const value = decoder.decode(this.#string());
-        if (name === INDEX_FIELD) return this.sink.index?.(parseIndex(value));
+        const index = parseIndexField(name, value);
+        if (index !== undefined) return this.sink.index?.(index);
         if (name === STAGING_FIELD) this.#selectStaging(value);
         return this.sink.aux(name, value);
       }

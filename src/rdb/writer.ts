@@ -17,7 +17,7 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { REDIS_VERSIONS } from "../resp/compatibility.ts";
 import { encodeHeader } from "./header.ts";
-import { formatIndex, INDEX_FIELD, type StoredIndex } from "./indexes/stored-index.ts";
+import { formatIndexField, type StoredIndex } from "./indexes/stored-index.ts";
 import { stagingName } from "./staging-databases.ts";
 import { liveDatabase } from "../engine/keyspace/staging.ts";
 
@@ -118,7 +118,7 @@ export class RdbWriter {
     this.#aux("aof-base", origin.aofBase ? 1 : 0);
     if (origin.newerThan !== undefined) this.#aux(NEWER_THAN, origin.newerThan);
     for (const record of origin.controlRecords ?? []) this.#aux(CONTROL_RECORD_FIELD, record);
-    for (const index of origin.indexes ?? []) this.#aux(INDEX_FIELD, formatIndex(index));
+    for (const index of origin.indexes ?? []) this.#aux(...formatIndexField(index));
     for (const library of origin.libraries ?? []) {
       this.#put(Uint8Array.of(RDB_FUNCTION2));
       this.#put(library);

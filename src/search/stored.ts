@@ -18,7 +18,8 @@ import { definitionWords } from "./definition/words.ts";
 
 const MAX_REASON_LENGTH = 300;
 
-export const toStored = ({ name, version, definition }: CatalogEntry): StoredIndex => ({
+export const toStored = ({ name, version, definition }: CatalogEntry, database: number): StoredIndex => ({
+  database,
   name,
   version,
   options: definition === undefined ? [] : definitionWords(definition).slice(1),
@@ -40,10 +41,10 @@ export function fromStored({ name, version, options }: StoredIndex): CatalogEntr
 }
 
 /** Returns one line of printable ASCII text. */
-export const encodeEntry = (entry: CatalogEntry): string => formatIndex(toStored(entry));
+export const encodeEntry = (entry: CatalogEntry): string => formatIndex(toStored(entry, 0));
 
 /** Throws RdbError. */
-export const decodeEntry = (text: string): CatalogEntry => fromStored(parseIndex(text));
+export const decodeEntry = (text: string): CatalogEntry => fromStored(parseIndex(text, 0));
 
 /** Returns what a command of RediSearch's stream would change in the catalog. Throws RdbError. */
 export function changesOfRediSearch(
@@ -56,12 +57,12 @@ export function changesOfRediSearch(
   const sink: SearchCommandSink = {
     optionsOf(name) {
       const entry = catalog.get(name);
-      return entry?.definition && toStored(entry).options;
+      return entry?.definition && toStored(entry, 0).options;
     },
     hasField: (name, field) =>
       catalog.get(name)?.definition?.fields.some((one) => one.name === field) === true,
     index: (index) => void changes.push({ type: "store", index }),
-    remove: (name) => void changes.push({ type: "remove", name }),
+    remove: (name) => void changes.push({ type: "remove", database: 0, name }),
     unsupported,
   };
   translateRediSearchCommand(command, sink, codec);

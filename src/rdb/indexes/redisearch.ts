@@ -68,7 +68,7 @@ const unreadable = (reason: string): UnsupportedSearchError =>
  */
 export function unversionedIndex(name: string, options: readonly string[], codec: RdbCodec): StoredIndex {
   const origin = codec.crc64(0n, bytesOf(options.join(" "))).toString(16);
-  return { version: { counter: 1, origin }, name, options };
+  return { database: 0, version: { counter: 1, origin }, name, options };
 }
 
 /** Returns a parser for a module's global data, or undefined if the data is not RediSearch's. */

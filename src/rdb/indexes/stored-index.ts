@@ -8,16 +8,22 @@
 //
 //   ECHO slotmesh:index LINE     stores the entry, whatever its version
 //   ECHO slotmesh:unindex NAME   removes the entry without a tombstone
+//
+// Up to release 0.4.0, every index belongs to database 0. For another database, the field and the records therefore
+// have names that those releases ignore, and their text starts with the number of the database.
+//
+//   ECHO slotmesh:db-index DATABASE LINE
+//   ECHO slotmesh:db-unindex DATABASE NAME
 import { bytesOf } from "../../resp/byte-text.ts";
 import { quoteIfNeeded, splitWords } from "../../resp/words.ts";
 import { keyText, RdbError, SkippableDataError } from "../errors.ts";
 
-/** Name of the AUX field. */
-export const INDEX_FIELD = "slotmesh-index";
-const STORE_PREFIX = "slotmesh:index ";
-const REMOVE_PREFIX = "slotmesh:unindex ";
+const FIELD = "slotmesh-index";
+const DATABASE_FIELD = "slotmesh-db-index";
+const RECORD_PREFIX = /^slotmesh:(db-)?(un)?index /;
 
 export interface StoredIndex {
+  readonly database: number;
   readonly version: { readonly counter: number; readonly origin: string };
   readonly name: string;
   /** The arguments of FT.CREATE after the name, as byte strings. Empty for a tombstone. */
@@ -26,35 +32,62 @@ export interface StoredIndex {
 
 export type IndexChange =
   | { readonly type: "store"; readonly index: StoredIndex }
-  | { readonly type: "remove"; readonly name: string };
+  | { readonly type: "remove"; readonly database: number; readonly name: string };
 
 /** Returns a list as FT.CREATE takes it, after its length. */
 export const counted = (words: readonly string[]): string[] => [String(words.length), ...words];
 
+/** The line omits the database. */
 export const formatIndex = ({ version, name, options }: StoredIndex): string =>
   [String(version.counter), version.origin, name, ...options].map(quoteIfNeeded).join(" ");
 
 /** Throws RdbError. */
-export function parseIndex(line: string): StoredIndex {
+export function parseIndex(line: string, database: number): StoredIndex {
   const [counter = "", origin = "", name, ...options] = (/[^ -~]/.test(line) ? [] : splitWords(line)) ?? [];
   if (name === undefined || !/^\d{1,16}$/.test(counter) || !Number.isSafeInteger(Number(counter)))
     throw new RdbError("the definition of a search index is corrupt");
-  return { version: { counter: Number(counter), origin }, name, options };
+  return { database, version: { counter: Number(counter), origin }, name, options };
 }
 
-export const formatIndexChange = (change: IndexChange): string =>
-  change.type === "store"
-    ? STORE_PREFIX + formatIndex(change.index)
-    : REMOVE_PREFIX + quoteIfNeeded(change.name);
+/** Splits off the number of a database other than 0. Throws RdbError. */
+function splitDatabase(text: string): [rest: string, database: number] {
+  const number = /^[1-9]\d{0,8} /.exec(text)?.[0];
+  if (number === undefined) throw new RdbError("the database of a search index is corrupt");
+  return [text.slice(number.length), Number(number)];
+}
+
+/** Returns the AUX field of an index. */
+export const formatIndexField = (index: StoredIndex): [name: string, value: string] =>
+  index.database === 0
+    ? [FIELD, formatIndex(index)]
+    : [DATABASE_FIELD, `${index.database} ${formatIndex(index)}`];
+
+/** Returns undefined for any other AUX field. Throws RdbError. */
+export function parseIndexField(name: string, value: string): StoredIndex | undefined {
+  if (name === FIELD) return parseIndex(value, 0);
+  return name === DATABASE_FIELD ? parseIndex(...splitDatabase(value)) : undefined;
+}
+
+export const databaseOfChange = (change: IndexChange): number =>
+  change.type === "store" ? change.index.database : change.database;
+
+export function formatIndexChange(change: IndexChange): string {
+  const database = databaseOfChange(change);
+  const [verb, text] =
+    change.type === "store" ? ["index", formatIndex(change.index)] : ["unindex", quoteIfNeeded(change.name)];
+  return database === 0 ? `slotmesh:${verb} ${text}` : `slotmesh:db-${verb} ${database} ${text}`;
+}
 
 /** Returns undefined for any other control record. Throws RdbError. */
-export function parseIndexChange(text: string): IndexChange | undefined {
-  if (text.startsWith(STORE_PREFIX))
-    return { type: "store", index: parseIndex(text.slice(STORE_PREFIX.length)) };
-  if (!text.startsWith(REMOVE_PREFIX)) return undefined;
-  const name = splitWords(text.slice(REMOVE_PREFIX.length))?.[0];
+export function parseIndexChange(record: string): IndexChange | undefined {
+  const [prefix, databaseMark, removalMark] = RECORD_PREFIX.exec(record) ?? [];
+  if (prefix === undefined) return undefined;
+  const rest = record.slice(prefix.length);
+  const [text, database] = databaseMark === undefined ? [rest, 0] : splitDatabase(rest);
+  if (removalMark === undefined) return { type: "store", index: parseIndex(text, database) };
+  const name = splitWords(text)?.[0];
   if (name === undefined) throw new RdbError("the name of a dropped search index is corrupt");
-  return { type: "remove", name };
+  return { type: "remove", database, name };
 }
 
 /** Search data that slotmesh cannot use: an index with an unsupported option, an alias or a dictionary. */

@@ -24,13 +24,17 @@ export class StoredCatalog {
   ) {
     catalog.onChange((name, entry, source) => {
       if (source === "replayed") return;
-      this.#log(entry === undefined ? { type: "remove", name } : { type: "store", index: toStored(entry) });
+      this.#log(
+        entry === undefined
+          ? { type: "remove", database: 0, name }
+          : { type: "store", index: toStored(entry, 0) },
+      );
     });
   }
 
   /** The current entries, tombstones included. */
   get indexes(): readonly StoredIndex[] {
-    return this.catalog.entries().map(toStored);
+    return this.catalog.entries().map((entry) => toStored(entry, 0));
   }
 
   /** The entries take effect after the last key of the RDB, so each index is built once, from complete data. */

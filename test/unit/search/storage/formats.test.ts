@@ -3,7 +3,12 @@ import { describe, expect, test } from "bun:test";
 import { SourceIndexes } from "../../../../src/copy/source/indexes.ts";
 import { ValueDecoder } from "../../../../src/copy/source/values.ts";
 import { RdbError } from "../../../../src/rdb/errors.ts";
-import { formatIndexChange, parseIndexChange } from "../../../../src/rdb/indexes/stored-index.ts";
+import {
+  formatIndexChange,
+  formatIndexField,
+  parseIndexChange,
+  parseIndexField,
+} from "../../../../src/rdb/indexes/stored-index.ts";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
 import type { RdbSink } from "../../../../src/rdb/sink.ts";
 import { byteText } from "../../../../src/resp/byte-text.ts";
@@ -74,12 +79,30 @@ describe("the stored form", () => {
     const entry = { name, version, definition: each };
     expect(encodeEntry(entry)).toMatch(/^[ -~]+$/);
     expect(decodeEntry(encodeEntry(entry))).toEqual(entry);
-    for (const change of [
-      { type: "store", index: toStored(entry) },
-      { type: "remove", name },
-    ] as const)
-      expect(parseIndexChange(formatIndexChange(change))).toEqual(change);
+    for (const database of [0, 1, 15]) {
+      const index = toStored(entry, database);
+      expect(parseIndexField(...formatIndexField(index))).toEqual(index);
+      for (const change of [
+        { type: "store", index },
+        { type: "remove", database, name },
+      ] as const)
+        expect(parseIndexChange(formatIndexChange(change))).toEqual(change);
+    }
   });
+
+  test.each([
+    [0, "slotmesh-index", "slotmesh:index ", "slotmesh:unindex ", ""],
+    [3, "slotmesh-db-index", "slotmesh:db-index ", "slotmesh:db-unindex ", "3 "],
+  ])("of database %d has the field %s", (database, field, store, remove, number) => {
+    const index = { database, name: "i", version: { counter: 5, origin: "ab" }, options: [] };
+    expect(formatIndexField(index)).toEqual([field, `${number}5 ab i`]);
+    expect(formatIndexChange({ type: "store", index })).toBe(`${store}${number}5 ab i`);
+    expect(formatIndexChange({ type: "remove", database, name: "i" })).toBe(`${remove}${number}i`);
+  });
+
+  test.each(["i", "0 i", "-1 i", "01 i", "1234567890 i", "1"])("the removal %j is refused", (text) =>
+    expect(() => parseIndexChange(`slotmesh:db-unindex ${text}`)).toThrow(RdbError),
+  );
 
   test("stays as earlier files have it", () => {
     expect(decodeEntry('5 ab i ON HASH PREFIX 1 "" SCHEMA n NUMERIC')).toEqual({
