@@ -199,11 +199,28 @@ export type CommandReply = string | number | bigint | Uint8Array | null | Error 
 /** The result type that the caller states, as in `command<number>("INCR", "n")`. It is neither checked nor inferred. */
 export type ReplyAs<T> = [T][T extends unknown ? 0 : never];
 
+/** The method that reaches the databases from 1 up. Your own implementation of a handle may omit it. */
+export interface CommandsInDatabases {
+  /**
+   * Like `command`, but in a database from 0 to 15: `await cluster.commandIn(1, "LLEN", "jobs")`. The calls of both
+   * methods run in one order. On a cluster, a request for a pinned database runs on that database's owner, and may
+   * combine any keys. Commands such as `CONFIG SET` and `FLUSHALL` still cover the whole cluster.
+   *
+   * Rejects with the ReplyError of `SELECT` if the database does not exist, as on a cluster without
+   * `cluster-pinned-databases`.
+   */
+  commandIn<T = CommandReply>(
+    database: number,
+    name: string,
+    ...args: CommandArgument[]
+  ): Promise<ReplyAs<T>>;
+}
+
 /**
  * An embedded node with methods for fault injection. Clients and other nodes see the same effects as if the
  * node had its own process.
  */
-export interface NodeHandle {
+export interface NodeHandle extends AssumedPresent<CommandsInDatabases> {
   /** Host address to connect to. */
   readonly host: string;
   /** TCP port for clients. */
@@ -371,7 +388,7 @@ export interface Snapshot {
 }
 
 /** The members that a server, a cluster and a Sentinel set have in common. */
-export interface EmbeddedDeployment extends TlsAccess {
+export interface EmbeddedDeployment extends TlsAccess, AssumedPresent<CommandsInDatabases> {
   /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
   /**
@@ -513,7 +530,7 @@ export interface OpenOptions {
 }
 
 /** A handle of the server of a directory, which runs in this process or in another. Returned by `openServer`. */
-export interface OpenedServer {
+export interface OpenedServer extends AssumedPresent<CommandsInDatabases> {
   /** `redis://default:password@127.0.0.1:port`. It is the same in all processes, and after a restart. */
   readonly url: string;
   /** Always `127.0.0.1`. */

@@ -3,6 +3,7 @@
 import { processMs, Sequence, untilSoon } from "../io/clock.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import type { CommandReply } from "./api.ts";
+import { type CommandMethods, commandMethods } from "./command-methods.ts";
 import { dataNodesOf, type HandleNodes } from "./deployment.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
 import { type Call, trackCall, untilCallsRun } from "./requests/calls.ts";
@@ -17,15 +18,16 @@ const queues = new WeakMap<HandleNodes | EmbeddedNode, Sequence>();
 let routing: Promise<typeof Routing> | undefined;
 let yieldedAtMs = 0;
 
-export const runCommand = (deployment: HandleNodes, request: readonly unknown[]): Promise<CommandReply> =>
-  enqueue(deployment, dataNodesOf(deployment)[0]!, request);
+export const commandMethodsOf = (deployment: HandleNodes): CommandMethods =>
+  commandMethods((database, words) => enqueue(deployment, dataNodesOf(deployment)[0]!, database, words));
 
-export const runCommandOn = (node: EmbeddedNode, request: readonly unknown[]): Promise<CommandReply> =>
-  enqueue(node, node, request);
+export const commandMethodsOn = (node: EmbeddedNode): CommandMethods =>
+  commandMethods((database, words) => enqueue(node, node, database, words));
 
 async function enqueue(
   target: HandleNodes | EmbeddedNode,
   node: EmbeddedNode,
+  database: number,
   words: readonly unknown[],
 ): Promise<CommandReply> {
   const request = encodeCall(words);
@@ -47,7 +49,7 @@ async function enqueue(
         call.isBlocked = false;
         call.steps++;
       };
-      const reply = send(target, request, { onBlocked, onRetry });
+      const reply = send(target, request, database, { onBlocked, onRetry });
       settle(reply);
       reply.then(() => runNext(), runNext);
     });

@@ -8,7 +8,7 @@ import type { EmbeddedServer, NodeHandle } from "./api.ts";
 import { readAmount, readHookFlag, readNumber, readOptions, readString } from "./validation/arguments.ts";
 import { invalid, type Options, typeOf } from "./validation/values.ts";
 import { addClientOptions, type ClientOptionName, nodeClientOptions } from "./client-options.ts";
-import { runCommandOn } from "./command.ts";
+import { commandMethodsOn } from "./command.ts";
 import { asHook } from "./hook.ts";
 import { clock } from "./nodes/clock.ts";
 import type { EmbeddedNode } from "./nodes/node.ts";
@@ -68,7 +68,7 @@ export const clientOptionsOf = (node: EmbeddedNode): Pick<NodeHandle, ClientOpti
 export function nodeMethods(node: EmbeddedNode): Omit<NodeHandle, keyof Address | ClientOptionName> {
   const faults = (): RequestFaults => node.running.layers.execution.faults;
   return {
-    command: (...request) => runCommandOn(node, request),
+    ...commandMethodsOn(node),
     kill: () => node.kill(),
     stop: () => node.stop(),
     restart: asHook(async (options) => {

@@ -1,16 +1,16 @@
 // The methods that the handles of a server, a cluster and a Sentinel set have in common. The HTTP servers are
 // imported on first use, because most tests need none.
 import type { EmbeddedDeployment } from "./api.ts";
-import { runCommand } from "./command.ts";
+import { commandMethodsOf } from "./command.ts";
 import type { HandleNodes } from "./deployment.ts";
 import type { Services } from "./services.ts";
 
 export function sharedMethods(
   deployment: HandleNodes,
   services: Services,
-): Pick<EmbeddedDeployment, "command" | "dashboard" | "rest"> {
+): Pick<EmbeddedDeployment, "command" | "commandIn" | "dashboard" | "rest"> {
   return {
-    command: (...request) => runCommand(deployment, request),
+    ...commandMethodsOf(deployment),
     async dashboard() {
       const { startDashboard } = await import("./dashboard.ts");
       return (await services.open("dashboard", () => startDashboard(deployment))).url;

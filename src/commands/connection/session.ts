@@ -133,10 +133,18 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
 
 export function select(ctx: Context, args: Args, reply: Reply): void {
   const index = intAt(args, 1);
-  const scope = ctx.server.databaseScope;
-  if (!scope.hasAll && !ctx.keys.pinned.isOn && index !== 0) throw SELECT_IN_CLUSTER;
-  if (index < 0 || index >= scope.count) throw DATABASE_OUT_OF_RANGE;
-  if (index !== 0) scope.hasUsedOthers = true;
+  useDatabase(index, ctx.server.databaseScope, ctx.keys);
   ctx.client.database = index;
   reply.ok();
+}
+
+/** Records that a client selects a database. Throws a ReplyError if the node lacks it. */
+export function useDatabase(
+  index: number,
+  scope: Context["server"]["databaseScope"],
+  keys: Context["keys"],
+): void {
+  if (!scope.hasAll && !keys.pinned.isOn && index !== 0) throw SELECT_IN_CLUSTER;
+  if (index < 0 || index >= scope.count) throw DATABASE_OUT_OF_RANGE;
+  if (index !== 0) scope.hasUsedOthers = true;
 }

@@ -25,7 +25,7 @@ export interface InterceptSettings extends InterceptChoices, Pick<ServerOptions,
  */
 export interface InterceptingServer extends Pick<
   EmbeddedServer,
-  "command" | "reset" | "snapshot" | "restore" | "clock" | "ioredisOptions" | "nodeRedisOptions"
+  "command" | "commandIn" | "reset" | "snapshot" | "restore" | "clock" | "ioredisOptions" | "nodeRedisOptions"
 > {
   /**
    * Starts the server if necessary, and resolves with its whole handle, which can inject faults. After that handle's

@@ -2,7 +2,7 @@
 import { LOOPBACK } from "../../io/intercept/routes.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { SET_UP_LINE } from "../../io/thread-state.ts";
-import type { CommandReply, ResetOptions } from "../api.ts";
+import type { CommandReply, CommandsInDatabases, ReplyAs, ResetOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
 import { asHook } from "../hook.ts";
 import { DEFAULT_PORT } from "../validation/redis-url.ts";
@@ -22,6 +22,8 @@ function createServer(): ConfigurableServer {
     configure: (settings) => route.configure(readSettings(settings)),
     start: () => route.start(),
     command: async (...request) => withOwnArrays(await (await route.start()).command(...request)),
+    commandIn: async <T>(...request: Parameters<CommandsInDatabases["commandIn"]>) =>
+      withOwnArrays(await (await route.start()).commandIn(...request)) as ReplyAs<T>,
     reset: asHook(async (options) => (await route.ifStarted())?.reset(options as ResetOptions)),
     snapshot: async () => (await route.start()).snapshot(),
     restore: async (snapshot) => (await route.start()).restore(snapshot),

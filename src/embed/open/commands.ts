@@ -18,6 +18,7 @@ export interface Caller {
 }
 
 interface Call {
+  readonly database: number;
   readonly request: Uint8Array;
   resolve(reply: Uint8Array): void;
   reject(error: unknown): void;
@@ -40,14 +41,16 @@ export class Commands {
     private readonly server: { readonly problem: string | undefined },
   ) {}
 
-  async run(call: readonly unknown[], caller: Caller): Promise<CommandReply> {
+  async run(database: number, call: readonly unknown[], caller: Caller): Promise<CommandReply> {
     if (caller.isClosed) throw closedError();
     const { request, isBlocking } = prepareCall(call);
     this.#pendingCalls++;
     keepAliveWhile(this.#hasPendingCalls);
     try {
       return decodeReply(
-        await (isBlocking ? this.#sendAlone(call, caller) : this.#sendInOrder(request, caller)),
+        await (isBlocking
+          ? this.#sendAlone(database, call, caller)
+          : this.#sendInOrder(database, request, caller)),
       );
     } finally {
       if (--this.#pendingCalls === 0) stopKeepingAlive(this.#hasPendingCalls);
@@ -72,9 +75,9 @@ export class Commands {
     if (this.#pendingCalls === 0) this.#link?.close();
   }
 
-  #sendInOrder(request: Uint8Array, { timeoutMs }: Caller): Promise<Uint8Array> {
+  #sendInOrder(database: number, request: Uint8Array, { timeoutMs }: Caller): Promise<Uint8Array> {
     const reply = new Promise<Uint8Array>((resolve, reject) => {
-      const call = { request, resolve, reject };
+      const call = { database, request, resolve, reject };
       this.#unanswered.add(call);
       if (this.#link !== undefined) this.#send(this.#link, call, timeoutMs);
       else void this.#reconnect(timeoutMs);
@@ -84,7 +87,7 @@ export class Commands {
   }
 
   #send(link: ServerLink, call: Call, timeoutMs: number): void {
-    link.send(call.request).then(
+    link.send(call.database, call.request).then(
       (reply) => {
         if (reply === undefined) {
           if (this.#link === link) void this.#reconnect(timeoutMs);
@@ -115,9 +118,9 @@ export class Commands {
     this.#unanswered.clear();
   }
 
-  async #sendAlone(call: readonly unknown[], caller: Caller): Promise<Uint8Array> {
+  async #sendAlone(database: number, call: readonly unknown[], caller: Caller): Promise<Uint8Array> {
     const [request] = await Promise.all([
-      makeRepeatable(call, (query) => this.run(query, caller)),
+      makeRepeatable(call, (query) => this.run(database, query, caller)),
       this.#latest,
     ]);
     for (;;) {
@@ -125,7 +128,7 @@ export class Commands {
       caller.blockedLinks.add(link);
       try {
         if (caller.isClosed) throw closedError();
-        const reply = await link.send(request);
+        const reply = await link.send(database, request);
         if (reply !== undefined) return reply;
       } finally {
         caller.blockedLinks.delete(link);

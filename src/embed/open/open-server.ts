@@ -11,6 +11,7 @@ import { keepAliveUntil } from "../../io/time/keep-alive.ts";
 import { lockFolderOf } from "../../server/base/opened-directory.ts";
 import type { OpenedServer, OpenOptions } from "../api.ts";
 import { addClientOptions, nodeClientOptions } from "../client-options.ts";
+import { commandMethods } from "../command-methods.ts";
 import { warn } from "../validation/warnings.ts";
 import { type Caller, Commands } from "./commands.ts";
 import { hideDirectory } from "./new-directory.ts";
@@ -124,8 +125,8 @@ class OpenedDirectory {
     let closing: Promise<void> | undefined;
     const close = (): Promise<void> =>
       (closing ??= keepAliveUntil(commands.release(caller).then(() => this.#removeHandle(settings))));
-    const command = ((...call: unknown[]) => commands.run(call, caller)) as OpenedServer["command"];
-    const handle = { ...address, dir: settings.dir, command, close, [Symbol.asyncDispose]: close };
+    const methods = commandMethods((database, call) => commands.run(database, call, caller));
+    const handle = { ...address, dir: settings.dir, ...methods, close, [Symbol.asyncDispose]: close };
     return addClientOptions(handle, () => nodeClientOptions(address, { login: { password } }));
   }
 

@@ -1,12 +1,15 @@
 // One connection of `command()`.
 import { CommandLink } from "../../client/command-link.ts";
 import type { Target } from "../../client/resp-client.ts";
-import { processMs } from "../../io/clock.ts";
+import { processMs, Sequence } from "../../io/clock.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import { COMMAND_CLIENT_NAME, isHandoverNotice } from "./handover.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
 /** Much shorter than the time for which a stopping server still accepts input. */
 const PROBE_INTERVAL_MS = 2;
+
+const ERROR = "-".charCodeAt(0);
 
 const noReply = (): undefined => undefined;
 
@@ -15,6 +18,10 @@ export class ServerLink {
   #isAtEof = false;
   #probedAtMs = 0;
   #latest: Promise<unknown> = Promise.resolve();
+  #database = 0;
+  /** The requests that wait for the reply to a SELECT. If it fails, they must not run in the previous database. */
+  readonly #queue = new Sequence();
+  #queuedCount = 0;
 
   private constructor(private readonly link: CommandLink) {
     link.onPush = () => this.#onNotice();
@@ -33,7 +40,29 @@ export class ServerLink {
    * Resolves to the reply, or to undefined if the request has certainly not run. The calls of one link settle in their
    * order.
    */
-  send(request: Uint8Array): Promise<Uint8Array | undefined> {
+  send(database: number, request: Uint8Array): Promise<Uint8Array | undefined> {
+    if (database === this.#database && this.#queuedCount === 0) return this.#sendNow(request);
+    this.#queuedCount++;
+    const sent = this.#queue.run(() =>
+      this.#selectAndSend(database, request).finally(() => this.#queuedCount--),
+    );
+    return sent.then(({ reply }) => reply);
+  }
+
+  /** Resolves once the request is sent. If SELECT fails, its result stands for that of the request. */
+  async #selectAndSend(
+    database: number,
+    request: Uint8Array,
+  ): Promise<{ reply: Promise<Uint8Array | undefined> }> {
+    if (database !== this.#database) {
+      const reply = this.#sendNow(encodeRequest(["SELECT", database]));
+      if (((await reply)?.[0] ?? ERROR) === ERROR) return { reply };
+      this.#database = database;
+    }
+    return { reply: this.#sendNow(request) };
+  }
+
+  #sendNow(request: Uint8Array): Promise<Uint8Array | undefined> {
     // A busy application notices late that the server has closed. A failed write would discard the unread replies.
     const nowMs = processMs();
     if (this.link.isClosed || nowMs - this.#probedAtMs >= PROBE_INTERVAL_MS) {

@@ -1,6 +1,8 @@
 // Runs a request of `command()` on a cluster: on the owner of its keys, in one part per key, or on several nodes.
 import { parseRedirect } from "../../client/redirect.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
+import type { Row } from "../../commands/table.ts";
+import { pinnedSlotOf } from "../../engine/pinned-slots.ts";
 import { pause } from "../../io/clock.ts";
 import { canBeSplit, type KeyRun, keyRunOf } from "../../proxy/routing/key-run.ts";
 import type { Merge } from "../../proxy/routing/merge.ts";
@@ -10,7 +12,7 @@ import { encodeRequest } from "../../resp/encode.ts";
 import type { CommandReply } from "../api.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import { masterOfSlot, slotOfKey } from "../placement.ts";
-import { runWithoutKeys } from "./fan-out.ts";
+import { runsOnSeveralNodes, runWithoutKeys, scanAll } from "./fan-out.ts";
 import { decodeReply, mergeReplies } from "./reply.ts";
 import type { Request } from "./request.ts";
 
@@ -25,6 +27,11 @@ const keys = new KeyPositions();
 
 export async function runOnCluster(request: Request, nodes: readonly EmbeddedNode[]): Promise<CommandReply> {
   const { args, row, table } = request;
+  const pinnedSlot = pinnedSlotOf(request.database);
+  if (pinnedSlot !== undefined && row !== undefined && followsPinnedDatabase(row)) {
+    if (row.fullName === "scan") return await scanAll(request, [ownerOf(pinnedSlot, nodes)]);
+    return decodeReply(await runOnOwner(request, nodes, pinnedSlot));
+  }
   if (row === undefined || !findKeys(table, row.id, args, keys) || keys.count === 0)
     return await runWithoutKeys(request, nodes);
   const slot = slotOfKey(args.view(keys.position(0)));
@@ -39,6 +46,13 @@ export async function runOnCluster(request: Request, nodes: readonly EmbeddedNod
   }
   for (const each of slots) void ownerOf(each, nodes).responsive; // fail before any part runs
   return await runPerKey(request, nodes, run, route.merge);
+}
+
+/** False for a command with a shard channel, and for one that covers the cluster, such as CONFIG SET or FLUSHALL. */
+function followsPinnedDatabase(row: Row): boolean {
+  const { keys = [], usesDatabase } = row.command;
+  if (keys.length > 0) return row.group !== "pubsub";
+  return usesDatabase === true || !runsOnSeveralNodes(row);
 }
 
 /**

@@ -1,10 +1,9 @@
 // Runs a request without keys on a cluster. The command's tips decide whether it runs on all nodes, on all masters
 // or on one master.
-import { policyOf } from "../../commands/row.ts";
 import { slotRanges } from "../../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../../cluster/node.ts";
 import type { Row } from "../../commands/table.ts";
-import type { Merge } from "../../proxy/routing/merge.ts";
+import { type FanOut, fanOutOf } from "../../proxy/routing/tips.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { INVALID_CURSOR } from "../../resp/errors.ts";
 import type { CommandReply } from "../api.ts";
@@ -13,24 +12,19 @@ import { masterOfSlot } from "../placement.ts";
 import { decodeReply, mergeReplies } from "./reply.ts";
 import type { Request } from "./request.ts";
 
-/** How the replies are merged. "least" is the smallest count, and "found" is the first reply that is not null. */
-type Combination = Merge | "least" | "found";
+/** How the replies are merged. "found" is the first reply that is not null. */
+type Combination = NonNullable<FanOut["merge"]> | "found";
 
-const BY_RESPONSE_POLICY: Readonly<Record<string, Combination>> = {
-  agg_sum: "sum",
-  agg_min: "least",
-  agg_logical_and: "every",
-  all_succeeded: "any",
-  one_succeeded: "first success",
-};
+/** The tips of these commands define no merge. */
 const BY_NAME: Readonly<Record<string, Combination>> = {
-  keys: "joined",
   randomkey: "found",
   "slowlog|get": "joined",
   "commandlog|get": "joined",
 };
 /** These commands change state that is not replicated. The table has Redis 7.0's tips, which omit them. */
 const ON_ALL_NODES = /^(acl\|(setuser|deluser|load|save)|config\|(resetstat|rewrite))$/;
+
+export const runsOnSeveralNodes = (row: Row): boolean => planOf(row) !== undefined;
 
 export async function runWithoutKeys(
   request: Request,
@@ -54,9 +48,10 @@ export async function runWithoutKeys(
 
 function planOf({ command, fullName }: Row): { combination: Combination; hasReplicas: boolean } | undefined {
   if (ON_ALL_NODES.test(fullName)) return { combination: "any", hasReplicas: true };
-  const combination = BY_NAME[fullName] ?? BY_RESPONSE_POLICY[policyOf(command, "response") ?? ""];
+  const { targets, merge } = fanOutOf(command) ?? {};
+  const combination = BY_NAME[fullName] ?? merge;
   if (combination === undefined || command.keys?.length) return undefined;
-  return { combination, hasReplicas: policyOf(command, "request") === "all_nodes" };
+  return { combination, hasReplicas: targets === "nodes" };
 }
 
 const least = (a: CommandReply, b: CommandReply): CommandReply =>
@@ -65,7 +60,7 @@ const least = (a: CommandReply, b: CommandReply): CommandReply =>
     : Math.min(Number(a), Number(b));
 
 /** Runs a whole iteration in one call, so that no cursor has to survive a failover or a migration. */
-async function scanAll(request: Request, masters: readonly EmbeddedNode[]): Promise<CommandReply> {
+export async function scanAll(request: Request, masters: readonly EmbeddedNode[]): Promise<CommandReply> {
   const { args } = request;
   if (args.latin1(1) !== "0") throw INVALID_CURSOR;
   const options = Array.from({ length: args.count - 2 }, (_, i) => args.view(i + 2));

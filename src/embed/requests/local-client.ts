@@ -1,5 +1,6 @@
 // Runs a request on an embedded node through a client without a socket. The client has all permissions and lasts
 // for one request, so TLS, users and `maxclients` do not matter, and no connection state remains.
+import { useDatabase } from "../../commands/connection/session.ts";
 import { writeBatch } from "../../io/output/write-batch.ts";
 import { unconnected } from "../../io/sockets.ts";
 import { scheduleMicrotask } from "../../io/time/tasks.ts";
@@ -19,9 +20,18 @@ export interface Exchange {
   hasRun(): boolean;
 }
 
-/** Runs an encoded request now. Throws an Error if the node is stopped or paused. */
-export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientFlags = {}): Exchange {
+/**
+ * Runs an encoded request now. Throws an Error if the node is stopped or paused, and the ReplyError of SELECT if the
+ * node lacks the database.
+ */
+export function exchange(
+  node: EmbeddedNode,
+  request: Uint8Array,
+  database: number,
+  flags: ClientFlags = {},
+): Exchange {
   const { clients, domain, layers } = node.responsive;
+  useDatabase(database, layers.base.databaseScope, layers.base.keys);
   let isWaiting = false;
   let traffic: ClientConnection["traffic"] | undefined;
   const reply = new Promise<Uint8Array>((resolve, reject) => {
@@ -41,7 +51,7 @@ export function exchange(node: EmbeddedNode, request: Uint8Array, flags: ClientF
     };
     const connection = domain.within(() => unconnected(onOutput, onClose, "127.0.0.1"));
     const run = (): void => {
-      const client = Object.assign(clients.adoptSuperuser(connection), flags);
+      const client = Object.assign(clients.adoptSuperuser(connection), flags, { database });
       client.recordLogOffsets(layers.connections.logs); // WAIT then covers all earlier writes
       connection.handler = client;
       traffic = client.traffic;

@@ -37,6 +37,7 @@ export class Request {
    */
   constructor(
     readonly encoded: Uint8Array,
+    readonly database: number,
     node: EmbeddedNode,
     readonly listener: RequestListener,
   ) {
@@ -49,7 +50,7 @@ export class Request {
 
   /** Runs the request, or one part of it, on a node. Resolves with the encoded reply. */
   runOn(node: EmbeddedNode, flags?: ClientFlags, encoded = this.encoded): Promise<Uint8Array> {
-    const { reply, isWaiting } = (this.#latest = exchange(node, encoded, flags));
+    const { reply, isWaiting } = (this.#latest = exchange(node, encoded, this.database, flags));
     // Only a later call may be able to end the wait: LPUSH, CLIENT UNPAUSE, SCRIPT KILL or an ABORT.
     if (isWaiting && this.#mayWaitForCall(node)) this.listener.onBlocked();
     return reply;

@@ -10,10 +10,11 @@ import { Request, type RequestListener } from "./request.ts";
 export async function send(
   target: HandleNodes | EmbeddedNode,
   encoded: Uint8Array,
+  database: number,
   listener: RequestListener,
 ): Promise<CommandReply> {
   const runOn = async (node: EmbeddedNode): Promise<CommandReply> =>
-    decodeReply(await new Request(encoded, node, listener).runOn(node, { readsReplica: true }));
+    decodeReply(await new Request(encoded, database, node, listener).runOn(node, { readsReplica: true }));
   if (target instanceof EmbeddedNode) return await runOn(target);
   switch (target.kind) {
     case "server":
@@ -24,7 +25,7 @@ export async function send(
       const nodes = dataNodesOf(target);
       const running = nodes.find(({ isRunning }) => isRunning);
       if (running === undefined) throw new Error("no node of the cluster is running");
-      return await runOnCluster(new Request(encoded, running, listener), nodes);
+      return await runOnCluster(new Request(encoded, database, running, listener), nodes);
     }
     default:
       return target satisfies never;

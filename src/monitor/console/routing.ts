@@ -1,9 +1,9 @@
 // Chooses the nodes that receive a console command.
 import { OperatorError } from "../../client/errors.ts";
-import { policyOf } from "../../commands/row.ts";
 import { isSameAddress } from "../../client/address.ts";
 import type { Redirect } from "../../client/redirect.ts";
 import { slotOf } from "../../client/slots.ts";
+import { fanOutOf } from "../../proxy/routing/tips.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Snapshot } from "../model.ts";
 import type { ConnectableNode } from "../monitor.ts";
@@ -56,9 +56,9 @@ function clusterNodes({ row, keys, words }: CommandLine, nodes: Nodes): Nodes {
     const owner = masters.find(({ slots }) => slots.some(({ start, end }) => start <= slot && slot <= end));
     if (owner !== undefined) return [owner];
   }
-  const policy = policyOf(row?.command, "request");
-  if (policy === "all_nodes") return nodes;
-  if (policy === "all_shards" && masters.length > 0) return masters;
+  const targets = fanOutOf(row?.command)?.targets;
+  if (targets === "nodes") return nodes;
+  if (targets === "masters" && masters.length > 0) return masters;
   return anyOf([...masters, ...nodes]);
 }
 

@@ -1,7 +1,8 @@
 // Decides how the proxy routes a command to its shards. The route is derived from the command's key specs and
 // from its `request_policy` and `response_policy` tips, which Redis defines for this purpose.
-import { type Command, policyOf } from "../../commands/row.ts";
+import type { Command } from "../../commands/row.ts";
 import type { Merge } from "./merge.ts";
+import { fanOutOf } from "./tips.ts";
 
 export type Route =
   /** Forward the request unchanged. All its keys must belong to one shard. */
@@ -18,33 +19,18 @@ export type Route =
    */
   | { readonly type: "refused" };
 
-const POLICIES: Readonly<Record<string, Merge>> = {
-  agg_sum: "sum",
-  all_succeeded: "any",
-  agg_logical_and: "every",
-};
-
 export function routeOf(command: Command): Route {
-  const { tips = [], keys = [], flags, coversCluster } = command;
+  const { keys = [], flags, coversCluster } = command;
   if (coversCluster === true) return { type: "anyNode" };
-  const [request, response] = [policyOf(command, "request"), policyOf(command, "response")];
-  const merge = response === undefined ? undefined : POLICIES[response];
-  // A `special` command needs its own routing. For example, the "key" of CLUSTERSCAN is a cursor.
-  if (request === "special") return { type: "refused" };
-  if (keys.length > 0) {
-    if (request !== "multi_shard") return { type: "whole" };
-    if (response === undefined) return { type: "split", merge: "in order" };
-    // Do not split a command with an unsupported response policy. Such a command (MSETNX, for example) must
-    // be atomic, and only a single server can guarantee that.
-    return merge === undefined ? { type: "whole" } : { type: "split", merge };
-  }
-  // A command without keys is sent to every shard, but only if its request policy asks for that. `all_nodes`
-  // would include replicas, but is treated like `all_shards`. Replicas do not need the command: they receive
+  const { targets, merge } = fanOutOf(command) ?? {};
+  // For example, the "key" of CLUSTERSCAN is a cursor.
+  if (targets === "special") return { type: "refused" };
+  // With these merges, the shards' results may differ. MSETNX, for example, must be atomic, and only a single server
+  // can guarantee that.
+  const canMerge = merge !== undefined && merge !== "least" && merge !== "first success";
+  if (keys.length > 0) return targets === "owners" && canMerge ? { type: "split", merge } : { type: "whole" };
+  // A command for all nodes is sent only to the masters. Replicas do not need the command: they receive
   // changes from their masters, and the proxy runs no scripts on them.
-  if ((request !== "all_shards" && request !== "all_nodes") || flags.includes("admin"))
-    return { type: "refused" };
-  if (merge !== undefined) return { type: "everywhere", merge };
-  return tips.includes("nondeterministic_output_order")
-    ? { type: "everywhere", merge: "joined" }
-    : { type: "refused" };
+  const isForAll = (targets === "masters" || targets === "nodes") && !flags.includes("admin");
+  return isForAll && canMerge ? { type: "everywhere", merge } : { type: "refused" };
 }

@@ -190,6 +190,64 @@ describe("a cluster", () => {
   });
 });
 
+describe("commandIn", () => {
+  test("selects a database of a server for one call, in order with the calls of command", async () => {
+    await using server = await startServer({ config: { databases: 4 } });
+    const { command, commandIn } = server;
+    const calls = [
+      commandIn(1, "SET", "k", "v"),
+      command("GET", "k"),
+      commandIn(1, "MOVE", "k", 0),
+      command("GET", "k"),
+    ];
+    expect(await Promise.all(calls)).toEqual(["OK", null, 1, "v"]);
+    await expect(commandIn(4, "DEL", "k")).rejects.toThrow("ERR DB index is out of range");
+    for (const database of [-1, 16, 0.5, "one" as never])
+      await expect(commandIn(database, "DEL", "k")).rejects.toThrow("the database must be");
+    expect(await commandIn<number>(0, "DBSIZE")).toBe(1);
+  });
+
+  test("reaches the owner of a pinned database, also after a move and a failover", async () => {
+    await using cluster = await startCluster({
+      masters: 2,
+      replicas: 1,
+      config: { "cluster-pinned-databases": true },
+    });
+    const { command, commandIn } = cluster;
+    await cluster.fill(10);
+    expect(await commandIn(2, "MSETNX", "a", 1, "b", 2)).toBe(1);
+    const expectDatabase = async (): Promise<void> => {
+      expect(await commandIn(2, "DBSIZE")).toBe(2);
+      expect(await commandIn(2, "EVAL", "return #redis.call('KEYS', '*')", 0)).toBe(2);
+      expect(await commandIn(2, "SCAN", 0, "MATCH", "a", "COUNT", 1)).toEqual(["0", ["a"]]);
+      expect(await commandIn(2, "INFO", "keyspace")).toContain("db2:keys=2");
+      expect(await commandIn(2, "SPUBLISH", "b", "message")).toBe(0);
+    };
+    await expectDatabase();
+    const other = cluster.ownerOf({ database: 1 });
+    await expect(other.commandIn(2, "GET", "a")).rejects.toThrow(/^MOVED 8878 /);
+    await cluster.reshard({ slots: [{ database: 2 }], to: other });
+    await expectDatabase();
+    await cluster.until("ok");
+    const replica = cluster.replicaOf({ database: 2 })!;
+    expect(await replica.commandIn(2, "MGET", "a", "b")).toEqual(["1", "2"]);
+    await cluster.failover(replica);
+    await expectDatabase();
+
+    await commandIn(2, "CONFIG", "SET", "maxclients", 99);
+    for (const node of cluster.nodes)
+      expect(await node.command("CONFIG", "GET", "maxclients")).toContain("99");
+    await commandIn(2, "FLUSHDB");
+    expect([await commandIn(2, "DBSIZE"), await command("DBSIZE")]).toEqual([0, 10]);
+  });
+
+  test("rejects on a cluster without pinned databases", async () => {
+    await using cluster = await startCluster({ masters: 2, replicas: 0 });
+    for (const [name, ...args] of [["SET", "k", "v"], ["FLUSHDB"], ["PING"]])
+      await expect(cluster.commandIn(1, name!, ...args)).rejects.toThrow("SELECT is not allowed");
+  });
+});
+
 describe("an unfinished call leaves nothing behind", () => {
   let cluster: EmbeddedCluster;
   beforeAll(async () => void (cluster = await startCluster({ masters: 1, replicas: 0 })));

@@ -48,6 +48,31 @@ test("calls run in order, and a blocked call delays none", async () => {
   expect(await messageOf(server.command("SELECT", 1))).toContain("use a client library");
 });
 
+test("commandIn keeps the order of the calls, and runs none in another database", async () => {
+  await using server = await openServer({ ...(await newOptions()), config: { databases: 4 }, onCrash() {} });
+  const { command, commandIn } = server;
+  const calls = [
+    commandIn(1, "BLPOP", "list", 0),
+    commandIn(1, "SET", "k", "v"),
+    commandIn(4, "DEL", "k"),
+    command("GET", "k"),
+    commandIn(1, "MOVE", "k", 0),
+    command("GET", "k"),
+    commandIn(1, "RPUSH", "list", "a"),
+  ];
+  expect(await Promise.all(calls.map(messageOf))).toEqual([
+    "list,a",
+    "OK",
+    "ERR DB index is out of range",
+    "null",
+    "1",
+    "v",
+    "1",
+  ]);
+  expect(await messageOf(command("SHUTDOWN"))).toContain("closed");
+  expect([await commandIn(1, "DBSIZE"), await command("DBSIZE")]).toEqual([0, 1]);
+});
+
 test("handles share a server until the last one is closed", async () => {
   const options = await newOptions();
   const [first, second] = await Promise.all([openServer(options), openServer({ dir: `${options.dir}/.` })]);
