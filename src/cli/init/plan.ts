@@ -7,6 +7,7 @@ import { type Flags, usageError } from "../command-line/flags.ts";
 
 /** Leaves room for a second node, and for the bus ports 10000 above. */
 const MAX_PORT = 55_534;
+const DEFAULT_PORT = 7000;
 const NAME = /^(?=.{1,253}$)(?![\d.]+$)\w[\w-]{0,62}(?:\.\w[\w-]{0,62})*$/;
 
 export interface InitHost extends Address {
@@ -29,7 +30,7 @@ export interface InitPlan {
 export function readPlan(flags: Flags, earlier?: InitPlan): InitPlan {
   const givenPort = readNumber("--port", flags.text("port"), MAX_PORT);
   const portOf = (name: string): number =>
-    givenPort ?? earlier?.hosts.find(({ host }) => host === name)?.port ?? earlier?.port ?? 7000;
+    givenPort ?? earlier?.hosts.find(({ host }) => host === name)?.port ?? earlier?.port ?? DEFAULT_PORT;
   const listed = listOf(flags, "hosts").map((word) => readHost(word, portOf));
   const hosts = new Map<string, InitHost>();
   for (const host of [...(earlier?.hosts ?? []), ...listed])
@@ -42,7 +43,7 @@ export function readPlan(flags: Flags, earlier?: InitPlan): InitPlan {
   if (hosts.size === 0 && namespace === undefined)
     throw usageError("init", "a new directory needs --hosts or --kubernetes");
   return {
-    port: earlier?.port ?? givenPort ?? listed[0]?.port ?? 7000,
+    port: earlier?.port ?? givenPort ?? listed[0]?.port ?? DEFAULT_PORT,
     hosts: [...hosts.values()],
     names: [...new Set([...(earlier?.names ?? []), ...listOf(flags, "names").map(checkedName)])],
     namespace,
@@ -66,6 +67,9 @@ export function planText({ port, hosts, names, namespace, dnsDomain }: InitPlan)
 /** Returns the path of a host's folder within the directory. */
 export const folderOf = (plan: InitPlan, { host, port }: Address): string =>
   `hosts/${host.replaceAll(":", "_")}${port === plan.port ? "" : `+${port}`}`;
+
+/** A host's nodes use the ports from its first one up, and hosts on one machine need different ports for their proxies. */
+export const proxyPortOf = ({ port }: Address): number => (port === DEFAULT_PORT ? 6379 : port - 1);
 
 export function readNumber(what: string, text: string | undefined, max: number): number | undefined {
   if (text === undefined) return undefined;

@@ -12,7 +12,13 @@ import { CA_DAYS, createCa } from "./certificates.ts";
 import { InitDirectory, PLAN_FILE } from "./directory.ts";
 import { writeHostFolder, writeProfile, writeSecret } from "./folders.ts";
 import { folderOf, type InitHost, type InitPlan, planText, readNumber, readPlan } from "./plan.ts";
-import { checkSharedFiles, createSecrets, readGuarantees, redirectsToNames } from "./secrets.ts";
+import {
+  checkSharedFiles,
+  createSecrets,
+  pinsDatabases,
+  readGuarantees,
+  redirectsToNames,
+} from "./secrets.ts";
 import { nextSteps } from "./texts.ts";
 
 const DEFAULT_DAYS = 730;
@@ -52,7 +58,7 @@ export async function runInit(args: readonly string[]): Promise<void> {
   directory.write(PLAN_FILE, planText(plan));
   if (added.hosts.length > 0 && hosts.length < 3)
     printWarning("a cluster survives the loss of a host only if it has at least three");
-  print(nextSteps(directory, plan, added, readGuarantees(directory)));
+  print(nextSteps(directory, plan, added, readGuarantees(directory), pinsDatabases(directory)));
 }
 
 function readEarlierPlan(directory: InitDirectory): InitPlan | undefined {

@@ -83,6 +83,9 @@ export function readGuarantees(directory: InitDirectory): string[] {
   );
 }
 
+export const pinsDatabases = (directory: InitDirectory): boolean =>
+  readSharedConfig(directory).flag("cluster-pinned-databases");
+
 /** Returns undefined if there is no configuration yet. */
 export function redirectsToNames(directory: InitDirectory): boolean | undefined {
   if (directory.read("shared.conf") === undefined) return undefined;

@@ -5,7 +5,7 @@ import { addressText } from "../../client/address.ts";
 import { isIpv6 } from "../../cluster/ip-address.ts";
 import type { InitDirectory } from "./directory.ts";
 import { HOST_CONFIG, peersOf, PROFILE_FILE, SECRET_FILE, SHARED_FILES } from "./folders.ts";
-import { folderOf, type InitHost, type InitPlan } from "./plan.ts";
+import { folderOf, type InitHost, type InitPlan, proxyPortOf } from "./plan.ts";
 
 const CONFIG_DIR = "/etc/slotmesh";
 
@@ -20,6 +20,7 @@ export function nextSteps(
   plan: InitPlan,
   { hosts: starting, hasPods }: Added,
   guarantees: readonly string[],
+  hasPinnedDatabases: boolean,
 ): string {
   // scp reads a colon before the first slash as the end of a host name.
   const local = (name: string): string => shellWord(join(path, name).replace(/^(?=-|[^/]*:)/, "./"));
@@ -30,12 +31,15 @@ export function nextSteps(
     const changed = starting.includes(host) ? [] : names.filter((name) => written.has(name));
     return changed.length === 0 ? [] : `scp ${changed.map(local).join(" ")} ${remote(host)}/`;
   });
-  const startOf = ({ host, port }: InitHost): string =>
-    `slotmesh host ${CONFIG_DIR}/${HOST_CONFIG} --dir /var/lib/slotmesh --bind ${host} --port ${port} --peers ${shellWord(peersOf(plan))}`;
+  const proxyFlagOf = (host: InitHost): string => `--proxy-port ${proxyPortOf(host)}`;
+  const startOf = (host: InitHost): string =>
+    `slotmesh host ${CONFIG_DIR}/${HOST_CONFIG} --dir /var/lib/slotmesh --bind ${host.host} --port ${host.port} --peers ${shellWord(peersOf(plan))} ${proxyFlagOf(host)}`;
   const kubectl = `kubectl --namespace ${plan.namespace}`;
   const inPod = `REDISCLI_AUTH=$(cat) slotmesh doctor --profile ${CONFIG_DIR}/${PROFILE_FILE}`;
   const [first] = plan.hosts;
   const endpoint = first === undefined ? "slotmesh:7000" : addressText(first);
+  const proxy =
+    first === undefined ? "slotmesh-proxy:6379" : addressText({ ...first, port: proxyPortOf(first) });
   return [
     written.size === 0
       ? `${local("")} is up to date.\n`
@@ -44,10 +48,14 @@ export function nextSteps(
       "Copy each new folder to its host",
       starting.map((host) => `scp -rp ${local(folderOf(plan, host))} ${remote(host)}`),
     ),
-    step(
-      `Run each command on its host, or run 'chown -R slotmesh ${CONFIG_DIR}' and start slotmesh.service`,
-      starting.map(startOf),
-    ),
+    step("Run each command on its host", starting.map(startOf)),
+    ...starting
+      .slice(0, 1)
+      .map(
+        (host) =>
+          `With systemd instead, add the host's proxy to ${CONFIG_DIR}/host.env, as in FLAGS=${proxyFlagOf(host)}.\n` +
+          `Then run 'chown -R slotmesh ${CONFIG_DIR}', and start slotmesh.service.\n`,
+      ),
     step(
       "Copy the changed files. Running nodes reload a certificate, and read the other files at a restart",
       updates,
@@ -66,7 +74,15 @@ export function nextSteps(
           ],
     ),
     `With the settings in ${local("shared.conf")}:\n${guarantees.map((line) => `- ${line}\n`).join("")}`,
-    `Applications connect to rediss://app:PASSWORD@${endpoint}, with the password in ${local("app.password")}, and trust ${local("ca.crt")}.\n`,
+    step(
+      hasPinnedDatabases
+        ? "Without a cluster client, use the --proxy-port of any host, and give each application a database from 1 up"
+        : "Without a cluster client, use the --proxy-port of any host. A database from 1 up needs cluster-pinned-databases",
+      [
+        `export REDIS_URL="rediss://app:$(cat ${local("app.password")})@${proxy}${hasPinnedDatabases ? "/1" : ""}"`,
+      ],
+    ),
+    `Cluster clients connect to rediss://app:PASSWORD@${endpoint}, with the password in ${local("app.password")}. All clients must trust ${local("ca.crt")}.\n`,
   ]
     .filter(Boolean)
     .join("\n");

@@ -1,6 +1,6 @@
 // `slotmesh init`, three copies and the three printed `host` commands, on 127.0.0.11 to .13. The tests run in order.
 import { expect, test as anyTest } from "bun:test";
-import { Cluster } from "ioredis";
+import { Cluster, Redis } from "ioredis";
 import { appendFileSync, cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../../support/cleanup.ts";
@@ -21,6 +21,7 @@ const directory = tempDir(scope);
 const hosts: { readonly folder: string; readonly child: Child }[] = [];
 const dataRoot = tempDir(scope);
 let port: number;
+let initOutput: string;
 
 const read = (name: string): string => readFileSync(join(directory, name), "utf8").trim();
 
@@ -34,7 +35,7 @@ async function slotmesh(...args: string[]): Promise<string> {
 
 /** Sends a request to the last host's proxy. */
 async function askProxy(username: string, password: string, ...words: string[]): Promise<unknown> {
-  const client = await Client.open(port + 2, {
+  const client = await Client.open(port - 1, {
     host: ADDRESSES[2]!,
     tls: { ca: read("ca.crt") },
     username,
@@ -44,9 +45,9 @@ async function askProxy(username: string, password: string, ...words: string[]):
 }
 
 test("the printed commands give a cluster with TLS and users in which doctor finds nothing serious", async () => {
-  port = await freePortRun(3);
-  const output = await mustInit(directory, "--hosts", ADDRESSES.join(), "--port", String(port));
-  for (const [i, command] of output.match(/(?<=^ {2}slotmesh )host .*/gm)!.entries()) {
+  port = (await freePortRun(3)) + 1;
+  initOutput = await mustInit(directory, "--hosts", ADDRESSES.join(), "--port", String(port));
+  for (const [i, command] of initOutput.match(/(?<=^ {2}slotmesh )host .*/gm)!.entries()) {
     const folder = join(tempDir(scope), "copied here");
     cpSync(join(directory, "hosts", ADDRESSES[i]!), folder, { recursive: true });
     const args = command
@@ -55,13 +56,12 @@ test("the printed commands give a cluster with TLS and users in which doctor fin
         word.replace("/etc/slotmesh", folder).replace("/var/lib/slotmesh", join(dataRoot, `host-${i}`)),
       );
     args.push(..."--nodes 2 --memory 2gb --cluster-node-timeout 60000 --warm-up no".split(" "));
-    if (i === 2) args.push("--proxy-port", String(port + 2));
     hosts.push({ folder, child: spawn(scope, [process.execPath, MAIN, ...args]) });
   }
   await eventually(() => hosts.every(({ child }) => child.output.includes("The host is ready")), SETTLE_MS);
   expect(await eventually(() => slotmesh("doctor", "--json"), SETTLE_MS)).not.toContain("certificate");
   expect(filesIn(hosts[0]!.folder)).toEqual(filesIn(join(directory, "hosts", ADDRESSES[0]!)));
-  for (const text of [output, await slotmesh("doctor")])
+  for (const text of [initOutput, await slotmesh("doctor")])
     expect(text).toMatch(
       /can lose .* cluster-write-acks 1.*\n.*cluster-node-timeout.*\n.*appendfsync always/,
     );
@@ -76,6 +76,19 @@ test("an application verifies every node and the proxy, and cannot flush", async
   cluster.disconnect();
   expect(await askProxy("app", password, "MGET", "a", "b", "c")).toEqual(["a", "b", "c"]);
   await expect(askProxy("app", password, "FLUSHALL")).rejects.toThrow("NOPERM");
+});
+
+test("the printed URL leads to a pinned database, and so does that of every other host", async () => {
+  const [line] = /export REDIS_URL=.*/.exec(initOutput)!;
+  const { output: url } = await run(["sh", "-c", `${line}; printf %s "$REDIS_URL"`]);
+  for (const [i, address] of ADDRESSES.entries()) {
+    const redis = new Redis(url.replace(ADDRESSES[0]!, address), { tls: { ca: read("ca.crt") } });
+    scope.defer(() => redis.disconnect());
+    const replies = await redis.multi().incr("a").incr("b").exec();
+    expect(replies!.map(([error, count]) => error ?? count)).toEqual([i + 1, i + 1]);
+    if (i === 2) await redis.del("a", "b");
+    redis.disconnect();
+  }
 });
 
 test("restore --until finds timestamps in the hosts' AOFs", async () => {

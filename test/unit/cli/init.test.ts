@@ -68,7 +68,8 @@ test("only a new cluster gets pinned databases", async () => {
   expect(before["hosts/a/shared.conf"]).toContain(line);
   const directory = copy();
   writeFileSync(join(directory, "shared.conf"), before["shared.conf"]!.replace(line, ""));
-  await mustInit(directory, "--hosts", "d=127.0.0.14");
+  expect(firstOutput).toContain('@a:6379/1"\n');
+  expect(await mustInit(directory, "--hosts", "d=127.0.0.14")).toContain('@a:6379"\n');
   expect(Object.values(filesIn(directory)).join()).not.toContain(line);
 });
 
@@ -95,7 +96,9 @@ test("an added host gets the current users and settings, and the other hosts kee
   };
   for (const [name, text] of Object.entries(additions)) appendFileSync(join(directory, name), text);
   const output = await mustInit(directory, "--hosts", "d=127.0.0.14");
-  expect(output.match(/--bind.*/g)).toEqual(["--bind d --port 7000 --peers a:7000,b:7000,c:7000,d:7000"]);
+  expect(output.match(/--bind.*/g)).toEqual([
+    "--bind d --port 7000 --peers a:7000,b:7000,c:7000,d:7000 --proxy-port 6379",
+  ]);
   const files = filesIn(directory);
   expect(files["hosts/d/users.acl"]).toEndWith(additions["users.acl"]);
   expect(files["hosts/d/shared.conf"]).toBe(before["shared.conf"] + additions["shared.conf"]);
