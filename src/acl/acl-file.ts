@@ -23,7 +23,6 @@ export const splitUserLine = (line: string): string[] => line.replace(/^[ \t]+/,
 /** Returns the rules of a user that a file declares. Throws RuleError. */
 export function parseUser(environment: AclEnvironment, name: string, words: readonly string[]): UserRules {
   checkUserName(name);
-  if (words.some((word) => /^\(?(db=|resetdbs\)?$)/i.test(word))) throw new RuleError("databases");
   return new UserRules(environment).with(words);
 }
 

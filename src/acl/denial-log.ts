@@ -4,9 +4,9 @@ import { bytesOf, byteText } from "../resp/byte-text.ts";
 export type DenialContext = "toplevel" | "multi" | "lua";
 
 export interface DenialEvent {
-  readonly reason: "command" | "key" | "channel" | "auth" | "tls-cert";
+  readonly reason: "command" | "key" | "channel" | "database" | "auth" | "tls-cert";
   readonly context: DenialContext;
-  /** The command, key or channel. */
+  /** The command, key, channel or database. */
   readonly object: string;
   readonly username: string;
   readonly atMs: number;
@@ -38,6 +38,7 @@ export class DenialLog {
     command: 0,
     key: 0,
     channel: 0,
+    database: 0,
     "tls-cert": 0,
   };
   /** Oldest first. */

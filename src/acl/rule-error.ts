@@ -14,7 +14,7 @@ const MESSAGES = {
     "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters",
   subcommandArgument: "Allowing first-arg of a subcommand is not supported",
   openSelector: "Unmatched parenthesis in selector definition",
-  databases: "slotmesh cannot restrict a user to some databases: 'db=' and 'resetdbs' are not supported",
+  databaseOutOfRange: "The provided database ID is out of range",
   badUserName: "Usernames can't contain spaces or null characters",
 } as const;
 

@@ -1,8 +1,9 @@
-// A selector is one set of commands, keys and channels. A request is allowed if a single selector of its user
-// allows all of it.
+// A selector is one set of commands, keys, channels and databases. A request is allowed if a single selector of
+// its user allows all of it.
 import { lowerAscii } from "../resp/ascii.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import { CommandSet } from "./command-set.ts";
+import { parseDatabases } from "./databases.ts";
 import { PatternSet, READ, READ_WRITE, WRITE } from "./pattern-set.ts";
 import { RuleError } from "./rule-error.ts";
 
@@ -21,6 +22,8 @@ export class Selector {
     readonly commands: CommandSet,
     public keys: PatternSet,
     public channels: PatternSet,
+    /** Undefined for `alldbs`. */
+    public databases?: ReadonlySet<number>,
   ) {}
 
   /** Returns a selector without commands and keys. */
@@ -33,20 +36,27 @@ export class Selector {
   }
 
   clone(): Selector {
-    return new Selector(this.commands.clone(), this.keys.clone(), this.channels.clone());
+    return new Selector(this.commands.clone(), this.keys.clone(), this.channels.clone(), this.databases);
   }
 
   get allowsAll(): boolean {
-    return this.keys.allowsAll && this.channels.allowsAll && !this.commands.allowed.includes(0);
+    const { commands, keys, channels, databases } = this;
+    return keys.allowsAll && channels.allowsAll && databases === undefined && !commands.allowed.includes(0);
+  }
+
+  allowsDatabase(database: number): boolean {
+    return this.databases === undefined || this.databases.has(database);
   }
 
   /** Throws RuleError. */
   apply(word: string): void {
     const keyword = lowerAscii(word);
-    if (keyword === "alldbs") return; // Valkey saves this rule for each selector. It restricts nothing.
     const rule = SYNONYMS.get(keyword) ?? word;
     if (rule === "~*" || keyword === "resetkeys") this.keys = new PatternSet(rule === "~*");
     else if (rule === "&*" || keyword === "resetchannels") this.channels = new PatternSet(rule === "&*");
+    else if (keyword === "alldbs") this.databases = undefined;
+    else if (keyword === "resetdbs") this.databases = new Set();
+    else if (keyword.startsWith("db=")) this.databases = parseDatabases(rule.slice("db=".length));
     else if (/^[+-]/.test(rule)) this.commands.apply(rule);
     else if (/^[~%]/.test(rule)) this.#addKeyPattern(rule);
     else if (!rule.startsWith("&")) throw new RuleError("syntax");
@@ -78,9 +88,21 @@ export class Selector {
     return this.channels.allowsAll ? ["&*"] : this.channels.patterns.map(({ text }) => `&${text}`);
   }
 
+  describeDatabases(): string {
+    if (this.databases === undefined) return "alldbs";
+    return this.databases.size === 0 ? "resetdbs" : `db=${[...this.databases].join(",")}`;
+  }
+
   /** Returns rules that produce this selector under either value of `acl-pubsub-default`. */
-  describe(): string[] {
+  describe(includesDatabases: boolean): string[] {
     const reset = this.channels.allowsAll ? [] : ["resetchannels"];
-    return [...this.describeKeys(), ...reset, ...this.describeChannels(), ...this.commands.describe()];
+    const databases = includesDatabases ? [this.describeDatabases()] : [];
+    return [
+      ...this.describeKeys(),
+      ...reset,
+      ...this.describeChannels(),
+      ...databases,
+      ...this.commands.describe(),
+    ];
   }
 }

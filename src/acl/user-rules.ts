@@ -43,6 +43,11 @@ export class UserRules {
     return this.#selectors;
   }
 
+  /** Only such a user's description names databases, because Redis rejects even `alldbs`. */
+  get hasDatabaseRules(): boolean {
+    return this.#selectors.some(({ databases }) => databases !== undefined);
+  }
+
   get flags(): string[] {
     const flags = [this.#isEnabled ? "on" : "off"];
     if (this.#isPasswordless) flags.push("nopass");
@@ -67,11 +72,12 @@ export class UserRules {
   /** Returns rules that turn a new user into this one. Each selector in parentheses is one item. */
   describe(): string[] {
     const [root, ...others] = this.#selectors;
+    const { hasDatabaseRules } = this;
     return [
       ...this.flags,
       ...Array.from(this.#passwordHashes, (hash) => `#${hash}`),
-      ...root.describe(),
-      ...others.map((selector) => `(${selector.describe().map(quoteInSelector).join(" ")})`),
+      ...root.describe(hasDatabaseRules),
+      ...others.map((selector) => `(${selector.describe(hasDatabaseRules).map(quoteInSelector).join(" ")})`),
     ];
   }
 

@@ -33,6 +33,11 @@ export class User {
     this.isRestricted = !rules.selectors.some((selector) => selector.allowsAll);
   }
 
+  /** True if a selector allows the database. Such a selector need not allow any command or key. */
+  canAccessDatabase(database: number): boolean {
+    return this.#rules.selectors.some((selector) => selector.allowsDatabase(database));
+  }
+
   canStaySubscribed(
     subscriptions: Readonly<Record<"channel" | "pattern" | "shard", Iterable<string>>>,
   ): boolean {

@@ -1,50 +1,63 @@
-// Decides whether a user may run a request. The keys and channels of a request derive from its command row.
-// The server and the proxy both use this check.
+// Decides whether a user may run a request. The keys, channels and databases of a request derive from its command
+// row. The server and the proxy both use this check.
+import { databaseOfChannel } from "../acl/databases.ts";
 import { READ, READ_WRITE, WRITE } from "../acl/pattern-set.ts";
 import type { Selector } from "../acl/selector.ts";
 import type { User } from "../acl/users.ts";
 import type { Args } from "../engine/args.ts";
 import { lowerAscii } from "../resp/ascii.ts";
+import { categorySetOf } from "./categories.ts";
 import { flagBit } from "./flags.ts";
 import { findKeysBySpecs, KeyPositions } from "./getkeys.ts";
 import type { KeyFlag } from "./row.ts";
 import type { CommandTable, Row } from "./table.ts";
 
 export interface Denial {
-  readonly reason: "command" | "key" | "channel";
-  /** Index of the denied key or channel. 0 for a command, and for a command that needs all keys. */
+  readonly reason: "database" | "command" | "key" | "channel";
+  /** Index of the denied key, channel or database. 0 if no argument names it, and for a command. */
   readonly index: number;
 }
 
+const DATABASE_DENIED: Denial = { reason: "database", index: 0 };
 const COMMAND_DENIED: Denial = { reason: "command", index: 0 };
 const ALL_KEYS_DENIED: Denial = { reason: "key", index: 0 };
 /** The checks in the order in which they run. */
-const STAGE = { command: 0, key: 1, channel: 2 } as const;
+const STAGE = { database: 0, command: 1, key: 2, channel: 3 } as const;
 
-/** In `#accessOf`: the command has several kinds of keys, none, or channels. */
+/** In `#accessOf`: the command has several kinds of keys, none, channels or other databases. */
 const OTHER_KEYS = -1;
+const DATA_CATEGORIES = ["keyspace", "read", "write", "search"] as const;
 
 export class PermissionCheck {
   /** By command id, the most access that the command can need to a sole key. */
   readonly #accessOf: Int8Array;
   readonly #keys = new KeyPositions();
+  /** By command id, whether the command uses the selected database. Filled on demand. */
+  readonly #usesSelected: boolean[] = [];
 
-  constructor(private readonly table: CommandTable) {
-    this.#accessOf = Int8Array.from(table.rows, ({ command: { keys, channels, readsKey } }) =>
-      keys?.length !== 1 || channels !== undefined
+  /** @param databaseCount the `databases` directive, if it is known */
+  constructor(
+    private readonly table: CommandTable,
+    private readonly databaseCount = Infinity,
+  ) {
+    this.#accessOf = Int8Array.from(table.rows, ({ command: { keys, channels, databases, readsKey } }) =>
+      keys?.length !== 1 || channels !== undefined || databases !== undefined
         ? OTHER_KEYS
         : accessFor(keys[0]!.flags) | (readsKey === undefined ? 0 : READ),
     );
   }
 
-  /** Returns undefined if the request is allowed. */
-  denial(user: User, id: number, args: Args): Denial | undefined {
-    const at = this.table.soleKeyAt(id, args.count);
+  /** Returns undefined if the request is allowed while `database` is selected. */
+  denial(user: User, database: number, id: number, args: Args): Denial | undefined {
+    const at = user.rules.selectors[0].allowsDatabase(database) ? this.table.soleKeyAt(id, args.count) : 0;
     if (at > 0 && this.allowsSoleKey(user, id, args.buffer, args.ptr(at), args.length(at))) return undefined;
-    return this.#denialOfAllSelectors(user, this.table.rows[id]!, args);
+    return this.#denialOfAllSelectors(user, database, this.table.rows[id]!, args);
   }
 
-  /** The check for most requests: they have one key, and the root selector allows them. False is not a denial. */
+  /**
+   * The check for most requests: they have one key, and the root selector allows them. False is not a denial. The
+   * caller must check that the root selector allows the selected database.
+   */
   allowsSoleKey(user: User, id: number, bytes: Uint8Array, ptr: number, length: number): boolean {
     const { commands, keys } = user.rules.selectors[0];
     const access = this.#accessOf[id]!;
@@ -52,20 +65,21 @@ export class PermissionCheck {
   }
 
   /** True if a selector allows the request and may read every key, as the patterns of SORT require. */
-  canReadAllKeys(user: User, id: number, args: Args): boolean {
+  canReadAllKeys(user: User, database: number, id: number, args: Args): boolean {
     const row = this.table.rows[id]!;
     this.#findKeys(row, args);
     return user.rules.selectors.some(
-      (selector) => selector.keys.includes("*", READ) && this.#denialOf(selector, row, args) === undefined,
+      (selector) =>
+        selector.keys.includes("*", READ) && this.#denialOf(selector, database, row, args) === undefined,
     );
   }
 
   /** If all selectors deny the request, returns the denial of the selector that allows most of it. */
-  #denialOfAllSelectors(user: User, row: Row, args: Args): Denial | undefined {
+  #denialOfAllSelectors(user: User, database: number, row: Row, args: Args): Denial | undefined {
     this.#findKeys(row, args);
-    let furthest = COMMAND_DENIED;
+    let furthest = DATABASE_DENIED;
     for (const selector of user.rules.selectors) {
-      const denial = this.#denialOf(selector, row, args);
+      const denial = this.#denialOf(selector, database, row, args);
       if (denial === undefined) return undefined;
       if ((STAGE[denial.reason] - STAGE[furthest.reason] || denial.index - furthest.index) > 0)
         furthest = denial;
@@ -92,7 +106,28 @@ export class PermissionCheck {
     if (at > 0 && at < args.count) this.#keys.add(at, this.table.rows[id]!.command.keys![0]!.flags);
   }
 
-  #denialOf(selector: Selector, row: Row, args: Args): Denial | undefined {
+  #databaseDenial(allowed: ReadonlySet<number>, selected: number, row: Row, args: Args): Denial | undefined {
+    const { databases, channels } = row.command;
+    const exists = (database = -1): boolean => database >= 0 && database < this.databaseCount;
+    if (databases === "all")
+      return [...allowed].filter(exists).length === this.databaseCount ? undefined : DATABASE_DENIED;
+    if (typeof databases === "function") {
+      const indexes = databases(args).filter((index) => index < args.count);
+      const index = indexes.find((each) => !allowed.has(args.number(each) ?? -1));
+      // If a database does not exist, the command itself fails.
+      if (index !== undefined && indexes.every((each) => exists(args.number(each))))
+        return { reason: "database", index };
+    }
+    // PUBLISH must not forge the keyspace notifications of another database.
+    const named = channels === "first" && args.count > 1 ? databaseOfChannel(args.latin1(1)) : undefined;
+    if (named !== undefined && !allowed.has(named)) return { reason: "database", index: 1 };
+    if (allowed.has(selected)) return undefined;
+    return (this.#usesSelected[row.id] ??= usesSelectedDatabase(row)) ? DATABASE_DENIED : undefined;
+  }
+
+  #denialOf(selector: Selector, database: number, row: Row, args: Args): Denial | undefined {
+    const denial = selector.databases && this.#databaseDenial(selector.databases, database, row, args);
+    if (denial !== undefined) return denial;
     const isAlwaysAllowed = (this.table.flags[row.id]! & flagBit.no_auth) !== 0;
     if (!isAlwaysAllowed && !allowsCommand(selector, row.id, args)) return COMMAND_DENIED;
     if (row.command.needsAllKeys === true && !selector.keys.includes("*", READ_WRITE)) return ALL_KEYS_DENIED;
@@ -105,6 +140,14 @@ export class PermissionCheck {
     }
     return channelDenial(selector, row, args);
   }
+}
+
+function usesSelectedDatabase(row: Row): boolean {
+  const { keys, databases } = row.command;
+  if (keys?.[0]?.flags.includes("not_key") === false) return true;
+  if (databases !== undefined) return databases === "selected";
+  const categories = categorySetOf(row);
+  return DATA_CATEGORIES.some((category) => categories.has(category));
 }
 
 function allowsCommand({ commands }: Selector, id: number, args: Args): boolean {

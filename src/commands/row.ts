@@ -136,6 +136,12 @@ export interface Command {
   /** The command carries or deletes the keys of whole slots, so its user needs read and write access to all keys. */
   readonly needsAllKeys?: true;
   /**
+   * The databases that ACL checks: the selected one, all of them, or those that the arguments name. The function returns
+   * the indexes of these arguments, and a command with keys needs the selected database too. Default: "selected" for a
+   * command with keys or in @keyspace, @read, @write or @search.
+   */
+  readonly databases?: "selected" | "all" | ((args: Args) => readonly number[]);
+  /**
    * For a command that acts on keys which it does not name: the commands that have the same effect on one key. A
    * rule that is older than the command, such as `+@all -@hash`, must not open a way around their denial.
    */

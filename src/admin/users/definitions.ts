@@ -92,7 +92,7 @@ const without = (words: readonly string[], isRemoved: (rule: string) => boolean)
 
 /** True if the rule has no effect on a node, because the node lacks the command or category. */
 export function isIrrelevant(rule: string, hasName: HasName): boolean {
-  if (!/^[+-]/.test(rule)) return rule.toLowerCase() === "alldbs";
+  if (!/^[+-]/.test(rule)) return false;
   const name = rule.slice(1).toLowerCase();
   // In `+select|0`, the text after the bar is an argument and not a subcommand.
   const command = environment.catalog.commands.get(name.split("|")[0]!);
@@ -104,7 +104,10 @@ export function isIrrelevant(rule: string, hasName: HasName): boolean {
  * node's `acl-pubsub-default`, and has passwords only as hashes.
  */
 export function replacementRules({ rules, words }: Definition, hasName: HasName): string[] {
-  const permissions = ["reset", ...without(words, (rule) => isIrrelevant(rule, hasName))].flatMap((word) => {
+  // Redis rejects even `alldbs`.
+  const isOmitted = (rule: string): boolean =>
+    /^(alldbs$|resetdbs$|db=)/i.test(rule) ? !rules.hasDatabaseRules : isIrrelevant(rule, hasName);
+  const permissions = ["reset", ...without(words, isOmitted)].flatMap((word) => {
     if (word.toLowerCase() === "reset") return [word, "resetchannels"];
     return word.startsWith("(") ? ["(resetchannels", word.slice(1)] : [word];
   });

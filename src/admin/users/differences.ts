@@ -31,6 +31,9 @@ function commandsOf({ commands }: Selector, hasName: HasName): string[] {
   });
 }
 
+const databasesOf = (selector: Selector): string[] =>
+  selector.databases === undefined ? [] : [selector.describeDatabases()];
+
 /** Returns each part of a user's permissions as an unordered list. */
 function permissionsOf({ rules, foreignRules }: Definition, hasName: HasName): Record<string, string[]> {
   const [root, ...others] = rules.selectors;
@@ -39,11 +42,11 @@ function permissionsOf({ rules, foreignRules }: Definition, hasName: HasName): R
     channels: root.describeChannels(),
     commands: commandsOf(root, hasName),
     selectors: others.map((each) =>
-      [each.describeKeys(), each.describeChannels(), commandsOf(each, hasName)]
+      [each.describeKeys(), each.describeChannels(), databasesOf(each), commandsOf(each, hasName)]
         .flatMap((items) => items.toSorted())
         .join(" "),
     ),
-    rules: foreignRules.filter((rule) => !isIrrelevant(rule, hasName)),
+    rules: [...foreignRules.filter((rule) => !isIrrelevant(rule, hasName)), ...databasesOf(root)],
   };
 }
 

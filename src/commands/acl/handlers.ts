@@ -49,27 +49,29 @@ export function getUser(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.server.compatVersion === "8") redactArguments(ctx, args);
   const user = ctx.server.acl.users.get(args.latin1(2));
   if (user === undefined) return reply.null();
-  const { flags, passwordHashes, selectors } = user.rules;
+  const { flags, passwordHashes, selectors, hasDatabaseRules } = user.rules;
   const [root, ...others] = selectors;
-  reply.map(6);
+  reply.map(hasDatabaseRules ? 7 : 6);
   reply.bulk("flags");
   reply.set(flags.length);
   for (const flag of flags) reply.bulk(flag);
   reply.bulk("passwords");
   writeList([...passwordHashes], reply);
-  writeSelector(root, reply);
+  writeSelector(root, hasDatabaseRules, reply);
   reply.bulk("selectors");
   reply.array(others.length);
   for (const selector of others) {
-    reply.map(3);
-    writeSelector(selector, reply);
+    reply.map(hasDatabaseRules ? 4 : 3);
+    writeSelector(selector, hasDatabaseRules, reply);
   }
 }
 
-function writeSelector(selector: Selector, reply: Reply): void {
+function writeSelector(selector: Selector, includesDatabases: boolean, reply: Reply): void {
   writeField("commands", selector.commands.describe().join(" "), reply);
   writeField("keys", selector.describeKeys().join(" "), reply);
   writeField("channels", selector.describeChannels().join(" "), reply);
+  if (includesDatabases)
+    writeField("databases", selector.databases?.size === 0 ? "" : selector.describeDatabases(), reply);
 }
 
 function writeField(name: string, text: string, reply: Reply): void {
@@ -169,8 +171,12 @@ export function dryRun(ctx: Context, args: Args, reply: Reply): void {
   const id = table.resolveArgs(request);
   if (id === UNKNOWN) throw new ReplyError(`ERR Command '${args.latin1(3)}' not found`);
   if (!table.acceptsCount(id, request.count)) throw wrongArity(table, id);
-  const denial = acl.permissions.denial(user, id, request);
+  const denial = acl.permissions.denial(user, ctx.client.database, id, request);
   if (denial === undefined) return reply.ok();
+  if (denial.reason === "database")
+    return reply.bulkLatin1(
+      `User ${user.name} has no permissions to access database ${request.latin1(denial.index)}`,
+    );
   const verb = denial.reason === "command" ? "run" : "access";
   const name = deniedName(denial, table.rows[id]!, request);
   const subject = ctx.server.compatVersion === "8" ? `User ${user.name}` : "This user";

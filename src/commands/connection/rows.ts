@@ -309,6 +309,7 @@ export const connectionFamily = family("connection", [
     name: "select",
     arity: 2,
     flags: ["loading", "stale", "fast"],
+    databases: () => [1],
     since: "1.0.0",
     complexity: "O(1)",
     syntax: "index:integer",

@@ -74,6 +74,13 @@ function useOtherDatabases({ keys, server: { databaseScope } }: Context, refusal
   databaseScope.hasUsedOthers = true;
 }
 
+/** Returns the indexes of all numbers among COPY's options. `DB` may be repeated, or follow `REPLACE`. */
+export function findCopyDatabases(args: Args): number[] {
+  const indexes: number[] = [];
+  for (let i = 4; i < args.count; i++) if (args.number(i) !== undefined) indexes.push(i);
+  return indexes;
+}
+
 export function copy(ctx: Context, args: Args, reply: Reply): void {
   const here = ctx.client.database;
   let named: number | undefined;

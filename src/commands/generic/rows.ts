@@ -5,7 +5,7 @@ import { family, keyAt, keysAfter, keysFrom } from "../family.ts";
 import { dump, restoreRow } from "./dump.ts";
 import { expire, expireat, pexpire, pexpireat } from "./expire.ts";
 import { KEY, findMigrateKeys, migrate } from "./migrate.ts";
-import { copy, move, rename, renamenx, swapdb } from "./move.ts";
+import { copy, findCopyDatabases, move, rename, renamenx, swapdb } from "./move.ts";
 import { objectEncoding, objectFrequency, objectHelp, objectIdleTime, objectReferences } from "./object.ts";
 import { keys, randomkey, scan } from "./scan.ts";
 
@@ -15,6 +15,7 @@ export const generic = family("generic", [
     arity: -3,
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "RO", "access"), keyAt(2, "OW", "update")],
+    databases: findCopyDatabases,
     since: "6.2.0",
     complexity: "O(N) at most for a collection of N elements. A string counts as one element.",
     summary: "Copies a value and its expiry to another key.",
@@ -104,6 +105,7 @@ export const generic = family("generic", [
     arity: 3,
     flags: ["write", "fast"],
     keys: [keyAt(1, "RW", "access", "update")],
+    databases: () => [2],
     since: "1.0.0",
     complexity: "O(1)",
     summary: "Transfers a key from the selected database to a different one.",
@@ -347,6 +349,7 @@ export const databases = family("server", [
     arity: 3,
     isQuick: false,
     flags: ["write", "fast"],
+    databases: () => [1, 2],
     since: "4.0.0",
     complexity: "O(N) if N clients watch or wait for keys in the two databases.",
     summary: "Exchanges the contents of two databases.",

@@ -65,7 +65,11 @@ function holdWrites({ client, server }: Context, leaseMs: number, reply: Reply):
   if (leaseMs < 0 || leaseMs > MAX_HOLD_LEASE_MS) throw outOfRange(0, MAX_HOLD_LEASE_MS);
   const row = server.table.named("psync");
   if (row?.fullName !== "psync") throw HOLD_NEEDS_PSYNC;
-  if (!client.user.rules.selectors.some(({ commands }) => commands.allowed[row.id] === 1))
+  if (
+    !client.user.rules.selectors.some(
+      ({ commands, databases }) => commands.allowed[row.id] === 1 && databases === undefined,
+    )
+  )
     throw requestDenied({ reason: "command", index: 0 }, row);
   if (client.cannotBlock || client.kind !== "normal") throw HOLD_NOT_ALLOWED;
   if (leaseMs > 0) return reply.bulk(server.replication.writeHold.begin(client, leaseMs));

@@ -21,6 +21,7 @@ export const hotKeysRow: Command = {
     {
       ...SUBCOMMAND,
       name: "get",
+      databases: "all",
       complexity: "O(K) for K keys in the reply.",
       tips: ["nondeterministic_output", "request_policy:special", "response_policy:special"],
       summary: "Returns the results of the current or last hot key tracking.",

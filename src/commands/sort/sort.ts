@@ -55,9 +55,10 @@ function isAllowedInCluster(ctx: Context, args: Args, index: number): boolean {
   return hasFixedSlot(pattern) && ctx.keys.slotOf(pattern) === ctx.keys.slotOf(args.at(1));
 }
 
-function canReadAllKeys({ client: { user }, server }: Context, args: Args): boolean {
+function canReadAllKeys({ client: { user, database }, server }: Context, args: Args): boolean {
   return (
-    !user.isRestricted || server.acl.permissions.canReadAllKeys(user, server.table.resolveArgs(args), args)
+    !user.isRestricted ||
+    server.acl.permissions.canReadAllKeys(user, database, server.table.resolveArgs(args), args)
   );
 }
 

@@ -177,7 +177,7 @@ export class ProxyClient implements ConnectionHandler, ReplyOutlet, RequestHandl
     if (row === undefined) return this.#refuse(notFound(table, args, settings.compatVersion));
     if (!table.acceptsCount(id, requests.count)) return this.#refuse(wrongArity(table, id));
     if (!this.isAuthenticated && (table.flags[id]! & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
-    const refusal = this.user.isRestricted ? refusalOf(this.user, commands.builtInId[id]!, args) : undefined;
+    const refusal = this.user.isRestricted ? refusalOf(this, commands.builtInId[id]!, args) : undefined;
     if (refusal !== undefined) return this.#refuse(refusal);
     if (this.isInSubscribedMode && row.command.whileSubscribed !== true)
       return this.#refuse(subscribedModeError(row.fullName));

@@ -105,7 +105,7 @@ function exec(client: ProxyClient): void {
   const { transaction } = client;
   if (transaction === undefined) throw EXEC_WITHOUT_MULTI;
   client.transaction = undefined;
-  const refusal = transaction.refusalFor(client.user);
+  const refusal = transaction.refusalFor(client);
   if (refusal === undefined) return client.session.execute(transaction.queue);
   client.session.unwatch();
   throw refusal;

@@ -1,10 +1,9 @@
 // The requests between MULTI and EXEC. The proxy sends them together at EXEC, so they cannot interleave with other
 // clients' requests on a shared connection.
 import type { UserRules } from "../../acl/user-rules.ts";
-import type { User } from "../../acl/users.ts";
 import type { Row } from "../../commands/table.ts";
 import { abortedBy, NOT_IN_TRANSACTION, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
-import { refusalOfEncoded } from "./access/permissions.ts";
+import { refusalOfEncoded, type Requester } from "./access/permissions.ts";
 
 export interface QueuedRequest {
   readonly row: Row;
@@ -26,11 +25,11 @@ export class QueuedTransaction {
   }
 
   /** Returns the error for EXEC, if any. A reload may have revoked the permission for a queued request. */
-  refusalFor(user: User): ReplyError | undefined {
+  refusalFor(client: Requester): ReplyError | undefined {
     if (this.isAborted) return TRANSACTION_ABORTED;
-    if (user.rules === this.rules) return undefined;
+    if (client.user.rules === this.rules) return undefined;
     for (const { bytes } of this.queue) {
-      const refusal = refusalOfEncoded(user, bytes);
+      const refusal = refusalOfEncoded(client, bytes);
       if (refusal !== undefined) return abortedBy(refusal);
     }
     return undefined;

@@ -29,8 +29,8 @@ const SUMMED_STATS =
 const SELECT_ZERO = encodeRequest(["SELECT", 0]);
 
 /** True if the client cannot leave the database of `redis_db`. Such a client takes that database for database 0. */
-const isConfined = ({ pool, user }: ProxyClient): boolean =>
-  pool.settings.database !== 0 && refusalOfEncoded(user, SELECT_ZERO) !== undefined;
+const isConfined = (client: ProxyClient): boolean =>
+  client.pool.settings.database !== 0 && refusalOfEncoded(client, SELECT_ZERO) !== undefined;
 
 /** @param masters undefined unless one of the `MERGED_SECTIONS` is requested */
 export const proxySectionsOf = ({ pool, client }: ShardRouter, masters?: MasterInfos): readonly Section[] => [

@@ -41,7 +41,7 @@ export class NodeAccessControl implements AccessControl {
   constructor(private readonly parts: AccessParts) {
     const { users, table, config, log } = parts;
     this.users = users;
-    this.permissions = new PermissionCheck(table);
+    this.permissions = new PermissionCheck(table, config.number("databases"));
     this.file = new NodeAclFile(users, config, log);
     users.onChanged = (changed) => this.#updateClients(changed);
     parts.clients.certificateUnmatched.on((client, username) =>
@@ -105,7 +105,8 @@ export class NodeAccessControl implements AccessControl {
 
   /** Checks a request, by default the current one, and logs it if it is denied. */
   denial(client: ClientConnection, id: number, args = this.parts.args): Denial | undefined {
-    const denial = this.permissions.denial(client.user, id, args);
+    const database = client.transaction?.queuedDatabase ?? client.database;
+    const denial = this.permissions.denial(client.user, database, id, args);
     if (denial === undefined) return undefined;
     const object = deniedName(denial, this.parts.table.rows[id]!, args);
     this.#record(client, { reason: denial.reason, object, username: client.user.name });
@@ -124,13 +125,12 @@ export class NodeAccessControl implements AccessControl {
     return new ReplyError(`${prefix} ${denialText(denial, row, user.name)}`);
   }
 
-  /** Returns the INFO fields that count denials, which Redis 7.0 lacks. */
+  /** Returns the INFO fields that count denials, which Redis 7.0 lacks. Valkey's field appears with its first denial. */
   denialFields(): Field[] {
-    const { auth, command: cmd, key, channel, "tls-cert": tls_cert } = this.denials.totals;
-    return Object.entries({ auth, cmd, key, channel, tls_cert }).map(([name, count]) => [
-      `acl_access_denied_${name}`,
-      count,
-    ]);
+    const { auth, command: cmd, key, channel, "tls-cert": tls_cert, database: db } = this.denials.totals;
+    return Object.entries({ auth, cmd, key, channel, tls_cert, ...(db > 0 && { db }) }).map(
+      ([name, count]) => [`acl_access_denied_${name}`, count],
+    );
   }
 
   #record(client: ClientConnection, event: Pick<DenialEvent, "reason" | "object" | "username">): void {

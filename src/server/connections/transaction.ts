@@ -12,6 +12,8 @@ export class Transaction {
   isCrossSlot = false;
   /** SELECT of a database other than 0 is queued. */
   selectsDatabase = false;
+  /** The database in which the next queued request will run, if a SELECT precedes it. Undefined during EXEC. */
+  queuedDatabase: number | undefined;
   /** A request was rejected, so EXEC will fail. */
   isAborted = false;
   isExecuting = false;
@@ -27,6 +29,7 @@ export class Transaction {
     this.queue.release();
     this.needs = this.flags = this.streamBytes = 0;
     this.slot = -1;
+    this.queuedDatabase = undefined;
     this.isCrossSlot = this.selectsDatabase = this.isAborted = this.isExecuting = false;
   }
 

@@ -157,8 +157,10 @@ export class NodeTransactions implements Transactions {
 
   /** Queues the current request, unless EXEC is bound to fail. Returns false if memory runs out. */
   queue(client: ClientConnection, transaction: Transaction, id: number): boolean {
-    const { gates, args, declared, router } = this.parts;
+    const { config, gates, args, declared, router } = this.parts;
     const { decoder } = client;
+    const selected = this.#selectsDatabase[id] === 1 ? (args.number(1) ?? -1) : -1;
+    if (selected >= 0 && selected < config.number("databases")) transaction.queuedDatabase = selected;
     if (transaction.isAborted || client.isDirty) return true;
     if (!transaction.queue.add(decoder, args, client.isMaster)) return false;
     transaction.streamBytes += decoder.at - decoder.start;
@@ -181,6 +183,7 @@ export class NodeTransactions implements Transactions {
   mayRun(client: ClientConnection, transaction: Transaction): boolean {
     this.watches.recheck(client);
     const { isDirty } = client;
+    transaction.queuedDatabase = undefined;
     this.unwatch(client);
     if (transaction.isAborted) throw TRANSACTION_ABORTED;
     return !isDirty;

@@ -86,7 +86,7 @@ test.each([
   ["user a (+get >hunter2", "Unmatched parenthesis"],
   ['user a "+select|0 +@all"', "Syntax error"],
   ["user a %~key", "Syntax error"],
-  ["user a db=1", "cannot restrict a user to some databases"],
+  ["user a db=-1", "database ID is out of range"],
   ['user "a b" >hunter2', "Usernames can't contain spaces"],
   ["user a >hunter2\naclfile users.acl", "cannot be combined"],
   ['user a ">hunter2', "Unbalanced quotes"],

@@ -20,6 +20,12 @@ const UNNAMED_KEYS_DENIED = new ReplyError(
   "NOPERM the proxy cannot limit a search command to some keys: this requires a user with '~* +@search'",
 );
 
+/** A client's user and selected database. */
+export interface Requester {
+  readonly user: User;
+  readonly profile: { readonly database: number };
+}
+
 const permissions = new PermissionCheck(commandTable);
 
 /** True for SORT and SORT_RO, whose patterns name keys that no key spec can locate. */
@@ -30,37 +36,45 @@ export const hasSortPatterns = ({ command }: Row): boolean =>
  * Returns the error for a restricted user's request, or undefined if the request is allowed.
  * @param id the ID in the built-in command table, or UNKNOWN
  */
-export function refusalOf(user: User, id: number, args: Args): ReplyError | undefined {
+export function refusalOf(client: Requester, id: number, args: Args): ReplyError | undefined {
   if (id === UNKNOWN) return LEARNED_COMMAND_DENIED;
   const row = commandTable.rows[id]!;
-  const denial = permissions.denial(user, id, args);
+  const denial = permissions.denial(client.user, client.profile.database, id, args);
   if (denial !== undefined) return requestDenied(denial, row);
   const { findKeys, equivalents } = row.command;
-  if (equivalents !== undefined && !canUseAllKeys(user, row)) return UNNAMED_KEYS_DENIED;
+  if (equivalents !== undefined && !canUseAllKeys(client, row)) return UNNAMED_KEYS_DENIED;
   if (findKeys !== undefined && !hasUnambiguousKeys(findKeys, args)) return SYNTAX;
-  return hasSortPatterns(row) ? sortRefusalOf(user, row, args) : undefined;
+  return hasSortPatterns(row) ? sortRefusalOf(client, row, args) : undefined;
 }
 
 /** Checks a queued or blocked request again, after the user's rules have changed. */
-export function refusalOfEncoded(user: User, request: Uint8Array): ReplyError | undefined {
-  if (!user.isRestricted) return undefined;
+export function refusalOfEncoded(client: Requester, request: Uint8Array): ReplyError | undefined {
+  if (!client.user.isRestricted) return undefined;
   const args = decodeRequest(request);
-  return refusalOf(user, commandTable.resolveArgs(args), args);
+  return refusalOf(client, commandTable.resolveArgs(args), args);
 }
 
 /** A shard would limit the command to the keys of its own user, which is the proxy's. */
-function canUseAllKeys({ rules }: User, { id, fullName, command }: Row): boolean {
+function canUseAllKeys({ user, profile }: Requester, { id, fullName, command }: Row): boolean {
   const access = command.flags.includes("write") ? READ_WRITE : READ;
-  return rules.selectors.some(
-    ({ commands, keys }) =>
-      commands.allowed[id] === 1 && commands.trusts(fullName) && keys.includes("*", access),
+  return user.rules.selectors.some(
+    ({ commands, keys, databases }) =>
+      databases?.has(profile.database) !== false &&
+      commands.allowed[id] === 1 &&
+      commands.trusts(fullName) &&
+      keys.includes("*", access),
   );
 }
 
-function sortRefusalOf(user: User, { id, command }: Row, args: Args): ReplyError | undefined {
+function sortRefusalOf(
+  { user, profile }: Requester,
+  { id, command }: Row,
+  args: Args,
+): ReplyError | undefined {
   try {
     readSort(args, command.flags.includes("write"), (option, _pattern, isFirst) => {
-      if (isFirst && !permissions.canReadAllKeys(user, id, args)) throw sortPatternDenied(option);
+      if (isFirst && !permissions.canReadAllKeys(user, profile.database, id, args))
+        throw sortPatternDenied(option);
     });
     return undefined;
   } catch (error) {

@@ -26,15 +26,14 @@ export function applyUsers(
   }
 }
 
-function lostAccessOf(
-  { user, subscriptions, loop: { blockedRequest } }: ProxyClient,
-  formerlyPasswordless: ReadonlySet<User>,
-): string | undefined {
+function lostAccessOf(client: ProxyClient, formerlyPasswordless: ReadonlySet<User>): string | undefined {
+  const { user, subscriptions } = client;
+  const { blockedRequest } = client.loop;
   if (user.isDeleted || !user.rules.isEnabled) return "was deleted or disabled";
   if (formerlyPasswordless.has(user) && !user.rules.isPasswordless) return "now requires a password";
   if (!user.canStaySubscribed(subscriptions.names)) return "lost a subscribed channel";
   // The shard already has the request. Only closing its connection cancels the request.
-  if (blockedRequest !== undefined && refusalOfEncoded(user, blockedRequest) !== undefined)
+  if (blockedRequest !== undefined && refusalOfEncoded(client, blockedRequest) !== undefined)
     return "may no longer run the blocked command";
   return undefined;
 }

@@ -171,6 +171,7 @@ export class FastPath {
   admit(client: ClientConnection, runner: CommandRunner, from: number, end: number): number {
     const { acl, gates, lookahead, memory, router } = this.parts;
     const { database, isMaster, user } = client;
+    if (user.isRestricted && !user.rules.selectors[0].allowsDatabase(database)) return from;
     const { bytes, u32 } = memory;
     const { ids } = lookahead;
     const closed = this.#closedGatesOf(client);

@@ -333,7 +333,8 @@ export class NodeScripting implements Scripting, ScriptHost {
     const id = table.resolveArgs(args);
     if (id === UNKNOWN) return "unknownCommand";
     if (this.parts.config.compatVersion === "8" && !table.acceptsCount(id, args.count)) return "wrongArity";
-    return acl.permissions.denial(this.calls.client!.user, id, args) === undefined ? "allowed" : "denied";
+    const { user, database } = this.calls.client!;
+    return acl.permissions.denial(user, database, id, args) === undefined ? "allowed" : "denied";
   }
 
   replicateTo(readers: number): void {

@@ -15,7 +15,10 @@ export function canRun(
   const row = table.named(name);
   if (row?.fullName !== name || !table.isCallable(row)) return false;
   return user.rules.selectors.some(
-    (selector) => selector.commands.allowed[row.id] === 1 && (also?.(selector) ?? true),
+    (selector) =>
+      selector.commands.allowed[row.id] === 1 &&
+      (row.command.databases !== "all" || selector.databases === undefined) &&
+      (also?.(selector) ?? true),
   );
 }
 

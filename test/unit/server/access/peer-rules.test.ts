@@ -25,8 +25,12 @@ test("rules for missing commands keep their position when they are saved", () =>
   expect(peer.ask("ACL", "LIST")).toContain("+@all +xcfgset -@dangerous -@array (resetchannels -@all +vadd)");
 });
 
-test.each(["db=0,1", "(+get resetdbs)"])("the database restriction %s is refused, not dropped", (rules) => {
-  expect(() => nodeWith(rules)).toThrow("cannot restrict a user to some databases");
+test("database rules survive ACL SAVE and ACL LOAD", () => {
+  const peer = new Peer(nodeWith("db=1,0 (+get resetdbs) (+set)"));
+  expect(peer.ask("ACL", "SAVE") + peer.ask("ACL", "LOAD")).toBe("+OK\r\n+OK\r\n");
+  expect(peer.ask("ACL", "LIST")).toContain(
+    "db=0,1 -@all (resetchannels resetdbs -@all +get) (resetchannels alldbs -@all +set)",
+  );
 });
 
 test.each(["7.0", "8"])(
