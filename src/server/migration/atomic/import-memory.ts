@@ -9,7 +9,7 @@ import type { Eviction } from "../../writes/eviction.ts";
 
 /** The source's size is an estimate, and more writes follow its snapshot. */
 const SIZE_MARGIN = 1.1;
-/** A complete snapshot may exceed the limit by this much: the staging database and its buffers use memory too. */
+/** A snapshot may exceed the limit by this much: the staging database's slot table and buffers use memory too. */
 const OVERHEAD_BYTES = 512 * 1024;
 const RELEASE_BUDGET = 1000;
 const SAMPLED_KEYS = 1000;
@@ -40,7 +40,9 @@ export class ImportMemory {
 
   /** Returns to the memory limit after an import has grown. Throws a ReplyError if the import must fail. */
   makeRoom(size: ImportSize, isComplete: boolean): void {
-    if (isComplete && this.#excessBytes <= OVERHEAD_BYTES) return;
+    // The expected total counts, so that the outcome does not depend on how the snapshot is split into chunks.
+    const isSizeKnown = isComplete || size.announcedBytes > 0;
+    if (isSizeKnown && this.#excessBytes + (isComplete ? 0 : this.#pendingBytes) <= OVERHEAD_BYTES) return;
     const { eviction } = this.parts;
     if (!eviction.isOverLimit || (this.#canEvict(size) ? eviction.freeMemory() : this.#reclaim())) return;
     const total = size.announcedBytes > 0 ? ` of about ${size.announcedBytes}` : "";
@@ -53,6 +55,14 @@ export class ImportMemory {
   get #excessBytes(): number {
     const { usedBytes, ceiling } = this.parts.keyspace.memory;
     return Math.max(usedBytes - (this.parts.config.number("maxmemory") || Infinity), -ceiling.headroomBytes);
+  }
+
+  /** The memory that the loading imports still need, by the sizes that their sources have announced. */
+  get #pendingBytes(): number {
+    return [...this.loading].reduce(
+      (sum, each) => sum + Math.max(0, each.announcedBytes * SIZE_MARGIN - each.stagedBytes),
+      0,
+    );
   }
 
   #canEvict(size: ImportSize): boolean {
@@ -69,15 +79,9 @@ export class ImportMemory {
 
   #wouldFit(): boolean {
     const { config, keyspace } = this.parts;
-    const imports = [...this.loading];
-    const staged = imports.reduce((sum, { stagedBytes }) => sum + stagedBytes, 0);
+    const staged = [...this.loading].reduce((sum, { stagedBytes }) => sum + stagedBytes, 0);
     const { usedBytes } = keyspace.memory;
-    const missing =
-      this.#excessBytes +
-      imports.reduce(
-        (sum, each) => sum + Math.max(0, each.announcedBytes * SIZE_MARGIN - each.stagedBytes),
-        0,
-      );
+    const missing = this.#excessBytes + this.#pendingBytes;
     if (missing > usedBytes - this.#emptyBytes - staged) return false;
     const isVolatile = config.text("maxmemory-policy").startsWith("volatile");
     const hasExemptKeys = config

@@ -43,6 +43,13 @@ describe("a target with 100 keys, of which 50 expire, and memory for 20 more", (
     });
 });
 
+bedScenario("an import that fits is done even if it arrives in small pieces", LAYOUT, async (bed) => {
+  await fill(bed, 0, 10);
+  await limitTarget(bed, "noeviction", 20);
+  bed.sim.network.route(bed.server("m0").host, bed.server("m1").host).bufferBytes = 200;
+  expect((await (await Export.start(bed, "m0", "m1")).result()).phase).toBe("done");
+});
+
 bedScenario("a full target accepts empty slots", LAYOUT, async (bed) => {
   await fill(bed, OWN_SLOT, 10);
   await limitTarget(bed, "noeviction", -5);
