@@ -6,6 +6,7 @@
 // A master is "up to date" (`state.isCurrent`) if it has been in contact with a majority of the masters for
 // long enough to learn of any failover. `step` is the context of the event being handled (see
 // step-context.ts).
+import { pinnedDatabaseOf } from "../engine/pinned-slots.ts";
 import {
   FLAG_NOADDR,
   FLAG_NOFAILOVER,
@@ -236,7 +237,7 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
   // slots and owns no others. The claimant then has newer data, so this node's keys in the lost slots are
   // outdated. A replaced master still stays a master if it owns other slots that the replica never learned
   // about.
-  const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
+  const isReplaced = isPromotedReplica || (isLast && isWholeClaim && !isForcedDatabaseMove(step, loss));
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
   if (isLast) warnOfDiscardedWrites(step, claimant);
   const isMigration = transferred.length === lost.length && !isPromotedReplica;
@@ -261,6 +262,15 @@ function handleSlotLoss(step: StepContext, loss: Loss): void {
     step.do({ type: "disownSlotKeys", slots: transferred });
     step.do({ type: "deleteSlotKeys", slots: transferred }); // the claimant has all of their keys
   }
+}
+
+/**
+ * Returns true if another shard took only the slots of pinned databases. A master may own nothing but such a slot,
+ * so this claim does not show that the claimant has the data.
+ */
+function isForcedDatabaseMove({ state, keyspace }: StepContext, { claimant, lost }: Loss): boolean {
+  if (state.shardIdOf(claimant) === state.shardIdOf(state.myself)) return false;
+  return lost.every((slot) => keyspace.hasPinnedKeys?.(slot) === true);
 }
 
 /**
@@ -340,7 +350,14 @@ function handleLostKeys(
   withKeys: readonly number[],
   kept: ReadonlySet<number>,
 ): void {
-  for (const slot of kept) openImport(step, slot, claimant.id);
+  for (const slot of kept) {
+    openImport(step, slot, claimant.id);
+    if (step.keyspace.hasPinnedKeys?.(slot) !== true) continue;
+    step.log(
+      "warning",
+      `Node ${claimant.id} has taken slot ${slot} without a migration. This node keeps the keys of pinned database ${pinnedDatabaseOf(slot)}, but clients cannot reach them. To serve them again, send CLUSTER SETSLOT ${slot} NODE ${step.state.myself.id} to this node.`,
+    );
+  }
   // Send a heartbeat to the replicas now, so that they learn that this master has kept the keys on purpose. A
   // replica concludes this when keys remain in a slot that its master no longer claims. Without the
   // heartbeat, the replica would delete the keys as stale if it were promoted (see stale-keys.ts).

@@ -108,6 +108,8 @@ export interface KeyspaceView {
   isEmpty(): boolean;
   /** Returns true if databases are pinned to slots. Default: false. */
   pinsDatabases?(): boolean;
+  /** Returns true if the slot has a pinned database with keys on this node. Default: false. */
+  hasPinnedKeys?(slot: number): boolean;
   /** Returns false if a MEET from this peer must not end solo mode now. Default: true. */
   admitsPeer?(peer: NodeAddress): boolean;
   /** Returns the slots whose keys the master has announced, in the replication stream, that it will delete. */

@@ -115,6 +115,7 @@ export class Cluster implements ClusterApi, NeededFiles {
       countKeysInSlot: (slot) => keys.pinned.countInSlot(slot),
       isEmpty: () => (keys.pinned.isOn ? keys.pinned.countInStage(0) : keys.databases.size(0)) === 0,
       pinsDatabases: () => keys.pinned.isOn,
+      hasPinnedKeys: (slot) => keys.pinned.in([slot]).some((database) => keys.databases.size(database) > 0),
       admitsPeer: (peer) => parts.soloDatabases.admitsPeer(peer),
       staleSlots: () => parts.slotEffects.staleSlots,
       isDurable: () => config.flag("appendonly"),

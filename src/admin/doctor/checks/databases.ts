@@ -37,7 +37,7 @@ export function* checkDatabases({ isCluster, nodes }: DoctorSurvey): Iterable<Dr
     id: "database-stranded",
     severity: "warning",
     message: `${subject(stranded, "master", "has", "have")} keys of a pinned database (${listOf(stranded.flatMap(strandedOn).map(String))}) without owning its slot. Clients cannot reach these keys.`,
-    remedy: `After a move, wait until the former owner has deleted its copy. If the finding remains, the keys may be the only copy. ${SAVE_COPY}`,
+    remedy: `After a move, wait until the former owner has deleted its copy. If the finding remains, the keys may be the only copy. ${SAVE_COPY} If the slot was reassigned by force, you can instead assign it to this master again, with CLUSTER SETSLOT IMPORTING and CLUSTER SETSLOT NODE.`,
     nodes: stranded,
   };
   const risk = findEvictionRisk(

@@ -49,7 +49,7 @@ import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
 import { parsePeerRecord } from "../../../migration/peer-records.ts";
 import type { ClusterNode } from "../../../cluster/node.ts";
-import { pinnedTargetObstacle } from "./pinned-target.ts";
+import { keptDatabaseObstacle, pinnedTargetObstacle } from "./pinned-target.ts";
 
 const TICK_MS = 100;
 /** Timeout for the reply to EXPORT. The source itself waits half as long for the target. */
@@ -371,8 +371,11 @@ export class NodeSlotMigrations implements SlotMigrations {
     const begin = (): void => {
       if (connection.isClosed) return;
       if (this.#flushes > flushes) return refuse(FLUSHED);
-      const refusal = checkCanImport(this.#cluster.state, slots, source);
-      if (refusal !== undefined) return refuse(refusal.error);
+      const { state } = this.#cluster;
+      const refusal =
+        checkCanImport(state, slots, source)?.error ??
+        keptDatabaseObstacle(this.parts.source.keys, state, slots);
+      if (refusal !== undefined) return refuse(refusal);
       // The slots belong to this source, so it has abandoned any earlier export of them.
       this.#abortImports(slots, {
         type: "closed",
