@@ -2,7 +2,8 @@
 import { RuleError } from "./rule-error.ts";
 
 const MAX_DATABASE = 2 ** 31 - 1;
-const NOTIFICATION_CHANNEL = /^__key(?:space|event)@(\d+)__:/;
+/** Includes the subkey notifications of Redis 8.8. */
+const NOTIFICATION_CHANNEL = /^__(?:sub)?key(?:space|event|spaceitem|spaceevent)@(\d+)__:/;
 
 /** Parses the text after `db=`, and returns the databases in ascending order. Throws RuleError. */
 export function parseDatabases(list: string): ReadonlySet<number> {

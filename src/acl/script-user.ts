@@ -1,6 +1,6 @@
 // The user whose rules apply inside the scripts of a connection. A node sees only the proxy's own user, and the proxy
 // cannot see what a script does, so the proxy passes on its client's rules with CLIENT SETINFO. Other servers reject
-// the attribute, and then never receive a script.
+// the attribute, and then never receive a script. The user's databases also limit the connection's tracking.
 import { parseUser } from "./acl-file.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import type { UserRules } from "./user-rules.ts";
@@ -17,8 +17,19 @@ export function formatScriptUser({ name, rules, isRestricted }: User): string | 
   return texts.get(rules);
 }
 
-/** Throws RuleError. */
-export function parseScriptUser(environment: AclEnvironment, text: string): User {
+/**
+ * Throws RuleError.
+ * @param sender the user of the connection. The rules could exceed those of a restricted sender, so the result then
+ * has only their databases, and no permission.
+ */
+export function parseScriptUser(environment: AclEnvironment, text: string, sender: User): User {
   const [name = "", ...words] = text.split(" ");
-  return new User(name, parseUser(environment, name, words));
+  return new User(name, parseUser(environment, name, sender.isRestricted ? databaseRulesOf(words) : words));
+}
+
+/** Returns the rules for one selector with the databases of all selectors in a user's description. */
+function databaseRulesOf(words: readonly string[]): string[] {
+  if (words.includes("alldbs")) return [];
+  const lists = words.filter((word) => word.startsWith("db=")).map((word) => word.slice("db=".length));
+  return lists.length > 0 ? [`db=${lists.join(",")}`] : words.filter((word) => word === "resetdbs");
 }

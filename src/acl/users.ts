@@ -1,6 +1,7 @@
 // The users of a server, a sentinel or a proxy pool.
 import { bytesOf } from "../resp/byte-text.ts";
 import type { AclEnvironment } from "./catalog.ts";
+import { databaseOfChannel } from "./databases.ts";
 import { READ_WRITE } from "./pattern-set.ts";
 import { hasSeparator, RuleError } from "./rule-error.ts";
 import { UserRules } from "./user-rules.ts";
@@ -14,6 +15,8 @@ export type UserDefinitions = ReadonlyMap<string, UserRules>;
 export class User {
   /** False if every request is allowed, so that no check is needed. */
   isRestricted = true;
+  /** The databases that some selector allows. Undefined if a selector allows all. */
+  databases: ReadonlySet<number> | undefined;
   isDeleted = false;
   #rules!: UserRules;
 
@@ -31,11 +34,19 @@ export class User {
   set rules(rules: UserRules) {
     this.#rules = rules;
     this.isRestricted = !rules.selectors.some((selector) => selector.allowsAll);
+    const sets = rules.selectors.map(({ databases }) => databases);
+    this.databases = sets.includes(undefined) ? undefined : new Set(sets.flatMap((set) => Array.from(set!)));
   }
 
   /** True if a selector allows the database. Such a selector need not allow any command or key. */
   canAccessDatabase(database: number): boolean {
-    return this.#rules.selectors.some((selector) => selector.allowsDatabase(database));
+    return this.databases === undefined || this.databases.has(database);
+  }
+
+  /** False for the keyspace notifications of a forbidden database, which even an allowed pattern must not deliver. */
+  canReceiveMessage(channel: string): boolean {
+    const database = this.databases && databaseOfChannel(channel);
+    return database === undefined || this.canAccessDatabase(database);
   }
 
   canStaySubscribed(

@@ -142,6 +142,10 @@ export class PermissionCheck {
   }
 }
 
+/** True if the selector allows the command, and all databases if the command needs them. */
+export const allowsRow = ({ commands, databases }: Selector, { id, command }: Row): boolean =>
+  commands.allowed[id] === 1 && (command.databases !== "all" || databases === undefined);
+
 function usesSelectedDatabase(row: Row): boolean {
   const { keys, databases } = row.command;
   if (keys?.[0]?.flags.includes("not_key") === false) return true;

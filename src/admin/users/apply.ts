@@ -29,6 +29,7 @@ export async function applyUsers(
   );
   const plan: Plan = new Map(nodes.map((each) => [each, changesBetween(each.users, wanted, each.hasName)]));
   if ([...plan.values()].some((changes) => changes.length > 0)) {
+    await Promise.all(nodes.map((each) => each.requireDatabaseRules(wanted)));
     await Promise.all(nodes.map((each) => requireOperatorAccess(each, wanted)));
     const hasReplicas = lines.some(({ masterId }) => masterId !== undefined);
     const notes = await checkPeerAccess(nodes, wanted, hasReplicas);

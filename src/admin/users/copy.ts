@@ -53,6 +53,7 @@ export async function planUserCopy(entry: LiveNode, node: LiveNode, isReplica: b
     target &&
     changesBetween(target.users, source.users, (name) => source.hasName(name) && target.hasName(name));
   if (target === undefined) return { ...NO_COPY, plan: warnings };
+  await target.requireDatabaseRules(source.users);
   if (!changes?.length) {
     const run = async (): Promise<void> => {
       if (await copyEntries(entry, node)) await target.save().catch(ignoreErrorReply);

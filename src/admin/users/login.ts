@@ -1,6 +1,8 @@
 // Predicts whether credentials are accepted, and which commands they may run.
 import type { UserRules } from "../../acl/user-rules.ts";
 import { DEFAULT_USER } from "../../acl/users.ts";
+import { commandTable } from "../../commands/families.ts";
+import { allowsRow } from "../../commands/permissions.ts";
 import type { Target } from "../../client/resp-client.ts";
 import type { Config } from "../../config/config.ts";
 import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
@@ -66,7 +68,7 @@ export function isAccepted(users: UserLookup, login: Login): boolean {
 export function isAllowed(users: UserLookup, name: string, command: string): boolean {
   const selectors = users.get(name)?.rules.selectors ?? [];
   const { ids } = environment.catalog.commands.get(command)!;
-  return ids.every((id) => selectors.some(({ commands }) => commands.allowed[id] === 1));
+  return ids.every((id) => selectors.some((selector) => allowsRow(selector, commandTable.rows[id]!)));
 }
 
 export const canRun = (users: UserLookup, login: Login, commands: readonly string[]): boolean =>

@@ -1,5 +1,6 @@
 // Reads, changes and saves the users of one running node.
-import { ignoreErrorReply, OperatorError } from "../../client/errors.ts";
+import { DEFAULT_USER } from "../../acl/users.ts";
+import { errorReplyOf, ignoreErrorReply, OperatorError } from "../../client/errors.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 import type { LiveNode } from "../live-cluster.ts";
@@ -28,6 +29,19 @@ export class NodeUsers {
     const users = parseUserLines(textsOf(await node.askBytes("ACL", "LIST")));
     const names = await ruleNamesOf(node).catch(ignoreErrorReply);
     return new NodeUsers(node, users, (name) => names?.has(name) ?? true);
+  }
+
+  /** Rejects with an OperatorError if a user has rules for databases, and the node does not know such rules. */
+  async requireDatabaseRules(wanted: Definitions): Promise<void> {
+    const name = [...wanted].find(([, { rules }]) => rules.hasDatabaseRules)?.[0];
+    if (name === undefined) return;
+    // Every server rejects this rule, so the user does not change.
+    const reply = await this.node.ask("ACL", "SETUSER", DEFAULT_USER, "db=-1").catch(errorReplyOf);
+    if (typeof reply === "string" && reply.includes("Syntax error"))
+      throw new OperatorError(
+        `${this.node.address} cannot limit the user ${displayed(name)} to some databases: 'db=' and 'resetdbs' need ` +
+          "Valkey 9.1 or a slotmesh release after 0.4.0. Nothing was changed. Upgrade the node first.",
+      );
   }
 
   /** Changes one user atomically. */

@@ -1,6 +1,7 @@
 // A client's subscriptions on the owner of its pinned database. The owner confirms, counts and orders everything. It
 // lacks only the keyspace notifications of other databases, which a hub supplies.
 import { waitAtMost } from "../../io/clock.ts";
+import { canReceive } from "../connection/access/permissions.ts";
 import type { ProxyClient } from "../connection/client.ts";
 import type { PendingReply } from "../connection/reply-queue.ts";
 import type { Session } from "../connection/session.ts";
@@ -38,7 +39,8 @@ export class OwnerSubscriptions implements LinkState {
     push: (message) => {
       const [word = "", name = ""] = bulksOf(message, 2);
       const isConfirmed = this.client.subscriptions.names[MESSAGE_KINDS.get(word)!].has(name);
-      if (isConfirmed && this.#isOfOtherDatabase(word, message)) this.#push(message.slice());
+      if (isConfirmed && this.#isOfOtherDatabase(word, message) && canReceive(this.client.user, message))
+        this.#push(message.slice());
     },
   };
   readonly #onHub = noSubscriptions();
@@ -140,7 +142,8 @@ export class OwnerSubscriptions implements LinkState {
   takePush(word: string, frame: Uint8Array): boolean {
     const isConfirmation = SUBSCRIPTION_COMMANDS.has(word);
     if (!isConfirmation && !MESSAGE_KINDS.has(word)) return false;
-    if (isConfirmation || !this.#isOfOtherDatabase(word, frame)) this.#push(frame);
+    if (isConfirmation || (!this.#isOfOtherDatabase(word, frame) && canReceive(this.client.user, frame)))
+      this.#push(frame);
     return !isConfirmation || --this.#unconfirmedCount !== 0;
   }
 

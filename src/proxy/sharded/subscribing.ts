@@ -1,6 +1,7 @@
 // Implements SUBSCRIBE, UNSUBSCRIBE and their pattern and shard variants with the pool's hub.
 import { joinBytes } from "../../resp/copies.ts";
 import type { ReplyError } from "../../resp/errors.ts";
+import { canReceive } from "../connection/access/permissions.ts";
 import type { ProxyClient } from "../connection/client.ts";
 import type { Session } from "../connection/session.ts";
 import type { ConnectionProfile } from "../upstream/profile.ts";
@@ -23,7 +24,7 @@ export class HubSubscriber implements Subscriber {
   }
 
   push(message: Uint8Array): void {
-    this.client.replies.push(message);
+    if (canReceive(this.client.user, message)) this.client.replies.push(message);
   }
 
   disconnect(reason: string): void {

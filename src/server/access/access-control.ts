@@ -95,9 +95,7 @@ export class NodeAccessControl implements AccessControl {
       return;
     }
     try {
-      // The rules could exceed those of a restricted user, so its scripts get no permission.
-      const rules = client.user.isRestricted ? client.user.name : text;
-      connectionOf(client).scriptUser = parseScriptUser(this.users.environment, rules);
+      connectionOf(client).scriptUser = parseScriptUser(this.users.environment, text, client.user);
     } catch (error) {
       throw error instanceof RuleError ? new ReplyError(`ERR ${error.safeMessage}`) : error;
     }

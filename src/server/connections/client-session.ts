@@ -126,6 +126,11 @@ export abstract class ClientSession {
     return (this.closedGates & NEEDS_AUTH) === 0;
   }
 
+  /** On a proxy's connection, the user of the proxy's client must allow the database too. */
+  canAccessDatabase(database: number): boolean {
+    return this.user.canAccessDatabase(database) && this.scriptUser?.canAccessDatabase(database) !== false;
+  }
+
   logIn(user: User): void {
     this.user = user;
     this.#hasLoggedIn = true;

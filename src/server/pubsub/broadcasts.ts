@@ -1,10 +1,16 @@
 // Collects changed keys by prefix for CLIENT TRACKING BCAST. The invalidations are sent together after the
 // current batch of requests.
 
+export interface KeyChanges {
+  /** The ID of the client that last changed the key; 0 for none. */
+  readonly changedBy: number;
+  /** The databases in which a key of this name has changed. */
+  readonly databases: readonly number[];
+}
+
 interface Prefix {
   readonly clients: Set<number>;
-  /** The ID of the client that last changed each key; 0 for none. */
-  readonly changed: Map<string, number>;
+  readonly changed: Map<string, KeyChanges>;
 }
 
 export class Broadcasts {
@@ -38,25 +44,29 @@ export class Broadcasts {
     return false;
   }
 
-  changed(key: string, changedBy: number): void {
+  changed(database: number, key: string, changedBy: number): void {
     for (const [prefix, entry] of this.#prefixes) {
       if (!key.startsWith(prefix)) continue;
-      entry.changed.set(key, changedBy);
+      const before = entry.changed.get(key)?.databases ?? [];
+      entry.changed.set(key, {
+        changedBy,
+        databases: before.includes(database) ? before : [...before, database],
+      });
       this.#hasChanges = true;
     }
   }
 
   /** Visits and clears the changes, prefix by prefix. Keys are sorted by their bytes. */
-  take(visit: (id: number, keys: readonly string[], changedBy: ReadonlyMap<string, number>) => void): void {
+  take(visit: (id: number, keys: readonly string[], changes: ReadonlyMap<string, KeyChanges>) => void): void {
     if (!this.#hasChanges) return;
     this.#hasChanges = false;
     const prefixes = [...this.#prefixes].toSorted(([a], [b]) => (a < b ? -1 : 1));
     for (const [, { clients, changed }] of prefixes) {
       if (changed.size === 0) continue;
-      const changedBy = new Map(changed);
+      const changes = new Map(changed);
       changed.clear();
-      const keys = [...changedBy.keys()].toSorted();
-      for (const id of clients) visit(id, keys, changedBy);
+      const keys = [...changes.keys()].toSorted();
+      for (const id of clients) visit(id, keys, changes);
     }
   }
 }

@@ -215,9 +215,9 @@ export class NodePubSub implements PubSub {
     this.parts.pushes.flushIfNeeded();
     this.#message.begin(name, bytes, from, length);
     let count = 0;
-    if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], position);
+    if (subscribers !== undefined) count = this.#deliver(subscribers, name, HEADS[kind], position);
     if (kind === "shard") this.#countForSlot(name, count);
-    for (const pattern of patterns) count += this.#deliver(pattern.subscribers, pattern.head, position);
+    for (const pattern of patterns) count += this.#deliver(pattern.subscribers, name, pattern.head, position);
     return count;
   }
 
@@ -322,7 +322,7 @@ export class NodePubSub implements PubSub {
   }
 
   /** Enqueues a message for each subscriber, in its protocol version. */
-  #deliver(subscribers: Subscribers, head: string, position: PushPosition): number {
+  #deliver(subscribers: Subscribers, channel: string, head: string, position: PushPosition): number {
     const { pushes } = this.parts;
     let protocol: 2 | 3 | undefined;
     let from = 0;
@@ -333,6 +333,7 @@ export class NodePubSub implements PubSub {
     const numbered = this.#numbered;
     for (const client of subscribers) {
       if (numbered !== undefined && this.#isPast(client, numbered)) continue;
+      if (!client.user.canReceiveMessage(channel)) continue;
       if (protocol === undefined) {
         protocol = client.protocol;
         from = this.#message.write(typeByte(protocol), head);

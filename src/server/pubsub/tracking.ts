@@ -43,6 +43,7 @@ const listOf = (keys: readonly string[]): string => `*${keys.length}\r\n${keys.m
 const brokenRedirectPush = (id: number): string => `>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`;
 
 interface Change {
+  readonly database: number;
   readonly key: string | typeof ALL;
   /** Client ID; 0 for expiry and eviction. */
   readonly changedBy: number;
@@ -141,11 +142,12 @@ export class KeyTracking implements Tracking, KeyListener {
 
   /** Call after FLUSHALL or FLUSHDB. */
   onFlushed(): void {
-    if (this.isActive) this.#changes.push({ key: ALL, changedBy: 0 });
+    if (this.isActive) this.#changes.push({ database: 0, key: ALL, changedBy: 0 });
   }
 
-  changed(_database: number, key: string, changedBy: number): void {
-    if (this.#table.has(key) || this.#broadcasts.matches(key)) this.#changes.push({ key, changedBy });
+  changed(database: number, key: string, changedBy: number): void {
+    if (this.#table.has(key) || this.#broadcasts.matches(key))
+      this.#changes.push({ database, key, changedBy });
   }
 
   /** Call when a command's reply is complete, also inside a transaction. */
@@ -181,10 +183,14 @@ export class KeyTracking implements Tracking, KeyListener {
 
   /** Sends the BCAST invalidations. Call it between batches of requests. */
   broadcast(): void {
-    this.#broadcasts.take((id, keys, changedBy) => {
+    this.#broadcasts.take((id, keys, changes) => {
       const client = this.parts.clients.get(id);
       if (client?.tracking === undefined) return;
-      const invalidated = client.tracking.noLoop ? keys.filter((key) => changedBy.get(key) !== id) : keys;
+      const { noLoop } = client.tracking;
+      const invalidated = keys.filter((key) => {
+        const { changedBy, databases } = changes.get(key)!;
+        return !(noLoop && changedBy === id) && databases.some((each) => client.canAccessDatabase(each));
+      });
       if (invalidated.length > 0) this.#sendInvalidation(client, client.tracking, listOf(invalidated));
     });
   }
@@ -255,21 +261,23 @@ export class KeyTracking implements Tracking, KeyListener {
   #invalidateChanged(): void {
     const changes = this.#changes;
     this.#changes = [];
-    for (const { key, changedBy } of changes) {
+    for (const { database, key, changedBy } of changes) {
       if (key === ALL) {
         this.#invalidateAll();
         continue;
       }
-      this.#broadcasts.changed(key, changedBy);
-      this.#invalidate(key);
+      this.#broadcasts.changed(database, key, changedBy);
+      this.#invalidate(key, database);
     }
   }
 
-  #invalidate(key: string): void {
+  /** @param database where the key has changed. A client that may not access it keeps its entry, and learns nothing. */
+  #invalidate(key: string, database?: number): void {
     for (const id of this.#table.take(key)) {
       const client = this.parts.clients.get(id);
       if (client?.tracking === undefined || client.tracking.scope === "broadcast") continue;
-      if (client !== this.#current) this.#sendInvalidation(client, client.tracking, listOf([key]));
+      if (database !== undefined && !client.canAccessDatabase(database)) this.#table.remember(key, id);
+      else if (client !== this.#current) this.#sendInvalidation(client, client.tracking, listOf([key]));
       else if (!client.tracking.noLoop) this.#callerInvalidations.push(listOf([key]));
     }
   }

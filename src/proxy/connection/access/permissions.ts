@@ -11,6 +11,7 @@ import { type Row, UNKNOWN } from "../../../commands/table.ts";
 import type { Args } from "../../../engine/args.ts";
 import { ReplyError, SYNTAX } from "../../../resp/errors.ts";
 import { decodeRequest } from "../../routing/request-table.ts";
+import { bulksOf } from "../../upstream/reply-collector.ts";
 import { hasUnambiguousKeys } from "./key-options.ts";
 
 const LEARNED_COMMAND_DENIED = new ReplyError(
@@ -52,6 +53,13 @@ export function refusalOfEncoded(client: Requester, request: Uint8Array): ReplyE
   if (!client.user.isRestricted) return undefined;
   const args = decodeRequest(request);
   return refusalOf(client, commandTable.resolveArgs(args), args);
+}
+
+/** False for a Pub/Sub message that is a keyspace notification of a database which the user may not access. */
+export function canReceive(user: User, message: Uint8Array): boolean {
+  if (user.databases === undefined) return true;
+  const [word, name = ""] = bulksOf(message, 2);
+  return user.canReceiveMessage(word === "pmessage" ? bulksOf(message, 3)[2]! : name);
 }
 
 /** A shard would limit the command to the keys of its own user, which is the proxy's. */

@@ -1,6 +1,7 @@
 // A keyspace notification is published only on the node of its key, so the proxy subscribes on every master. A
 // PUBLISH to the same channel looks identical, but the cluster broadcasts it. Both arrive once if the proxy accepts
 // such a message only from a node that serves the key.
+import { databaseOfChannel } from "../../../acl/databases.ts";
 import { slotOf } from "../../../client/slots.ts";
 import { pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
@@ -12,18 +13,16 @@ import { bulksOf, isError, replyWithin } from "../reply-collector.ts";
 import type { Redirects } from "../shard-set.ts";
 import type { ProxyShard } from "../shard.ts";
 
-/** Includes the subkey notifications of Redis 8.8. */
-const NOTIFICATION_CHANNEL = /^__(?:sub)?key(?:space|event|spaceitem|spaceevent)@(\d+)__:/;
 const CLUSTER_NODES = encodeRequest(["CLUSTER", "NODES"]);
 const QUERY_TIMEOUT_MS = 2000;
 
-export const isNotificationChannel = (channel: string): boolean => NOTIFICATION_CHANNEL.test(channel);
+export const isNotificationChannel = (channel: string): boolean => databaseOfChannel(channel) !== undefined;
 
 /** Returns the slot of the key that a notification names, or undefined for a subkey notification. */
 function slotOfNotification(message: Uint8Array, { pinning }: Redirects): number | undefined {
   const [channel = "", payload = ""] = bulksOf(message).slice(-2);
   if (channel.startsWith("__sub")) return undefined;
-  const database = Number(NOTIFICATION_CHANNEL.exec(channel)?.[1]);
+  const database = databaseOfChannel(channel)!;
   if (database > 0 && database <= pinning.highest) return pinnedSlotOf(database);
   const key = bytesOf(channel.startsWith("__keyevent") ? payload : channel.slice(channel.indexOf(":") + 1));
   return slotOf(key, 0, key.length);

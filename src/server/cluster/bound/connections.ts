@@ -224,7 +224,8 @@ export class BoundConnections implements Bindings {
     client.delivered = isSubscriber ? new Map(ticket.positions) : undefined;
     for (const [kind, name] of subscriptions) pubsub.subscribe(client, kind, name);
     for (const { subscription, channel, payload } of missed)
-      pubsub.push(client, encodeMessage(client.protocol, subscription, channel, payload));
+      if (client.user.canReceiveMessage(channel))
+        pubsub.push(client, encodeMessage(client.protocol, subscription, channel, payload));
     if (typeof journal?.phase === "object") this.#redirect(client, journal.phase);
     else if (!this.#owned.has(database)) this.#redirect(client, this.#unplannedTransfer(database));
   }

@@ -38,10 +38,10 @@ test("changed keys are grouped by prefix and sorted, each with the ID of its las
     ["ba", 2],
     ["bz", 0],
   ] as const)
-    broadcasts.changed(key, by);
+    broadcasts.changed(0, key, by);
   const notified: unknown[] = [];
   const take = (): void =>
-    broadcasts.take((id, keys, by) => notified.push([id, keys, keys.map((key) => by.get(key))]));
+    broadcasts.take((id, keys, by) => notified.push([id, keys, keys.map((key) => by.get(key)!.changedBy)]));
   take();
   expect(notified).toEqual([
     [1, ["a", "ba", "bz"], [2, 2, 0]],
@@ -50,7 +50,7 @@ test("changed keys are grouped by prefix and sorted, each with the ID of its las
   ]);
   take();
   expect(notified.length).toBe(3);
-  broadcasts.changed("ba", 1);
+  broadcasts.changed(0, "ba", 1);
   broadcasts.remove("", 1);
   broadcasts.remove("b", 1);
   broadcasts.remove("b", 1);
