@@ -113,7 +113,12 @@ function hasArgument(args: Args): boolean {
   return args.count === 3;
 }
 
-export function categories(ctx: Context, args: Args, reply: Reply): void {
+/** The part of a node's or a proxy's access control that ACL CAT and ACL GENPASS use. */
+interface AclSource {
+  readonly server: { readonly acl: Pick<Context["server"]["acl"], "users" | "randomHex"> };
+}
+
+export function categories(ctx: AclSource, args: Args, reply: Reply): void {
   const all = ctx.server.acl.users.environment.catalog.categories;
   if (!hasArgument(args)) return writeList([...all.keys()], reply);
   const category = args.latin1(2).slice(0, 128);
@@ -122,7 +127,7 @@ export function categories(ctx: Context, args: Args, reply: Reply): void {
   writeList(names, reply);
 }
 
-export function generatePassword(ctx: Context, args: Args, reply: Reply): void {
+export function generatePassword(ctx: AclSource, args: Args, reply: Reply): void {
   const bits = hasArgument(args) ? Number(integerAt(args, 2)) : DEFAULT_PASSWORD_BITS;
   if (bits < 1 || bits > MAX_PASSWORD_BITS)
     throw new ReplyError(

@@ -119,6 +119,10 @@ test.each([
 test("no ACL subcommand reaches a shard", async () => {
   const client = await logIn("admin");
   expect(await client.ask("ACL", "HELP")).toContain("WHOAMI");
+  expect(await client.ask("ACL", "CAT")).toContain("keyspace");
+  expect(await client.ask("ACL", "CAT", "hyperloglog")).toContain("pfadd");
+  expect(await client.ask("ACL", "CAT", "missing")).toContain("Unknown category");
+  expect(await client.text("ACL", "GENPASS", "32")).toMatch(/^[0-9a-f]{8}$/);
   expect(await client.ask("ACL", "SETUSER", "new")).toContain("only ACL WHOAMI");
   void (await client.pipeline([["MULTI"], ["ACL", "LIST"], ["ACL", "WHOAMI"], ["EXEC"]]));
   for (const shard of shards)

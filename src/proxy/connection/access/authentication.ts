@@ -1,7 +1,9 @@
 // Assigns a user to a client, and implements AUTH and the ACL subcommands of the proxy.
 import { DEFAULT_USER, type User, type Users } from "../../../acl/users.ts";
+import { categories, generatePassword } from "../../../commands/acl/handlers.ts";
 import { writeHelp } from "../../../commands/help.ts";
 import type { Args } from "../../../engine/args.ts";
+import { randomHex } from "../../../io/random.ts";
 import type { Connection } from "../../../io/sockets.ts";
 import { fromUnicode } from "../../../resp/byte-text.ts";
 import { NO_PASSWORD, ReplyError, SYNTAX, WRONG_PASSWORD } from "../../../resp/errors.ts";
@@ -50,12 +52,25 @@ export function auth(client: AuthClient, args: Args, reply: Reply): void {
   reply.ok();
 }
 
+const ACL_HELP = [
+  ["CAT [<category>]", "List the categories, or the commands in one category."],
+  ["GENPASS [<bits>]", "Generate a random password."],
+  ["WHOAMI", "Show the user of this connection."],
+] as const;
+
+const asOnNode =
+  (run: typeof categories): Subcommand =>
+  ({ pool: { users } }, args, reply) =>
+    run({ server: { acl: { users, randomHex } } }, args, reply);
+
 export const ACL_SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   whoami: ({ user }, _args, reply) => reply.bulkLatin1(user.name),
-  help: (_client, _args, reply) => writeHelp("ACL", [["WHOAMI", "Show the user of this connection."]], reply),
+  cat: asOnNode(categories),
+  genpass: asOnNode(generatePassword),
+  help: (_client, _args, reply) => writeHelp("ACL", ACL_HELP, reply),
 };
 
 /** The reply to the other subcommands, which a shard would run with the permissions of the proxy's user. */
 export const ACL_NOT_SUPPORTED = new ReplyError(
-  "ERR the proxy supports only ACL WHOAMI: its users are defined by 'users' and 'acl_file' in its configuration",
+  "ERR the proxy supports only ACL WHOAMI, CAT and GENPASS: its users are defined by 'users' and 'acl_file' in its configuration",
 );
