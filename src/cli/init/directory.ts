@@ -1,5 +1,6 @@
 // The directory of `slotmesh init`. Each file appears atomically, so a repeated run completes an interrupted one.
 import { OperatorError } from "../../client/errors.ts";
+import { fileLines } from "../../config/file-text.ts";
 import {
   absolute,
   attempt,
@@ -57,6 +58,17 @@ export class InitDirectory {
   /** Returns the file's text. Calls `create` only if the file is missing. */
   keep(name: string, create: () => string): string {
     return this.read(name) ?? this.write(name, create());
+  }
+
+  /** Adds lines to an existing file, with the file's line endings. */
+  append(name: string, lines: readonly string[]): void {
+    if (lines.length === 0) return;
+    const text = this.require(name);
+    if (text.includes("\0"))
+      throw new OperatorError(
+        `${this.pathOf(name)} has a mixed or unknown encoding: save it as UTF-8, and repeat the command`,
+      );
+    this.write(name, [...fileLines(text), ...lines, ""].join(text.includes("\r\n") ? "\r\n" : "\n"));
   }
 
   /** Only the owner can read a new file, unless it is a certificate. */

@@ -1,7 +1,6 @@
 // Writes what leaves the directory of `slotmesh init`: the hosts' folders, the Kubernetes Secret and the profile.
 import { Buffer } from "node:buffer";
 import { type Address, addressText } from "../../client/address.ts";
-import { OperatorError } from "../../client/errors.ts";
 import { fileLines } from "../../config/file-text.ts";
 import { splitWords } from "../../resp/words.ts";
 import { certify, type Renewal } from "./certificates.ts";
@@ -74,13 +73,7 @@ export function writeProfile(directory: InitDirectory, plan: InitPlan, newHosts:
     PROFILE_FILE,
     () => `${PROFILE_LOGIN}pass-file admin.password\n${all.map(addressLine).join("")}`,
   );
-  const lines = fileLines(text);
-  const present = new Set(lines.map((line) => splitWords(line)?.join(" ")));
+  const present = new Set(fileLines(text).map((line) => splitWords(line)?.join(" ")));
   const missing = newHosts.map((host) => addressLine(host).trimEnd()).filter((line) => !present.has(line));
-  if (missing.length === 0) return;
-  if (text.includes("\0"))
-    throw new OperatorError(
-      `${directory.pathOf(PROFILE_FILE)} has a mixed or unknown encoding: save it as UTF-8, and repeat the command`,
-    );
-  directory.write(PROFILE_FILE, [...lines, ...missing, ""].join(text.includes("\r\n") ? "\r\n" : "\n"));
+  directory.append(PROFILE_FILE, missing);
 }

@@ -77,7 +77,7 @@ export function readNumber(what: string, text: string | undefined, max: number):
   throw usageError("init", `${what} must be a number from 1 to ${max}, not '${printableLine(text)}'`);
 }
 
-const listOf = (flags: Flags, name: string): string[] =>
+export const listOf = (flags: Flags, name: string): string[] =>
   flags
     .all(name)
     .flatMap((list) =>

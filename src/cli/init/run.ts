@@ -8,6 +8,7 @@ import { resolveHost } from "../../io/dns.ts";
 import { print, printWarning } from "../../io/process.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { Flags, usageError } from "../command-line/flags.ts";
+import { addApplications, readApplications } from "./applications.ts";
 import { CA_DAYS, createCa } from "./certificates.ts";
 import { InitDirectory, PLAN_FILE } from "./directory.ts";
 import { writeHostFolder, writeProfile, writeSecret } from "./folders.ts";
@@ -30,6 +31,7 @@ export async function runInit(args: readonly string[]): Promise<void> {
   if (!path || more.length > 0) throw usageError("init", "expected one directory; commas separate the hosts");
   const days = readNumber("--days", flags.text("days"), CA_DAYS / 2) ?? DEFAULT_DAYS;
   const renewal = { isForced: flags.has("renew"), days };
+  const applications = readApplications(flags);
   const directory = new InitDirectory(toUnicode(path));
   if (directory.read(PLAN_FILE) === undefined) readPlan(flags); // invalid flags must not create the directory
   directory.open();
@@ -43,7 +45,12 @@ export async function runInit(args: readonly string[]): Promise<void> {
     given.hosts.map((host) => (isNew(host) ? withAddress(host, usesNames) : host)),
   );
   const plan = { ...given, hosts };
-  const added = { hosts: hosts.filter(isNew), hasPods: plan.namespace !== earlier?.namespace };
+  const added = {
+    hosts: hosts.filter(isNew),
+    hasPods: plan.namespace !== earlier?.namespace,
+    applications,
+    isFirstRun: earlier === undefined,
+  };
 
   // Once a folder exists, a host may use it, and a new CA or secret would lock that host out.
   if (![PLAN_FILE, "hosts", "kubernetes"].some((name) => exists(directory.pathOf(name)))) {
@@ -51,6 +58,7 @@ export async function runInit(args: readonly string[]): Promise<void> {
     createSecrets(directory, usesNames);
   }
   checkSharedFiles(directory);
+  addApplications(directory, applications);
   for (const host of hosts) writeHostFolder(directory, plan, host, renewal);
   if (plan.namespace !== undefined) writeSecret(directory, plan, renewal);
   writeProfile(directory, plan, added.hosts);

@@ -17,7 +17,7 @@ import type { InitDirectory } from "./directory.ts";
 const SECRET_BYTES = 32;
 const ALL_RULES = "~* &* +@all";
 /** RQ's workers need CLIENT LIST to start. */
-const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info +client|list`;
+export const APP_RULES = `${ALL_RULES} -@dangerous -function -script +script|load +script|exists +info +client|list`;
 
 export const REDIRECT_TO_NAMES = "cluster-preferred-endpoint-type hostname";
 
@@ -45,22 +45,26 @@ export function createSecrets(directory: InitDirectory, usesNames: boolean): voi
       "",
     ].join("\n"),
   );
-  const passwordOf = (user: string): string =>
-    directory.keep(`${user}.password`, () => `${randomHex(SECRET_BYTES)}\n`).trim();
-  const lineOf = (user: string, password: string, rules: string): string =>
-    `user ${user} on #${digest("sha256", password)} ${rules}\n`;
   directory.keep("users.acl", () =>
     [
-      "user default off\n",
-      lineOf("admin", passwordOf("admin"), ALL_RULES),
+      "user default off",
+      userLine("admin", keepPassword(directory, "admin"), ALL_RULES),
       // A host's proxy forwards all requests as this user.
-      lineOf("node", readSharedConfig(directory).text("masterauth"), ALL_RULES),
-      lineOf("app", passwordOf("app"), APP_RULES),
-    ].join(""),
+      userLine("node", readSharedConfig(directory).text("masterauth"), ALL_RULES),
+      userLine("app", keepPassword(directory, "app"), APP_RULES),
+      "",
+    ].join("\n"),
   );
 }
 
-function readSharedConfig(directory: InitDirectory, listener?: LineListener): Config {
+/** Returns the password in the user's file, and creates the file if it is missing. */
+export const keepPassword = (directory: InitDirectory, user: string): string =>
+  directory.keep(`${user}.password`, () => `${randomHex(SECRET_BYTES)}\n`).trim();
+
+export const userLine = (user: string, password: string, rules: string): string =>
+  `user ${user} on #${digest("sha256", password)} ${rules}`;
+
+export function readSharedConfig(directory: InitDirectory, listener?: LineListener): Config {
   directory.require("shared.conf");
   return configure(
     [escapePattern(fromUnicode(directory.pathOf("shared.conf"))), "--tls-port 7000"],

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { shellWord } from "../../admin/text/redis-cli.ts";
 import { addressText } from "../../client/address.ts";
 import { isIpv6 } from "../../cluster/ip-address.ts";
+import type { Applications } from "./applications.ts";
 import type { InitDirectory } from "./directory.ts";
 import { HOST_CONFIG, peersOf, PROFILE_FILE, SECRET_FILE, SHARED_FILES } from "./folders.ts";
 import { folderOf, type InitHost, type InitPlan, proxyPortOf } from "./plan.ts";
@@ -13,12 +14,14 @@ const CONFIG_DIR = "/etc/slotmesh";
 interface Added {
   readonly hosts: readonly InitHost[];
   readonly hasPods: boolean;
+  readonly applications: Applications;
+  readonly isFirstRun: boolean;
 }
 
 export function nextSteps(
   { path, written }: InitDirectory,
   plan: InitPlan,
-  { hosts: starting, hasPods }: Added,
+  { hosts: starting, hasPods, applications, isFirstRun }: Added,
   guarantees: readonly string[],
   hasPinnedDatabases: boolean,
 ): string {
@@ -40,6 +43,8 @@ export function nextSteps(
   const endpoint = first === undefined ? "slotmesh:7000" : addressText(first);
   const proxy =
     first === undefined ? "slotmesh-proxy:6379" : addressText({ ...first, port: proxyPortOf(first) });
+  const exportUrl = (user: string, urlPath: string): string =>
+    `export REDIS_URL="rediss://${user}:$(cat ${local(`${user}.password`)})@${proxy}${urlPath}"`;
   return [
     written.size === 0
       ? `${local("")} is up to date.\n`
@@ -61,6 +66,12 @@ export function nextSteps(
       updates,
     ),
     step(
+      "Give the running cluster its new users",
+      isFirstRun || applications.size === 0
+        ? []
+        : [`slotmesh acl apply ${local("users.acl")} --profile ${local(PROFILE_FILE)}`],
+    ),
+    step(
       "Check the cluster",
       first === undefined ? [] : [`slotmesh doctor --profile ${local(PROFILE_FILE)}`],
     ),
@@ -78,9 +89,9 @@ export function nextSteps(
       hasPinnedDatabases
         ? "Without a cluster client, use the --proxy-port of any host, and give each application a database from 1 up"
         : "Without a cluster client, use the --proxy-port of any host. A database from 1 up needs cluster-pinned-databases",
-      [
-        `export REDIS_URL="rediss://app:$(cat ${local("app.password")})@${proxy}${hasPinnedDatabases ? "/1" : ""}"`,
-      ],
+      applications.size > 0
+        ? Array.from(applications, ([user, database]) => exportUrl(user, `/${database}`))
+        : [exportUrl("app", hasPinnedDatabases ? "/1" : "")],
     ),
     `Cluster clients connect to rediss://app:PASSWORD@${endpoint}, with the password in ${local("app.password")}. All clients must trust ${local("ca.crt")}.\n`,
   ]

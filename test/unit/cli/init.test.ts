@@ -181,3 +181,29 @@ test.each(["../a", "-a", "a;b", "*", "0.0.0.0", "::", "7000", "1.2.3", "a:0", "a
   "rejects the hosts %s",
   (list) => expect(() => planOf(`--hosts=${list}`)).toThrow("see slotmesh init --help"),
 );
+
+test("--app adds a confined user once, and keeps the file's other lines", async () => {
+  const directory = copy();
+  const edited = before["users.acl"]!.trimEnd().replaceAll("\n", "\r\n");
+  writeFileSync(join(directory, "users.acl"), edited);
+  const output = await mustInit(directory, "--app", "shop=1,blog=15");
+  const files = filesIn(directory);
+  const shop = `user shop on #${digest("sha256", files["shop.password"]!.trim())} db=1 `;
+  expect(files["hosts/a/users.acl"]).toStartWith(`${edited}\r\n${shop}`);
+  expect(output).toMatch(/slotmesh acl apply .*users\.acl/);
+  expect(output).toMatch(/rediss:\/\/blog:\$\(cat .*blog\.password\)@a:6379\/15"/);
+  await mustInit(directory, "--app", "shop=1");
+  expect(filesIn(directory)).toEqual(files);
+});
+
+test.each([
+  ["shop=0", "a database from 1 up"],
+  ["../shop=1", "a name and a database"],
+  ["shop=1,shop=2", "names shop twice"],
+  ["shop=1,blog=16", "more than 16 databases"],
+  ["shop=1,admin=2", "the user admin exists"],
+])("--app %s changes nothing", async (list, message) => {
+  const directory = copy();
+  await expect(mustInit(directory, "--app", list)).rejects.toThrow(message);
+  expect(changedIn(directory)).toEqual([]);
+});

@@ -4,7 +4,7 @@ import { type Command, USAGE_ERROR } from "./model.ts";
 export const TOOL_COMMANDS = {
   init: {
     summary: "write the certificates, secrets, users and configuration of a cluster, one folder per host",
-    synopsis: "directory [--hosts a,b,c] [--kubernetes namespace] [--renew]",
+    synopsis: "directory [--hosts a,b,c] [--kubernetes namespace] [--app name=database] [--renew]",
     flags: {
       hosts: {
         value: "list",
@@ -17,6 +17,10 @@ export const TOOL_COMMANDS = {
       },
       kubernetes: { value: "namespace", about: "write the Secret of kubernetes.yaml for this namespace" },
       "dns-domain": { value: "name", about: "DNS domain of the Kubernetes cluster (default: cluster.local)" },
+      app: {
+        value: "list",
+        about: "users to add, each confined to one pinned database, as in shop=1,blog=2",
+      },
       renew: { about: "issue new certificates for all hosts, with the same keys and CA" },
       days: { value: "count", about: "days for which the hosts' new certificates are valid (default: 730)" },
     },
