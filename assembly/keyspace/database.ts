@@ -13,7 +13,7 @@ import { ALL_DATABASES, SLOT_COUNT, STATE_DB } from "../abi";
 import { alloc } from "../heap/heap";
 import { TableRecord } from "../table/record";
 import { FieldSchedule } from "./fieldschedule";
-import { markDatabase, markSlot } from "./unreported";
+import { markDatabase, markSlot, markSwap } from "./unreported";
 
 const RECORD: u32 = 1088;
 /** ALL_DATABASES records of RECORD bytes each. */
@@ -128,7 +128,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
 /** Implements SWAPDB by exchanging two database records. */
 export function swapDatabases(a: u32, b: u32): void {
   if (a >= <u32>ALL_DATABASES || b >= <u32>ALL_DATABASES || a == b) return;
-  markDatabase(min(a, b));
+  markSwap(min(a, b), max(a, b));
   FieldSchedule.swapDatabases(a, b);
   memory.copy(SWAP, Database.at(a), RECORD);
   memory.copy(Database.at(a), Database.at(b), RECORD);

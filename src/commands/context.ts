@@ -414,9 +414,10 @@ export interface Search {
   readonly cursor: SearchHandler;
   /** REPLCONF SEARCH, the request of another node of the cluster. */
   readonly serve: SearchHandler;
-  names(): string[];
+  /** Returns the indexes that the client sees. @param isOwn true to exclude those of another database */
+  names(client: Client, isOwn: boolean): { readonly database: number; readonly names: readonly string[] };
   /** Returns the arguments of the index's FT.CREATE, or undefined if the client may neither describe nor drop it. */
-  definitionFor(client: Client, name: string): readonly string[] | undefined;
+  definitionFor(client: Client, database: number, name: string): readonly string[] | undefined;
 }
 
 /** Transaction state of clients: queued commands and watched keys. */

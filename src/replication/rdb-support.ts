@@ -9,6 +9,9 @@ export const MODULE_TYPES_CAPABILITY = "slotmesh-json-bloom";
 /** Sent likewise by a replica with `cluster-pinned-databases`, followed by its highest database. */
 export const PINNED_CAPABILITY = "slotmesh-pinned-";
 
+/** Sent with PINNED_CAPABILITY by a replica that stores the search indexes of pinned databases. */
+export const DATABASE_INDEXES_CAPABILITY = "slotmesh-db-indexes";
+
 /** The arguments of REPLCONF that every replication client of this release sends. */
 export const CAPABILITY_ARGUMENTS: readonly string[] = [
   "eof",

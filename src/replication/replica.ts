@@ -12,7 +12,12 @@ import { EPOCHS_CAPABILITY, MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./in-sy
 import { LinkSilence } from "./link-silence.ts";
 import { PayloadReader } from "./payload.ts";
 import { parsePsyncReply } from "./psync.ts";
-import { CAPABILITY_ARGUMENTS, VALKEY_FORMAT_RELEASE, PINNED_CAPABILITY } from "./rdb-support.ts";
+import {
+  CAPABILITY_ARGUMENTS,
+  DATABASE_INDEXES_CAPABILITY,
+  VALKEY_FORMAT_RELEASE,
+  PINNED_CAPABILITY,
+} from "./rdb-support.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaContext } from "./replica-events.ts";
 
 type Phase =
@@ -341,7 +346,9 @@ export class ReplicaMachine {
       ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
       ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
       ...(epochs === undefined ? [] : ["capa", EPOCHS_CAPABILITY + epochs]),
-      ...(pinnedDatabases === undefined ? [] : ["capa", PINNED_CAPABILITY + pinnedDatabases]),
+      ...(pinnedDatabases === undefined
+        ? []
+        : ["capa", PINNED_CAPABILITY + pinnedDatabases, "capa", DATABASE_INDEXES_CAPABILITY]),
     ];
     ask("REPLCONF capa", "REPLCONF", ...CAPABILITY_ARGUMENTS, ...own);
     // Without this, Valkey refuses a full sync of data with expiring hash fields. Redis rejects the option.

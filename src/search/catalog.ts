@@ -1,7 +1,74 @@
 // The index definitions of one node. A definition is the only part of an index that is stored and replicated.
-import { type Entry, VersionedCatalog } from "../catalog/catalog.ts";
+import { EXPORTED_DATABASE } from "../../assembly/abi.ts";
+import { type ChangeSource, type Entry, VersionedCatalog } from "../catalog/catalog.ts";
+import { stageOf } from "../engine/keyspace/staging.ts";
 import type { IndexDefinition } from "./definition/model.ts";
 
 export type CatalogEntry = Entry<IndexDefinition>;
 
+/** The entries of each database. */
+export type CatalogEntries = ReadonlyMap<number, readonly CatalogEntry[]>;
+
 export class Catalog extends VersionedCatalog<IndexDefinition> {}
+
+/** `entry` is undefined if the name is forgotten. `moved`: the change is one half of a move between two stages. */
+type Listener = (
+  database: number,
+  name: string,
+  entry: CatalogEntry | undefined,
+  source: ChangeSource | "moved",
+) => void;
+
+/**
+ * One catalog per database. Only that of database 0 has tombstones, and is shared by the nodes of a cluster. The
+ * definitions of a pinned database that is being imported are in the catalog of its importing database.
+ */
+export class Catalogs {
+  readonly #catalogs = new Map<number, Catalog>();
+  readonly #listeners: Listener[] = [];
+  #isMoving = false;
+
+  onChange(listener: Listener): void {
+    this.#listeners.push(listener);
+  }
+
+  of(database: number): Catalog {
+    const known = this.#catalogs.get(database);
+    if (known !== undefined) return known;
+    const catalog = new Catalog();
+    catalog.onChange((name, entry, source) => {
+      for (const listener of this.#listeners)
+        listener(database, name, entry, this.#isMoving ? "moved" : source);
+    });
+    this.#catalogs.set(database, catalog);
+    return catalog;
+  }
+
+  /** The databases that have entries, in ascending order. */
+  get databases(): number[] {
+    const used = [...this.#catalogs].filter(([, catalog]) => catalog.entries().length > 0);
+    return used.map(([database]) => database).toSorted((a, b) => a - b);
+  }
+
+  count(database: number): number {
+    return this.#catalogs.get(database)?.definitions().length ?? 0;
+  }
+
+  drop(database: number): void {
+    this.#catalogs.get(database)?.replace([], "local");
+  }
+
+  /** Moves the definitions of a pinned database to another stage. An exported database keeps none. */
+  move(from: number, to: number): void {
+    this.#isMoving = true;
+    if (stageOf(to) !== EXPORTED_DATABASE) this.of(to).replace(this.of(from).entries(), "replayed");
+    this.of(from).replace([], "replayed");
+    this.#isMoving = false;
+  }
+
+  /** Makes the catalogs contain exactly these entries. */
+  replace(entries: CatalogEntries, source: ChangeSource): void {
+    for (const database of new Set([...this.databases, ...entries.keys()]))
+      this.of(database).replace(entries.get(database) ?? [], source);
+  }
+}

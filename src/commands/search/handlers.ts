@@ -24,7 +24,6 @@ export function wordsOf(args: Args, command: string, minCount: number): string[]
 export function create({ client, server }: Context, args: Args, reply: Reply): void {
   const words = wordsOf(args, "FT.CREATE", 1);
   if (words.length < 4) throw wrongArgumentCount("_FT.CREATE"); // RediSearch names its internal command
-  if (client.database !== 0) throw new ReplyError("Cannot create index on db != 0");
   server.search.create(client, words, reply);
 }
 
@@ -62,15 +61,19 @@ export function serveSearch({ client, server }: Context, args: Args, reply: Repl
   server.search.serve(client, wordsOf(args, "REPLCONF", 1).slice(1), reply);
 }
 
-/** WITHDEFINITIONS replaces each name with the arguments of FT.CREATE, because FT.INFO omits some options. */
+/**
+ * WITHDEFINITIONS replaces each name with the arguments of FT.CREATE, because FT.INFO omits some options. With OWN after
+ * it, database 0's indexes never stand in for those of the selected database.
+ */
 export function list({ client, server }: Context, args: Args, reply: Reply): void {
-  if (args.count > 2) throw wrongArgumentCount("FT._LIST");
-  const hasDefinitions = args.count === 2 && args.is(1, "WITHDEFINITIONS");
-  const names = server.search.names();
+  const hasDefinitions = args.count > 1 && args.is(1, "WITHDEFINITIONS");
+  const isOwn = hasDefinitions && args.count === 3 && args.is(2, "OWN");
+  if (args.count > 2 && !isOwn) throw wrongArgumentCount("FT._LIST");
+  const { database, names } = server.search.names(client, isOwn);
   if (hasDefinitions) reply.array(names.length);
   else reply.set(names.length);
   for (const name of names) {
-    const words = hasDefinitions ? server.search.definitionFor(client, name) : undefined;
+    const words = hasDefinitions ? server.search.definitionFor(client, database, name) : undefined;
     if (words === undefined) writeName(reply, name);
     else reply.array(words.length);
     for (const word of words ?? []) reply.bulkLatin1(word);

@@ -14,8 +14,9 @@ export const searchFamily = family("search", [
     categories: ["-read", "admin", "slow"],
     since: "1.0.0",
     complexity: "O(N) for N indexes.",
-    summary: "Returns the names of all search indexes.",
+    summary: "Returns the names of a database's search indexes.",
     coversCluster: true,
+    usesDatabase: true,
     run: list,
   },
   {
@@ -30,6 +31,7 @@ export const searchFamily = family("search", [
       "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
     equivalents: QUERIES,
     coversCluster: true,
+    usesDatabase: true,
     run: aggregate,
   },
   {
@@ -43,6 +45,7 @@ export const searchFamily = family("search", [
     syntax: "index SCHEMA ADD field...",
     equivalents: ["ft.create", "hset", "del"],
     coversCluster: true,
+    usesDatabase: true,
     run: alter,
   },
   {
@@ -58,6 +61,7 @@ export const searchFamily = family("search", [
       "[stopwords(STOPWORDS count:integer word...)] [TEMPORARY seconds:integer] SCHEMA field...",
     equivalents: ["hset", "del"],
     coversCluster: true,
+    usesDatabase: true,
     run: create,
   },
   {
@@ -70,6 +74,7 @@ export const searchFamily = family("search", [
     syntax: "action(READ | DEL) index id:integer [COUNT count:integer]",
     equivalents: QUERIES,
     coversCluster: true,
+    usesDatabase: true,
     run: cursor,
   },
   {
@@ -83,6 +88,7 @@ export const searchFamily = family("search", [
     syntax: "index [DD]",
     equivalents: ["del"],
     coversCluster: true,
+    usesDatabase: true,
     run: dropIndex,
   },
   {
@@ -97,6 +103,7 @@ export const searchFamily = family("search", [
       "[TIMEOUT timeout:integer]",
     equivalents: QUERIES,
     coversCluster: true,
+    usesDatabase: true,
     run: hybrid,
   },
   {
@@ -110,6 +117,7 @@ export const searchFamily = family("search", [
     syntax: "index",
     equivalents: READS,
     coversCluster: true,
+    usesDatabase: true,
     run: info,
   },
   {
@@ -125,6 +133,7 @@ export const searchFamily = family("search", [
       "[params(PARAMS nargs:integer parameter...)] [TIMEOUT timeout:integer] [DIALECT dialect:integer]",
     equivalents: READS,
     coversCluster: true,
+    usesDatabase: true,
     run: search,
   },
 ]);

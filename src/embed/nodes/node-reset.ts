@@ -8,7 +8,7 @@ import type { Config } from "../../config/config.ts";
 import { DIRECTIVES, type Name } from "../../config/directives.ts";
 import type { Node } from "../../server/node.ts";
 import type { UsersSnapshot } from "./users.ts";
-import type { CatalogEntry } from "../../search/catalog.ts";
+import type { CatalogEntries } from "../../search/catalog.ts";
 
 /** The value of each directive, as CONFIG GET shows it. */
 export type Settings = ReadonlyMap<Name, string>;
@@ -180,15 +180,11 @@ export const librariesOf = ({ layers }: Node): readonly Uint8Array[] =>
 /**
  * Deletes all keys. Call this function on every node. A replica normally does nothing, because its master
  * propagates the changes.
- * @param indexes the entries that replace the catalog of search indexes
+ * @param indexes the entries that replace the catalogs of search indexes
  * @param libraries the function libraries that replace the current ones. Default: no change.
  */
-export function flushData(
-  node: Node,
-  indexes: readonly CatalogEntry[],
-  libraries?: readonly Uint8Array[],
-): void {
-  const { catalog, config, role } = node.layers.base;
+export function flushData(node: Node, indexes: CatalogEntries, libraries?: readonly Uint8Array[]): void {
+  const { catalogs, config, role } = node.layers.base;
   const { changes, frame } = node.layers.writes;
   const { databases } = node.layers.persistence;
   const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
@@ -201,7 +197,7 @@ export function flushData(
         const kept = libraries ?? librariesOf(node);
         databases.discard(false);
         replaceLibraries(node, kept, false);
-        catalog.replace(indexes, "replayed");
+        catalogs.replace(indexes, "replayed");
         databases.finishLoad();
         node.persistence.saveFlushed(0);
       } else if (!role.isReplica) {
@@ -210,8 +206,9 @@ export function flushData(
         databases.flush();
         changes.propagate(0, ["FLUSHALL"]);
         // The flush has dropped the indexes, and has saved a snapshot without them.
-        catalog.replace(indexes, "local");
-        if (catalog.definitions().length > 0) node.persistence.saveFlushed(0);
+        catalogs.replace(indexes, "local");
+        if (catalogs.databases.some((database) => catalogs.count(database) > 0))
+          node.persistence.saveFlushed(0);
       }
     });
     changes.sinceSave = 0;

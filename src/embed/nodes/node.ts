@@ -36,7 +36,6 @@ import { DataFiles } from "./data-files.ts";
 import { librariesOf } from "./node-reset.ts";
 import type { PortClaim } from "./ports.ts";
 import { libraryLogin } from "./users.ts";
-import type { Catalog } from "../../search/catalog.ts";
 
 /** Interval for polling whether a shutdown has finished. */
 const POLL_INTERVAL_MS = 1;
@@ -157,9 +156,9 @@ export class EmbeddedNode {
     return { libraries: librariesOf(this.node), scripts: this.node.layers.execution.scripting.sources };
   }
 
-  /** The definitions of the search indexes, which stay readable after the node has stopped. */
-  get catalog(): Catalog {
-    return this.node.layers.base.catalog;
+  /** The node's latest run, whose state stays readable after the node has stopped. */
+  get latest(): Node {
+    return this.node;
   }
 
   /** The host name that the public API reports to the caller. */

@@ -10,7 +10,7 @@ import { inDomain, replaceLibraries } from "../nodes/node-reset.ts";
 import type { EmbeddedNode } from "../nodes/node.ts";
 import type { Dataset } from "./dataset.ts";
 import { keyCommands } from "./key-commands.ts";
-import type { CatalogEntry } from "../../search/catalog.ts";
+import type { CatalogEntries } from "../../search/catalog.ts";
 
 /** Returns an error message if the keys do not fit in memory. The master then has no keys. */
 export function replaceData(
@@ -18,7 +18,7 @@ export function replaceData(
   dataset: Dataset,
   slots: readonly SlotRange[],
   libraries: readonly Uint8Array[],
-  indexes: readonly CatalogEntry[],
+  indexes: CatalogEntries,
 ): string | undefined {
   const { changes, frame } = node.layers.writes;
   const { databases } = node.layers.persistence;
@@ -46,7 +46,7 @@ export function replaceData(
       failure = `the master on port ${node.port} is now empty: ${describeDataError(error)}`;
       flush();
     }
-    node.layers.base.catalog.replace(indexes, isPropagated ? "local" : "replayed");
+    node.layers.base.catalogs.replace(indexes, isPropagated ? "local" : "replayed");
     changes.endUnit();
     if (!isPropagated) databases.finishLoad();
   };

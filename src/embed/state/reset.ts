@@ -22,7 +22,7 @@ import { untilMet, READY_TIMEOUT_MS } from "../nodes/readiness.ts";
 import type { Setup } from "./setup.ts";
 import type { Topology } from "./topology.ts";
 import { definitionsOf, IndexReplacement } from "./indexes.ts";
-import type { CatalogEntry } from "../../search/catalog.ts";
+import type { CatalogEntries } from "../../search/catalog.ts";
 
 /** If the nodes are not healthy within this time after an in-place reset, they are restarted. */
 const IN_PLACE_TIMEOUT_MS = 10_000;
@@ -106,16 +106,16 @@ export class Reset {
   }
 
   /** Reads the search indexes of all nodes. The result returns the entries that a node has after the reset. */
-  #planIndexes(): (node: EmbeddedNode) => readonly CatalogEntry[] {
+  #planIndexes(): (node: EmbeddedNode) => CatalogEntries {
     const { name, nodes } = this.topology;
     const replacement = new IndexReplacement(nodes);
     const keptOf = (node: EmbeddedNode) =>
-      this.keepsSetup ? definitionsOf(name === "cluster" ? nodes : [node]) : [];
+      this.keepsSetup ? definitionsOf(name === "cluster" ? nodes : [node]) : new Map<number, never>();
     const kept = new Map(nodes.map((node) => [node, keptOf(node)]));
     return (node) => replacement.entriesFor(node.running, kept.get(node)!);
   }
 
-  #flush(node: Node, indexes: readonly CatalogEntry[], libraries: readonly Uint8Array[] | undefined): void {
+  #flush(node: Node, indexes: CatalogEntries, libraries: readonly Uint8Array[] | undefined): void {
     if (this.topology.hasForeignMaster !== true) flushData(node, indexes, libraries);
   }
 

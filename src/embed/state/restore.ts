@@ -81,10 +81,11 @@ export class Restore {
       return `the node on port ${master.port} is a replica: restore its master instead`;
     const cutOff = replicas.find((replica) => this.topology.isPartitioned?.(master, replica));
     if (cutOff !== undefined) return `port ${cutOff.port} cannot reach its master: heal the partition first`;
-    const { highestDatabase } = this.#keyspaceOf(shard).dataset;
+    const { dataset, indexes } = this.#keyspaceOf(shard);
+    const highestDatabase = Math.max(dataset.highestDatabase, ...indexes.keys());
     const hasAll = base.databaseScope.hasAll || isPinning(this.#setupOf(master, shard));
     if (highestDatabase >= (hasAll ? base.databaseScope.count : 1))
-      return `it has keys in database ${highestDatabase}, which the node on port ${master.port} does not have${hasAll ? "" : ` without ${PINNED_DIRECTIVE}`}`;
+      return `it has ${highestDatabase > dataset.highestDatabase ? "search indexes" : "keys"} in database ${highestDatabase}, which the node on port ${master.port} does not have${hasAll ? "" : ` without ${PINNED_DIRECTIVE}`}`;
     try {
       for (const code of this.#librariesOf(shard)) execution.functions.check(code);
     } catch (error) {

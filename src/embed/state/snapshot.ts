@@ -6,8 +6,7 @@ import { invalid } from "../validation/values.ts";
 import { Dataset } from "./dataset.ts";
 import { type Setup, setupOf } from "./setup.ts";
 import type { EmbeddedShard, Topology } from "./topology.ts";
-import { definitionsOf } from "./indexes.ts";
-import type { IndexDefinition } from "../../search/definition/model.ts";
+import { type Definitions, definitionsOf } from "./indexes.ts";
 
 /** What a node has apart from its keys. */
 export interface SavedNode {
@@ -17,7 +16,7 @@ export interface SavedNode {
 
 export interface SavedKeyspace {
   readonly dataset: Dataset;
-  readonly indexes: readonly IndexDefinition[];
+  readonly indexes: Definitions;
   /** The first master. It stands in for the nodes that the snapshot does not know. */
   readonly model: SavedNode;
 }

@@ -7,6 +7,15 @@ import type { Databases } from "./databases.ts";
 import type { Slots } from "./slots.ts";
 import { inStage, liveDatabase, type Stage } from "./staging.ts";
 
+/** The search indexes of the databases. They belong to a pinned database's slot, like its keys. */
+interface DatabaseIndexes {
+  count(database: number): number;
+  /** Replaces the indexes of `to`, without a log record. */
+  move(from: number, to: number): void;
+  /** Drops the indexes, and logs that. */
+  drop(database: number): void;
+}
+
 export class PinnedDatabases {
   /** The highest pinned database. 0 without `cluster-pinned-databases`, and on a solo node. */
   highest = 0;
@@ -14,6 +23,8 @@ export class PinnedDatabases {
   obstacle: ReplyError | undefined;
   /** Returns true on a replica that receives no pinned databases, so that any keys outside database 0 are its own. */
   areLocal = (): boolean => false;
+  /** Upward link. */
+  indexes: DatabaseIndexes | undefined;
 
   constructor(
     private readonly slots: Slots,
@@ -34,12 +45,20 @@ export class PinnedDatabases {
     return this.isOn ? slots.map(pinnedDatabaseOf).filter((database) => database !== undefined) : [];
   }
 
-  /** Returns the pinned databases that have keys on this node, in any stage. */
+  hasIndexes(database: number): boolean {
+    return (this.indexes?.count(database) ?? 0) > 0;
+  }
+
+  /** True if the database has keys or search indexes. */
+  hasContent(database: number): boolean {
+    return this.databases.size(database) > 0 || this.hasIndexes(database);
+  }
+
+  /** Returns the pinned databases that have content on this node, in any stage. */
   inUse(): number[] {
     const used = new Set<number>();
     for (let database = 0; database < ALL_DATABASES; database++)
-      if (this.slotOf(database) !== undefined && this.databases.size(database) > 0)
-        used.add(liveDatabase(database));
+      if (this.slotOf(database) !== undefined && this.hasContent(database)) used.add(liveDatabase(database));
     return [...used];
   }
 
@@ -51,7 +70,19 @@ export class PinnedDatabases {
     return count;
   }
 
+  /** True if no database has keys or search indexes in a stage. */
+  isStageEmpty(stage: Stage): boolean {
+    for (let database = 0; database < DATABASE_COUNT; database++)
+      if (this.hasContent(inStage(stage, database))) return false;
+    return true;
+  }
+
   /** Counts the live keys that belong to a slot. */
+  countKeysInSlot(slot: number): number {
+    return this.isOn ? this.#countKeys(slot, 0) : this.slots.countInSlot(slot, 0);
+  }
+
+  /** Like `countKeysInSlot`, but each search index of the slot's pinned database counts as a key. */
   countInSlot(slot: number): number {
     return this.isOn ? this.countMigrating(slot, 0) : this.slots.countInSlot(slot, 0);
   }
@@ -62,8 +93,14 @@ export class PinnedDatabases {
     return database === undefined || this.areLocal() ? undefined : database;
   }
 
-  /** Counts the keys that migrate with a slot. */
+  /** Counts the keys and search indexes that migrate with a slot. */
   countMigrating(slot: number, stage: Stage): number {
+    const pinned = this.migratingWith(slot);
+    const indexes = pinned === undefined ? undefined : this.indexes?.count(inStage(stage, pinned));
+    return this.#countKeys(slot, stage) + (indexes ?? 0);
+  }
+
+  #countKeys(slot: number, stage: Stage): number {
     const pinned = this.migratingWith(slot);
     const count = this.slots.countInSlot(slot, stage);
     return pinned === undefined ? count : count + this.databases.size(inStage(stage, pinned));
@@ -77,5 +114,6 @@ export class PinnedDatabases {
     this.databases.flush(inStage(to, pinned));
     if (this.databases.size(inStage(from, pinned)) > 0)
       this.databases.swap(inStage(from, pinned), inStage(to, pinned));
+    this.indexes?.move(inStage(from, pinned), inStage(to, pinned));
   }
 }

@@ -6,6 +6,18 @@ import { orThrow } from "../refused.ts";
 import { type KeyVisitor, visitKeyList } from "./key-list.ts";
 import { pinnedDatabaseOf } from "../pinned-slots.ts";
 
+/** Bitmaps of slots. An importing database counts as its live database. */
+interface UnreportedSlots {
+  /** The slots that have changed in database 0. */
+  readonly changed: Uint8Array;
+  /** The slots that have moved from the importing database to database 0. */
+  readonly arrived: Uint8Array;
+  /** The slots that have changed in any of `otherDatabases`. */
+  readonly changedElsewhere: Uint8Array;
+  /** Bit n stands for database n. */
+  readonly otherDatabases: number;
+}
+
 export class Slots {
   constructor(private readonly memory: Memory) {}
 
@@ -69,17 +81,16 @@ export class Slots {
     return count < 0 ? undefined : { count, bulks: this.memory.result() };
   }
 
-  /**
-   * Returns bitmaps of the slots that have changed without key events since the last call, in database 0 or its
-   * importing database, and of the slots that have moved from the latter to the former.
-   */
-  takeUnreported(): { readonly changed: Uint8Array; readonly arrived: Uint8Array } | undefined {
+  /** Returns what has changed without key events since the last call. */
+  takeUnreported(): UnreportedSlots | undefined {
     const ptr = this.memory.wasm.takeUnreportedSlots() >>> 0;
     if (ptr === 0) return undefined;
     const length = abi.SLOT_COUNT >> 3;
     return {
       changed: this.memory.copy({ ptr, length }),
       arrived: this.memory.copy({ ptr: ptr + length, length }),
+      changedElsewhere: this.memory.copy({ ptr: ptr + 2 * length, length }),
+      otherDatabases: this.memory.getU32(ptr + 3 * length),
     };
   }
 

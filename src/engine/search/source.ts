@@ -193,13 +193,14 @@ export type Source = HashSource | JsonSource;
  */
 export function withSource<T>(
   memory: Memory,
+  database: number,
   key: string,
   type: Source["type"],
   budget: ReadBudget,
   use: (source: Source) => T,
 ): T | undefined {
   const selected = memory.database;
-  memory.database = 0;
+  memory.database = database;
   try {
     return memory.withExpired(abi.EXPIRED_HIDDEN, () => {
       const source = open(memory, key, type, budget);
@@ -244,7 +245,8 @@ function open(memory: Memory, key: string, type: Source["type"], budget: ReadBud
   const entry = withText(memory, key, (ptr) => {
     const isJson = type === "JSON" ? 1 : 0;
     const live = wasm.sourceOpen(ptr, key.length, isJson);
-    if (live !== 0 || wasm.slotKeys(0, wasm.slotOf(ptr, key.length)) !== 0) return live;
+    if (live !== 0 || memory.database !== 0 || wasm.slotKeys(0, wasm.slotOf(ptr, key.length)) !== 0)
+      return live;
     memory.database = abi.IMPORTING_DATABASE;
     return wasm.sourceOpen(ptr, key.length, isJson);
   });

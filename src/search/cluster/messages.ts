@@ -44,7 +44,12 @@ export type Request =
    */
   | { readonly type: "write" | "create" | "replace"; readonly entries: readonly CatalogEntry[] }
   /** Runs FT.CURSOR for a user, on the node that has the cursor. */
-  | { readonly type: "cursor"; readonly user: string; readonly words: readonly string[] }
+  | {
+      readonly type: "cursor";
+      readonly user: string;
+      readonly database: number;
+      readonly words: readonly string[];
+    }
   | Comparison;
 
 export interface Envelope {
@@ -96,7 +101,8 @@ function argumentsOf(request: Request): readonly string[] {
     case "replace":
       return request.entries.map(encodeEntry);
     case "cursor":
-      return [request.user, ...request.words];
+      // Earlier releases know only database 0. The first of `words` is READ or DEL.
+      return [request.user, ...(request.database === 0 ? [] : [String(request.database)]), ...request.words];
     case "compare":
       return [request.digest];
     default:
@@ -136,8 +142,11 @@ function readRequest(words: WordReader): Request {
     case "create":
     case "replace":
       return { type, entries: readEntries(words) };
-    case "cursor":
-      return { type, user: words.text(), words: words.rest() };
+    case "cursor": {
+      const [user, rest] = [words.text(), words.rest()];
+      const database = Number(rest[0]) || 0;
+      return { type, user, database, words: database === 0 ? rest : rest.slice(1) };
+    }
     case "compare":
       return { type, digest: words.text() };
     default:

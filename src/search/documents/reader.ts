@@ -1,4 +1,4 @@
-// Reads the keys of database 0 as the documents of one index. It hides expired keys and fields, and has no side
+// Reads the keys of a database as the documents of one index. It hides expired keys and fields, and has no side
 // effects, so it may run at any point between two engine calls.
 import type { Memory } from "../../engine/memory.ts";
 import type { Hit, IndexedDocument, Patch, Revision, SortValue } from "../../engine/search/model.ts";
@@ -59,7 +59,11 @@ export class DocumentReader {
   readonly #content: ContentBuilder;
   readonly #weights: Patch["weights"];
 
-  constructor(memory: Memory, definition: IndexDefinition) {
+  constructor(
+    memory: Memory,
+    definition: IndexDefinition,
+    public database = 0,
+  ) {
     this.#memory = memory;
     this.#definition = definition;
     this.#content = new ContentBuilder(definition);
@@ -108,7 +112,7 @@ export class DocumentReader {
   }
 
   #with<T>(key: string, budget: ReadBudget, use: (source: Source) => T): T | undefined {
-    return withSource(this.#memory, key, this.#definition.keyType, budget, use);
+    return withSource(this.#memory, this.database, key, this.#definition.keyType, budget, use);
   }
 
   #analyze(source: Source, quotas: DocumentQuotas, indexed: Indexed | undefined): ReadResult {

@@ -16,7 +16,7 @@ import type { Log } from "../../io/serving/log.ts";
 import { MutationLog } from "../../log/mutation-log.ts";
 import { Backlog } from "../../replication/backlog.ts";
 import { Reply } from "../../resp/reply.ts";
-import { Catalog } from "../../search/catalog.ts";
+import { type Catalog, Catalogs } from "../../search/catalog.ts";
 import { Conditions } from "./conditions.ts";
 import { Gates } from "./gates.ts";
 import { LatencyMonitor } from "./latency-monitor.ts";
@@ -49,6 +49,8 @@ export interface BaseLayer {
   readonly databaseScope: DatabaseScope;
   readonly rdb: Rdb;
   /** The definitions of the search indexes. */
+  readonly catalogs: Catalogs;
+  /** The catalog of database 0. */
   readonly catalog: Catalog;
   readonly mutations: MutationLog;
   readonly backlog: Backlog;
@@ -93,6 +95,8 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
 
   const links = new UpwardLinks();
   links.declare(conditions, "countGoodReplicas");
+  const catalogs = new Catalogs();
+  keys.pinned.indexes = catalogs;
   return {
     config,
     isDurable,
@@ -109,7 +113,8 @@ export function createBase(config: Config, commands: CommandTable, isDurable: bo
     keys,
     databaseScope: { count: config.number("databases"), hasAll: true, hasUsedOthers: false },
     rdb,
-    catalog: new Catalog(),
+    catalog: catalogs.of(0),
+    catalogs,
     mutations,
     backlog,
     role,

@@ -19,7 +19,7 @@ export function pinnedRequestObstacle(
   };
   for (let database = 1; database <= keys.pinned.highest; database++) {
     const slot = pinnedSlotOf(database)!;
-    if (givesUp(slot) && slots.owner(slot) === myself && keys.databases.size(database) > 0)
+    if (givesUp(slot) && slots.owner(slot) === myself && keys.pinned.hasContent(database))
       return `Slot ${slot} has pinned database ${database}, which only an atomic migration can move. Use slotmesh rebalance --database or CLUSTER MIGRATESLOTS`;
   }
   return undefined;

@@ -42,7 +42,7 @@ export class NodeSlotStats implements SlotStats {
   }
 
   value(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number {
-    if (metric === "key-count") return this.parts.keys.pinned.countInSlot(slot);
+    if (metric === "key-count") return this.parts.keys.pinned.countKeysInSlot(slot);
     return this.#counters?.get(slot, METRIC_SOURCES[metric][1]) ?? 0;
   }
 

@@ -1,7 +1,7 @@
 // A solo node (cluster/solo.ts) offers all its databases, and a cluster member only database 0. This file
 // guards the transition. When the node joins a cluster:
 //
-// 1. No other database contains keys. Otherwise the node refuses to join.
+// 1. No other database contains keys or search indexes. Otherwise the node refuses to join.
 // 2. Neither the data files nor the replication history refer to another database. A member could not load
 //    such a file after a crash, and its replicas could not apply such a stream.
 // 3. A client that has another database selected gets errors until it selects database 0. Closing the
@@ -43,6 +43,9 @@ const MAX_WAITING_PEERS = 128;
 
 const REWRITE_FAILED =
   "its data files may refer to databases other than 0 and cannot be rewritten. See the server log";
+
+const hasIndexesText = (database: number): string =>
+  `database ${database} has search indexes on this node. Copy them elsewhere with slotmesh import, and drop them first`;
 
 const isRecent = (atMs: number): boolean => monotonicMs() - atMs < REPEAT_INTERVAL_MS;
 
@@ -138,6 +141,8 @@ export class SoloDatabases {
     const { keys, persistence } = this.parts;
     if (isOn) return this.#requestObstacle();
     const [used] = keys.pinned.inUse();
+    if (used !== undefined && keys.databases.size(used) === 0 && keys.pinned.hasIndexes(used))
+      return hasIndexesText(used);
     if (used !== undefined)
       return `pinned database ${used} has keys on this node. Copy them elsewhere with slotmesh import, and empty the database first`;
     // `hasUsedOthers` is not enough here: a master's stream can continue in a database without a new SELECT.
@@ -189,7 +194,8 @@ export class SoloDatabases {
     const { databaseScope, keys } = this.parts;
     const numbers = Array.from({ length: databaseScope.count - 1 }, (_, index) => index + 1);
     const used = numbers.filter((database) => keys.databases.size(database) > 0);
-    if (used.length === 0) return undefined;
+    const indexed = numbers.find((database) => keys.pinned.hasIndexes(database));
+    if (used.length === 0) return indexed === undefined ? undefined : hasIndexesText(indexed);
     if (!this.#pinsDatabases) return otherDatabasesText(used);
     return `database ${used[0]} has keys, and another master may own its slot. Copy them into the cluster with slotmesh import`;
   }

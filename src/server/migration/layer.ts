@@ -39,7 +39,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   const { changes, cron, eviction, feed, frame, pauses } = lower.writes;
   const { blockedClients, blocking, tracking } = lower.pubsub;
   const { admission, dispatcher, scripting } = lower.execution;
-  const { controlRecord, databases, keyspace, snapshots } = lower.persistence;
+  const { controlRecord, databases, keyspace, snapshots, storedCatalog } = lower.persistence;
   const { master, state, transitions, waiters } = lower.replication.replication;
 
   const migration = new NodeMigration({
@@ -79,7 +79,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
     log,
     table,
     tls,
-    source: { changes, config, exportTracker, keys, pauses, scripting, snapshots, tls },
+    source: { changes, config, exportTracker, keys, pauses, scripting, snapshots, storedCatalog, tls },
     target: {
       backlog,
       clients,
@@ -90,6 +90,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
       pauses,
       pinned: keys.pinned,
       state,
+      storedCatalog,
       waiters,
     },
   });
@@ -99,7 +100,7 @@ export function createMigration(lower: LowerLayers): MigrationLayer {
   transitions.demoting.on(() => slotMigrations.cancelDeletions());
   role.changed.on((isReplica) => isReplica && migration.abort());
   transitions.promoted.on(() => slotMigrations.recover());
-  databases.flushingDatabaseZero.on(() => slotMigrations.beforeFlush());
+  databases.flushing.on((database = 0) => database === 0 && slotMigrations.beforeFlush());
 
   links.connect(eviction, "reclaimers", [slotDeletions, importStaging]);
   links.connect(blocking, "keysInFlight", migration.inFlight);

@@ -42,17 +42,16 @@ interface DatabasesParts {
 }
 
 export class NodeDatabases implements Databases {
-  /** Emitted before database 0 and the staging databases are flushed. */
-  readonly flushingDatabaseZero = new Emitter();
-  /** Emitted before database 0 is swapped or discarded. */
-  readonly replacingDatabaseZero = new Emitter();
+  /** Emitted before a database is flushed. Undefined stands for all. Database 0 includes its staging databases. */
+  readonly flushing = new Emitter<[database: number | undefined]>();
+  /** Emitted before a database is swapped, or with undefined before all are discarded. */
+  readonly replacing = new Emitter<[database: number | undefined]>();
 
   constructor(private readonly parts: DatabasesParts) {}
 
   flush(database?: number): number {
     const { blocking, keys, memory, persistence, snapshots, tracking, transactions } = this.parts;
-    const includesDatabaseZero = database === undefined || database === 0;
-    if (includesDatabaseZero) this.flushingDatabaseZero.emit();
+    this.flushing.emit(database);
     if (database === undefined) persistence.abandonSave();
     transactions.beforeFlush(database);
     snapshots.beforeFlush(database);
@@ -80,14 +79,14 @@ export class NodeDatabases implements Databases {
     const { changes, keys, slotFlushes } = this.parts;
     slotFlushes.flush(slot);
     const [pinned] = keys.pinned.in([slot]);
-    if (pinned === undefined || keys.databases.size(pinned) === 0) return;
+    if (pinned === undefined || !keys.pinned.hasContent(pinned)) return;
     changes.changed(this.flush(pinned) - 1);
     changes.propagate(pinned, ["FLUSHDB"]);
   }
 
   swap(a: number, b: number): void {
     const { blocking, keys, snapshots, transactions } = this.parts;
-    if (a !== b && Math.min(a, b) === 0) this.replacingDatabaseZero.emit();
+    if (a !== b) for (const database of [a, b]) this.replacing.emit(database);
     transactions.beforeSwap(a, b);
     keys.databases.swap(a, b);
     snapshots.swapped(a, b);
@@ -102,7 +101,7 @@ export class NodeDatabases implements Databases {
    */
   discard(isReplaced: boolean): void {
     const { aof, functions, keys, persistence, snapshots, tracking, transactions } = this.parts;
-    this.replacingDatabaseZero.emit();
+    this.replacing.emit(undefined);
     aof.interrupt();
     persistence.abandon();
     snapshots.abandon();

@@ -1,5 +1,5 @@
 // Builds the persistence layer: snapshots, the RDB file, the AOF, and operations on whole databases.
-import { codecOf, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
+import { type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import { Emitter } from "../base/emitter.ts";
 import type { BaseLayer } from "../base/layer.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -44,7 +44,7 @@ export interface PersistenceLayer {
 
 export function createPersistence(lower: LowerLayers): PersistenceLayer {
   const { conditions, config, directory, gates, isDurable, keys, latencyMonitor, links } = lower.base;
-  const { args, catalog, databaseScope, log, memory, rdb, role, stats, status } = lower.base;
+  const { args, catalogs, databaseScope, log, memory, rdb, role, stats, status } = lower.base;
   const { clients, logs, replyBarrier } = lower.connections;
   const { changes, frame, pauses } = lower.writes;
   const { blocking, notifications, tracking } = lower.pubsub;
@@ -61,7 +61,7 @@ export function createPersistence(lower: LowerLayers): PersistenceLayer {
     onOtherDatabase: () => void (databaseScope.hasUsedOthers = true),
   };
   const snapshots = new Snapshots({ blocking, frame, gates, keys, rdb, router });
-  const storedCatalog = new StoredCatalog(catalog, changes, codecOf(rdb));
+  const storedCatalog = new StoredCatalog(catalogs, changes, keyspace);
   const dataDirectory = new DataDirectory(config, conditions, directory, isDurable);
   const fileCheck = new FileCheck(log, dataDirectory);
   const snapshotFile: SnapshotFileParts = {

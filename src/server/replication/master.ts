@@ -12,7 +12,12 @@ import {
   parseReplicaIdentity,
 } from "../../replication/in-sync-replicas.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
-import { MODULE_TYPES_CAPABILITY, RDB_CAPABILITY, PINNED_CAPABILITY } from "../../replication/rdb-support.ts";
+import {
+  DATABASE_INDEXES_CAPABILITY,
+  MODULE_TYPES_CAPABILITY,
+  RDB_CAPABILITY,
+  PINNED_CAPABILITY,
+} from "../../replication/rdb-support.ts";
 import type { Part } from "../../resp/encode.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -134,6 +139,7 @@ export class ReplicationMaster {
         if (fact.name === "rdb-channel-repl") link.isRedis8 = true;
         if (fact.name === RDB_CAPABILITY) link.readsEveryVersion = true;
         if (fact.name === MODULE_TYPES_CAPABILITY) link.hasModuleTypes = true;
+        if (fact.name === DATABASE_INDEXES_CAPABILITY) link.storesPinnedIndexes = true;
         if (fact.name.startsWith(PINNED_CAPABILITY))
           link.pinnedDatabases = Number(fact.name.slice(PINNED_CAPABILITY.length)) || 0;
         if (fact.name.startsWith(MEMBER_CAPABILITY))

@@ -10,15 +10,32 @@ import { hasFailed } from "../../cluster/node.ts";
 const REMEDY = "Run a current slotmesh there, with 'cluster-pinned-databases yes' and the same 'databases'";
 
 /** A client without a listening port, such as an import, is not a node. */
+const isNode = (link: ReplicaLink): boolean => link.port !== 0 && !link.rdbOnly;
+
 export const lacksDatabases = (pinned: PinnedDatabases, link: ReplicaLink): boolean =>
-  link.pinnedDatabases < pinned.highest && link.port !== 0 && !link.rdbOnly;
+  link.pinnedDatabases < pinned.highest && isNode(link);
+
+/** Returns a replica whose promotion would drop the search indexes of the pinned databases, as in release 0.4.0. */
+export const replicaWithoutIndexes = (replicas: readonly ReplicaLink[]): ReplicaLink | undefined =>
+  replicas.find((link) => isNode(link) && !link.storesPinnedIndexes);
+
+/** Throws a ReplyError unless all replicas can store the search indexes of pinned databases. */
+export function requireIndexingReplicas(replicas: readonly ReplicaLink[]): void {
+  const link = replicaWithoutIndexes(replicas);
+  if (link !== undefined)
+    throw new ReplyError(
+      `NOREPLICAS Replica ${addressOf(link)} cannot store the search indexes of pinned databases. ${REMEDY}`,
+    );
+}
 
 /** Returns the reason to refuse a replica's sync, if there is one. */
 export function pinnedSyncObstacle(pinned: PinnedDatabases, link: ReplicaLink): string | undefined {
   const database = lacksDatabases(pinned, link) ? pinned.inUse()[0] : undefined;
-  return database === undefined
+  if (database !== undefined) return `the replica cannot store pinned database ${database}. ${REMEDY}`;
+  const indexed = replicaWithoutIndexes([link]) && pinned.inUse().find((each) => pinned.hasIndexes(each));
+  return indexed === undefined
     ? undefined
-    : `the replica cannot store pinned database ${database}. ${REMEDY}`;
+    : `the replica cannot store the search indexes of pinned database ${indexed}. ${REMEDY}`;
 }
 
 /** Call periodically, and when the replicas or the directive have changed. */

@@ -21,14 +21,20 @@ export class SearchAccess {
    *
    * Rules that name neither the command nor `@search`, such as `+@all -@hash`, may be older than search. They count
    * only if they also allow the row's `equivalents`. Throws a ReplyError if no selector of the user counts.
+   * @param database the database of the index
    */
-  patterns(user: User, command: SearchCommand, definition: IndexDefinition): readonly string[] | undefined {
+  patterns(
+    user: User,
+    command: SearchCommand,
+    definition: IndexDefinition,
+    database = 0,
+  ): readonly string[] | undefined {
     const { id, command: row } = this.commands.named(command)!;
     const isAllowed = ({ commands }: Selector): boolean =>
       commands.allowed[id] === 1
         ? commands.trusts(command)
         : [...commands.firstArgumentsOf(id)].some((word) => lowerAscii(word) === lowerAscii(definition.name));
-    let selectors = user.rules.selectors.filter(isAllowed);
+    let selectors = user.rules.selectors.filter((each) => each.allowsDatabase(database) && isAllowed(each));
     if (selectors.length === 0)
       throw new ReplyError(
         `NOPERM this request needs the ACL rule +${command} or +@search, ` +

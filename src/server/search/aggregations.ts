@@ -26,6 +26,7 @@ export type AggregationKind = "aggregate" | "hybrid";
 interface AggregationRequest {
   readonly user: User;
   readonly kind: AggregationKind;
+  readonly database: number;
   readonly definition: IndexDefinition;
   readonly plan: Aggregation;
   readonly visibility: Visibility;
@@ -60,12 +61,13 @@ export class Aggregations {
     kind: AggregationKind,
     definition: IndexDefinition,
     words: readonly string[],
+    database = 0,
   ): AggregationRequest {
     const { access, cursors } = this.parts;
-    const keyPatterns = access.patterns(user, `ft.${kind}`, definition);
+    const keyPatterns = access.patterns(user, `ft.${kind}`, definition, database);
     const plan = parsePlan(kind, definition, words);
     if (plan.cursor !== undefined) cursors.requireRoom(user, 0);
-    return { user, kind, definition, plan, visibility: { slots: undefined, keyPatterns } };
+    return { user, kind, database, definition, plan, visibility: { slots: undefined, keyPatterns } };
   }
 
   part(
@@ -73,17 +75,19 @@ export class Aggregations {
     plan: Aggregation,
     visibility: Visibility,
     isOverdue = deadline(this.parts.indexes.timeLimitMs(plan, visibility)),
+    database = 0,
   ): Table {
     const { indexes, memory } = this.parts;
     const { indexInputs, earlyInputs, lateInputs } = plan;
     const needsKeys = plan.needsKeys || plan.select !== undefined;
     const budget = new Budget(isOverdue);
     const phase = shardPhase(plan, { budget, random: randomFraction });
-    return indexes.read(name, plan, visibility, ({ definition, entries }) => {
+    return indexes.of(database).read(name, plan, visibility, ({ definition, entries }) => {
       const load = (inputs: readonly DocumentInput[], row: Row): void => {
         for (const { column } of inputs) row[column] = undefined;
         withSource(
           memory,
+          database,
           row[IDENTITY] as string,
           definition.keyType,
           contentBudget(budget.onWork),
@@ -117,7 +121,7 @@ export class Aggregations {
 
   reply(
     reply: Reply,
-    { user, kind, definition, plan, visibility }: AggregationRequest,
+    { user, kind, database, definition, plan, visibility }: AggregationRequest,
     parts: readonly Table[],
     startedAtMs: number,
     isOverdue = deadline(this.parts.indexes.timeLimitMs(plan, visibility)),
@@ -133,7 +137,7 @@ export class Aggregations {
     const table = { total: merged.total, rows };
     if (kind === "hybrid") return writeHybrid(reply, table, monotonicMs() - startedAtMs);
     if (plan.cursor === undefined) return writeTable(reply, table);
-    const owner = { user, definition, keyPatterns: visibility.keyPatterns };
+    const owner = { user, database, definition, keyPatterns: visibility.keyPatterns };
     writeChunk(reply, this.parts.cursors.open(owner, table, plan.cursor));
   }
 }

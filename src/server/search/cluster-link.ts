@@ -1,4 +1,5 @@
-// The interface through which the search commands of one node reach the whole cluster.
+// The interface through which the search commands of one node reach the whole cluster. Apart from cursors,
+// it concerns only the indexes of database 0.
 import type { Reply } from "../../resp/reply.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { ClientConnection } from "../connections/client.ts";
@@ -17,7 +18,7 @@ export interface ClusterSearch {
   readonly info: Request;
   query(client: ClientConnection, kind: "search" | AggregationKind, words: readonly string[]): boolean;
   /** `words` are the arguments of FT.CURSOR. */
-  readonly cursor: Request;
+  cursor(client: ClientConnection, database: number, words: readonly string[]): boolean;
   /** Called on a master while a TEMPORARY index is idle there. Returns false if this node must drop it alone. */
   expire(definition: IndexDefinition): boolean;
   /** Called before a flush of database 0 removes the definitions from this node's catalog. */

@@ -9,7 +9,7 @@ import type { CursorOptions } from "../../search/aggregate/model.ts";
 import type { Chunk } from "../../search/aggregate/reply.ts";
 import type { Table } from "../../search/aggregate/run/execution.ts";
 import { type Row, sizeOf } from "../../search/aggregate/values.ts";
-import type { Catalog } from "../../search/catalog.ts";
+import type { Catalogs } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { SearchAccess } from "./access.ts";
 
@@ -40,6 +40,7 @@ export const mayHaveCursor = (nodeId: string, id: number): boolean =>
 
 interface Owner {
   readonly user: User;
+  readonly database: number;
   readonly definition: IndexDefinition;
   readonly keyPatterns: readonly string[] | undefined;
 }
@@ -56,7 +57,7 @@ interface OpenCursor extends Owner {
 
 interface CursorsParts {
   readonly access: SearchAccess;
-  readonly catalog: Catalog;
+  readonly catalogs: Catalogs;
   /** Returns undefined when cluster mode is off. */
   readonly nodeId: () => string | undefined;
 }
@@ -65,8 +66,10 @@ export class Cursors {
   readonly #open = new Map<number, OpenCursor>();
 
   constructor(private readonly parts: CursorsParts) {
-    parts.catalog.onChange((name, entry) => {
-      if (entry?.definition === undefined) this.#closeIf(({ definition }) => definition.name === name);
+    // After a pinned database has moved, its new owner reads the cursors from this node.
+    parts.catalogs.onChange((database, name, entry, source) => {
+      if (entry?.definition === undefined && source !== "moved")
+        this.#closeIf((cursor) => cursor.database === database && cursor.definition.name === name);
     });
   }
 
@@ -93,16 +96,17 @@ export class Cursors {
     return { ...this.#read(id, cursor), total };
   }
 
-  /** Throws a ReplyError. Another user's cursor is like one that does not exist. */
-  run(user: User, request: CursorRequest): Chunk {
+  /** Throws a ReplyError. A cursor of another user or database is like one that does not exist. */
+  run(user: User, database: number, request: CursorRequest): Chunk {
     const { action, name, id, count } = request;
     const cursor = this.#open.get(id);
-    if (cursor?.user !== user || cursor.definition.name !== name) throw noSuchCursor(request);
+    if (cursor?.user !== user || cursor.database !== database || cursor.definition.name !== name)
+      throw noSuchCursor(request);
     if (action === "DEL") {
       this.#open.delete(id);
       return CLOSED;
     }
-    const patterns = this.parts.access.patterns(user, "ft.aggregate", cursor.definition);
+    const patterns = this.parts.access.patterns(user, "ft.aggregate", cursor.definition, database);
     if (
       patterns !== undefined &&
       cursor.keyPatterns?.every((pattern) => patterns.includes(pattern)) !== true

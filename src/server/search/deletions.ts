@@ -1,5 +1,5 @@
 // Deletes the documents of an index: for FT.DROPINDEX DD, and when a TEMPORARY index expires. The documents are found
-// by a scan of database 0, so the index need not be complete, or exist any longer.
+// by a scan of its database, so the index need not be complete, or exist any longer.
 import { EVENT_DEL, SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { keyMatcher } from "../../engine/search/key-patterns.ts";
@@ -9,6 +9,7 @@ import { OUT_OF_MEMORY, ReplyError } from "../../resp/errors.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import { DocumentReader } from "../../search/documents/reader.ts";
 import type { Cron } from "../base/cron.ts";
+import type { Router } from "../execution/router.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ExecutionFrame } from "../writes/frame.ts";
@@ -29,6 +30,7 @@ interface DeletionsParts extends Keyspace {
   readonly frame: ExecutionFrame;
   readonly keysInFlight: { readonly isEmpty: boolean };
   readonly pauses: Pauses;
+  readonly router: Pick<Router, "serves">;
   readonly scripting: { readonly busy: ReplyError | undefined };
   readonly snapshots: Snapshots;
 }
@@ -46,15 +48,16 @@ class DocumentScan {
     private readonly keyspace: Keyspace,
     definition: IndexDefinition,
     private readonly visibility: Visibility,
+    readonly database: number,
   ) {
-    this.reader = new DocumentReader(keyspace.memory, definition);
+    this.reader = new DocumentReader(keyspace.memory, definition, database);
     this.#isPermitted = keyMatcher(visibility.keyPatterns);
   }
 
   /** Throws OUT_OF_MEMORY. */
   next(): string[] {
     if (this.#unread.length === 0) {
-      const { names, cursor, nextSlot } = scanKeys(this.keyspace, this.#cursor!, STEP_KEYS);
+      const { names, cursor, nextSlot } = scanKeys(this.keyspace, this.#cursor!, STEP_KEYS, this.database);
       this.#unread = [...names];
       this.#cursor = nextSlot === SLOT_COUNT ? undefined : cursor;
     }
@@ -112,9 +115,14 @@ export class DocumentDeletions implements KeyListener {
   }
 
   /** Returns all documents for `delete`, or undefined if there are too many or if a MIGRATE is running. */
-  list(definition: IndexDefinition, visibility: Visibility, mustStop: () => boolean): string[] | undefined {
+  list(
+    definition: IndexDefinition,
+    visibility: Visibility,
+    mustStop: () => boolean,
+    database = 0,
+  ): string[] | undefined {
     if (!this.parts.keysInFlight.isEmpty) return undefined;
-    const scan = new DocumentScan(this.parts, definition, visibility);
+    const scan = new DocumentScan(this.parts, definition, visibility, database);
     const documents = scan.next();
     while (!scan.isDone) {
       if (documents.length > MAX_LISTED_KEYS || mustStop()) return undefined;
@@ -123,39 +131,43 @@ export class DocumentDeletions implements KeyListener {
     return documents;
   }
 
-  /** Deletes keys of database 0, and propagates a DEL for each. Throws OUT_OF_MEMORY. */
-  delete(documents: readonly string[]): void {
+  /** Deletes keys, and propagates a DEL for each. Throws OUT_OF_MEMORY. */
+  delete(documents: readonly string[], database = 0): void {
     const { changes, keys, memory, snapshots } = this.parts;
-    const { database, slot } = memory;
+    const { database: selected, slot } = memory;
     this.#isDeleting = true;
     try {
       for (const key of documents.map(bytesOf)) {
-        memory.database = 0;
+        memory.database = database;
         snapshots.prepare(key, true);
-        memory.database = 0;
+        memory.database = database;
         memory.slot = keys.slotOf(key);
         if (!keys.delete(key)) continue;
-        changes.propagate(0, ["DEL", key]);
-        changes.notify(0, EVENT_DEL, key);
+        changes.propagate(database, ["DEL", key]);
+        changes.notify(database, EVENT_DEL, key);
       }
     } finally {
       this.#isDeleting = false;
-      memory.database = database;
+      memory.database = selected;
       memory.slot = slot;
     }
   }
 
   /** Deletes the documents in background steps. Call it on a master. */
-  start(definition: IndexDefinition, visibility: Visibility, done: Job["done"]): void {
-    this.#jobs.add({ scan: new DocumentScan(this.parts, definition, visibility), written: new Set(), done });
+  start(definition: IndexDefinition, visibility: Visibility, done: Job["done"], database = 0): void {
+    this.#jobs.add({
+      scan: new DocumentScan(this.parts, definition, visibility, database),
+      written: new Set(),
+      done,
+    });
     this.parts.feed.refresh();
     this.parts.cron.wake();
   }
 
   changed(database: number, key: string, _changedBy: number, isExpiryOrEviction = false): void {
-    if (database !== 0 || this.#isDeleting || isExpiryOrEviction) return;
+    if (this.#isDeleting || isExpiryOrEviction) return;
     for (const job of this.#jobs) {
-      if (job.scan.isDone || !job.scan.covers(key)) continue;
+      if (job.scan.isDone || job.scan.database !== database || !job.scan.covers(key)) continue;
       if (job.written.size < MAX_LISTED_KEYS) job.written.add(key);
       else job.error ??= interrupted("too many keys were written meanwhile");
     }
@@ -164,7 +176,7 @@ export class DocumentDeletions implements KeyListener {
   /** The background task. Returns true if work remains. */
   step(): boolean {
     const { feed, frame, keysInFlight, pauses, scripting } = this.parts;
-    const [job] = this.#jobs;
+    const job = [...this.#jobs].find((each) => this.#checkOwnership(each));
     if (job === undefined || scripting.busy !== undefined) return false;
     if (job.error === undefined && !job.scan.isDone) {
       if (!pauses.allowsLocalDeletions || !keysInFlight.isEmpty) return false; // the cron retries
@@ -178,12 +190,21 @@ export class DocumentDeletions implements KeyListener {
     return this.isActive;
   }
 
+  /** Returns false while the job's pinned database is being handed over. Makes the job fail once its keys have left. */
+  #checkOwnership(job: Job): boolean {
+    const { keys, router } = this.parts;
+    const { database, isDone } = job.scan;
+    if (database === 0 || isDone || router.serves(database, 0)) return true;
+    if (keys.databases.size(database) === 0) job.error ??= interrupted("the database has moved");
+    return job.error !== undefined;
+  }
+
   #continue(job: Job): void {
     const { changes } = this.parts;
     try {
       const documents = job.scan.next().filter((key) => !job.written.has(key));
       changes.begin();
-      this.delete(documents);
+      this.delete(documents, job.scan.database);
       changes.commit(0, 0, 0);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
@@ -191,13 +212,17 @@ export class DocumentDeletions implements KeyListener {
     }
   }
 
-  /** Call when database 0 is flushed, which deletes the remaining documents. */
-  onFlush(): void {
-    for (const { scan } of this.#jobs) scan.isDone = true;
+  /** Call when a database is flushed, which deletes the remaining documents. Undefined stands for all databases. */
+  onFlush(database: number | undefined): void {
+    for (const { scan } of this.#jobsIn(database)) scan.isDone = true;
   }
 
-  /** Makes the unfinished jobs fail. */
-  cancel(cause: string): void {
-    for (const job of this.#jobs) if (!job.scan.isDone) job.error ??= interrupted(cause);
+  /** Makes the unfinished jobs fail. @param database Default: all databases. */
+  cancel(cause: string, database?: number): void {
+    for (const job of this.#jobsIn(database)) if (!job.scan.isDone) job.error ??= interrupted(cause);
+  }
+
+  #jobsIn(database: number | undefined): Job[] {
+    return [...this.#jobs].filter(({ scan }) => database === undefined || scan.database === database);
   }
 }

@@ -1,4 +1,4 @@
-// Answers queries from this node's indexes. No answer comes from a slot that is not ready.
+// Answers queries from this node's indexes of one database. No answer comes from a slot that is not ready.
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
 import type { Config } from "../../config/config.ts";
@@ -40,6 +40,7 @@ interface IndexesParts {
 }
 
 interface Waiter {
+  readonly database: number;
   readonly name: string;
   readonly run: () => void;
 }
@@ -51,9 +52,17 @@ export function deadline(limitMs: number): () => boolean {
 }
 
 export class Indexes {
-  readonly #waiters = new Set<Waiter>();
+  /** @param waiters the clients that wait for an index of any database */
+  constructor(
+    private readonly parts: IndexesParts,
+    private readonly database = 0,
+    private readonly waiters = new Set<Waiter>(),
+  ) {}
 
-  constructor(private readonly parts: IndexesParts) {}
+  /** Returns the indexes of another database. */
+  of(database: number): Indexes {
+    return database === this.database ? this : new Indexes(this.parts, database, this.waiters);
+  }
 
   /** Returns the time for which a request may run, and may wait for its index. 0 means no limit. */
   timeLimitMs(request?: Pick<SearchRequest, "timeoutMs">, visibility?: Visibility): number {
@@ -65,7 +74,7 @@ export class Indexes {
 
   /** Does a bounded amount of indexing. Returns the slots that are still unready, or undefined if there are none. */
   unreadySlots(name: string): SlotBitmap | undefined {
-    const index = this.parts.maintenance.get(name);
+    const index = this.parts.maintenance.get(name, this.database);
     if (index === undefined || this.prepare(name, undefined)) return undefined;
     return index.entries === undefined || index.hasDueKeys ? fullBitmap() : index.unready.bitmap;
   }
@@ -96,7 +105,7 @@ export class Indexes {
   /** Returns the index with every earlier write applied. Throws a ReplyError if there is none. */
   #current(name: string): LiveIndex {
     const { changes, maintenance } = this.parts;
-    const index = maintenance.get(name);
+    const index = maintenance.get(name, this.database);
     if (index === undefined) throw noSuchIndex(name);
     changes.handleEvents();
     maintenance.update();
@@ -108,11 +117,11 @@ export class Indexes {
    * function that cancels the wait.
    */
   whenReady(name: string, run: () => void): () => void {
-    const waiter = { name, run };
-    this.#waiters.add(waiter);
-    this.parts.maintenance.get(name)?.resume(); // the background task may evict keys, which a request may not
+    const waiter = { database: this.database, name, run };
+    this.waiters.add(waiter);
+    this.parts.maintenance.get(name, this.database)?.resume(); // the background task may evict keys, which a request may not
     this.parts.cron.wake();
-    return () => void this.#waiters.delete(waiter);
+    return () => void this.waiters.delete(waiter);
   }
 
   /** The background task. Returns true if work may remain. */
@@ -121,12 +130,12 @@ export class Indexes {
     // The writes of a suspended script are incomplete, and its values must not move.
     if (scripting.busy !== undefined) return false;
     let hasWorked = maintenance.step();
-    if (this.#waiters.size > 0)
+    if (this.waiters.size > 0)
       for (const isLate = deadline(AWAITED_STEP_MS); hasWorked && !isLate();) hasWorked = maintenance.step();
-    for (const waiter of this.#waiters) {
-      const index = maintenance.get(waiter.name);
+    for (const waiter of this.waiters) {
+      const index = maintenance.get(waiter.name, waiter.database);
       if (index !== undefined && !index.isReady(undefined) && (hasWorked || !index.isOutOfMemory)) continue;
-      this.#waiters.delete(waiter);
+      this.waiters.delete(waiter);
       waiter.run();
       return true;
     }
@@ -163,7 +172,8 @@ export class Indexes {
     const { name } = index.definition;
     if (index.isOutOfMemory) return indexOutOfMemory(name);
     if (keyPatterns !== undefined) return indexNotReady(name, undefined);
-    const pendingShare = index.countPendingKeys() / Math.max(1, this.parts.keys.databases.size(0));
+    const pendingShare =
+      index.countPendingKeys() / Math.max(1, this.parts.keys.databases.size(this.database));
     return indexNotReady(name, Math.min(0.99, 1 - pendingShare));
   }
 
@@ -174,7 +184,8 @@ export class Indexes {
       const index = this.#use(name);
       const pendingWork = isReady ? 0 : Math.max(1, index.countPendingKeys());
       // The progress counts all keys, so a user that may not read every document sees none.
-      const keyCount = visibility.keyPatterns === undefined ? this.parts.keys.databases.size(0) : 0;
+      const keyCount =
+        visibility.keyPatterns === undefined ? this.parts.keys.databases.size(this.database) : 0;
       const doneWork = Math.max(0, keyCount - pendingWork);
       return { ...statsOf(index, visibility, deadline(this.timeLimitMs())), doneWork, pendingWork };
     });

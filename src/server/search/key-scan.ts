@@ -22,7 +22,12 @@ export interface ScanStep {
  * Lists about `count` keys. Throws OUT_OF_MEMORY.
  * @param cursor a SCAN cursor. A slot's number is the cursor of the slot's start.
  */
-export function scanKeys({ keys, memory }: Keyspace, cursor: bigint, count: number, database = 0): ScanStep {
+export function scanKeys(
+  { keys, memory }: Keyspace,
+  cursor: bigint,
+  count: number,
+  database: number,
+): ScanStep {
   const names: string[] = [];
   const selected = memory.database;
   memory.database = database;

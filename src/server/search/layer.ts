@@ -1,4 +1,4 @@
-// Builds the search layer: the indexes that derive from the catalog and database 0, and the commands on them.
+// Builds the search layer: the indexes that derive from the catalogs and the keys, and the commands on them.
 import type { BaseLayer } from "../base/layer.ts";
 import type { ConnectionsLayer } from "../connections/layer.ts";
 import type { WritesLayer } from "../writes/layer.ts";
@@ -15,6 +15,7 @@ import { Cursors } from "./cursors.ts";
 import { DocumentDeletions } from "./deletions.ts";
 import { Indexes } from "./indexes.ts";
 import { IndexMaintenance } from "./maintenance.ts";
+import { IndexScope } from "./scope.ts";
 import { NodeSearch } from "./search.ts";
 
 interface LowerLayers {
@@ -40,16 +41,16 @@ export interface SearchLayer {
 }
 
 export function createSearch(lower: LowerLayers): SearchLayer {
-  const { catalog, commands, conditions, config, keys, links, log, memory, role } = lower.base;
+  const { catalogs, commands, conditions, config, keys, links, log, memory, role } = lower.base;
   const { changes, cron, eviction, feed, frame, memoryCeiling, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
-  const { scripting } = lower.execution;
+  const { router, scripting } = lower.execution;
   const { databases, snapshots } = lower.persistence;
   const keysInFlight = lower.migration.migration.inFlight;
 
   const access = new SearchAccess(commands);
   const maintenance = new IndexMaintenance({
-    catalog,
+    catalogs,
     conditions,
     cron,
     eviction,
@@ -71,33 +72,38 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     keysInFlight,
     memory,
     pauses,
+    router,
     scripting,
     snapshots,
   });
-  const cursors = new Cursors({ access, catalog, nodeId: () => lower.cluster.cluster?.id });
+  const cursors = new Cursors({ access, catalogs, nodeId: () => lower.cluster.cluster?.id });
   const aggregations = new Aggregations({ access, cursors, indexes, memory });
   const search = new NodeSearch({
     access,
     aggregations,
     blockedClients,
-    catalog,
+    catalogs,
     conditions,
     cursors,
     deletions,
     indexes,
     log,
     maintenance,
+    master: lower.replication.replication.master,
     memory,
     pauses,
+    pinned: keys.pinned,
     role,
+    router,
+    scope: new IndexScope(catalogs, keys.pinned),
     scripting,
   });
   const local = { access, aggregations, cursors, maintenance, indexes, deletions, search };
   const { cluster } = lower.cluster;
   const clusterSearch = cluster && createClusterSearch(lower, cluster, local);
 
-  databases.flushingDatabaseZero.on(() => search.beforeFlush());
-  databases.replacingDatabaseZero.on(() => deletions.cancel("database 0 was replaced"));
+  databases.flushing.on((database) => search.beforeFlush(database));
+  databases.replacing.on((database) => deletions.cancel("the database was replaced", database));
   role.changed.on((isReplica) => isReplica && deletions.cancel("this node has become a replica"));
 
   links.connect(frame, "indexes", maintenance);

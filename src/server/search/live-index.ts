@@ -1,7 +1,8 @@
-// One index on this node: its entries in the engine, and the work that makes them match database 0.
+// One index on this node: its entries in the engine, and the work that makes them match its database.
 import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { fullBitmap } from "../../cluster/bus/slot-bitmap.ts";
+import { isImporting, liveDatabase } from "../../engine/keyspace/staging.ts";
 import { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
@@ -43,6 +44,8 @@ export interface LiveIndexParts extends Keyspace {
 }
 
 export class LiveIndex {
+  /** The database whose clients use the index. During its import, `reader` reads the importing database. */
+  readonly database: number;
   readonly reader: DocumentReader;
   readonly counters: IndexCounters;
   /** Undefined until the first step, which may fail to allocate them. */
@@ -54,7 +57,7 @@ export class LiveIndex {
   attempts = 0;
   /** Keys whose entries may be outdated, because large documents had used up the work of a step or an update. */
   readonly #deferred = new Set<string>();
-  /** Defined together with `entries`. */
+  /** Defined together with `entries`, in database 0. A pinned database is imported as a whole. */
   #hidden: HiddenSlots | undefined;
   /** The time until which imported keys are not indexed, because memory was full. On the monotonic clock. */
   #importRetryAtMs = 0;
@@ -69,11 +72,18 @@ export class LiveIndex {
   constructor(
     private readonly parts: LiveIndexParts,
     readonly definition: IndexDefinition,
+    database: number,
   ) {
-    this.reader = new DocumentReader(parts.memory, definition);
+    this.database = liveDatabase(database);
+    this.reader = new DocumentReader(parts.memory, definition, database);
     this.counters = new IndexCounters(parts.userPatterns);
     const hasGraph = definition.fields.some((field) => field.type === "VECTOR" && field.algorithm === "HNSW");
     this.#purgeBudget = hasGraph ? GRAPH_PURGE_BUDGET : PURGE_BUDGET;
+  }
+
+  /** True until the import of its pinned database is complete. */
+  get isStaged(): boolean {
+    return isImporting(this.reader.database);
   }
 
   get isOutOfMemory(): boolean {
@@ -109,16 +119,21 @@ export class LiveIndex {
   /** Returns the number of keys in the unready slots, and at least 1 if there is such a slot. */
   countPendingKeys(): number {
     if (this.unready.isEmpty) return 0;
-    return Math.max(1, this.#countKeys(this.unready, 0));
+    return Math.max(1, this.#countKeys(this.unready, this.reader.database));
   }
 
   #countKeys(unready: UnreadySlots, database: number): number {
     return unready.countKeys((slot) => this.parts.keys.slots.countInSlot(slot, database));
   }
 
-  /** Returns about the number of keys to index before the imported keys can be searched. Undefined if memory is full. */
+  /**
+   * Returns about the number of keys to index before the imported keys can be searched.
+   * Undefined if memory is full, or no import concerns the index.
+   */
   countImportWork(): number | undefined {
     if (this.isOutOfMemory || monotonicMs() < this.#importRetryAtMs) return undefined;
+    if (this.isStaged) return this.countPendingKeys() + this.#deferred.size;
+    if (this.database !== 0 || this.parts.keys.databases.size(IMPORTING_DATABASE) === 0) return undefined;
     const hidden = this.#hidden;
     const liveKeys = this.#countKeys(this.unready, 0) + this.#deferred.size;
     if (hidden === undefined) return liveKeys + this.parts.keys.databases.size(IMPORTING_DATABASE);
@@ -149,7 +164,8 @@ export class LiveIndex {
   /** Call after keys of these slots have changed without a report. */
   invalidate(slots: readonly number[]): void {
     if (slots.length === SLOT_COUNT) this.reset();
-    if (this.#hidden === undefined || slots.length === 0) return;
+    if (this.entries === undefined || slots.length === 0) return;
+    if (this.#hidden === undefined) return this.unready.addStale(slots);
     const hasKeys = (slot: number): boolean => this.parts.keys.slots.countInSlot(slot, 0) > 0;
     const live = slots.filter(hasKeys);
     this.#hidden.hide(slots.filter((slot) => !hasKeys(slot)));
@@ -164,8 +180,8 @@ export class LiveIndex {
 
   /** Brings the entries of keys that the index covers up to date, at once unless several documents are large. */
   update(keys: readonly string[]): void {
-    const visible = this.#hidden?.filter(keys, (slots) => this.invalidate(slots));
-    if (visible === undefined || this.entries === undefined) return;
+    const visible = this.#hidden?.filter(keys, (slots) => this.invalidate(slots)) ?? keys;
+    if (this.entries === undefined) return;
     const maxWork = this.reader.work + UPDATE_WORK;
     for (const [i, key] of visible.entries())
       if (!this.#deferAfter(maxWork + i * ORDINARY_WORK, key)) this.#updateNow(key);
@@ -259,8 +275,8 @@ export class LiveIndex {
   /** Returns false if out of memory. The next call then repeats the same keys. */
   #scan(): boolean {
     const entries = (this.entries ??= new EngineIndex(this.parts.memory, this.definition.fields));
-    this.#hidden ??= new HiddenSlots(this.parts, entries);
-    const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS);
+    if (this.database === 0) this.#hidden ??= new HiddenSlots(this.parts, entries);
+    const step = scanKeys(this.parts, this.unready.nextCursor(), STEP_KEYS, this.reader.database);
     const maxWork = this.reader.work + STEP_WORK;
     for (const key of step.names)
       if (this.reader.covers(key) && !this.#deferAfter(maxWork, key) && !this.#index(entries, key))

@@ -1,4 +1,4 @@
-// Keeps one index for each definition in the catalog, and keeps the indexes equal to database 0. Modified keys are
+// Keeps one index for each definition in the catalogs, and keeps it equal to its database. Modified keys are
 // indexed at the end of the frame. All other changes make slots unready, which background steps then complete.
 //
 // Data takes precedence over indexes: nothing is indexed while a file loads, and an index is discarded when data
@@ -7,11 +7,12 @@
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
 import { slotRanges, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import type { Keys } from "../../engine/keys.ts";
+import { importingDatabase } from "../../engine/keyspace/staging.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { EngineIndex } from "../../engine/search/index.ts";
 import { monotonicMs } from "../../io/clock.ts";
 import type { Log } from "../../io/serving/log.ts";
-import type { Catalog } from "../../search/catalog.ts";
+import type { Catalogs } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { Cron } from "../base/cron.ts";
@@ -30,7 +31,7 @@ const LARGE_IMPORT_WORK = 256;
 const RECOUNT_MS = 50;
 
 interface MaintenanceParts {
-  readonly catalog: Catalog;
+  readonly catalogs: Catalogs;
   readonly conditions: Conditions;
   readonly cron: Cron;
   readonly eviction: Eviction;
@@ -43,6 +44,8 @@ interface MaintenanceParts {
   readonly userPatterns: () => Iterable<string>;
 }
 
+const keyOf = (database: number, name: string): string => `${database} ${name}`;
+
 export class IndexMaintenance {
   /** True if the node has an index. Every frame reads this field. */
   isActive = false;
@@ -50,6 +53,7 @@ export class IndexMaintenance {
   prefixes: readonly string[] = [];
   /** The hash fields of all indexes. */
   fields: readonly string[] = [];
+  /** By `keyOf`. */
   readonly #indexes = new Map<string, LiveIndex>();
   readonly #modified: ModifiedKeys;
   /** The entries of dropped and discarded indexes. */
@@ -58,14 +62,16 @@ export class IndexMaintenance {
 
   constructor(private readonly parts: MaintenanceParts) {
     this.#modified = new ModifiedKeys(parts.keys, this);
-    parts.catalog.onChange((name, entry) => this.#setDefinition(name, entry?.definition));
+    parts.catalogs.onChange((database, name, entry) =>
+      this.#setDefinition(database, name, entry?.definition),
+    );
     parts.feed.add(this.#modified);
-    parts.feed.importedKeyChanged.on((key) => this.#modified.changed(0, key));
+    parts.feed.importedKeyChanged.on((database, key) => this.#modified.changed(database, key));
     parts.memory.ceiling.giveWay = (isUrgent) => this.#giveWayToData(isUrgent);
   }
 
-  get(name: string): LiveIndex | undefined {
-    return this.#indexes.get(name);
+  get(name: string, database = 0): LiveIndex | undefined {
+    return this.#indexes.get(keyOf(database, name));
   }
 
   all(): Iterable<LiveIndex> {
@@ -77,19 +83,21 @@ export class IndexMaintenance {
     return [...this.all()].reduce((sum, { entries }) => sum + (entries?.stats().totalBytes ?? 0), 0);
   }
 
-  /** Whether the indexes can answer for all keys of database 0. Undefined without an index. */
+  /** Whether the indexes can answer for all live keys. Undefined without an index. */
   get buildState(): "built" | "building" | undefined {
     if (!this.isActive) return undefined;
-    return [...this.all()].every(({ unready }) => unready.isEmpty) ? "built" : "building";
+    return [...this.all()].every(({ isStaged, unready }) => isStaged || unready.isEmpty)
+      ? "built"
+      : "building";
   }
 
   /**
    * Returns about the number of keys to index before the imported keys can be searched. An index that lacks memory
-   * does not count. Returns undefined if no index counts, or if there are no such keys.
+   * does not count. Returns undefined if no index counts.
    */
   countImportWork(): number | undefined {
     const { eviction, keys } = this.parts;
-    if (!this.isActive || keys.databases.size(IMPORTING_DATABASE) === 0 || eviction.isOverLimit)
+    if (!this.isActive || keys.pinned.countInStage(IMPORTING_DATABASE) === 0 || eviction.isOverLimit)
       return undefined;
     if (monotonicMs() < this.#largeImport.untilMs) return this.#largeImport.work;
     const counts = [...this.all()].flatMap((index) => index.countImportWork() ?? []);
@@ -98,18 +106,17 @@ export class IndexMaintenance {
     return counts.length === 0 ? undefined : work;
   }
 
-  covers(key: string): boolean {
-    for (const { reader } of this.all()) if (reader.covers(key)) return true;
+  covers(database: number, key: string): boolean {
+    for (const index of this.all()) if (index.database === database && index.reader.covers(key)) return true;
     return false;
   }
 
-  #setDefinition(name: string, definition: IndexDefinition | undefined): void {
-    const { cron, feed, keys, log, memory, userPatterns } = this.parts;
-    this.#indexes.get(name)?.reset();
-    this.#indexes.delete(name);
-    const retire = (entries: EngineIndex): void => void this.#retired.push(entries);
-    if (definition !== undefined)
-      this.#indexes.set(name, new LiveIndex({ keys, log, memory, retire, userPatterns }, definition));
+  #setDefinition(database: number, name: string, definition: IndexDefinition | undefined): void {
+    const { cron, feed } = this.parts;
+    const key = keyOf(database, name);
+    this.#indexes.get(key)?.reset();
+    this.#indexes.delete(key);
+    if (definition !== undefined) this.#indexes.set(key, this.#indexFor(database, definition));
     for (const index of this.all()) index.resume();
     this.isActive = this.#indexes.size > 0;
     this.prefixes = [...new Set([...this.all()].flatMap((index) => index.definition.prefixes))];
@@ -120,19 +127,36 @@ export class IndexMaintenance {
     cron.wake();
   }
 
-  /** Applies the changes to database 0 since the last call. Call it between commands. */
+  /** An index that was built during an import keeps its entries when its database becomes live. */
+  #indexFor(database: number, definition: IndexDefinition): LiveIndex {
+    const { keys, log, memory, userPatterns } = this.parts;
+    const stagedKey = keyOf(importingDatabase(database), definition.name);
+    const staged = this.#indexes.get(stagedKey);
+    if (staged?.definition === definition) {
+      this.#indexes.delete(stagedKey);
+      staged.reader.database = database;
+      return staged;
+    }
+    const retire = (entries: EngineIndex): void => void this.#retired.push(entries);
+    return new LiveIndex({ keys, log, memory, retire, userPatterns }, definition, database);
+  }
+
+  /** Applies the changes to the keys since the last call. Call it between commands. */
   update(): void {
     if (!this.isActive) return;
     this.#takeUnreported();
     if (this.#modified.isEmpty) return;
-    const { keys, slots } = this.#modified.take();
-    if (slots.length > 0) this.#invalidate(slots);
-    for (const index of this.all()) {
-      const covered = keys.filter((key) => index.reader.covers(key));
-      if (covered.length === 0) continue;
-      if (this.parts.conditions.isLoading) index.reset();
-      else this.#work(index, () => index.update(covered));
+    for (const [database, { keys, slots }] of this.#modified.take()) {
+      if (slots.size > 0) this.#invalidate([...slots], (each) => each === database);
+      for (const index of this.all()) if (index.database === database) this.#updateKeys(index, keys);
     }
+  }
+
+  #updateKeys(index: LiveIndex, keys: Iterable<string>): void {
+    const covered = [...keys].filter((key) => index.reader.covers(key));
+    if (covered.length === 0) return;
+    if (this.parts.conditions.isLoading) index.reset();
+    else this.#work(index, () => index.update(covered));
   }
 
   #takeUnreported(): void {
@@ -140,11 +164,14 @@ export class IndexMaintenance {
     if (marks === undefined) return;
     const arrived = slotsIn(slotRanges(marks.arrived));
     for (const index of this.all()) index.reveal(arrived);
-    this.#invalidate(slotsIn(slotRanges(marks.changed)));
+    this.#invalidate(slotsIn(slotRanges(marks.changed)), (database) => database === 0);
+    const hasChanged = (database: number): boolean => (marks.otherDatabases & (1 << database)) !== 0;
+    if ([...this.all()].some(({ database }) => hasChanged(database)))
+      this.#invalidate(slotsIn(slotRanges(marks.changedElsewhere)), hasChanged);
   }
 
-  #invalidate(slots: readonly number[]): void {
-    for (const index of this.all()) index.invalidate(slots);
+  #invalidate(slots: readonly number[], hasChanged: (database: number) => boolean): void {
+    for (const index of this.all()) if (hasChanged(index.database)) index.invalidate(slots);
     this.parts.cron.wake();
   }
 
@@ -178,8 +205,10 @@ export class IndexMaintenance {
   step(): boolean {
     let hasWorked = this.#release();
     this.update();
-    for (const index of this.all())
-      if (this.advance(index, true) || this.#advanceHidden(index)) hasWorked = true;
+    for (const index of this.all()) {
+      if (index.isStaged && this.parts.eviction.isOverLimit) continue;
+      if (this.advance(index, !index.isStaged) || this.#advanceHidden(index)) hasWorked = true;
+    }
     return hasWorked;
   }
 

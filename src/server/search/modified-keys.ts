@@ -1,4 +1,4 @@
-// Collects the modified keys of database 0 that an index covers. A key that changes several times in a frame is
+// Collects the modified keys that an index covers. A key that changes several times in a frame is
 // indexed once, and no index is touched while a command runs.
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -14,13 +14,18 @@ interface Indexer {
   readonly isActive: boolean;
   readonly prefixes: readonly string[];
   readonly fields: readonly string[];
-  covers(key: string): boolean;
+  covers(database: number, key: string): boolean;
   update(): void;
 }
 
+interface Modifications {
+  readonly keys: Set<string>;
+  /** The slots of the keys that did not fit. */
+  readonly slots: Set<number>;
+}
+
 export class ModifiedKeys implements KeyListener {
-  readonly #keys = new Set<string>();
-  readonly #slots = new Set<number>();
+  #byDatabase = new Map<number, Modifications>();
   #bytes = 0;
 
   constructor(
@@ -49,21 +54,24 @@ export class ModifiedKeys implements KeyListener {
   }
 
   changed(database: number, key: string): void {
-    if (database !== 0 || !this.indexer.covers(key) || this.#keys.has(key)) return;
+    if (!this.indexer.covers(database, key)) return;
+    let modified = this.#byDatabase.get(database);
+    if (modified === undefined)
+      this.#byDatabase.set(database, (modified = { keys: new Set(), slots: new Set() }));
+    if (modified.keys.has(key)) return;
     this.#bytes += key.length + BYTES_PER_KEY;
-    if (this.#bytes <= MAX_BYTES || this.#keys.size === 0) this.#keys.add(key);
-    else this.#slots.add(this.keys.slotOf(bytesOf(key)));
+    if (this.#bytes <= MAX_BYTES || modified.keys.size === 0) modified.keys.add(key);
+    else modified.slots.add(this.keys.slotOf(bytesOf(key)));
   }
 
   betweenCommands(): void {
     if (this.#bytes >= BATCH_KEYS * BYTES_PER_KEY) this.indexer.update();
   }
 
-  /** Returns the keys, and the slots of the keys that did not fit. */
-  take(): { readonly keys: readonly string[]; readonly slots: readonly number[] } {
-    const taken = { keys: [...this.#keys], slots: [...this.#slots] };
-    this.#keys.clear();
-    this.#slots.clear();
+  /** Returns the modifications of each live database. */
+  take(): ReadonlyMap<number, Modifications> {
+    const taken = this.#byDatabase;
+    this.#byDatabase = new Map();
     this.#bytes = 0;
     return taken;
   }

@@ -1,5 +1,7 @@
-// Runs the search commands. In a cluster, a request first goes to the module that asks the other nodes.
+// Runs the search commands. In a cluster, a request for an index of database 0 first goes to the module that asks the
+// other nodes. The owner of a pinned database answers alone.
 import type { Client, Search } from "../../commands/context.ts";
+import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Visibility } from "../../engine/search/model.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
@@ -11,7 +13,7 @@ import { LOADING, READ_ONLY_REPLICA, ReplyError, SYNTAX } from "../../resp/error
 import type { Reply } from "../../resp/reply.ts";
 import { parseCursorRequest } from "../../search/aggregate/plan/cursor.ts";
 import { writeCursorReply } from "../../search/aggregate/reply.ts";
-import type { Catalog } from "../../search/catalog.ts";
+import type { Catalog, Catalogs } from "../../search/catalog.ts";
 import { revisionOf } from "../../catalog/catalog.ts";
 import { tombstoneOf } from "../../catalog/reconciliation.ts";
 import { parseAlteration } from "../../search/definition/alteration.ts";
@@ -26,7 +28,10 @@ import { writeResults } from "../../search/results/reply.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
 import { connectionOf } from "../connections/client.ts";
+import type { Router } from "../execution/router.ts";
 import type { BlockedClients } from "../pubsub/blocked-clients.ts";
+import type { ReplicationMaster } from "../replication/master.ts";
+import { requireIndexingReplicas } from "../replication/pinned-replicas.ts";
 import type { Pauses } from "../writes/pauses.ts";
 import type { SearchAccess, SearchCommand } from "./access.ts";
 import type { AggregationKind, Aggregations } from "./aggregations.ts";
@@ -36,8 +41,9 @@ import { deferReply } from "./deferred-reply.ts";
 import type { DocumentDeletions } from "./deletions.ts";
 import { deadline, type Indexes } from "./indexes.ts";
 import type { IndexMaintenance } from "./maintenance.ts";
+import type { IndexScope } from "./scope.ts";
 
-/** FT.CREATE refuses more indexes, because every write is compared with the prefixes of each. */
+/** FT.CREATE refuses more indexes in a database, because every write is compared with the prefixes of each. */
 const MAX_INDEXES = 1000;
 /** A DD that needs at most this many steps is atomic. */
 const ATOMIC_DELETION_STEPS = 32;
@@ -53,6 +59,8 @@ const ALTER_DENIED = new ReplyError(
 const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
 );
+/** The proxy repeats a request after an error with this start. */
+const DATABASE_LEAVING = new ReplyError("TRYAGAIN The slot of this pinned database is changing its owner");
 
 interface ParsedQuery {
   readonly limitMs: number;
@@ -64,16 +72,20 @@ interface SearchParts {
   readonly access: SearchAccess;
   readonly aggregations: Aggregations;
   readonly blockedClients: BlockedClients;
-  readonly catalog: Catalog;
+  readonly catalogs: Catalogs;
   readonly conditions: Conditions;
   readonly cursors: Cursors;
   readonly deletions: DocumentDeletions;
   readonly indexes: Indexes;
   readonly log: Log;
   readonly maintenance: IndexMaintenance;
+  readonly master: Pick<ReplicationMaster, "replicas">;
   readonly memory: Memory;
   readonly pauses: Pauses;
+  readonly pinned: PinnedDatabases;
   readonly role: NodeRole;
+  readonly router: Pick<Router, "serves">;
+  readonly scope: IndexScope;
   readonly scripting: { readonly busy: ReplyError | undefined };
 }
 
@@ -83,15 +95,22 @@ export class NodeSearch implements Search {
 
   constructor(private readonly parts: SearchParts) {}
 
-  names(): string[] {
-    return this.parts.catalog.definitions().map(({ name }) => name);
+  names(client: Client, isOwn: boolean): { database: number; names: string[] } {
+    const database = isOwn ? client.database : this.parts.scope.ofDescription(client);
+    return {
+      database,
+      names: this.parts.catalogs
+        .of(database)
+        .definitions()
+        .map(({ name }) => name),
+    };
   }
 
-  definitionFor(client: Client, name: string): readonly string[] | undefined {
-    const definition = this.#definition(name);
+  definitionFor(client: Client, database: number, name: string): readonly string[] | undefined {
+    const definition = this.#definition(database, name);
     for (const command of ["ft.info", "ft.dropindex"] as const)
       try {
-        this.#visibility(client, command, definition);
+        this.#visibility(client, command, definition, database);
         return definitionWords(definition);
       } catch (error) {
         if (!(error instanceof ReplyError)) throw error;
@@ -100,16 +119,16 @@ export class NodeSearch implements Search {
   }
 
   create(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.create(connectionOf(client), words) === true) return;
-    const { catalog, indexes } = this.parts;
-    this.#requireOwnCatalog(client);
+    if (this.#clusterOf(client.database)?.create(connectionOf(client), words) === true) return;
+    const catalog = this.#ownCatalog(client);
     const name = words[0]!;
     if (catalog.get(name)?.definition !== undefined) throw INDEX_EXISTS;
     const definition = this.parseCreate(client, words);
+    if (client.database !== 0 && this.parts.pinned.isOn) requireIndexingReplicas(this.parts.master.replicas);
     // When a solo node joins a cluster, its definition must not replace the cluster's index of that name.
     const version = catalog.nextVersion(name, this.cluster?.isSolo === true ? 0 : nowMs(), randomHex(8));
     catalog.put({ name, version, definition }, "local");
-    indexes.prepare(name, undefined);
+    this.parts.indexes.of(client.database).prepare(name, undefined);
     reply.ok();
   }
 
@@ -119,19 +138,18 @@ export class NodeSearch implements Search {
     checkPaths(this.parts.memory, definition);
     const { keyPatterns } = this.#visibility(client, "ft.create", definition);
     if (definition.idleSeconds !== undefined && keyPatterns !== undefined) throw TEMPORARY_DENIED;
-    if (this.names().length >= MAX_INDEXES)
+    if (this.parts.catalogs.count(client.database) >= MAX_INDEXES)
       throw new ReplyError(`Maximum number of indexes (${MAX_INDEXES}) reached`);
     return definition;
   }
 
   alter(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.alter(connectionOf(client), words) === true) return;
-    const { catalog, indexes } = this.parts;
-    this.#requireOwnCatalog(client);
+    if (this.#clusterOf(client.database)?.alter(connectionOf(client), words) === true) return;
+    const catalog = this.#ownCatalog(client);
     const name = words[0]!;
-    const definition = this.parseAlter(client, this.#definition(name), words);
+    const definition = this.parseAlter(client, this.#definition(client.database, name), words);
     catalog.put({ name, version: revisionOf(catalog.get(name)!.version, randomHex(8)), definition }, "local");
-    indexes.prepare(name, undefined);
+    this.parts.indexes.of(client.database).prepare(name, undefined);
     reply.ok();
   }
 
@@ -145,9 +163,10 @@ export class NodeSearch implements Search {
   }
 
   drop(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.drop(connectionOf(client), words) === true) return;
-    const { blockedClients, catalog, deletions, indexes } = this.parts;
-    this.#requireOwnCatalog(client);
+    if (this.#clusterOf(client.database)?.drop(connectionOf(client), words) === true) return;
+    const { blockedClients, deletions, indexes } = this.parts;
+    const { database } = client;
+    const catalog = this.#ownCatalog(client);
     const definition = catalog.get(words[0]!)?.definition;
     if (definition === undefined) throw UNKNOWN_INDEX;
     const visibility = this.parseDrop(client, definition, words);
@@ -155,21 +174,23 @@ export class NodeSearch implements Search {
     const mustStop = client.cannotBlock
       ? deadline(indexes.timeLimitMs())
       : () => ++steps > ATOMIC_DELETION_STEPS;
-    const documents = visibility === undefined ? [] : deletions.list(definition, visibility, mustStop);
+    const documents =
+      visibility === undefined ? [] : deletions.list(definition, visibility, mustStop, database);
     if (documents === undefined && client.cannotBlock) throw CANNOT_DELETE_AT_ONCE;
-    if (this.cluster?.hasPeers === true) catalog.put(tombstoneOf(catalog.get(definition.name)!), "local");
+    if (this.#clusterOf(database)?.hasPeers === true)
+      catalog.put(tombstoneOf(catalog.get(definition.name)!), "local");
     else catalog.forget(definition.name, "local");
     if (documents !== undefined) {
-      deletions.delete(documents);
+      deletions.delete(documents, database);
       return reply.ok();
     }
     const answer = deferReply(blockedClients, connectionOf(client), 0, undefined);
-    deletions.start(definition, visibility!, (error) =>
+    const done = (error: ReplyError | undefined): void =>
       answer((later) => {
         if (error !== undefined) throw error;
         later.ok();
-      }),
-    );
+      });
+    deletions.start(definition, visibility!, done, database);
   }
 
   /** Returns the documents that FT.DROPINDEX deletes, or undefined for none. Throws a ReplyError. */
@@ -182,17 +203,19 @@ export class NodeSearch implements Search {
   }
 
   info(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.info(connectionOf(client), words) === true) return;
-    const definition = this.#definition(words[0]!);
-    const visibility = this.#visibility(client, "ft.info", definition);
-    writeInfo(reply, definition, this.parts.indexes.stats(definition.name, visibility));
+    const database = this.parts.scope.ofDescription(client);
+    if (this.#clusterOf(database)?.info(connectionOf(client), words) === true) return;
+    const definition = this.#definition(database, words[0]!);
+    const visibility = this.#visibility(client, "ft.info", definition, database);
+    writeInfo(reply, definition, this.parts.indexes.of(database).stats(definition.name, visibility));
   }
 
   search(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.query(connectionOf(client), "search", words) === true) return;
-    const { indexes } = this.parts;
-    this.#whenReady(client, words[0]!, reply, (definition) => {
-      const visibility = this.#visibility(client, "ft.search", definition);
+    const database = this.parts.scope.ofQuery(client, words[0]!);
+    if (this.#clusterOf(database)?.query(connectionOf(client), "search", words) === true) return;
+    const indexes = this.parts.indexes.of(database);
+    this.#whenReady(client, database, words[0]!, reply, (definition) => {
+      const visibility = this.#visibility(client, "ft.search", definition, database);
       const request = parseSearch(definition, words.slice(1));
       return {
         limitMs: indexes.timeLimitMs(request, visibility),
@@ -203,16 +226,17 @@ export class NodeSearch implements Search {
   }
 
   aggregate(client: Client, kind: AggregationKind, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.query(connectionOf(client), kind, words) === true) return;
-    const { aggregations, indexes } = this.parts;
+    const { aggregations, indexes, scope } = this.parts;
+    const database = scope.ofQuery(client, words[0]!);
+    if (this.#clusterOf(database)?.query(connectionOf(client), kind, words) === true) return;
     const startedAtMs = monotonicMs();
-    this.#whenReady(client, words[0]!, reply, (definition) => {
-      const request = aggregations.parse(client.user, kind, definition, words.slice(1));
+    this.#whenReady(client, database, words[0]!, reply, (definition) => {
+      const request = aggregations.parse(client.user, kind, definition, words.slice(1), database);
       const { plan, visibility } = request;
       return {
         limitMs: indexes.timeLimitMs(plan, visibility),
         run: (out, isOverdue) => {
-          const part = aggregations.part(definition.name, plan, visibility, isOverdue);
+          const part = aggregations.part(definition.name, plan, visibility, isOverdue, database);
           aggregations.reply(out, request, [part], startedAtMs, isOverdue);
         },
       };
@@ -220,29 +244,34 @@ export class NodeSearch implements Search {
   }
 
   cursor(client: Client, words: readonly string[], reply: Reply): void {
-    if (this.cluster?.cursor(connectionOf(client), words) === true) return;
     const request = parseCursorRequest(words);
-    writeCursorReply(reply, request, this.parts.cursors.run(client.user, request));
+    const database = this.parts.scope.ofQuery(client, request.name);
+    if (this.cluster?.cursor(connectionOf(client), database, words) === true) return;
+    writeCursorReply(reply, request, this.parts.cursors.run(client.user, database, request));
   }
 
   /** Runs a query at once, or blocks the client until the index is ready. `parse` may throw a ReplyError. */
   #whenReady(
     client: Client,
+    database: number,
     name: string,
     reply: Reply,
     parse: (definition: IndexDefinition) => ParsedQuery,
   ): void {
-    const { blockedClients, conditions, indexes, scripting } = this.parts;
-    const { limitMs, run } = parse(this.#definition(name));
+    const { blockedClients, conditions, router, scripting } = this.parts;
+    const indexes = this.parts.indexes.of(database);
+    const { limitMs, run } = parse(this.#definition(database, name));
     const isOverdue = deadline(limitMs);
     if (indexes.prepare(name, undefined, client.cannotBlock ? isOverdue : undefined) || client.cannotBlock)
       return run(reply, isOverdue);
 
+    const isOwner = database !== 0 && router.serves(database, 0);
     const write = (later: Reply): void => {
+      if (isOwner && !router.serves(database, 0)) throw DATABASE_LEAVING;
       if (scripting.busy !== undefined) throw scripting.busy;
       if (conditions.isLoading) throw LOADING; // a full sync has emptied the catalog
       // The index and the user's rules may have changed while the client waited.
-      const current = parse(this.#definition(name));
+      const current = parse(this.#definition(database, name));
       current.run(later, deadline(current.limitMs));
     };
     const cancel = indexes.whenReady(name, () => answer(write));
@@ -254,49 +283,68 @@ export class NodeSearch implements Search {
     this.cluster.serve(connectionOf(client), words, reply);
   }
 
-  #definition(name: string): IndexDefinition {
-    const definition = this.parts.catalog.get(name)?.definition;
+  #clusterOf(database: number): ClusterSearch | undefined {
+    return database === 0 ? this.cluster : undefined;
+  }
+
+  #definition(database: number, name: string): IndexDefinition {
+    const definition = this.parts.catalogs.of(database).get(name)?.definition;
     if (definition === undefined) throw noSuchIndex(name);
     return definition;
   }
 
-  #visibility(client: Client, command: SearchCommand, definition: IndexDefinition): Visibility {
+  #visibility(
+    client: Client,
+    command: SearchCommand,
+    definition: IndexDefinition,
+    database = client.database,
+  ): Visibility {
     const isReplayed = client.kind === "master";
-    const keyPatterns = isReplayed ? undefined : this.parts.access.patterns(client.user, command, definition);
+    const keyPatterns = isReplayed
+      ? undefined
+      : this.parts.access.patterns(client.user, command, definition, database);
     return { slots: undefined, keyPatterns };
   }
 
-  /** Throws for a client of a writable replica, whose catalog must stay that of its master. */
-  #requireOwnCatalog(client: Client): void {
+  /** Returns the catalog of the selected database. Throws on a writable replica, which must keep its master's. */
+  #ownCatalog(client: Client): Catalog {
     if (this.parts.role.isReplica && client.kind !== "master") throw READ_ONLY_REPLICA;
+    return this.parts.catalogs.of(client.database);
   }
 
-  /** Call before database 0 is flushed. A replica and the AOF loader repeat the flush, so nothing is logged. */
-  beforeFlush(): void {
-    this.parts.deletions.onFlush();
-    this.cluster?.beforeFlush();
-    for (const name of this.names()) this.parts.catalog.forget(name, "replayed");
+  /**
+   * Call before a flush. A replica and the AOF loader repeat the flush, so nothing is logged.
+   * @param flushed undefined for all databases
+   */
+  beforeFlush(flushed: number | undefined): void {
+    const { catalogs, deletions } = this.parts;
+    deletions.onFlush(flushed);
+    this.#clusterOf(flushed ?? 0)?.beforeFlush();
+    for (const database of flushed === undefined ? catalogs.databases : [flushed]) {
+      const catalog = catalogs.of(database);
+      for (const { name } of catalog.definitions()) catalog.forget(name, "replayed");
+    }
   }
 
   /** The periodic task. Closes idle cursors, and drops the TEMPORARY indexes that are idle, with their documents. */
   tick(): void {
-    const { catalog, cursors, deletions, log, maintenance, pauses } = this.parts;
+    const { catalogs, cursors, deletions, log, maintenance, pauses, router } = this.parts;
     cursors.closeIdle();
     for (const index of maintenance.all()) {
-      const { definition } = index;
+      const { database, definition } = index;
       if (definition.idleSeconds === undefined) continue;
       // A replica does not see the searches on its master, and searches may be waiting for an index that is being built.
-      if (!pauses.allowsLocalDeletions || (!index.unready.isEmpty && !index.isOutOfMemory)) {
+      const isServed = !index.isStaged && (database === 0 || router.serves(database, 0));
+      if (!isServed || !pauses.allowsLocalDeletions || (!index.unready.isEmpty && !index.isOutOfMemory)) {
         index.usedAtMs = undefined;
         continue;
       }
       index.usedAtMs ??= monotonicMs();
-      if (!index.isIdle || this.cluster?.expire(definition) === true) continue;
+      if (!index.isIdle || this.#clusterOf(database)?.expire(definition) === true) continue;
       log.warn(`Dropping the idle TEMPORARY index ${nameText(definition.name)} and its documents`);
-      catalog.forget(definition.name, "local");
-      deletions.start(definition, { slots: undefined, keyPatterns: undefined }, (error) => {
-        if (error !== undefined) log.warn(error.message);
-      });
+      catalogs.of(database).forget(definition.name, "local");
+      const done = (error: ReplyError | undefined): void => error && log.warn(error.message);
+      deletions.start(definition, { slots: undefined, keyPatterns: undefined }, done, database);
     }
   }
 }

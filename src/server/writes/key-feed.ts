@@ -33,8 +33,8 @@ export class KeyFeed implements KeyChangeSink {
   isActive = false;
   /** The client whose request is running. Maintained only while `isActive`. */
   currentClient: ClientConnection | undefined;
-  /** Emitted for a key that an atomic slot migration is importing into database 0, but only while `isActive`. */
-  readonly importedKeyChanged = new Emitter<[key: string]>();
+  /** Emitted for a key that an atomic slot migration is importing, with its live database, but only while `isActive`. */
+  readonly importedKeyChanged = new Emitter<[database: number, key: string]>();
   readonly #listeners: KeyListener[] = [];
 
   constructor(private readonly memory: Memory) {}

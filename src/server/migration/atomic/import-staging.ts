@@ -189,7 +189,7 @@ export class ImportStaging {
   recover(): void {
     const { keys } = this.parts.keyspace;
     this.parts.exportTracker.deletions.resume();
-    if (keys.pinned.countInStage(IMPORTING_DATABASE) === 0) return;
+    if (keys.pinned.isStageEmpty(IMPORTING_DATABASE)) return;
     const owned: number[] = [];
     const unowned: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {

@@ -47,7 +47,7 @@ export class SlotDeletions {
   /** After startup or promotion, continues the deletions of the last run or the former master. */
   resume(): void {
     const { keys } = this.parts.keyspace;
-    if (keys.pinned.countInStage(this.stage) === 0) return;
+    if (keys.pinned.isStageEmpty(this.stage)) return;
     for (let slot = 0; slot < SLOT_COUNT; slot++)
       if (keys.pinned.countMigrating(slot, this.stage) > 0) this.#slots.add(slot);
   }
@@ -95,6 +95,7 @@ export class SlotDeletions {
     const { stage } = this;
     const { keys } = this.parts.keyspace;
     const pinned = inStage(stage, keys.pinned.migratingWith(slot) ?? 0);
+    if (pinned !== stage) keys.pinned.indexes?.drop(pinned);
     const database = keys.databases.size(pinned) > 0 ? pinned : stage;
     this.#deleteBatch(database, slot);
     if (keys.pinned.countMigrating(slot, stage) === 0) this.#slots.delete(slot);
@@ -130,7 +131,7 @@ export class SlotDeletions {
     });
     if (hasListeners) for (const key of deleted) feed.changed(liveDatabase(database), byteText(key), 0);
     if (database === IMPORTING_DATABASE && feed.isActive)
-      for (const key of deleted) feed.importedKeyChanged.emit(byteText(key));
+      for (const key of deleted) feed.importedKeyChanged.emit(0, byteText(key));
     if (deleted.length > 0) changes.propagate(database, ["DEL", ...deleted]);
     changes.sinceSave += deleted.length;
   }

@@ -10,6 +10,12 @@ import { encodeRequest } from "../../../resp/encode.ts";
 /** Followed by a database number. SELECT itself would take the target's client out of the staging databases. */
 export const SELECT_RECORD = `${CONTROL_RECORD_PREFIX}select `;
 
+/**
+ * Follows the highest pinned database in the reply to BEGIN if the target and its replicas can store search indexes.
+ * It is a fraction, because release 0.4.0 parses the rest of the reply as one number.
+ */
+export const STORES_INDEXES = ".1";
+
 export interface SlotLogListener {
   onWritten(): void;
   /** Called before a record of a pinned database. Returns false to omit the record, and must then abort the export. */

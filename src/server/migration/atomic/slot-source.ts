@@ -16,6 +16,7 @@ import {
   type ExportPhase,
   unsupportedPeerMessage,
 } from "../../../migration/slot-export.ts";
+import { formatIndexChange } from "../../../rdb/indexes/stored-index.ts";
 import { Snapshot, type SnapshotSource } from "../../../rdb/snapshot.ts";
 import { RdbWriter } from "../../../rdb/writer.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
@@ -30,7 +31,8 @@ import { JobTimes } from "./job-times.ts";
 import type { PeerLink } from "../peer-link.ts";
 import { MemorySum } from "../../base/memory-sum.ts";
 import { openMigrationLink } from "./migration-link.ts";
-import { SlotLog } from "./slot-log.ts";
+import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
+import { SlotLog, STORES_INDEXES } from "./slot-log.ts";
 import { cannotStoreText, pinnedTargetObstacle } from "./pinned-target.ts";
 
 /** Time limit of one snapshot step. */
@@ -57,6 +59,7 @@ export interface SlotSourceParts {
   readonly pauses: Pauses;
   readonly scripting: { readonly hasPartialWrites: boolean };
   readonly snapshots: Snapshots;
+  readonly storedCatalog: StoredCatalog;
 }
 
 export interface ExportSpec {
@@ -86,6 +89,7 @@ export class SlotSource {
   #divergence: string | undefined;
   /** The highest pinned database that the target can store. */
   #highestOnTarget = 0;
+  #targetStoresIndexes = false;
   /** The slots were propagated as leaving. */
   #isAnnounced: boolean;
   #isScheduled = false;
@@ -271,9 +275,21 @@ export class SlotSource {
   /** Reads the reply to BEGIN, and stops if the target cannot store a pinned database that has keys. */
   #checkTarget(line: string): void {
     if (!line.startsWith("+OK") && unsupportedPeerMessage(line.slice(1), "Target") === undefined) return;
-    this.#highestOnTarget = Number(line.slice("+OK".length)) || 0;
-    const obstacle = pinnedTargetObstacle(this.parts.keys, this.spec.slots, this.#highestOnTarget);
+    this.#highestOnTarget = Number.parseInt(line.slice("+OK".length)) || 0;
+    this.#targetStoresIndexes = line.endsWith(STORES_INDEXES);
+    const obstacle =
+      pinnedTargetObstacle(this.parts.keys, this.spec.slots, this.#highestOnTarget) ?? this.#indexObstacle();
     if (obstacle !== undefined) this.stop("failed", obstacle);
+  }
+
+  #indexObstacle(): string | undefined {
+    const { pinned } = this.parts.keys;
+    const isLost = (database: number): boolean =>
+      pinned.hasIndexes(database) && (!this.#targetStoresIndexes || database > this.#highestOnTarget);
+    const database = pinned.in(this.spec.slots).find(isLost);
+    return database === undefined
+      ? undefined
+      : `pinned database ${database} has search indexes, which the target cannot store. The target and its replicas need a current slotmesh with 'cluster-pinned-databases yes'`;
   }
 
   /** Sends the request after all buffered changes. */
@@ -295,6 +311,10 @@ export class SlotSource {
     changes.flush(); // the snapshot includes all earlier writes
     changes.log.add(this.#log);
     this.#logReader = this.#log.open("target");
+    // The definitions follow the snapshot, so the target builds each index once, from complete data.
+    for (const database of keys.pinned.in(this.spec.slots))
+      for (const index of this.parts.storedCatalog.indexesOf(database))
+        this.#log.write(encodeRequest(["ECHO", formatIndexChange({ type: "store", index })]));
     const slotSource: SnapshotSource = {
       databases: () => [
         0,
@@ -322,7 +342,8 @@ export class SlotSource {
   }
 
   #pauseSlots(epoch: number): void {
-    if (this.#divergence !== undefined) return this.stop("failed", this.#divergence);
+    const obstacle = this.#divergence ?? this.#indexObstacle();
+    if (obstacle !== undefined) return this.stop("failed", obstacle);
     const { slots, target: node } = this.spec;
     if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
     const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });

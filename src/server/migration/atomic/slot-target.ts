@@ -7,6 +7,7 @@ import { monotonicMs, nowMs, soon } from "../../../io/clock.ts";
 import type { Connection } from "../../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../migration/slot-import.ts";
 import { RdbError } from "../../../rdb/errors.ts";
+import { databaseOfChange, parseIndexChange } from "../../../rdb/indexes/stored-index.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import type { Conditions } from "../../base/conditions.ts";
 import type { ClientConnection } from "../../connections/client.ts";
@@ -18,7 +19,9 @@ import { type ImportIndexingParts, measureImportWork } from "./import-indexing.t
 import { JobTimes } from "./job-times.ts";
 import type { ImportSnapshotLoader, ImportStaging } from "./import-staging.ts";
 import { importingDatabase, isImporting } from "../../../engine/keyspace/staging.ts";
-import { SELECT_RECORD } from "./slot-log.ts";
+import { SELECT_RECORD, STORES_INDEXES } from "./slot-log.ts";
+import type { StoredCatalog } from "../../persistence/stored-catalog.ts";
+import { replicaWithoutIndexes } from "../../replication/pinned-replicas.ts";
 import type { PinnedDatabases } from "../../../engine/keyspace/pinned-databases.ts";
 import type { DatabaseScope } from "../../../commands/databases.ts";
 import type { StreamPosition } from "../../../cluster/state/handovers.ts";
@@ -27,6 +30,8 @@ import type { StreamPosition } from "../../../cluster/state/handovers.ts";
 const KEEPALIVE_BYTES = 1 << 18;
 /** An import outlasts a shorter failure of the AOF. This expires before the timeout for an idle source. */
 const MAX_AOF_FAILURE_MS = 8000;
+
+const FOREIGN_DATABASE = "the database is not part of this migration";
 
 const encoder = new TextEncoder();
 
@@ -38,6 +43,7 @@ export interface SlotTargetParts extends ImportIndexingParts {
   readonly databaseScope: DatabaseScope;
   readonly pauses: Pauses;
   readonly pinned: PinnedDatabases;
+  readonly storedCatalog: StoredCatalog;
 }
 
 export interface ImportSpec {
@@ -84,7 +90,7 @@ export class SlotTarget {
     this.client = createStreamClient(clients, connection, {
       failed: () => {}, // the command failed on the source too
       stopped: (cause) => this.handleEvent({ type: "failed", reason: `the source sent ${cause}` }),
-      controlRecord: (text) => this.#select(text),
+      controlRecord: (text) => (text.startsWith(SELECT_RECORD) ? this.#select(text) : this.#stageIndex(text)),
     });
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
@@ -95,21 +101,31 @@ export class SlotTarget {
       },
       closed: () => this.handleEvent({ type: "closed", reason: "the source closed the connection" }),
     };
-    this.#send(this.#databases.length === 0 ? "+OK" : `+OK ${pinned.highest}`);
+    const mark = replicaWithoutIndexes(parts.master.replicas) === undefined ? STORES_INDEXES : "";
+    this.#send(this.#databases.length === 0 ? "+OK" : `+OK ${pinned.highest}${mark}`);
   }
 
   get #canStorePinned(): boolean {
     return this.parts.pinned.isOn && this.parts.pinned.obstacle === undefined;
   }
 
-  /** Throws RdbError. Ignores the control records that the source has logged for its replicas. */
+  /** Throws RdbError. */
   #select(text: string): void {
-    if (!text.startsWith(SELECT_RECORD)) return;
     const database = Number(text.slice(SELECT_RECORD.length));
-    if (database !== 0 && !this.#databases.includes(database))
-      throw new RdbError("the database is not part of this migration");
+    if (database !== 0 && !this.#databases.includes(database)) throw new RdbError(FOREIGN_DATABASE);
     if (database !== 0) this.parts.databaseScope.hasUsedOthers = true;
     this.client.database = importingDatabase(database);
+  }
+
+  /** Throws RdbError. Ignores the other control records, which the source has logged for its replicas. */
+  #stageIndex(text: string): void {
+    const change = parseIndexChange(text);
+    if (change === undefined) return;
+    if (!this.#databases.includes(databaseOfChange(change))) throw new RdbError(FOREIGN_DATABASE);
+    const database = importingDatabase(databaseOfChange(change));
+    this.parts.storedCatalog.apply(
+      change.type === "store" ? { ...change, index: { ...change.index, database } } : { ...change, database },
+    );
   }
 
   tick(): void {

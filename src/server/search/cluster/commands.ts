@@ -79,11 +79,13 @@ export class ClusterCommands implements ClusterSearch {
     );
   }
 
-  cursor(client: ClientConnection, words: readonly string[]): boolean {
+  cursor(client: ClientConnection, database: number, words: readonly string[]): boolean {
     const { remoteCursors } = this.parts;
     if (!remoteCursors.isRemote(words)) return false;
     if (client.cannotBlock) throw CURSOR_ELSEWHERE;
-    return this.#block(client, "read", (operation) => remoteCursors.run(operation, client.user, words));
+    return this.#block(client, "read", (operation) =>
+      remoteCursors.run(operation, client.user, database, words),
+    );
   }
 
   info(client: ClientConnection, [name = ""]: readonly string[]): boolean {

@@ -53,7 +53,7 @@ export function createClusterSearch(
   cluster: Cluster,
   local: LocalSearch,
 ): ClusterSearchLayer {
-  const { catalog, conditions, config, gates, keys, log, table } = lower.base;
+  const { catalog, catalogs, conditions, config, gates, keys, log, table } = lower.base;
   const { clients, tls, users } = lower.connections;
   const { frame, pauses } = lower.writes;
   const { blockedClients } = lower.pubsub;
@@ -61,7 +61,7 @@ export function createClusterSearch(
   const { access, aggregations, cursors, indexes, search } = local;
   const { state } = cluster;
 
-  const shared = new SharedCatalog({ catalog, cluster, conditions, frame, gates, pauses, scripting });
+  const shared = new SharedCatalog({ catalogs, cluster, conditions, frame, gates, pauses, scripting });
   const shard = new LocalShard({ ...local, cluster, conditions, frame, keys, scripting, shared, users });
   const endpoint = new PeerRequests({ blockedClients, clients, cluster, shard, table });
   const peerParts = { config, handle: shard.handle.bind(shard), protocol: SEARCH_PROTOCOL, state, tls };

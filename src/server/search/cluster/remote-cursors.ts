@@ -36,11 +36,11 @@ export class RemoteCursors {
     return [...nodes.values()].filter((node) => node !== myself && mayHaveCursor(node.id, id));
   }
 
-  run(operation: Operation, user: User, words: readonly string[]): void {
+  run(operation: Operation, user: User, database: number, words: readonly string[]): void {
     const { peers, users } = this.parts;
     const request = parseCursorRequest(words);
     const nodes = this.#candidates(request.id);
-    const message = { type: "cursor", user: nameOf(users, user), words } as const;
+    const message = { type: "cursor", user: nameOf(users, user), database, words } as const;
     peers.askAll(
       nodes,
       () => message,

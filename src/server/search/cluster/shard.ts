@@ -103,7 +103,11 @@ export class LocalShard {
     const { cluster, conditions, cursors, shared } = this.parts;
     if (request.type === "cursor")
       return orFailure(() => {
-        const chunk = cursors.run(this.#userOf(request.user), parseCursorRequest(request.words));
+        const chunk = cursors.run(
+          this.#userOf(request.user),
+          request.database,
+          parseCursorRequest(request.words),
+        );
         return { type: "chunk", result: CHUNK.write(chunk) };
       });
     if (!cluster.isMaster) return unavailable("is not a master");

@@ -1,6 +1,6 @@
-// This node's catalog as a part of the cluster's definitions: what peers read from it and write to it.
+// This node's catalog of database 0 as a part of the cluster's definitions: what peers read from it and write to it.
 import { digest } from "../../../io/hash.ts";
-import type { Catalog, CatalogEntry } from "../../../search/catalog.ts";
+import type { Catalog, CatalogEntry, Catalogs } from "../../../search/catalog.ts";
 import { supersedes } from "../../../catalog/catalog.ts";
 import { unavailable } from "../../../catalog/messages.ts";
 import type { Request, Response } from "../../../search/cluster/messages.ts";
@@ -17,7 +17,7 @@ const WRITE_GATES = NEEDS_WRITES_UNPAUSED | NEEDS_WRITABLE | NEEDS_DISK;
 const READ_ONLY = unavailable("does not accept writes");
 
 interface SharedCatalogParts {
-  readonly catalog: Catalog;
+  readonly catalogs: Catalogs;
   readonly cluster: Cluster;
   readonly conditions: Conditions;
   readonly frame: ExecutionFrame;
@@ -31,11 +31,11 @@ export class SharedCatalog {
   #digest: string | undefined;
 
   constructor(private readonly parts: SharedCatalogParts) {
-    const { catalog, cluster, frame } = parts;
-    this.catalog = catalog;
-    catalog.onChange(() => (this.#digest = undefined));
+    const { catalogs, cluster, frame } = parts;
+    this.catalog = catalogs.of(0);
+    this.catalog.onChange(() => (this.#digest = undefined));
     // The node must not bring the definitions of one cluster into another.
-    cluster.wasReset.on(() => frame.run(() => catalog.replace([], "local")));
+    cluster.wasReset.on(() => frame.run(() => catalogs.replace(new Map(), "local")));
   }
 
   /** Equal on nodes with the same definitions. */
@@ -90,10 +90,10 @@ export class SharedCatalog {
    * flush never drops an index that was created afterwards. Replicas and the AOF receive them as records.
    */
   beforeFlush(): void {
-    const { catalog, cluster, conditions } = this.parts;
+    const { cluster, conditions } = this.parts;
     const { myself, nodes } = cluster.state;
     if (!cluster.isMaster || myself.slotCount === 0 || nodes.size === 1 || conditions.isLoading) return;
-    for (const entry of catalog.entries()) catalog.put(tombstoneOf(entry), "local");
+    for (const entry of this.catalog.entries()) this.catalog.put(tombstoneOf(entry), "local");
   }
 
   #entriesOf(named: readonly { readonly name: string }[]): Response {

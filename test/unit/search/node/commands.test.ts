@@ -53,7 +53,7 @@ test.each([
   ["FT.ALTER i SCHEMA ADD a TAG size TAG", /^-Duplicate field in schema - size$/],
   ["FT.ALTER i SCHEMA ADD SORTABLE TAG", /^-ERR SORTABLE would be read as an option/],
   ["FT.SEARCH i", /^-ERR wrong number of arguments for 'FT.SEARCH'/],
-  ["SELECT 1; FT.CREATE j SCHEMA a TAG", /^-Cannot create index on db != 0$/],
+  ["FT._LIST WITHDEFINITIONS ALL", /^-ERR wrong number of arguments for 'FT._LIST'/],
   ["FT.AGGREGATE i * ADDSCORES SCORER TFIDF", /^-ERR SCORER TFIDF is not supported in FT.AGGREGATE$/],
   ["ft.explain i *", /^-ERR FT.EXPLAIN is not supported/],
   ["FT.NOTHING", /^-ERR unknown command/],

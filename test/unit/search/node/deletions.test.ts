@@ -17,10 +17,8 @@ test("only the documents are deleted, in database 0, and with their events", () 
   const [subscriber, watcher] = [lineClient(node), lineClient(node)];
   subscriber.must("SUBSCRIBE __keyevent@0__:del");
   watcher.must("WATCH d:1");
-  must(
-    "SET d:text a; HSET d:invalid size a; HSET other size 1; SELECT 1; HSET d:1 size 1; FT.DROPINDEX i DD",
-  );
-  expect(must("KEYS *")).toEqual(["d:1"]);
+  must("SET d:text a; HSET d:invalid size a; HSET other size 1; SELECT 1; HSET d:1 size 1");
+  expect(must("SELECT 0; FT.DROPINDEX i DD; SELECT 1; KEYS *")).toEqual(["d:1"]);
   expect((must("SELECT 0; KEYS *") as string[]).toSorted()).toEqual(["d:invalid", "d:text", "other"]);
   expect(subscriber.takeMessages()).toHaveLength(3);
   expect(watcher.must("MULTI; EXEC")).toBeNull();

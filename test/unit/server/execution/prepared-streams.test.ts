@@ -322,7 +322,7 @@ describe("a long trim", () => {
   test("runs before a reset deletes the data", async () => {
     const { node, client, other } = bench();
     sendAll(client, ["XADD s DELREF MAXLEN 1 100 f v"]);
-    flushData(node, []);
+    flushData(node, new Map());
     expect([client.takeOutput(), await run(other, "EXISTS s")]).toEqual(["$5\r\n100-0\r\n", 0]);
   });
 
