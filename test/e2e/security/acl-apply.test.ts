@@ -70,6 +70,9 @@ test("a dry run, an unconfirmed plan and an unsafe file change nothing", async (
   expect(await apply({ peer: "on >hunter3 +@all" })).toMatch(
     /password of the user peer.*replication.*exit 1/s,
   );
+  expect(await apply({ app: `${ALL} db=1` })).toMatch(
+    new RegExp(`${replica.address} cannot limit the user app to some databases.*exit 1`, "s"),
+  );
   expect(await apply({ peer: `${ALL} resetkeys` }, ["--dry-run"])).toContain("unable to migrate slots");
   expect(await apply({ peer: `${ALL} -restore` }, ["--dry-run"])).not.toContain("unable to migrate slots");
   expect(await (await connect(master)).ask("ACL", "USERS")).toEqual(["default", "old", "ops", "peer"]);
@@ -109,6 +112,15 @@ test("an unreachable node is named, and the other nodes are changed", async () =
     new RegExp(`failed on 1 of 3 nodes:\n  skipped: ${replica.address}.*exit 1`, "s"),
   );
   expect(await (await connect(master)).ask("ACL", "USERS")).not.toContain("app");
+});
+
+test("rules for databases are applied once every node knows them, unless they stop replication", async () => {
+  const client = await connect(master);
+  expect(await apply({ peer: `${ALL} db=0` })).toMatch(/denies psync to the user peer.*exit 1/s);
+  expect(await apply({ app: `${ALL} db=1` })).toContain("create app");
+  expect(await client.ask("ACL", "DRYRUN", "app", "SELECT", 2)).toContain("access database 2");
+  expect(await apply({ app: `${ALL} db=1 alldbs` })).toContain("change app: remove rules db=1");
+  expect(await client.ask("ACL", "DRYRUN", "app", "SELECT", 2)).toBe("OK");
 });
 
 test("add-node with only a password accepts a node without one, and reports users that it cannot save", async () => {

@@ -1,0 +1,69 @@
+// Users that are confined to a pinned database, while the database moves or the rules change.
+import { expect } from "bun:test";
+import type { Connection } from "../connection.ts";
+import type { ProxyConnection, ProxyServer } from "../proxy.ts";
+import { migrateSlot, scenario } from "../steps.ts";
+import { run } from "./support/pinned.ts";
+import { SLOT, startBoth } from "./support/proxied.ts";
+
+const EVENTS = { "notify-keyspace-events": "K$" };
+const usersWith = (rule: string) => ({
+  users: { default: "on nopass ~* &* +@all", shop: `on nopass ~* &* ${rule} +@all` },
+});
+
+async function logIn(proxy: ProxyServer, ...requests: readonly string[][]): Promise<ProxyConnection> {
+  const connection = await proxy.connect(0, 3);
+  await connection.mustAll([["AUTH", "shop", "x"], ["SELECT", 2], ...requests]);
+  return connection;
+}
+
+const pushesOf = ({ pushes }: Connection): string => JSON.stringify(pushes);
+
+scenario("a confined client learns nothing about its new neighbour when its database moves", async (sim) => {
+  const { proxy, owner, other } = await startBoth(sim, usersWith("db=2"), 0, EVENTS);
+  const client = await logIn(proxy, ["CLIENT", "TRACKING", "ON", "BCAST"], ["PSUBSCRIBE", "*"]);
+  const [neighbour, own] = [await proxy.connect(1), await proxy.connect(2)];
+  let isMoving = true;
+  const moved = migrateSlot(sim, owner, other, SLOT).then(() => (isMoving = false));
+  for (let count = 0; count < 20; count += isMoving ? 0 : 1) {
+    await neighbour.must("SET", "hidden", 1);
+    await own.must("SET", "own", 1);
+  }
+  await moved;
+  await sim.sleep(1000);
+  await own.must("SET", "last", 1);
+  await sim.sleep(1000);
+  expect(pushesOf(client)).toContain("__keyspace@2__:last");
+  expect(pushesOf(client)).toContain('["invalidate",["last"]]');
+  expect(pushesOf(client)).not.toContain("hidden");
+});
+
+scenario("a reload that takes a database away reaches idle clients", async (sim) => {
+  const { proxy } = await startBoth(sim, usersWith("db=1,2"), 0, EVENTS);
+  const tracking = await logIn(proxy, ["CLIENT", "TRACKING", "ON", "BCAST"]);
+  const subscriber = await logIn(proxy, ["PSUBSCRIBE", "*"]);
+  const queued = await logIn(proxy, ["MULTI"], ["GET", "hidden"]);
+  const blocked = await logIn(proxy);
+  const popped = blocked.call("BLPOP", "list", 0);
+  await proxy.configure(usersWith("db=1,2"));
+  await sim.sleep(100);
+  expect(await tracking.call("PING")).toBe("PONG");
+  await proxy.configure(usersWith("db=1"));
+  await run(await proxy.connect(2), "SET hidden 1, RPUSH list 1");
+  await run(await proxy.connect(1), "SET own 1");
+  await sim.sleep(1000);
+  expect([tracking.pushes, await popped]).toEqual([[], "-NOREPLY"]);
+  expect(subscriber.pushes).toEqual([["pmessage", "*", "__keyspace@1__:own", "set"]]);
+  expect(await queued.call("EXEC")).toMatch(/^-EXECABORT .*access database/);
+});
+
+scenario("tracking is confined even if the proxy's own user is restricted", async (sim) => {
+  const { cluster, proxy } = await startBoth(sim, usersWith("db=2 (db=3 +ping)"));
+  for (const server of cluster.servers) await server.must("ACL", "SETUSER", "default", "-lolwut");
+  const client = await logIn(proxy, ["CLIENT", "TRACKING", "ON", "BCAST"]);
+  const sharded = await proxy.connect();
+  for (let n = 0; n < 20; n++) await sharded.must("SET", `hidden:${n}`, 1);
+  await run(await proxy.connect(2), "SET own 1");
+  await sim.sleep(1000);
+  expect(client.pushes).toEqual([["invalidate", ["own"]]]);
+});
