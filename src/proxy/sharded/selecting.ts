@@ -15,6 +15,8 @@ const OK = bytesOf("+OK\r\n");
 /** The probe result for a shard that fails or does not reply within `PROBE_TIMEOUT_MS`. */
 const UNREACHABLE = "unreached";
 const PROBE_TIMEOUT_MS = 500;
+/** The errors that do not show whether a shard has the database. */
+const UNAVAILABLE = /^(BUSY|LOADING|MASTERDOWN|MISCONF) /;
 const TRACKING_IS_ON = new ReplyError(
   "ERR the proxy tracks keys only in pinned databases: send CLIENT TRACKING OFF before SELECT 0",
 );
@@ -41,10 +43,14 @@ export function select(router: ShardRouter, args: Args): void {
     return selectIfPresent(router, database, pendingReply);
   router.client.loop.awaitLatestReply();
   void redirects.pinning.check().then((hasReplied) => {
-    // After an error reply, some libraries would continue on database 0.
-    if (!hasReplied) router.client.disconnect(`cannot select database ${database}: no master is reachable`);
+    if (!hasReplied) disconnectUnselected(router, database);
     else if (!router.client.isDisconnected) selectIfPresent(router, database, pendingReply);
   });
+}
+
+/** After an error reply, some libraries would continue on database 0. */
+function disconnectUnselected({ client }: ShardRouter, database: number): void {
+  client.disconnect(`cannot select database ${database}: no master is reachable`);
 }
 
 function selectIfPresent(router: ShardRouter, database: number, pendingReply: PendingReply): void {
@@ -62,8 +68,7 @@ function selectIfPresent(router: ShardRouter, database: number, pendingReply: Pe
   void Promise.all(set.shards.map((shard) => probeDatabase(shard, database))).then((results) => {
     const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHABLE);
     if (refusal !== undefined) return pendingReply.fail(new ReplyError(refusal));
-    if (!results.includes(undefined))
-      return pendingReply.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
+    if (!results.includes(undefined)) return disconnectUnselected(router, database);
     if (!results.includes(UNREACHABLE)) databases.add(database);
     switchDatabase(router, database, pendingReply);
   });
@@ -76,7 +81,7 @@ async function probeDatabase(shard: ProxyShard, database: number): Promise<strin
   shard.closeDedicatedLink(link);
   if (reply === undefined) return UNREACHABLE;
   const text = isError(reply) ? errorText(reply) : undefined;
-  return text?.startsWith("ERR shard ") === true ? UNREACHABLE : text;
+  return text !== undefined && (text.startsWith("ERR shard ") || UNAVAILABLE.test(text)) ? UNREACHABLE : text;
 }
 
 function switchDatabase({ client }: ShardRouter, database: number, pendingReply: PendingReply): void {
