@@ -1,12 +1,12 @@
 // Writes the configuration for `--proxy-port`. The proxy has the users and the certificates of the nodes,
 // and reloads its files when they change.
+import { stringify } from "yaml";
 import type { Address } from "../../client/address.ts";
 import type { LinkPool } from "../../client/link-pool.ts";
 import { absolute } from "../../io/disk.ts";
 import { updatePrivateFile } from "../../io/files/private-file.ts";
-import type { ProxySource } from "../../proxy/config/cluster-pool.ts";
+import { CLUSTER_POOL_NAME, clusterPoolFields, type ProxySource } from "../../proxy/config/cluster-pool.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
-import { clusterPoolText } from "../../proxy/config/cluster-pool-file.ts";
 
 export const proxyFileIn = (dir: string): string => absolute("proxy.yml", dir);
 
@@ -14,7 +14,12 @@ export const proxyFileIn = (dir: string): string => absolute("proxy.yml", dir);
 export async function writeProxyFiles(dir: string, pool: LinkPool, source: ProxySource): Promise<void> {
   const aclFile = absolute("proxy.acl", dir);
   updatePrivateFile(aclFile, `${await listUsers(pool, source.nodes)}\n`);
-  updatePrivateFile(proxyFileIn(dir), fromUnicode(clusterPoolText(source, { acl_file: aclFile })));
+  const fields = { ...clusterPoolFields(source, source.config.flag("tls-cluster")), acl_file: aclFile };
+  const text = stringify(
+    { [CLUSTER_POOL_NAME]: fields },
+    { customTags: ["binary"], aliasDuplicateObjects: false },
+  );
+  updatePrivateFile(proxyFileIn(dir), fromUnicode(text));
 }
 
 async function listUsers(pool: LinkPool, [node, ...others]: readonly Address[]): Promise<string> {

@@ -1,15 +1,20 @@
-// The pool that gives a cluster one address. The library uses these settings directly, so that it needs no YAML
-// parser. A proxy in its own process gets the same settings from cluster-pool-file.ts.
+// The pool that gives a cluster one address. A host writes its fields to a file. The library reads them directly, so
+// that it needs no YAML parser.
 import type { UserDefinitions } from "../../acl/users.ts";
-import type { Address } from "../../client/address.ts";
+import { type Address, addressText } from "../../client/address.ts";
 import type { Config } from "../../config/config.ts";
 import { tlsSettingsOf } from "../../config/tls.ts";
-import { TlsContext } from "../../io/tls/context.ts";
+import { StartError } from "../../io/serving/start-error.ts";
 import type { TlsSettings } from "../../io/tls/settings.ts";
 import { textOrBytes } from "../../resp/byte-text.ts";
-import type { PoolSettings } from "./settings.ts";
-import { TLS_KEYS } from "./tls-names.ts";
-import type { PoolTls } from "./tls.ts";
+import { type Field, PoolFields } from "./pool-fields.ts";
+import { PoolReader } from "./pool-reader.ts";
+import type { PoolSettings } from "./pool-settings.ts";
+import { TLS_KEYS, type TlsGroup, tlsSettingName } from "./tls-names.ts";
+
+export const CLUSTER_POOL_NAME = "host";
+
+type PlainFields = Readonly<Record<string, string | boolean | Uint8Array | string[]>>;
 
 export interface ProxySource {
   readonly listen: Address;
@@ -20,75 +25,56 @@ export interface ProxySource {
   readonly login: Readonly<Record<"name" | "password", string>>;
 }
 
-interface NodeTlsSettings extends Pick<NonNullable<PoolTls["listenerTls"]>, "clientAuth" | "usesCommonName"> {
-  readonly server: TlsSettings;
-  readonly client: TlsSettings;
-}
-
-export function clusterPoolSettings(
+/** Returns all fields except the users. */
+export function clusterPoolFields(
   { listen, nodes, config, login }: ProxySource,
-  users: UserDefinitions,
   usesTls: boolean,
-): PoolSettings {
+): PlainFields {
   return {
-    name: "host",
-    listen: { ...listen, mode: 0, backlog: 512, isShared: false },
-    spread: { hash: "fnv1a_64", distribution: "ketama", hashTag: "" },
-    shards: [],
-    sentinels: [],
-    sentinelUser: "",
-    sentinelPassword: "",
-    cluster: nodes,
-    readFrom: "master",
-    user: login.password && textOrBytes(login.name),
-    password: textOrBytes(login.password),
-    users,
-    database: 0,
-    statsPort: 0,
-    workerCount: 1,
-    maxClients: 0,
-    inputLimitBytes: 2 * 1024 ** 3,
-    outputLimitBytes: 512 * 1024 ** 2,
-    timeoutMs: 0,
-    preconnects: false,
-    keepsAlive: false,
-    connectionCount: 1,
-    ejectsShards: false,
-    failureLimit: 2,
-    retryAfterMs: 30_000,
-    fansOut: true,
-    refusesPartial: false,
-    compatVersion: config.compatVersion,
-    sentinelTls: undefined,
-    ...(usesTls ? loadTls(config) : { listenerTls: undefined, shardTls: undefined }),
+    listen: addressText(listen),
+    cluster: nodes.map(addressText),
+    fan_out: true,
+    compat_version: config.compatVersion,
+    ...(login.password !== "" && {
+      redis_user: textOrBytes(login.name),
+      redis_auth: textOrBytes(login.password),
+    }),
+    ...(usesTls && tlsFieldsOf(config)),
   };
 }
 
-function loadTls(config: Config): Omit<PoolTls, "sentinelTls"> {
-  const { server, client, ...access } = nodeTlsOf(config);
-  return {
-    listenerTls: { group: "tls", settings: server, context: new TlsContext(server, "listener"), ...access },
-    shardTls: {
-      group: "redis_tls",
-      settings: client,
-      context: new TlsContext(client, "outbound"),
-      serverName: undefined,
-    },
-  };
-}
+const tlsGroupOf = (group: TlsGroup, settings: TlsSettings): PlainFields =>
+  Object.fromEntries([
+    [group, true],
+    ...TLS_KEYS.filter((key) => settings[key]).map((key) => [tlsSettingName(group, key), settings[key]]),
+  ]);
 
-const poolPartOf = (settings: TlsSettings): TlsSettings =>
-  Object.fromEntries(TLS_KEYS.filter((key) => settings[key]).map((key) => [key, settings[key]]));
-
-/** Returns the TLS settings that the proxy takes from a node. */
-export function nodeTlsOf(config: Config): NodeTlsSettings {
+function tlsFieldsOf(config: Config): PlainFields {
   const all = tlsSettingsOf(config);
   const { clientCertFile: certFile, clientKeyFile: keyFile, clientKeyFilePass: keyFilePass } = all;
   const clientAuth = config.value("tls-auth-clients");
+  const usesCommonName = clientAuth !== "no" && config.text("tls-auth-clients-user").toLowerCase() === "cn";
   return {
-    server: { ...poolPartOf(all), preferServerCiphers: config.flag("tls-prefer-server-ciphers") },
-    client: poolPartOf(certFile ? { ...all, certFile, keyFile, keyFilePass } : all),
-    clientAuth,
-    usesCommonName: clientAuth !== "no" && config.text("tls-auth-clients-user").toLowerCase() === "cn",
+    ...tlsGroupOf("tls", all),
+    ...tlsGroupOf("redis_tls", certFile ? { ...all, certFile, keyFile, keyFilePass } : all),
+    tls_auth_clients: clientAuth,
+    tls_auth_clients_user: usesCommonName ? "CN" : "off",
+    tls_prefer_server_ciphers: config.flag("tls-prefer-server-ciphers"),
   };
+}
+
+function fail(_node: unknown, reason: string): never {
+  throw new StartError(reason);
+}
+
+export function clusterPoolSettings(
+  source: ProxySource,
+  users: UserDefinitions,
+  usesTls: boolean,
+): PoolSettings {
+  const fields = new Map<string, Field>([["users", {}]]);
+  for (const [name, value] of Object.entries(clusterPoolFields(source, usesTls)))
+    fields.set(name, Array.isArray(value) ? { items: value.map((text) => ({ text })) } : { value });
+  const pool = new PoolFields(CLUSTER_POOL_NAME, fields, fail, { file: ".", onDependency: () => {} });
+  return new PoolReader(pool).read(() => users);
 }

@@ -1,13 +1,12 @@
-// The YAML settings of one pool: their names, defaults and types. Each error names the line of its setting.
-import { isMap, isScalar, isSeq, type Pair, type Scalar } from "yaml";
+// The fields of one pool, as a configuration file names them: their defaults and types.
 import { parseMemory } from "../../config/kinds.ts";
-import { nearest } from "../../config/nearest.ts";
 import { absolute, directoryOf } from "../../io/disk.ts";
 import { TLS_DEFAULTS, type TlsSettingName } from "./tls-names.ts";
 
 const MIN_OUTPUT_LIMIT_BYTES = 1_048_576;
 
-const DEFAULTS = {
+export const DEFAULTS = {
+  listen: "",
   hash: "fnv1a_64",
   hash_tag: "",
   distribution: "ketama",
@@ -39,10 +38,9 @@ const DEFAULTS = {
   ...TLS_DEFAULTS,
 } as const;
 
-const LISTS = ["servers", "sentinels", "cluster"] as const;
-const KNOWN = ["listen", "users", ...LISTS, ...Object.keys(DEFAULTS)];
+export const LISTS = ["servers", "sentinels", "cluster"] as const;
 
-type Values = Record<keyof typeof DEFAULTS | TlsSettingName, string | number | boolean>;
+type Name = keyof typeof DEFAULTS | TlsSettingName;
 
 export interface SettingsSource {
   /** The path of the YAML file. */
@@ -51,102 +49,60 @@ export interface SettingsSource {
   onDependency(path: string): void;
 }
 
-type Fail = (node: unknown, reason: string) => never;
+export type Fail = (node: unknown, reason: string) => never;
 
-/** Returns a node's text before YAML gives it a type: to Twemproxy, `007` and `null` are plain text. */
-export function textOf(node: unknown): string {
-  return isScalar(node) && typeof node.value !== "string" ? (node.source ?? String(node)) : String(node);
+export interface Field {
+  readonly value?: string | number | boolean | Uint8Array;
+  /** The elements of a list. */
+  readonly items?: readonly { readonly text: string; readonly node?: unknown }[];
+  /** The place in the file. */
+  readonly node?: unknown;
 }
-
-/** Converts a scalar to the type of its setting. Quotes make no difference, as in Twemproxy. */
-function valueOf(name: string, scalar: Scalar): string | number | boolean {
-  const kind = typeof DEFAULTS[name as keyof typeof DEFAULTS];
-  const text = textOf(scalar);
-  if (kind === "number" && /^\d+$/.test(text)) return Number(text);
-  if (kind === "boolean" && (text === "true" || text === "false")) return text === "true";
-  return typeof scalar.value === kind ? (scalar.value as string | number | boolean) : text;
-}
-
-/** Also true for an unquoted password that starts with `!`, which YAML reads as the tag of an empty value. */
-const isBlank = ({ type, source }: Scalar): boolean => type === "PLAIN" && source === "";
 
 export class PoolFields {
-  readonly name: string;
-  readonly #values: Values = { ...DEFAULTS };
-  readonly #nodes = new Map<string, unknown>();
-  readonly #lists = new Map<string, readonly { readonly text: string; readonly node: unknown }[]>();
-
   constructor(
-    private readonly pair: Pair,
+    readonly name: string,
+    private readonly fields: ReadonlyMap<string, Field>,
     readonly fail: Fail,
     readonly source: SettingsSource,
-  ) {
-    this.name = textOf(pair.key);
-    const { value } = pair;
-    if (!isMap(value)) return fail(pair.key, `the pool ${this.name} has no settings`);
-    for (const setting of value.items) this.#set(setting);
+  ) {}
+
+  #value(name: Name): Field["value"] {
+    return this.fields.get(name)?.value ?? DEFAULTS[name as keyof typeof DEFAULTS];
   }
 
-  #set({ key, value }: Pair): void {
-    const name = textOf(key);
-    if (!KNOWN.includes(name)) {
-      const suggested = nearest(
-        name,
-        KNOWN.map((known) => known.replaceAll("_", "-")),
-      )?.replaceAll("-", "_");
-      // After a mistyped separator, the key includes the value, which may be a password.
-      const shown = name.replace(/([ \t:=]).*/s, "$1...");
-      this.fail(
-        key,
-        `unknown setting '${shown}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
-      );
-    }
-    this.#nodes.set(name, value);
-    if (name === "users") return;
-    if ((LISTS as readonly string[]).includes(name)) {
-      if (!isSeq(value) || !value.items.every((item) => isScalar(item)))
-        this.fail(key, `'${name}' must be a list of plain values, one per line`);
-      else
-        this.#lists.set(
-          name,
-          value.items.map((node) => ({ text: textOf(node), node })),
-        );
-    } else if (!isScalar(value) || isBlank(value)) this.fail(key, `'${name}' has no value`);
-    else if (name !== "listen") this.#values[name as keyof Values] = valueOf(name, value);
-  }
-
-  list(name: (typeof LISTS)[number]): readonly { readonly text: string; readonly node: unknown }[] {
-    return this.#lists.get(name) ?? [];
+  list(name: (typeof LISTS)[number]): NonNullable<Field["items"]> {
+    return this.fields.get(name)?.items ?? [];
   }
 
   refuse(name: string, reason: string): never {
-    return this.fail(this.#nodes.get(name) ?? this.pair.key, reason);
+    return this.fail(this.node(name), reason);
   }
 
-  number(name: keyof Values, min = 0): number {
-    const value = this.#values[name];
+  number(name: Name, min = 0): number {
+    const value = this.#value(name);
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= min) return value;
     return this.refuse(name, `'${name}' must be an integer of at least ${min}, not '${value}'`);
   }
 
-  memory(name: keyof Values): number {
-    const bytes = Number(parseMemory(String(this.#values[name])));
+  memory(name: Name): number {
+    const bytes = Number(parseMemory(String(this.#value(name))));
     if (bytes >= MIN_OUTPUT_LIMIT_BYTES && Number.isSafeInteger(bytes)) return bytes;
     return this.refuse(
       name,
-      `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#values[name]}'`,
+      `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#value(name)}'`,
     );
   }
 
-  flag(name: keyof Values): boolean {
-    const value = this.#values[name];
+  flag(name: Name): boolean {
+    const value = this.#value(name);
     if (typeof value === "boolean") return value;
     if (value === "yes" || value === "no") return value === "yes";
     return this.refuse(name, `'${name}' must be true or false, not '${value}'`);
   }
 
-  oneOf<Word extends string>(name: keyof Values, words: readonly Word[]): Word {
-    const value = this.#values[name];
+  oneOf<Word extends string>(name: Name, words: readonly Word[]): Word {
+    const value = this.#value(name);
     return (
       words.find((word) => word === value) ??
       this.refuse(name, `'${name}' must be one of ${words.join(", ")}`)
@@ -155,30 +111,34 @@ export class PoolFields {
 
   /** The settings that the file contains. */
   get names(): readonly string[] {
-    return [...this.#nodes.keys()];
+    return [...this.fields.keys()];
   }
 
   has(name: string): boolean {
-    return this.#nodes.has(name);
+    return this.fields.has(name);
+  }
+
+  get hasOwnUsers(): boolean {
+    return this.has("users") || this.has("acl_file");
   }
 
   node(name: string): unknown {
-    return this.#nodes.get(name);
+    return this.fields.get(name)?.node;
   }
 
   /** Resolves a path against the directory of the YAML file. */
-  path(name: keyof Values): string {
+  path(name: Name): string {
     if (this.text(name) === "") this.refuse(name, `'${name}' has no value`);
     return absolute(this.text(name), directoryOf(this.source.file));
   }
 
   /** Returns the bytes of a `!!binary` value, or else the text. */
-  credential(name: keyof Values): string | Uint8Array {
-    const { value } = (this.#nodes.get(name) ?? {}) as Partial<Scalar>;
-    return value instanceof Uint8Array && value.length > 0 ? value : this.text(name);
+  credential(name: Name): string | Uint8Array {
+    const value = this.#value(name);
+    return value instanceof Uint8Array ? value : this.text(name);
   }
 
-  text(name: keyof Values): string {
-    return String(this.#values[name]);
+  text(name: Name): string {
+    return String(this.#value(name));
   }
 }

@@ -4,7 +4,6 @@ import type { ClientAuth } from "../../io/tls/handshake.ts";
 import { requireServerSettings, TlsSettingError, type TlsSettings } from "../../io/tls/settings.ts";
 import type { PoolFields } from "./pool-fields.ts";
 import { describeTlsError, TLS_KEYS, TLS_PATH_KEYS, type TlsGroup, tlsSettingName } from "./tls-names.ts";
-import { hasOwnUsers } from "./users.ts";
 
 export interface LoadedTls {
   readonly group: TlsGroup;
@@ -36,7 +35,7 @@ export function readTls(fields: PoolFields): PoolTls {
   const shardTls = readOutboundTls(fields, "redis_tls");
   const sentinelTls = readOutboundTls(fields, "sentinel_tls");
   const controlsAccess =
-    hasOwnUsers(fields) || fields.text("redis_auth") !== "" || listenerTls?.clientAuth === "yes";
+    fields.hasOwnUsers || fields.text("redis_auth") !== "" || listenerTls?.clientAuth === "yes";
   if (shardTls?.settings.certFile !== undefined && !controlsAccess)
     fields.refuse(
       "redis_tls_cert_file",
@@ -49,7 +48,7 @@ function readListenerTls(fields: PoolFields): ListenerTls | undefined {
   if (!fields.flag("tls")) return refuseUnused(fields, "tls");
   const clientAuth = fields.oneOf("tls_auth_clients", ["yes", "no", "optional"]);
   const usesCommonName = fields.oneOf("tls_auth_clients_user", ["off", "CN"]) === "CN";
-  if (usesCommonName && (clientAuth === "no" || !hasOwnUsers(fields)))
+  if (usesCommonName && (clientAuth === "no" || !fields.hasOwnUsers))
     fields.refuse(
       "tls_auth_clients_user",
       "'tls_auth_clients_user' requires client certificates, and 'users' or 'acl_file'",

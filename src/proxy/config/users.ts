@@ -8,15 +8,14 @@ import { readAclFile } from "../../config/users.ts";
 import { byteTextOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { onOneLine } from "../../resp/words.ts";
 import { ACL_ENVIRONMENT } from "./acl-environment.ts";
-import { type PoolFields, textOf } from "./pool-fields.ts";
+import type { PoolFields } from "./pool-fields.ts";
+import { textOf } from "./yaml-fields.ts";
 
 const USERS_FORMAT = `'users' must map each user name to its rules, such as app: "on >password ~app:* +@all"`;
 
-export const hasOwnUsers = (fields: PoolFields): boolean => fields.has("users") || fields.has("acl_file");
-
 /** The result always includes the default user. In a pool with its own users, it is off unless declared. */
 export function readUsers(fields: PoolFields): UserDefinitions {
-  if (!hasOwnUsers(fields))
+  if (!fields.hasOwnUsers)
     return new Map([
       [DEFAULT_USER, unrestrictedRules(ACL_ENVIRONMENT, byteTextOf(fields.credential("redis_auth")))],
     ]);

@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
-import { clusterPoolText } from "../../../src/proxy/config/cluster-pool-file.ts";
-import { clusterPoolSettings } from "../../../src/proxy/config/cluster-pool.ts";
+import { stringify } from "yaml";
+import { clusterPoolFields, clusterPoolSettings } from "../../../src/proxy/config/cluster-pool.ts";
 import { readSettings } from "../../../src/proxy/config/settings.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { bareNode } from "../../support/node.ts";
@@ -15,6 +15,7 @@ test.each(["", "secret"])("the library's pool equals a host's pool, with the pas
     config: bareNode(scope).config,
     login: { name: "node", password },
   };
-  const fromFile = readSettings(clusterPoolText(source, { users: {} }), "proxy.yml")[0]!;
+  const text = stringify({ host: { ...clusterPoolFields(source, false), users: {} } });
+  const fromFile = readSettings(text, "proxy.yml")[0]!;
   expect(clusterPoolSettings(source, fromFile.users, false)).toEqual(fromFile);
 });
