@@ -2,6 +2,7 @@
 // `RouteTable.serveHere` settles most requests. `route` handles the rest: redirections, migrating and
 // importing slots, and a cluster that is down.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
+import { SLOT_IS_OPEN } from "../resp/bound-connection.ts";
 import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { emptyBitmap, forEachSlotNotIn, fullBitmap, hasSlot } from "./bus/slot-bitmap.ts";
@@ -214,8 +215,7 @@ export function redirect(
 
 const REFUSALS = {
   tryAgain: "TRYAGAIN Multiple keys request during rehashing of slot",
-  pinnedOpen:
-    "TRYAGAIN The slot of this pinned database is migrating key by key. Finish or cancel that migration",
+  pinnedOpen: SLOT_IS_OPEN.message,
   crossSlot: "CROSSSLOT Keys in request don't hash to the same slot",
   unbound: "CLUSTERDOWN Hash slot not served",
   down: "CLUSTERDOWN The cluster is down",

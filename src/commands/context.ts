@@ -215,12 +215,24 @@ export interface Client {
 
 /** The proxy's connections to a pinned database (resp/bound-connection.ts). The methods throw ReplyError. */
 export interface Bindings {
+  readonly pipelines: Pipelines;
   /** 16 bits that identify this process's hash order in SCAN cursors. */
   readonly scanTag: bigint;
   bind(client: Client): void;
+  unbind(client: Client): void;
+  /** Passes a message to the other proxies of the bound database, and returns the number of recipients. */
+  relay(client: Client, message: string): number;
   resume(client: Client, ticket: string, reply: Reply): void;
   /** Replies with the terms of the bound database whose writes this node has, newest first. */
   writeTerms(client: Client, reply: Reply): void;
+}
+
+/** The rules for the pipelines of bound connections. Each method may throw a ReplyError. */
+export interface Pipelines {
+  declare(client: Client, kind: string): void;
+  orderNextMessage(client: Client, condition: string): void;
+  /** Call before a bound connection publishes a message. */
+  checkMessage(client: Client): void;
 }
 
 /** The server's subsystems. Each command family declares the interface that it needs, and is listed here. */

@@ -19,7 +19,8 @@ import type { WithLibrary } from "./client-line.ts";
 export interface FilterableClient extends Readonly<WithLibrary> {
   readonly id: number;
   readonly kind: ClientKind;
-  readonly user: User;
+  /** Undefined for the client of another proxy, if this proxy lacks its user. */
+  readonly user: User | undefined;
   readonly address: string;
   readonly localAddress: string;
   readonly name: string;

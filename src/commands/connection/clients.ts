@@ -17,7 +17,14 @@ import { writeHelp } from "../help.ts";
 import { type FilterableClients, killClients, listedClients } from "./client-filters.ts";
 import { describeClient, flagsOf, type WithLibrary } from "./client-line.ts";
 import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
-import { BIND_ATTRIBUTE, RESUME_ATTRIBUTE, TERMS_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import {
+  BIND_ATTRIBUTE,
+  LINK_ATTRIBUTE,
+  ORDER_ATTRIBUTE,
+  RELAY_ATTRIBUTE,
+  RESUME_ATTRIBUTE,
+  TERMS_ATTRIBUTE,
+} from "../../resp/bound-connection.ts";
 
 /**
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
@@ -47,12 +54,16 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
 }
 
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
-  if (args.equals(2, RESUME_ATTRIBUTE)) return ctx.server.bindings.resume(ctx.client, args.latin1(3), reply);
-  if (args.equals(2, TERMS_ATTRIBUTE)) return ctx.server.bindings.writeTerms(ctx.client, reply);
-  if (args.equals(2, SCRIPT_USER_ATTRIBUTE)) ctx.server.acl.restrictScripts(ctx.client, args.latin1(3));
+  const { bindings } = ctx.server;
+  if (args.equals(2, RESUME_ATTRIBUTE)) return bindings.resume(ctx.client, args.latin1(3), reply);
+  if (args.equals(2, TERMS_ATTRIBUTE)) return bindings.writeTerms(ctx.client, reply);
+  if (args.equals(2, RELAY_ATTRIBUTE)) return reply.integer(bindings.relay(ctx.client, args.latin1(3)));
+  if (args.equals(2, ORDER_ATTRIBUTE)) bindings.pipelines.orderNextMessage(ctx.client, args.latin1(3));
+  else if (args.equals(2, LINK_ATTRIBUTE)) bindings.pipelines.declare(ctx.client, args.latin1(3));
+  else if (args.equals(2, SCRIPT_USER_ATTRIBUTE)) ctx.server.acl.restrictScripts(ctx.client, args.latin1(3));
   else if (args.equals(2, BIND_ATTRIBUTE)) {
     if (!args.is(3, "YES")) throw new ReplyError(`ERR ${BIND_ATTRIBUTE} must be yes`);
-    ctx.server.bindings.bind(ctx.client);
+    bindings.bind(ctx.client);
   } else setLibraryInfo(ctx.client, args);
   reply.ok();
 }
@@ -146,13 +157,20 @@ export function unpause(ctx: Context, _args: Args, reply: Reply): void {
   reply.ok();
 }
 
-export function unblock(ctx: Context, args: Args, reply: Reply): void {
+export type UnblockReason = "error" | "timeout";
+
+/** Parses CLIENT UNBLOCK. */
+export function readUnblock(args: Args): { readonly id: number; readonly how: UnblockReason } {
   if (args.count > 4) throw subcommandSyntaxError("CLIENT", args.latin1(1));
   if (args.count === 4 && !args.is(3, "TIMEOUT") && !args.is(3, "ERROR")) {
     throw INVALID_UNBLOCK_REASON;
   }
-  const client = ctx.server.admin.clients.get(Number(integerAt(args, 2)));
-  const how = args.is(3, "ERROR") ? "error" : "timeout";
+  return { id: Number(integerAt(args, 2)), how: args.is(3, "ERROR") ? "error" : "timeout" };
+}
+
+export function unblock(ctx: Context, args: Args, reply: Reply): void {
+  const { id: clientId, how } = readUnblock(args);
+  const client = ctx.server.admin.clients.get(clientId);
   reply.integer(client !== undefined && ctx.server.admin.unblock(client, how) ? 1 : 0);
 }
 

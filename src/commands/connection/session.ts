@@ -116,7 +116,7 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
   client.database = 0;
   client.readsReplica = false;
   client.fillsSlots = false;
-  client.boundDatabase = 0;
+  ctx.server.bindings.unbind(client);
   client.asking = false;
   if (client.replyMode !== "skipping") client.replyMode = "on"; // after CLIENT REPLY SKIP, this reply stays suppressed
   client.isNoEvict = false;

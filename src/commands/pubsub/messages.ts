@@ -73,7 +73,8 @@ export const sunsubscribe = unsubscribeFrom("shard", "sunsubscribe");
 const publishTo =
   (kind: "channel" | "shard"): Handler =>
   (ctx, args, reply) => {
-    const { cluster, pubsub } = ctx.server;
+    const { bindings, cluster, pubsub } = ctx.server;
+    if (ctx.client.boundDatabase !== 0) bindings.pipelines.checkMessage(ctx.client);
     const count = pubsub.publishRequest(kind, args);
     if (cluster === undefined) ctx.relay();
     else if (cluster.state.nodes.size > 1) {

@@ -20,6 +20,7 @@ import { ConfigError } from "../../config/kinds.ts";
 import type { AccessLayer } from "../access/layer.ts";
 import { BoundConnections } from "./bound/connections.ts";
 import { Journals } from "./bound/journals.ts";
+import { BoundPipelines } from "./bound/pipelines.ts";
 import { SubscriberGate } from "./bound/subscriber-gate.ts";
 
 interface LowerLayers {
@@ -161,20 +162,22 @@ export function createCluster(lower: LowerLayers): ClusterLayer {
 }
 
 function createBindings(lower: LowerLayers): { bindings: BoundConnections; journals: Journals } {
-  const { config, gates, links, table } = lower.base;
+  const { conditions, config, gates, links, table } = lower.base;
   const { clients } = lower.connections;
   const { acl } = lower.access;
   const { blockedClients, notifications, pubsub, tracking } = lower.pubsub;
-  const { admission, transactions } = lower.execution;
+  const { admission, longScripts, router, transactions } = lower.execution;
 
   const journals = new Journals(lower.writes.feed, notifications);
   const subscriberGate = new SubscriberGate(gates, table);
+  const pipelines = new BoundPipelines({ conditions, pubsub, router, table });
   const bindings = new BoundConnections({
     acl,
     blockedClients,
     clients,
     config,
     journals,
+    pipelines,
     pubsub,
     subscriberGate,
     table,
@@ -185,6 +188,8 @@ function createBindings(lower: LowerLayers): { bindings: BoundConnections; journ
   notifications.published.on((database, channel, payload) =>
     journals.onNotification(database, channel, payload),
   );
+  clients.clientClosed.on((client) => bindings.onClientClosed(client));
+  longScripts.suspended.on((client, busy) => pipelines.onScriptSuspended(client, busy));
   transactions.replacing.on((database) => journals.onReplaced(database));
   links.connect(admission, "subscribers", subscriberGate);
   links.declare(bindings, "cluster");

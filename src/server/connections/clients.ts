@@ -56,6 +56,8 @@ export class Clients implements ClientHost {
   readonly handshakes = { count: 0 };
   /** Overrides PEAK_RESET_MS. */
   peakResetMs: number | undefined;
+  /** The proxies' connections to pinned databases. They stand for the proxies' clients, so `maxclients` omits them. */
+  readonly bound = new Set<ClientConnection>();
   readonly monitors = new Set<ClientConnection>();
   readonly requests: RequestArena;
   readonly users: Users;
@@ -256,7 +258,7 @@ export class Clients implements ClientHost {
   }
 
   get #isFull(): boolean {
-    const count = this.#all.size + this.handshakes.count + (this.bus?.connectionCount ?? 0);
+    const count = this.#all.size - this.bound.size + this.handshakes.count + (this.bus?.connectionCount ?? 0);
     return count >= this.parts.config.number("maxclients") || openSockets.isAtLimit;
   }
 

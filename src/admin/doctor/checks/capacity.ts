@@ -63,7 +63,8 @@ export function* checkCapacity(survey: DoctorSurvey): Iterable<Draft> {
   yield* checkHosts(nodes);
   const crowded = nodes.filter(
     ({ info }) =>
-      numberIn(info, "connected_clients") >= SERIOUS_USE * (numberIn(info, "maxclients") || Infinity),
+      numberIn(info, "connected_clients") - numberIn(info, "bound_clients") >=
+      SERIOUS_USE * (numberIn(info, "maxclients") || Infinity),
   );
   yield {
     id: "clients-near-limit",

@@ -11,9 +11,10 @@ import type { Config } from "../../../config/config.ts";
 import { Args } from "../../../engine/args.ts";
 import { PINNED_SLOTS, pinnedSlotOf } from "../../../engine/pinned-slots.ts";
 import { randomHex } from "../../../io/random.ts";
-import { MAX_TERMS, MOVED_PUSH } from "../../../resp/bound-connection.ts";
+import { openSockets } from "../../../io/sockets.ts";
+import { MAX_TERMS, MOVED_PUSH, RELAY_NOT_READY } from "../../../resp/bound-connection.ts";
 import { bytesOf } from "../../../resp/byte-text.ts";
-import { ReplyError } from "../../../resp/errors.ts";
+import { ReplyError, TOO_MANY_CLIENTS } from "../../../resp/errors.ts";
 import type { Reply } from "../../../resp/reply.ts";
 import type { NodeAccessControl } from "../../access/access-control.ts";
 import { type ClientConnection, connectionOf } from "../../connections/client.ts";
@@ -24,11 +25,14 @@ import { bulk, encodeMessage, type NodePubSub } from "../../pubsub/pubsub.ts";
 import type { KeyTracking } from "../../pubsub/tracking.ts";
 import type { Transfer } from "./journal.ts";
 import type { Journals } from "./journals.ts";
+import { type BoundPipelines, NOT_BOUND } from "./pipelines.ts";
+import { ProxyRelay } from "./relay.ts";
 import type { SubscriberGate } from "./subscriber-gate.ts";
 import { cannotResume, parseTicket, SUBSCRIBE_COMMANDS, type Subscription, type Ticket } from "./ticket.ts";
 
 const NOT_PINNED = new ReplyError("ERR only a connection that has selected a pinned database can be bound");
-const NOT_BOUND = new ReplyError("ERR the connection is not bound");
+/** Bound connections leave this many sockets to the clients that `maxclients` admits. */
+const SPARE_SOCKETS = 32;
 const NOT_FRESH = new ReplyError(
   "ERR a connection with a transaction, subscriptions or watched keys cannot be bound or resumed",
 );
@@ -39,6 +43,7 @@ interface BoundParts {
   readonly clients: Clients;
   readonly config: Config;
   readonly journals: Journals;
+  readonly pipelines: BoundPipelines;
   readonly pubsub: NodePubSub;
   readonly subscriberGate: SubscriberGate;
   readonly table: CommandTable;
@@ -65,7 +70,17 @@ export class BoundConnections implements Bindings {
   readonly #terms = new Map<number, readonly string[]>();
   #scanTag: bigint | undefined;
 
-  constructor(private readonly parts: BoundParts) {}
+  readonly #relay: ProxyRelay;
+
+  constructor(private readonly parts: BoundParts) {
+    this.#relay = new ProxyRelay(parts.pubsub, (client, subcommand) =>
+      this.#checkAccess(client, parts.table.idOf(`client|${subcommand}`), ["client", subcommand]),
+    );
+  }
+
+  get pipelines(): BoundPipelines {
+    return this.parts.pipelines;
+  }
 
   get scanTag(): bigint {
     return (this.#scanTag ??= BigInt(`0x${randomHex(2)}`));
@@ -77,15 +92,35 @@ export class BoundConnections implements Bindings {
     if (!isPinning || pinnedSlotOf(client.database) === undefined) throw NOT_PINNED;
     if (client.boundDatabase === client.database) return;
     if (needsTicket(connection) || client.cannotBlock) throw NOT_FRESH;
+    if (openSockets.count + SPARE_SOCKETS > openSockets.limit) throw TOO_MANY_CLIENTS;
+    this.#relay.leave(client);
     client.boundDatabase = client.database;
+    this.parts.clients.bound.add(connection);
+  }
+
+  unbind(client: Client): void {
+    if (client.boundDatabase === 0) return;
+    this.onClientClosed(connectionOf(client));
+    client.boundDatabase = 0;
+  }
+
+  onClientClosed(client: ClientConnection): void {
+    if (this.parts.clients.bound.delete(client)) this.#relay.leave(client);
+  }
+
+  relay(client: Client, message: string): number {
+    if (!this.#checkOwner(client)) throw RELAY_NOT_READY;
+    return this.#relay.send(connectionOf(client), message);
   }
 
   /** Call when slot ownership or the cluster's health may have changed, before any client gets a reply about it. */
   update(): void {
     const { state } = this.cluster!;
     for (const [index, slot] of PINNED_SLOTS.entries()) {
-      if (state.solo || state.slots.owner(slot) === state.myself) this.#owned.add(index + 1);
-      else if (this.#owned.delete(index + 1)) this.#onLost(index + 1);
+      if (state.solo || state.slots.owner(slot) === state.myself) {
+        this.#owned.add(index + 1);
+        this.#relay.onOwned(index + 1);
+      } else if (this.#owned.delete(index + 1)) this.#onLost(index + 1);
     }
     const isCutOff = !state.solo && !state.ok && !state.isCurrent;
     if (isCutOff && !this.#wasCutOff)
@@ -108,7 +143,8 @@ export class BoundConnections implements Bindings {
     outgoing.delete(database);
     this.parts.journals.onDatabaseLost(database, transfer);
     this.parts.subscriberGate.open(database);
-    const bound = [...this.parts.clients.all()].filter(({ boundDatabase }) => boundDatabase === database);
+    this.#relay.onLost(database);
+    const bound = [...this.parts.clients.bound].filter(({ boundDatabase }) => boundDatabase === database);
     this.#report(database, transfer, bound.filter(({ subscriptions }) => subscriptions !== undefined).length);
     this.#terms.delete(database);
     for (const client of bound)
@@ -143,14 +179,18 @@ export class BoundConnections implements Bindings {
     return this.#terms.get(database)!;
   }
 
-  writeTerms(client: Client, reply: Reply): void {
+  /** Throws a redirect if another node owns the client's database. Returns false if it has no owner. */
+  #checkOwner(client: Client): boolean {
     if (client.boundDatabase === 0) throw NOT_BOUND;
     const { state } = this.cluster!;
     const slot = pinnedSlotOf(client.boundDatabase)!;
     const owner = state.solo ? state.myself : state.slots.owner(slot);
-    if (owner === undefined) return reply.array(0);
-    if (owner !== state.myself)
-      throw new ReplyError(refusalText(redirect(state, "moved", { slot, client }, owner))!);
+    if (owner === undefined || owner === state.myself) return owner !== undefined;
+    throw new ReplyError(refusalText(redirect(state, "moved", { slot, client }, owner))!);
+  }
+
+  writeTerms(client: Client, reply: Reply): void {
+    if (!this.#checkOwner(client)) return reply.array(0);
     const terms = this.#openTerm(client.boundDatabase);
     reply.array(terms.length);
     for (const term of terms) reply.bulkLatin1(term);
@@ -232,11 +272,15 @@ export class BoundConnections implements Bindings {
 
   /** Throws a ReplyError unless the client could send the request itself. */
   #authorize(client: ClientConnection, command: string, name: string): void {
-    const { acl, table } = this.parts;
+    const { table } = this.parts;
     const row = table.named(command);
     if (row === undefined || !table.isCallable(row)) throw cannotResume(`'${command}' is disabled`);
+    this.#checkAccess(client, row.id, [command, name]);
+  }
+
+  #checkAccess(client: ClientConnection, id: number, words: readonly string[]): void {
     if (!client.user.isRestricted) return;
-    const refusal = acl.refusal(client, row.id, Args.of([bytesOf(command), bytesOf(name)]));
+    const refusal = this.parts.acl.refusal(client, id, Args.of(words.map((word) => bytesOf(word))));
     if (refusal !== undefined) throw refusal;
   }
 }

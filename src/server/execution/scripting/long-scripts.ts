@@ -39,7 +39,7 @@ type LongScriptsParts = Parts<
 
 export class LongScripts {
   /** Emitted when a script is first suspended, and when it ends. The master's stream must wait in between. */
-  readonly suspended = new Emitter();
+  readonly suspended = new Emitter<[ClientConnection, busy: ReplyError]>();
   readonly finished = new Emitter();
   /** The error for other requests while a script is suspended. */
   busy: ReplyError | undefined;
@@ -105,7 +105,7 @@ export class LongScripts {
     this.busy = busyWith(this.#kind);
     blockedClients.block(this.#client!, 0, {});
     pauses.begin("script", "all", Infinity);
-    this.suspended.emit();
+    this.suspended.emit(this.#client!, this.busy);
     this.#wasMaster = !role.isReplica;
     soon(() => this.#slice(runSlice));
   }

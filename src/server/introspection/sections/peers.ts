@@ -36,6 +36,7 @@ function clientFields(parts: PeerParts): readonly Field[] {
   return [
     ["connected_clients", clients.count - replication.master.replicas.length],
     ["cluster_connections", cluster?.bus.connectionCount ?? 0],
+    ...(clients.bound.size > 0 ? [["bound_clients", clients.bound.size] as const] : []),
     ["maxclients", config.number("maxclients")],
     ["client_recent_max_input_buffer", largestInputBytes],
     ["client_recent_max_output_buffer", largestOutputBytes],

@@ -1,0 +1,62 @@
+// Passes messages between the proxies that serve a pinned database, so that each can list, close and unblock the
+// clients of the others. A proxy keeps one bound connection to the owner for that. The node stores nothing about the
+// proxies' clients. resp/bound-connection.ts lists the messages.
+import type { Client } from "../../../commands/context.ts";
+import { steadyMs } from "../../../io/clock.ts";
+import { RELAY_NOT_READY, RELAY_PUSH, RELAY_SILENCE_MS } from "../../../resp/bound-connection.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { SYNTAX } from "../../../resp/errors.ts";
+import { type ClientConnection, connectionOf } from "../../connections/client.ts";
+import { bulk, type NodePubSub } from "../../pubsub/pubsub.ts";
+
+/** The proxies get this long to notice a new owner and to join it. */
+const JOINING_MS = 1500;
+const QUESTION = /^ask \d+ (list|kill|unblock)\b/;
+const ANSWER = /^answer \d+ (\d+) /;
+
+export class ProxyRelay {
+  /** By owned database. */
+  readonly #groups = new Map<number, { readonly sinceMs: number; readonly members: Set<ClientConnection> }>();
+
+  /** @param authorize throws a ReplyError unless the connection's user may run that subcommand of CLIENT */
+  constructor(
+    private readonly pubsub: NodePubSub,
+    private readonly authorize: (client: ClientConnection, subcommand: string) => void,
+  ) {}
+
+  onOwned(database: number): void {
+    if (!this.#groups.has(database)) this.#groups.set(database, { sinceMs: steadyMs(), members: new Set() });
+  }
+
+  onLost(database: number): void {
+    const members = [...(this.#groups.get(database)?.members ?? [])];
+    this.#groups.delete(database);
+    for (const member of members) member.finish();
+  }
+
+  leave(client: Client): void {
+    this.#groups.get(client.boundDatabase)?.members.delete(connectionOf(client));
+  }
+
+  /** Returns the number of proxies that have received the message. This node must own the client's database. */
+  send(client: ClientConnection, message: string): number {
+    const group = this.#groups.get(client.boundDatabase);
+    if (group === undefined) throw RELAY_NOT_READY;
+    group.members.add(client);
+    if (message === "join") return 0;
+    const [, subcommand] = QUESTION.exec(message) ?? [];
+    const [, askerId] = ANSWER.exec(message) ?? [];
+    if (subcommand === undefined && askerId === undefined) throw SYNTAX;
+    const nowMs = steadyMs();
+    if (subcommand !== undefined && nowMs - group.sinceMs < JOINING_MS) throw RELAY_NOT_READY;
+    const recipients = [...group.members].filter((member) =>
+      askerId === undefined
+        ? member !== client && nowMs - member.lastActiveAtMs < RELAY_SILENCE_MS
+        : member.id === Number(askerId),
+    );
+    if (subcommand !== undefined && recipients.length > 0) this.authorize(client, subcommand);
+    const push = bytesOf(`>3\r\n${bulk(RELAY_PUSH)}${bulk(String(client.id))}${bulk(message)}`);
+    for (const recipient of recipients) this.pubsub.push(recipient, push);
+    return recipients.length;
+  }
+}
