@@ -3,6 +3,7 @@ import { Users } from "../acl/users.ts";
 import { Args } from "../engine/args.ts";
 import { isTetheredChild } from "../io/children.ts";
 import { after, steadyMs, waitAtMost } from "../io/clock.ts";
+import { randomHex } from "../io/random.ts";
 import { listenOnAll, listenOnPath } from "../io/serving/listen.ts";
 import type { Log } from "../io/serving/log.ts";
 import { type Connection, type Listener, openSockets } from "../io/sockets.ts";
@@ -44,6 +45,8 @@ const LOCATE_TIMEOUT_MS = 5000;
 const POLL_INTERVAL_MS = 5;
 /** TCP keepalive for clients, as redis-server's default. */
 const KEEP_ALIVE_S = 300;
+/** The IDs must remain safe integers in JavaScript and Lua. */
+const ID_BASE_BYTES = 6;
 const COMMAND = encodeRequest(["COMMAND"]);
 
 export class Pool implements SessionPool {
@@ -70,6 +73,8 @@ export class Pool implements SessionPool {
   /** The former sets whose pending requests may still complete. */
   readonly #retired = new Set<ShardSet>();
   #hasStopped = false;
+  /** Each process starts at a random ID, so that no ID names the client of another proxy, worker or earlier process. */
+  readonly #idBase = Number.parseInt(randomHex(ID_BASE_BYTES), 16);
   acceptedCount = 0;
   fragmentCount = 0;
   /** Numbers of client connections that closed cleanly, and that closed with an error. */
@@ -273,7 +278,7 @@ export class Pool implements SessionPool {
     }
     if (this.settings.keepsAlive) connection.keepAlive(KEEP_ALIVE_S);
     const origin: ClientOrigin = {
-      id: ++this.acceptedCount,
+      id: this.#idBase + ++this.acceptedCount,
       connection,
       profile: { protocol: 2, database: this.settings.database },
       certificateUser: certificateUserOf(connection, this.settings, this.users),

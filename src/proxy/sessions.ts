@@ -3,10 +3,13 @@
 import type { Row } from "../commands/table.ts";
 import { abortedBy, ReplyError } from "../resp/errors.ts";
 import type { ProxyClient } from "./connection/client.ts";
+import { replying } from "./connection/commands.ts";
 import type { Session } from "./connection/session.ts";
 import { SUBSCRIPTION_COMMANDS } from "./connection/subscriptions.ts";
 import type { QueuedRequest } from "./connection/transaction.ts";
+import { relayOf } from "./pinned/client-list.ts";
 import { type PinnedPool, PinnedSession } from "./pinned/session.ts";
+import { invalidateReply, TRACKING_WRITERS } from "./pinned/tracking-commands.ts";
 import { WriteOrigins } from "./pinned/wait.ts";
 import { ShardRouter, type ShardView } from "./sharded/router.ts";
 import { type ShardedCommands, ShardedSession } from "./sharded/session.ts";
@@ -52,9 +55,36 @@ export class SessionSwitch implements Session {
     }
     const subscribed = this.#mayAwaitHubs ? this.#checkHubs(row) : undefined;
     if (subscribed !== undefined) return client.loop.postponeUntil(subscribed);
+    const joining = this.#joinRelay(row);
+    if (joining !== undefined) return client.loop.postponeUntil(joining);
     const subscriber = client.subscriptions.session;
     if (subscriber !== undefined && SUBSCRIPTION_COMMANDS.has(row.fullName)) subscriber.handle(row);
-    else this.#current().handle(row);
+    else if (client.tracking === undefined && row.container === undefined) this.#current().handle(row);
+    else this.#handleWithTracking(row);
+  }
+
+  /** Returns what the request must wait for, so that the other proxies can list a client of a pinned database. */
+  #joinRelay({ command }: Row): Promise<void> | undefined {
+    const { client, pool } = this;
+    const { database, login } = client.profile;
+    if (command.selectsDatabase !== true && this.#selected?.database === database) return undefined;
+    const next = command.selectsDatabase === true ? Number(pool.args.integer(1) ?? 0) : database;
+    const isPinned = next > 0 && next <= (pool.set.redirects?.pinning.highest ?? 0);
+    // A client with its own login belongs to the HTTP API.
+    return isPinned && login === undefined ? relayOf(pool, next).joining : undefined;
+  }
+
+  #handleWithTracking(row: Row): void {
+    const { client, pool } = this;
+    const session = this.#current();
+    if (session instanceof PinnedSession) return session.handle(row);
+    const mayTrack = client.tracking !== undefined || (pool.set.redirects?.pinning.highest ?? 0) > 0;
+    const write =
+      mayTrack && client.transaction === undefined ? TRACKING_WRITERS.get(row.fullName) : undefined;
+    if (write !== undefined) return replying(write)(client, pool.args);
+    const { reservedCount } = client.replies;
+    session.handle(row);
+    if (client.replies.reservedCount > reservedCount) invalidateReply(client, row);
   }
 
   postponeLocalReply(): boolean {

@@ -9,12 +9,11 @@ import { setClientName, setLibraryInfo } from "../../commands/connection/clients
 import type { Args } from "../../engine/args.ts";
 import { steadyMs } from "../../io/clock.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
-import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ProxyClient } from "./client.ts";
 
 /** Has the fields of Redis 7.0, because libraries parse them. The proxy lacks the buffers whose sizes are 0. */
-function describe(client: ProxyClient): string {
+export function describe(client: ProxyClient): string {
   const { connection, loop, profile, replies, subscriptions, transaction, unsentBytes } = client;
   const secondsSince = (atMs: number): number => Math.floor((steadyMs() - atMs) / 1000);
   const fields: readonly (readonly [string, string | number])[] = [
@@ -63,17 +62,10 @@ function flagsOf({ kind, loop, profile, tracking, transaction }: ProxyClient): s
   return flags === "" ? "N" : flags;
 }
 
-const AMBIGUOUS_ID = new ReplyError(
-  "ERR a client ID is ambiguous in a proxy with several workers: set 'workers: 1' in the proxy configuration",
-);
+export const clientWithId = ({ pool }: ProxyClient, id: number): ProxyClient | undefined =>
+  [...pool.clients].find((client) => client.id === id);
 
-/** Throws a ReplyError if the ID may belong to a client of another process. */
-export function clientWithId({ pool }: ProxyClient, id: number): ProxyClient | undefined {
-  if (pool.settings.workerCount > 1) throw AMBIGUOUS_ID;
-  return [...pool.clients].find((client) => client.id === id);
-}
-
-const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> => ({
+export const clientsOf = (caller: ProxyClient): FilterableClients<ProxyClient> => ({
   all: [...caller.pool.clients],
   caller,
   nowMs: steadyMs(),

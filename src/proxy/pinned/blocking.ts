@@ -1,12 +1,12 @@
 // Blocking commands on a pinned database, and CLIENT UNBLOCK. A redirected command continues on the new owner.
-import { integerAt } from "../../commands/arguments.ts";
+import type { UnblockReason } from "../../commands/connection/clients.ts";
 import type { Row } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import { monotonicMs, pause } from "../../io/clock.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, ROLE_CHANGED } from "../../resp/errors.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { clientWithId } from "../connection/client-commands.ts";
+import type { ProxyClient } from "../connection/client.ts";
 import { decodeRequest, wordsOf } from "../routing/request-table.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import {
@@ -25,6 +25,7 @@ const CLIENT_ID = encodeRequest(["CLIENT", "ID"]);
 /** A request that is rejected later than this was blocked, so the database had an owner in the meantime. */
 const BLOCKED_MS = 500;
 const UNBLOCK_RETRY_MS = 10;
+const NOT_PINNED = new ReplyError("ERR the proxy can unblock only the clients of pinned databases");
 const TIMEOUT_FIRST = new Set(["blmpop", "bzmpop"]);
 /** These commands have no keys, and their timeout is in milliseconds. */
 const WAITS = new Set(["wait", "waitaof"]);
@@ -130,37 +131,30 @@ export function block(
   session.submit(request);
 }
 
-export function unblock({ client, queue }: PinnedSession, args: Args): void {
-  const target = clientWithId(client, Number(integerAt(args, 2)));
-  const blocked = target?.loop.blockedRequest;
-  const session =
-    target && pinnedSessionsOf(target).find(({ database }) => database.index === target.profile.database);
-  if (blocked !== undefined && session === undefined)
-    throw new ReplyError("ERR the proxy can unblock only the clients of pinned databases");
-  const words: Part[] = wordsOf(args);
-  const pendingReply = client.reserveAwaitedReply();
-  const isBlocked = (): boolean => blocked !== undefined && target!.loop.blockedRequest === blocked;
-  const attempt = async (): Promise<void> => {
-    // The blocked request may be on its way to an owner.
-    while (isBlocked() && !client.isDisconnected) {
-      const reply = await unblockOnOwner(session!, words);
-      if (reply !== undefined && errorText(reply) !== "0") return deliverReply(pendingReply, reply);
-      await pause(UNBLOCK_RETRY_MS);
-    }
-    // No client has the ID 0, so the owner only validates the request.
-    queue.submitOwn(encodeRequest(words.with(2, 0)), pendingReply);
-  };
-  void attempt();
+/** Resolves to false if the client is not blocked. Rejects with a ReplyError. */
+export async function unblockClient(target: ProxyClient, how: UnblockReason): Promise<boolean> {
+  const blocked = target.loop.blockedRequest;
+  if (blocked === undefined) return false;
+  const session = pinnedSessionsOf(target).find(({ database }) => database.index === target.profile.database);
+  if (session === undefined) throw NOT_PINNED;
+  // The blocked request may be on its way to an owner.
+  while (target.loop.blockedRequest === blocked) {
+    const reply = await unblockOnOwner(session, how);
+    if (reply !== undefined && isError(reply)) throw new ReplyError(errorText(reply));
+    if (reply !== undefined && errorText(reply) !== "0") return true;
+    await pause(UNBLOCK_RETRY_MS);
+  }
+  return false;
 }
 
 /** Resolves to undefined if the session's request is not on a node. */
 async function unblockOnOwner(
   { owner, queue }: PinnedSession,
-  words: readonly Part[],
+  how: UnblockReason,
 ): Promise<Uint8Array | undefined> {
   const { lastSent } = queue;
   const { sharedLink } = owner;
   const id = lastSent instanceof BlockingRequest ? await lastSent.nodeClientId : undefined;
   if (id === undefined || isError(id) || queue.lastSent !== lastSent) return undefined;
-  return await sendRequest(sharedLink, encodeRequest(words.with(2, errorText(id))));
+  return await sendRequest(sharedLink, encodeRequest(["CLIENT", "UNBLOCK", errorText(id), how]));
 }

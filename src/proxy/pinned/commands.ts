@@ -1,12 +1,10 @@
 // Decides how the proxy handles each command on a pinned database. The owner answers, unless the command concerns the
 // client's connection, administers a node or crosses shards.
-import { caching, getRedirection, readTracking, trackingInfo } from "../../commands/connection/tracking.ts";
 import type { Row } from "../../commands/table.ts";
-import { stateAfter } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { SYNTAX } from "../../resp/errors.ts";
-import { clientWithId, type Writer } from "../connection/client-commands.ts";
+import type { Writer } from "../connection/client-commands.ts";
 import {
   CONNECTION_COMMANDS,
   CONNECTION_WRITERS,
@@ -21,15 +19,28 @@ import { SAME_ON_ALL_SHARDS } from "../sharded/commands.ts";
 import { sendToAllShards } from "../sharded/fan-out.ts";
 import { select } from "../sharded/selecting.ts";
 import type { ShardLink } from "../upstream/link.ts";
-import { deliverReply, ignoreReply, type ReplyReceiver } from "../upstream/reply-collector.ts";
+import {
+  deliverReply,
+  ignoreReply,
+  isError,
+  ReplyCollector,
+  type ReplyReceiver,
+} from "../upstream/reply-collector.ts";
 import { type ReplyRewrite, rewriting } from "../upstream/rewriting.ts";
-import { block, unblock } from "./blocking.ts";
-import { planConfigGet, planInfo } from "./info.ts";
-import { OWNER_PROBE, PING } from "./own-requests.ts";
+import { block } from "./blocking.ts";
+import { CLIENT_LIST_ROUTES } from "./client-list.ts";
+import { planConfigGet, planInfo, planRole } from "./info.ts";
+import { OWNER_PROBE, PING, ping } from "./own-requests.ts";
 import { PUBSUB_ROUTES } from "./pubsub-commands.ts";
 import { type DataAccess, PLAIN_COMMANDS } from "./request.ts";
-import { planScan } from "./scan.ts";
-import { type PinnedRoute, type PinnedSession, pinnedSessionsOf, type Planner } from "./session.ts";
+import type { PinnedRoute, PinnedSession, Planner } from "./session.ts";
+import {
+  applyTracking,
+  checkTrackingOnShards,
+  TRACKING_WRITERS,
+  trackingRequestOf,
+} from "./tracking-commands.ts";
+import { planScan } from "./unbound/scan.ts";
 
 export const ANSWERED_BY_OWNER: PinnedRoute = { plan: PLAIN_COMMANDS.read };
 
@@ -101,16 +112,10 @@ const WAIT: PinnedRoute = {
 
 function setTracking(session: PinnedSession, args: Args): void {
   const { client } = session;
-  const request = readTracking(args, client.tracking, (id) => clientWithId(client, id) !== undefined);
-  if (request === undefined) {
-    client.tracking = undefined;
-    for (const { tracking } of pinnedSessionsOf(client)) tracking.stop();
-    return client.reply((reply) => reply.ok());
-  }
-  session.owner.checkSocketLimit();
-  const target = request.redirect === 0 ? client : clientWithId(client, request.redirect)!;
-  client.tracking = { ...stateAfter(request, client.tracking), target };
-  for (const each of pinnedSessionsOf(client)) each.startChecks();
+  const request = trackingRequestOf(client, args);
+  if (request !== undefined) session.owner.checkSocketLimit();
+  applyTracking(client, request);
+  if (request === undefined) return client.reply((reply) => reply.ok());
   // The owner has enabled tracking when it answers the next request.
   replyAfterPing(
     session,
@@ -144,29 +149,49 @@ const setNoTouch: Writer = (client, args, reply) => {
   reply.ok();
 };
 
-/** As in INFO, the proxy is a master without replicas. */
-const writeRole: Writer = (_client, _args, reply) => {
-  reply.array(3);
-  reply.bulk("master");
-  reply.integer(0);
-  reply.array(0);
+/**
+ * For the commands that a node runs during a slow script. They use a new connection, because the shared link may be
+ * waiting for that script, and a busy node refuses SELECT.
+ */
+const BESIDE_SCRIPTS: PinnedRoute = {
+  plan: PLAIN_COMMANDS.read,
+  handle({ client, database: { listedOwner: node }, owner, queue }, _args, row) {
+    const request = client.request();
+    const pendingReply = client.reserveAwaitedReply();
+    const link = node.openDedicatedLink({ ...client.profile, database: 0 });
+    const receiver = new ReplyCollector((reply, failure) => {
+      node.closeDedicatedLink(link);
+      if (failure !== undefined) return queue.submitOwn(request, pendingReply);
+      const deliver = (): void => deliverReply(pendingReply, reply);
+      // The client's next request must not get BUSY for the killed script.
+      if (owner.busy === undefined || isError(reply) || row.fullName === "function|stats") deliver();
+      else void ping(owner.sharedLink).then(deliver, deliver);
+    });
+    link.send(receiver, request);
+  },
+  isBarrier: true,
+  isLocal: true,
 };
 
 const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
   ...PUBSUB_ROUTES,
   ...[...CONNECTION_WRITERS].map(([name, write]) => [name, local(write)] as const),
+  ...CLIENT_LIST_ROUTES,
   [
     "select",
     {
       plan: PLAIN_COMMANDS.read,
-      handle: ({ sharded }, args) => select(sharded.router, args),
+      handle({ client, sharded }, args) {
+        if (args.integer(1) === 0n) checkTrackingOnShards(client.tracking);
+        select(sharded.router, args);
+      },
       isBarrier: true,
       isLocal: true,
     },
   ],
   ["multi", pipelined(multi)],
   ["watch", { handle: (session) => session.startWatch(), isBarrier: true }],
-  ["role", local(writeRole)],
+  ["role", { plan: planRole }],
   ["scan", { plan: planScan }],
   ["info", { plan: planInfo, isBarrier: true }],
   ["config|get", { plan: planConfigGet }],
@@ -174,17 +199,19 @@ const ROUTES: ReadonlyMap<string, PinnedRoute> = new Map<string, PinnedRoute>([
   ["waitaof", WAIT],
   ["script|load", { plan: planScriptChange }],
   ["script|flush", { plan: planScriptChange, isBarrier: true }],
-  ["client|unblock", { handle: unblock, isBarrier: true }],
+  ["script|kill", BESIDE_SCRIPTS],
+  ["function|kill", BESIDE_SCRIPTS],
+  ["function|stats", BESIDE_SCRIPTS],
   ["client|no-touch", { ...local(setNoTouch), plan: undefined }],
   ["client|tracking", { handle: setTracking, isBarrier: true, isLocal: true }],
-  ["client|caching", pipelined((client, args, reply) => caching({ client }, args, reply))],
-  ["client|trackinginfo", local((client, args, reply) => trackingInfo({ client }, args, reply))],
-  ["client|getredir", local((client, args, reply) => getRedirection({ client }, args, reply))],
+  ["client|caching", pipelined(TRACKING_WRITERS.get("client|caching")!)],
+  ["client|trackinginfo", local(TRACKING_WRITERS.get("client|trackinginfo")!)],
+  ["client|getredir", local(TRACKING_WRITERS.get("client|getredir")!)],
 ]);
 
 /** The commands without keys that the owner answers. All others administer a node or concern all shards. */
 const KEYLESS_ON_OWNER =
-  /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list|stats))$/;
+  /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list))$/;
 
 /** @param route the command's route on database 0 */
 export function pinnedRouteOf({ fullName, group, command }: Row, route: Route): PinnedRoute {

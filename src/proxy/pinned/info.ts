@@ -1,7 +1,17 @@
-// Implements INFO and CONFIG GET on a pinned database. The owner answers, and the proxy replaces the parts that would
+// Implements INFO, ROLE and CONFIG GET on a pinned database. The owner answers, and the proxy replaces the parts that would
 // show a cluster node.
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
-import { type Field, infoFields, renderSections, type Section } from "../../resp/info-fields.ts";
+import { encodeRequest } from "../../resp/encode.ts";
+import {
+  type Field,
+  type Info,
+  infoFields,
+  numberedIn,
+  numberIn,
+  renderSections,
+  type Section,
+} from "../../resp/info-fields.ts";
+import type { Reply } from "../../resp/reply.ts";
 import { proxySectionsOf, sectionFilterOf } from "../sharded/info.ts";
 import { writeDirectives } from "../sharded/merged-commands.ts";
 import { MasterInfos } from "../upstream/merged/master-infos.ts";
@@ -10,9 +20,12 @@ import { bulksOf, isError } from "../upstream/reply-collector.ts";
 import type { ReplyRewrite } from "../upstream/rewriting.ts";
 import type { PinnedSession, Planner } from "./session.ts";
 
-const PROXY_SECTIONS = /^(Server|Replication|Modules|Cluster|Shards)$/;
-/** In the other sections, the proxy supplies only these fields. */
-const PROXY_FIELDS = /^(connected_clients|total_connections_received|unavailable_shards)$/;
+const INFO_REPLICATION = encodeRequest(["INFO", "replication"]);
+/** A node lists the modules in one field that repeats, which a map cannot hold. The proxy has the same list. */
+const PROXY_SECTIONS = /^(Modules|Cluster|Shards)$/;
+/** In the other sections, the proxy supplies only these fields. An owner of release 0.3.0 may have become a replica. */
+const PROXY_FIELDS =
+  /^(redis_version|redis_mode|tcp_port|.*_expires_in_days|role|connected_clients|total_connections_received|unavailable_shards)$/;
 
 /** Returns the fields of each section in a reply to INFO. */
 function sectionsIn(reply: Uint8Array): Map<string, Map<string, Field[1]>> {
@@ -48,7 +61,7 @@ export const planInfo: Planner = (session, args) => {
     const sections = sectionsIn(reply);
     const ofProxy = new Map(proxySectionsOf(sharded.router, masters).filter(([name]) => isWanted(name)));
     for (const [name, fields] of ofProxy) {
-      if (PROXY_SECTIONS.test(name)) sections.set(name, new Map(fields));
+      if (PROXY_SECTIONS.test(name)) sections.set(name, new Map());
       for (const [field, value] of fields)
         if (PROXY_FIELDS.test(field)) sections.get(name)?.set(field, value);
     }
@@ -57,12 +70,31 @@ export const planInfo: Planner = (session, args) => {
     if (String(memory?.get("maxmemory_exempt_databases")).split(",").includes(String(database.index)))
       memory!.set("maxmemory_policy", "noeviction");
     const shown = [...sections].flatMap(([name, ofOwner]): Section[] => {
+      if (PROXY_SECTIONS.test(name)) return [[name, ofProxy.get(name) ?? []]];
       const fields = name === "Keyspace" ? keyspaceOf(session, ofOwner, ofProxy.get(name)) : [...ofOwner];
       return fields === undefined ? [] : [[name, fields]];
     });
     return client.encode((to) => to.verbatim("txt", bytesOf(renderSections(shown)))).slice();
   };
   return { access: "read", after, adapt: () => ({ rewrite }) };
+};
+
+/** Derives the reply from INFO, which only the owner answers, and which the proxy's user may already run. */
+export const planRole: Planner = ({ client }) => {
+  const write = (to: Reply, info: Info): void => {
+    const replicas = [...numberedIn(info, "slave").values()].filter((one) => one.get("state") === "online");
+    to.array(3);
+    to.bulk("master");
+    to.integer(numberIn(info, "master_repl_offset"));
+    to.array(replicas.length);
+    for (const replica of replicas) {
+      to.array(3);
+      for (const name of ["ip", "port", "offset"]) to.bulkLatin1(replica.get(name) ?? "");
+    }
+  };
+  const rewrite: ReplyRewrite = (reply) =>
+    isError(reply) ? reply : client.encode((to) => write(to, infoFields(byteText(reply)))).slice();
+  return { access: "read", adapt: () => ({ request: INFO_REPLICATION, rewrite }) };
 };
 
 export const planConfigGet: Planner = ({ client }) => {

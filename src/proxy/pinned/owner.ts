@@ -16,6 +16,7 @@ import { bulksOf } from "../upstream/reply-collector.ts";
 import type { ProxyShard } from "../upstream/shard.ts";
 import type { PinnedDatabase } from "./database.ts";
 import { OWNER_PROBE, ping, runOn } from "./own-requests.ts";
+import { SlowScripts } from "./slow-scripts.ts";
 
 const PUSH = ">".charCodeAt(0);
 const ARRAY = "*".charCodeAt(0);
@@ -66,6 +67,7 @@ const NONE: OwnLink = { kind: "none" };
 export class Owner implements PushListener {
   node!: ProxyShard;
   sharedLink!: ShardLink;
+  #slowScripts: SlowScripts | undefined;
   /** The time of the database's latest move when `node` was chosen. */
   #movedAtMs = NaN;
   #own = NONE;
@@ -130,7 +132,7 @@ export class Owner implements PushListener {
     }
     if (!this.hasState) this.closeOwnLink("the owner has changed");
     if (this.#own === NONE && !isListed) this.#adopt(database.listedOwner);
-    else if (!hadProfile) this.sharedLink = this.node.link(this.#profile, client.id);
+    else if (!hadProfile) this.#chooseSharedLink();
     // The slot map has caught up with a handover.
     else if (this.node === database.listedOwner) this.#movedAtMs = database.movedAtMs;
   }
@@ -139,7 +141,17 @@ export class Owner implements PushListener {
     invariant(this.#own === NONE, "the own link leads to the current node");
     this.node = node;
     this.#movedAtMs = this.database.movedAtMs;
-    this.sharedLink = node.link(this.#profile, this.client.id);
+    this.#chooseSharedLink();
+  }
+
+  #chooseSharedLink(): void {
+    this.sharedLink = this.node.link({ ...this.#profile, isShared: true }, this.client.id);
+    this.#slowScripts = SlowScripts.on(this.sharedLink);
+  }
+
+  /** The owner's BUSY error, while a slow script occupies the shared link. */
+  get busy(): ReplyError | undefined {
+    return this.#slowScripts?.busy;
   }
 
   /** Returns an open link, or undefined if the request needs `prepare` first. */
@@ -147,7 +159,8 @@ export class Owner implements PushListener {
     const own = this.#own;
     if (own.kind === "moved" || !this.#hasCurrentProfile) return undefined;
     if (this.#doubtfulLink(needsOwnLink) !== undefined) return undefined;
-    if (!needsOwnLink && !this.hasState) return this.sharedLink.isOpen ? this.sharedLink : undefined;
+    if (!needsOwnLink && !this.hasState)
+      return this.sharedLink.isOpen && this.busy === undefined ? this.sharedLink : undefined;
     return own.kind === "open" && !this.#needsUpdate(own.profile) && !this.states.tracking.needsSetup
       ? own.link
       : undefined;
@@ -172,6 +185,7 @@ export class Owner implements PushListener {
   async prepare(needsOwnLink: boolean): Promise<void> {
     const own = this.#own;
     const doubtful = this.#doubtfulLink(needsOwnLink);
+    if (this.busy !== undefined && !this.hasState) throw this.busy;
     if (own.kind === "moved") await this.#resume(own);
     else if (doubtful !== undefined) await ping(doubtful);
     else if (!needsOwnLink && !this.hasState) await this.sharedLink.untilOpen();

@@ -5,21 +5,9 @@ import type { PublishRequest } from "../upstream/pubsub/hub.ts";
 import { TOPIC_KINDS, type TopicKind, VERBS } from "../upstream/pubsub/subscriber-link.ts";
 import { PLAIN_COMMANDS } from "./request.ts";
 import type { PinnedRoute, PinnedSession, Planner } from "./session.ts";
+import { ifBound } from "./unbound/pubsub.ts";
 
 type Handler = NonNullable<PinnedRoute["handle"]>;
-
-/** An owner of release 0.3.0 binds no connection, so the command then runs as on database 0. */
-const ifBound =
-  (kind: TopicKind, handle: Handler): Handler =>
-  (session, args, row) => {
-    const { client, owner, queue, sharded, subscriptions } = session;
-    if (queue.isEmpty) owner.locate();
-    // Such an owner would redirect a shard channel. Other subscriptions work there until the database moves.
-    if (kind === "shard" && owner.isBound === undefined && !session.catchUp()) return;
-    if (subscriptions.isActive || owner.isBound !== false) return handle(session, args, row);
-    sharded.handle(row);
-    client.loop.awaitLatestReply();
-  };
 
 const subscribe = (kind: TopicKind): Handler =>
   ifBound(kind, (session, args) => {
@@ -39,6 +27,7 @@ const planPublish =
     const request = { kind, channel: args.latin1(1), partition: database.slot };
     return {
       access: "message",
+      publishes: true,
       after: database.subscribing,
       adapt: () => ({
         rewrite: pool.recipients.recountOf(request, database.set, owner.node, database.index),
@@ -67,7 +56,6 @@ export const PUBSUB_ROUTES: readonly (readonly [string, PinnedRoute])[] = [
     {
       plan: planShardPublish,
       handle: ifBound("shard", (session, args, row) => session.forward(planShardPublish(session, args, row))),
-      isBarrier: true,
     },
   ],
   ...TOPIC_KINDS.flatMap((kind): [string, PinnedRoute][] => [

@@ -3,20 +3,23 @@
 // disconnected, as by the crash of a single server: libraries recover from that, but often not from an error reply.
 import { after, monotonicMs, steadyMs, type Timer } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import { IN_SCRIPT } from "../../resp/bound-connection.ts";
+import { IN_SCRIPT, ORDER_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import { encodeRequest } from "../../resp/encode.ts";
 import {
   DATABASE_OUT_OF_RANGE,
-  LOADING,
   NO_REPLICAS,
   READ_ONLY_REPLICA,
   ReplyError,
   SELECT_IN_CLUSTER,
+  TOO_MANY_CLIENTS,
 } from "../../resp/errors.ts";
+import type { PoolSettings } from "../config/settings.ts";
 import type { ProxyClient } from "../connection/client.ts";
 import { invariant } from "../../resp/invariant.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { ignoreReply } from "../upstream/reply-collector.ts";
 import type { Owner } from "./owner.ts";
+import { isFull, isRejection, refusalIn } from "./rejections.ts";
 import { type AttemptListener, type DataAccess, PinnedRequest, PLAIN_COMMANDS } from "./request.ts";
 import { type Origin, originOf, type WriteOrigins } from "./wait.ts";
 
@@ -28,10 +31,10 @@ const MIN_RETRY_MS = 5;
 const MAX_RETRY_MS = 100;
 /** For this long after a failover, NOREPLICAS means that the replicas are still attaching. */
 const REPLICA_WAIT_MS = 10_000;
-/** The texts are specific, because an owner of release 0.3.0 does not mark the errors that scripts return. */
-const NOT_SERVING =
-  /^(CLUSTERDOWN (The cluster is down|Hash slot not served|this node cannot|This node has the address)|TRYAGAIN The slot of this pinned|MASTERDOWN Link with|ERR WAIT(AOF)? cannot be used with replica)/;
-const ACCESS_DENIED = /\b(WRONGPASS|NOAUTH|NOPERM) /;
+/** An owner at `maxclients` gets this long to bind the connections of a burst, which then no longer count. */
+const FULL_WAIT_MS = 3000;
+const AFTER_KEYS = encodeRequest(["CLIENT", "SETINFO", ORDER_ATTRIBUTE, "keys"]);
+const AFTER_REPLICAS = encodeRequest(["CLIENT", "SETINFO", ORDER_ATTRIBUTE, "replicas"]);
 const NO_DATABASE = new Set([SELECT_IN_CLUSTER.message, DATABASE_OUT_OF_RANGE.message]);
 
 /** `sinceMs` is the start of an outage, which lasts from a rejection until the next reply. */
@@ -55,6 +58,8 @@ type Phase =
 const SENDING: Phase = { kind: "sending" };
 const CLOSED: Phase = { kind: "closed" };
 
+export const ownerWaitMsOf = ({ timeoutMs }: PoolSettings): number => timeoutMs || OWNER_WAIT_MS;
+
 const mayWrite = ({ command: { access } }: PinnedRequest): boolean =>
   access === "write" || access === "script";
 
@@ -66,6 +71,8 @@ export class OwnerQueue implements AttemptListener {
   /** The origin of the writes in flight, if there are any. */
   #origin: Origin | undefined;
   #inFlightCount = 0;
+  /** True if a request for keys is in flight, or was while the later requests were sent. */
+  #hasSentKeys = false;
   /** The unsent requests, oldest last. */
   #waiting: PinnedRequest[] = [];
   #phase = SENDING;
@@ -122,7 +129,10 @@ export class OwnerQueue implements AttemptListener {
     const { lastSent, owner } = this;
     if (!this.#maySend) return false;
     if (lastSent === undefined) owner.locate();
-    else if (request.command.access === "message" && lastSent.command.access !== "message") return false;
+    // A node may accept a message although it rejects all keys. Only a node that knows the order can take both at once.
+    const isMessage = request.command.access === "message";
+    const followsKeys = lastSent !== undefined && this.#hasSentKeys;
+    if (isMessage && followsKeys && !(request.command.publishes && this.#link.hasExtensions)) return false;
     if (request.command.access !== "read") request.after ??= owner.database.pollHandover();
     const link = request.after === undefined ? owner.linkFor(request.needsOwnLink) : undefined;
     if (link === undefined || (lastSent !== undefined && link !== this.#link)) return false;
@@ -132,6 +142,8 @@ export class OwnerQueue implements AttemptListener {
     link.isBlocking = false;
     if (lastSent === undefined) this.#origin = undefined;
     if (mayWrite(request)) this.#origin ??= originOf(link, owner);
+    this.#hasSentKeys = followsKeys || !isMessage;
+    if (isMessage && followsKeys) link.send(ignoreReply, this.#awaitsReplicas ? AFTER_REPLICAS : AFTER_KEYS);
     request.transmit(link);
     this.client.loop.backpressure.onSent(link);
     return true;
@@ -156,26 +168,35 @@ export class OwnerQueue implements AttemptListener {
       .then(onReady, onFailed);
   }
 
-  /** Tries again, unless only the operator can remove the cause. */
+  /** Tries again, unless the owner refuses the connection. */
   #onUnprepared(error: ReplyError, sinceMs: number): void {
     const { message } = error;
-    if (NO_DATABASE.has(message)) void this.owner.database.cluster.pinning.check();
-    else if (!ACCESS_DENIED.test(message)) return this.#backOff(message, sinceMs);
-    if (this.owner.hasState) return this.disconnect(message);
+    const { owner } = this;
+    const isMissing = NO_DATABASE.has(message);
+    if (isMissing) void owner.database.cluster.pinning.check();
+    const staysFull = isFull(error) && monotonicMs() - sinceMs > FULL_WAIT_MS;
+    const refusal = isMissing ? error : staysFull ? TOO_MANY_CLIENTS : refusalIn(error);
+    // A slow script ends, so it costs no client its state.
+    if (refusal === undefined || (owner.hasState && refusal.message.startsWith("BUSY ")))
+      return this.#backOff(message, sinceMs);
+    if (owner.hasState) return this.disconnect(message);
     this.#enter(SENDING);
-    this.#waiting.pop()!.target.fail(error);
+    this.#waiting.pop()!.refuse(refusal);
     this.advance();
   }
 
+  get #awaitsReplicas(): boolean {
+    return steadyMs() - this.owner.database.movedAtMs < REPLICA_WAIT_MS;
+  }
+
   isRejection(error: string, access: DataAccess): boolean {
-    const { movedAtMs, slot } = this.owner.database;
+    const { isBound } = this.#link;
     if (error.includes(IN_SCRIPT)) return false;
     // A script may pass on these two errors of its first write, after it has published a message.
-    const mayBePassedOn = access === "script" && !this.#link.isBound;
+    const mayBePassedOn = access === "script" && !isBound;
     if (error === READ_ONLY_REPLICA.message) return !mayBePassedOn;
-    if (error === NO_REPLICAS.message && !mayBePassedOn)
-      return this.hasRejected || steadyMs() - movedAtMs < REPLICA_WAIT_MS;
-    return error.startsWith(`MOVED ${slot} `) || error === LOADING.message || NOT_SERVING.test(error);
+    if (error === NO_REPLICAS.message && !mayBePassedOn) return this.hasRejected || this.#awaitsReplicas;
+    return error.startsWith(`MOVED ${this.owner.database.slot} `) || isRejection(error, isBound);
   }
 
   onReplied(request: PinnedRequest): void {
@@ -211,7 +232,7 @@ export class OwnerQueue implements AttemptListener {
 
   #backOff(cause: string, sinceMs: number): void {
     const waitedMs = monotonicMs() - sinceMs;
-    if (waitedMs > (this.client.pool.settings.timeoutMs || OWNER_WAIT_MS))
+    if (waitedMs > ownerWaitMsOf(this.client.pool.settings))
       return this.disconnect(`no node has accepted its request for ${Math.round(waitedMs)} ms: ${cause}`);
     const retry = (): void => {
       const isAbandoned = waitedMs > ABANDONED_MS && !cause.startsWith("MOVED ");

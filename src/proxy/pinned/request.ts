@@ -16,6 +16,8 @@ export interface OwnerCommand {
   readonly access: DataAccess;
   /** The command is not sent before this promise resolves. */
   readonly after?: Promise<unknown> | undefined;
+  /** True for PUBLISH and SPUBLISH, which the owner can keep behind the earlier requests. */
+  readonly publishes?: true;
   /** Called before each attempt. It may send requests of its own, and replace the request or its reply. */
   adapt?(link: ShardLink): { readonly request?: Uint8Array; readonly rewrite?: ReplyRewrite | undefined };
 }
@@ -50,7 +52,7 @@ export class PinnedRequest implements ReplyReceiver {
 
   /** The bytes in [from, to) must not change. */
   constructor(
-    protected readonly listener: AttemptListener,
+    readonly listener: AttemptListener,
     readonly target: ReplyReceiver,
     readonly command: OwnerCommand,
     protected readonly bytes: Uint8Array,
@@ -68,6 +70,11 @@ export class PinnedRequest implements ReplyReceiver {
     this.sendCaching(link);
     if (adapted?.request === undefined) link.send(this, this.bytes, this.from, this.to);
     else link.send(this, adapted.request);
+  }
+
+  /** Replies with an error instead of making an attempt. */
+  refuse(error: ReplyError): void {
+    this.target.fail(error);
   }
 
   /** Called if another attempt will follow. */

@@ -15,6 +15,7 @@ import type { LinkState } from "./owner.ts";
 const PUSH_HEAD = ">2\r\n$10\r\ninvalidate\r\n";
 const MESSAGE_HEAD = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n";
 const ALL_KEYS = "_\r\n";
+export const INVALIDATE_ALL = bytesOf(PUSH_HEAD + ALL_KEYS);
 const SCOPE_OPTIONS = { read: [], optin: ["OPTIN"], optout: ["OPTOUT"], broadcast: ["BCAST"] } as const;
 const TRACKING_LOST = new ReplyError("ERR a connection was lost while the proxy enabled tracking");
 

@@ -81,6 +81,10 @@ export class TransactionRequest extends PinnedRequest {
     link.send(this, EXEC);
   }
 
+  override refuse(error: ReplyError): void {
+    super.refuse(abortedBy(error));
+  }
+
   /** A rejected EXEC also ends the watch, unless the node has handed it over before. */
   override onRejected(): void {
     if (!this.session.owner.hasMoved) this.watch?.onLost();

@@ -6,8 +6,8 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import type { ShardLink } from "../upstream/link.ts";
 import { bulksOf, isError, ReplyCollector, type ReplyReceiver } from "../upstream/reply-collector.ts";
-import { OWNER_PROBE, runOn } from "./own-requests.ts";
 import type { Owner } from "./owner.ts";
+import { leadToOwner } from "./unbound/wait.ts";
 
 const COLON = ":".charCodeAt(0);
 const GET_TERMS = encodeRequest(["CLIENT", "SETINFO", TERMS_ATTRIBUTE, "get"]);
@@ -89,8 +89,7 @@ export class WriteOrigins {
         await new Promise((resolve) => queue.submitOwn(GET_TERMS, new ReplyCollector(resolve))),
       );
     const probed = this.#origins.filter((origin) => origin.term === undefined && isCurrent(origin, owner));
-    const probes = await Promise.allSettled(probed.map(({ link }) => runOn(link, OWNER_PROBE)));
-    const isOwner = probes.every(({ status }) => status === "fulfilled");
+    const isOwner = await leadToOwner(probed.map(({ link }) => link));
     return this.#report(reply, (origin) => isOwner && hasWrites(origin, owner, terms));
   }
 }

@@ -6,8 +6,14 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { ClusterIdentity } from "./cluster-identity.ts";
 import type { ConnectOptions } from "./connect-options.ts";
 
+/** The proxy's own error for a failed connection or a missing reply. */
+export class ShardError extends ReplyError {
+  /** The error with which the shard has refused the connection, if any. */
+  shardReply: string | undefined;
+}
+
 /** A connection attempt failed, so the request was not sent. */
-export class UnreachableError extends ReplyError {}
+export class UnreachableError extends ShardError {}
 
 /** A shard's statistics. */
 export interface Counts {
@@ -50,8 +56,8 @@ export interface Destination {
   logHandshakeFailure(reason: string): void;
 }
 
-export function shardError({ name, address }: Destination, reason: string): ReplyError {
+export function shardError({ name, address }: Destination, reason: string): ShardError {
   const at = address === undefined ? name : addressText(address);
   const location = name.startsWith(at) ? "" : ` at ${at}`;
-  return new ReplyError(`ERR shard ${fromUnicode(name + location)}: ${reason}`);
+  return new ShardError(`ERR shard ${fromUnicode(name + location)}: ${reason}`);
 }

@@ -5,7 +5,7 @@ import { SCRIPT_USER_ATTRIBUTE } from "../../acl/script-user.ts";
 import { isConnectionRefusal, isNoPasswordError, toolNameRequest } from "../../client/resp-client.ts";
 import { after } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
-import { BIND_ATTRIBUTE } from "../../resp/bound-connection.ts";
+import { BIND_ATTRIBUTE, LINK_ATTRIBUTE } from "../../resp/bound-connection.ts";
 import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../resp/encode.ts";
 import { ReplyError, withoutArguments } from "../../resp/errors.ts";
@@ -35,6 +35,7 @@ interface HandshakeLink {
 
 export class Handshake {
   isBound = false;
+  hasExtensions = false;
   /** True if the profile has a script user, and the shard is not known to apply it. */
   deniesScripts = false;
   /** The steps whose replies still count. */
@@ -102,7 +103,10 @@ export class Handshake {
   }
 
   #failOn(error: string, tolerated?: RegExp): void {
-    if (error !== "" && tolerated?.test(error) !== true) this.link.fail(shardError(this.destination, error));
+    if (error === "" || tolerated?.test(error) === true) return;
+    const failure = shardError(this.destination, error);
+    failure.shardReply = error;
+    this.link.fail(failure);
   }
 
   *#loginSteps(): Generator<Step> {
@@ -156,14 +160,19 @@ export class Handshake {
     if (scriptUser !== undefined) yield* this.#scriptUserSteps(scriptUser);
     if (isNoTouch === true) yield { request: ["CLIENT", "NO-TOUCH", "ON"] };
     if (readsReplicas === true) yield { request: ["READONLY"] };
-    if (isPinned === true)
-      yield {
-        request: ["CLIENT", "SETINFO", BIND_ATTRIBUTE, "yes"],
-        onReply: (error) => {
-          this.isBound = error === "";
-          this.#failOn(error, UNSUPPORTED);
-        },
-      };
+    if (isPinned === true) yield* this.#bindingSteps();
+  }
+
+  *#bindingSteps(): Generator<Step> {
+    const optional = (attribute: string, value: string, flag: "isBound" | "hasExtensions"): Step => ({
+      request: ["CLIENT", "SETINFO", attribute, value],
+      onReply: (error) => {
+        this[flag] = error === "";
+        this.#failOn(error, UNSUPPORTED);
+      },
+    });
+    yield optional(BIND_ATTRIBUTE, "yes", "isBound");
+    yield optional(LINK_ATTRIBUTE, this.profile.isShared === true ? "shared" : "own", "hasExtensions");
   }
 
   *#scriptUserSteps(scriptUser: string): Generator<Step> {

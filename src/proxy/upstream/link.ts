@@ -47,6 +47,8 @@ export class ShardLink {
   pushes: PushListener | undefined;
   /** True if the node has bound the latest connection to its pinned database. */
   isBound = false;
+  /** True if that node also orders messages and relays the proxies' questions, which release 0.4.0 does not. */
+  hasExtensions = false;
   #deniesScripts = false;
   /** The receiver of the reply or push message that has arrived in part. */
   #partial: ReplyReceiver | undefined;
@@ -123,6 +125,16 @@ export class ShardLink {
     this.#counts.requests++;
     this.#counts.requestBytes += to - from;
     outbox.put(bytes, from, to);
+  }
+
+  /** Removes the receivers of the requests in flight, oldest first. The caller must complete each. */
+  takeReceivers(): ReplyReceiver[] {
+    return this.#inFlight.takeAll();
+  }
+
+  /** After `takeReceivers`, sets the receiver of the next reply. */
+  expectReply(receiver: ReplyReceiver): void {
+    this.#inFlight.push(receiver);
   }
 
   /** Connects before the first request. */
@@ -274,8 +286,9 @@ export class ShardLink {
     this.close("the connection was lost; the command may have been executed");
   }
 
-  #begin(outbox: Outbox, { isBound, deniesScripts }: Handshake): void {
+  #begin(outbox: Outbox, { isBound, hasExtensions, deniesScripts }: Handshake): void {
     this.isBound = isBound;
+    this.hasExtensions = hasExtensions;
     this.#deniesScripts = deniesScripts;
     const queued = this.#queued ?? [];
     this.#queued = undefined;
@@ -332,10 +345,7 @@ export class ShardLink {
     const queued = this.#queued ?? [];
     this.#queued = undefined;
     this.#unsentBytes = 0;
-    const inFlight: ReplyReceiver[] = [];
-    for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
-      inFlight.push(receiver);
-    for (const receiver of inFlight) receiver.fail(error);
+    for (const receiver of this.takeReceivers()) receiver.fail(error);
     for (const { receiver } of queued) receiver.fail(error, true);
   }
 

@@ -23,6 +23,8 @@ export interface ConnectionProfile {
   readonly scriptUser?: string | undefined;
   /** Bind the connection to its pinned database, if the node supports that (resp/bound-connection.ts). */
   readonly isPinned?: true;
+  /** Ask the owner to announce slow scripts, because several clients share the bound connection. */
+  readonly isShared?: true;
   /** Send CLIENT NO-TOUCH ON. */
   readonly isNoTouch?: boolean;
 }

@@ -46,11 +46,11 @@ export function bulksOf(reply: Uint8Array, maxCount = Number.POSITIVE_INFINITY):
   return words;
 }
 
-/** Collects a complete reply. A connection failure is delivered as an error reply. */
+/** Collects a complete reply. A connection failure is delivered as an error reply, and as `failure`. */
 export class ReplyCollector implements ReplyReceiver {
   readonly #pieces: Uint8Array[] = [];
 
-  constructor(private readonly done: (reply: Uint8Array) => void) {}
+  constructor(private readonly done: (reply: Uint8Array, failure?: ReplyError) => void) {}
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
     this.#pieces.push(bytes.slice(from, to));
@@ -58,7 +58,7 @@ export class ReplyCollector implements ReplyReceiver {
   }
 
   fail(error: ReplyError): void {
-    this.done(errorBytes(error));
+    this.done(errorBytes(error), error);
   }
 }
 

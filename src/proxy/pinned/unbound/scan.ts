@@ -3,16 +3,16 @@
 // connection, the owner uses the same format itself:
 //
 //   cursor = the owner's cursor * 2^16 + hash
-import { cursorAt } from "../../commands/generic/scan.ts";
-import type { Args } from "../../engine/args.ts";
-import { digest } from "../../io/hash.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
-import { encodeRequest } from "../../resp/encode.ts";
-import { ReplyError } from "../../resp/errors.ts";
-import { wordsOf } from "../routing/request-table.ts";
-import { withCursor } from "../upstream/scan-reply.ts";
-import { type OwnerCommand, PLAIN_COMMANDS } from "./request.ts";
-import type { PinnedSession } from "./session.ts";
+import { cursorAt } from "../../../commands/generic/scan.ts";
+import type { Args } from "../../../engine/args.ts";
+import { digest } from "../../../io/hash.ts";
+import { bytesOf } from "../../../resp/byte-text.ts";
+import { encodeRequest } from "../../../resp/encode.ts";
+import { ReplyError } from "../../../resp/errors.ts";
+import { wordsOf } from "../../routing/request-table.ts";
+import { withCursor } from "../../upstream/scan-reply.ts";
+import { type OwnerCommand, PLAIN_COMMANDS } from "../request.ts";
+import type { PinnedSession } from "../session.ts";
 
 const HASH_RANGE = 0x1_0000n;
 
