@@ -128,6 +128,8 @@ export interface Client {
   database: number;
   protocol: 2 | 3;
   readonly user: User;
+  /** Like `user.canAccessDatabase`, but on a proxy's connection, the user of the proxy's client must allow it too. */
+  canAccessDatabase(database: number): boolean;
   /** False while the client's requests are rejected with NOAUTH. */
   readonly authenticated: boolean;
   /** Restores the user and the authentication state of a new connection. */

@@ -1,4 +1,5 @@
 // Handlers for the Pub/Sub commands.
+import { databaseOfChannel } from "../../acl/databases.ts";
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, subcommandSyntaxError } from "../../resp/errors.ts";
@@ -90,10 +91,16 @@ export const spublish = publishTo("shard");
 
 const namesOf =
   (kind: "channel" | "shard"): Handler =>
-  ({ server: { pubsub } }, args, reply) => {
+  ({ client, server: { pubsub } }, args, reply) => {
     if (args.count > 3) throw subcommandSyntaxError("PUBSUB", args.latin1(1));
     const glob = args.count === 3 ? new Glob(args.bytes(2)) : undefined;
-    const names = [...pubsub.names(kind)].filter((name) => glob?.matches(bytesOf(name)) ?? true);
+    const names = [...pubsub.names(kind)].filter((name) => {
+      const database = databaseOfChannel(name); // a keyspace channel contains a key's name
+      return (
+        (database === undefined || client.canAccessDatabase(database)) &&
+        (glob?.matches(bytesOf(name)) ?? true)
+      );
+    });
     reply.array(names.length);
     for (const name of names) reply.bulkLatin1(name);
   };

@@ -88,11 +88,14 @@ export async function askAllNodes(
   });
 }
 
-const channels: PubSubQuery = () => (reply, answers) => {
-  const names = new Set(answers.flatMap(([, listed]) => listed).map(String));
-  reply.array(names.size);
-  for (const name of names) reply.bulkLatin1(name);
-};
+const channels: PubSubQuery =
+  ({ client: { user } }) =>
+  (reply, answers) => {
+    const all = answers.flatMap(([, listed]) => listed).map(String);
+    const names = new Set(all.filter((name) => user.canReceiveMessage(name)));
+    reply.array(names.size);
+    for (const name of names) reply.bulkLatin1(name);
+  };
 
 const sum = (counts: readonly number[]): number => counts.reduce((a, b) => a + b, 0);
 

@@ -17,6 +17,11 @@ import { errorText, ignoreReply, isError, ReplyCollector, type ReplyReceiver } f
 const RETRY_MS = 100;
 const PROBE_INTERVAL_MS = 2000;
 const UNSUPPORTED = /^(ERR|NOPERM|NOAUTH) /;
+/** How releases up to 0.4.0 reject a user with rules for databases. Their tracking and search would ignore the rules. */
+const LACKS_DATABASE_RULES = /^ERR slotmesh cannot restrict a user to some databases/;
+const OWNER_TOO_OLD = new ReplyError(
+  "NOPERM the database's owner cannot enforce this user's rules for databases: upgrade the nodes to a release after 0.4.0",
+);
 
 interface Step {
   readonly request: readonly Part[];
@@ -180,6 +185,7 @@ export class Handshake {
       request,
       onReply: (error, reply) => {
         this.deniesScripts ||= !expected.test(byteText(reply));
+        if (this.profile.isPinned === true && LACKS_DATABASE_RULES.test(error)) this.link.fail(OWNER_TOO_OLD);
         // An error such as BUSY passes, so the next connection asks again.
         if (error !== "" && !UNSUPPORTED.test(error)) this.link.fail(new ReplyError(error));
       },

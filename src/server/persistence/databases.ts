@@ -64,7 +64,7 @@ export class NodeDatabases implements Databases {
     else if (database === 0)
       for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.databases.flush(staging);
     else memory.slot = keys.pinned.slotOf(database) ?? memory.slot; // a record without a slot aborts every export
-    tracking.onFlushed();
+    tracking.onFlushed(database);
     blocking.onFlushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
     return changes;

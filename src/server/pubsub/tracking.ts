@@ -43,7 +43,8 @@ const listOf = (keys: readonly string[]): string => `*${keys.length}\r\n${keys.m
 const brokenRedirectPush = (id: number): string => `>2\r\n$21\r\ntracking-redir-broken\r\n:${id}\r\n`;
 
 interface Change {
-  readonly database: number;
+  /** Undefined for FLUSHALL. */
+  readonly database: number | undefined;
   readonly key: string | typeof ALL;
   /** Client ID; 0 for expiry and eviction. */
   readonly changedBy: number;
@@ -141,8 +142,8 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** Call after FLUSHALL or FLUSHDB. */
-  onFlushed(): void {
-    if (this.isActive) this.#changes.push({ database: 0, key: ALL, changedBy: 0 });
+  onFlushed(database?: number): void {
+    if (this.isActive) this.#changes.push({ database, key: ALL, changedBy: 0 });
   }
 
   changed(database: number, key: string, changedBy: number): void {
@@ -263,10 +264,10 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#changes = [];
     for (const { database, key, changedBy } of changes) {
       if (key === ALL) {
-        this.#invalidateAll();
+        this.#invalidateAll(database);
         continue;
       }
-      this.#broadcasts.changed(database, key, changedBy);
+      this.#broadcasts.changed(database!, key, changedBy);
       this.#invalidate(key, database);
     }
   }
@@ -282,14 +283,19 @@ export class KeyTracking implements Tracking, KeyListener {
     }
   }
 
-  #invalidateAll(): void {
+  #invalidateAll(database: number | undefined): void {
+    let keepsTable = false;
     for (const client of this.parts.clients.all()) {
       if (client.tracking === undefined) continue;
+      if (database !== undefined && !client.canAccessDatabase(database)) {
+        keepsTable = true;
+        continue;
+      }
       const body = nullFor(client.protocol);
       if (client === this.#current) this.#callerInvalidations.push(body);
       else this.#sendInvalidation(client, client.tracking, body);
     }
-    this.#table.clear();
+    if (!keepsTable) this.#table.clear();
   }
 
   tick(): void {

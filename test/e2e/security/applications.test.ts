@@ -114,6 +114,10 @@ describe.each(["proxy", "node"] as const)("connected to the %s", (place) => {
       await receivedUntil(client, "psubscribe");
     }
     await writeEverywhere("hidden", "first");
+    const listed = await (
+      await connect("shop", ports[place])
+    ).pipeline(requests("PUBSUB CHANNELS; MULTI; PUBSUB CHANNELS; EXEC"));
+    expect(listed.map(({ raw }) => String(raw)).join("")).toBe("*0\r\n+OK\r\n+QUEUED\r\n*1\r\n*0\r\n");
     // The proxy has passed on the notifications of the other masters once an unconfined client has them.
     for (const n of [0, 2, 4]) await receivedUntil(witness, `__keyevent@${n}__:set\r\n$6\r\nhidden`);
     await (await connect("shop")).ok("SET", "last", 1);
@@ -126,8 +130,10 @@ describe.each(["proxy", "node"] as const)("connected to the %s", (place) => {
   test.each(["", " BCAST"])("CLIENT TRACKING ON%s reports only the own database's keys", async (mode) => {
     const shop = await connect("shop", ports[place]);
     await shop.mustAll(requests(`HELLO 3; CLIENT TRACKING ON${mode}; MGET cached own`));
+    await (await connect("admin", ports.node)).ok("FLUSHDB");
     await writeEverywhere("cached", "own");
-    expect(await receivedUntil(shop, "$3\r\nown")).not.toContain("cached");
+    expect((await receivedUntil(shop, "$3\r\nown")).match(/invalidate\r\n./g)).toEqual(["invalidate\r\n*"]);
+    expect(String(shop.received)).not.toContain("cached");
     await (await connect("shop")).ok("SET", "cached", 1);
     await receivedUntil(shop, "$6\r\ncached");
   });
