@@ -4,6 +4,7 @@ import { byteText } from "../resp/byte-text.ts";
 import { Glob } from "../resp/glob.ts";
 import { keyText } from "../rdb/errors.ts";
 import { addCount, count } from "../admin/text/numbers.ts";
+import { indexId, type IndexName } from "./index-names.ts";
 import type { KeySink, PieceSink, PiecesType, SourceKey } from "./model.ts";
 import { type Omission, Omissions } from "./omissions.ts";
 import { isMarkerKey } from "./target/marker.ts";
@@ -24,14 +25,11 @@ export class Selection {
   /** The pattern for keys. Undefined if every key matches. */
   readonly pattern: Uint8Array | undefined;
   readonly includesLibraries: boolean;
-  /** True if all of database 0, which the search indexes cover, is copied to database 0. */
-  readonly includesIndexes: boolean;
   readonly #glob: Glob | undefined;
 
   constructor(readonly options: SelectionOptions = {}) {
     const text = options.match === undefined ? "*" : byteText(options.match);
     this.includesLibraries = text === "*";
-    this.includesIndexes = this.includesLibraries && this.targetDatabase(0) === 0;
     // `**` selects all keys without the libraries. As a glob, it would not match the empty key.
     this.pattern = /^\*+$/.test(text) ? undefined : options.match;
     this.#glob = this.pattern && new Glob(this.pattern);
@@ -57,6 +55,25 @@ export class Selection {
   targetDatabase(database: number): number | undefined {
     const { mappedDatabases, skippedDatabases } = this.options;
     return skippedDatabases?.has(database) ? undefined : (mappedDatabases?.get(database) ?? database);
+  }
+
+  /** An index travels with its database, if all keys of that database are selected. */
+  includesIndexesOf(database: number): boolean {
+    return this.includesLibraries && this.targetDatabase(database) !== undefined;
+  }
+
+  /** Returns an empty collection for the selected indexes. */
+  createIndexes(): SourceIndexes {
+    return new SourceIndexes(this.options.skipsUnsupported === true, (database) =>
+      this.targetDatabase(database)!,
+    );
+  }
+
+  /** Returns the selected ones of a source's indexes, with their target databases. */
+  targetIndexes(indexes: readonly IndexName[]): IndexName[] {
+    const selected = indexes.filter(({ database }) => this.includesIndexesOf(database));
+    const mapped = selected.map(({ database, name }) => ({ database: this.targetDatabase(database)!, name }));
+    return [...new Map(mapped.map((index) => [indexId(index), index])).values()];
   }
 
   includes(database: number, key: Uint8Array): boolean {
@@ -104,7 +121,7 @@ export class SelectingSink implements KeySink {
     private readonly selection: Selection,
     private readonly next: Omit<KeySink, "unsupported">,
   ) {
-    this.indexes = new SourceIndexes(selection.options.skipsUnsupported === true);
+    this.indexes = selection.createIndexes();
   }
 
   wants(key: SourceKey): boolean {
@@ -120,13 +137,14 @@ export class SelectingSink implements KeySink {
   }
 
   index(index: StoredIndex): void {
-    if (this.selection.includesIndexes) this.indexes.add(index);
-    else if (index.options.length > 0) this.omissions.add("unselectedIndexes", index.name);
+    if (this.selection.includesIndexesOf(index.database)) this.indexes.add(index);
+    else if (index.options.length > 0) this.omissions.add("unselectedIndexes", indexId(index));
   }
 
   unsupportedSearch(error: UnsupportedSearchError): void {
-    if (this.selection.includesIndexes) this.indexes.unsupported(error);
-    else if (error.indexName !== undefined) this.omissions.add("unselectedIndexes", error.indexName);
+    if (this.selection.includesIndexesOf(0)) this.indexes.unsupported(error);
+    else if (error.indexName !== undefined)
+      this.omissions.add("unselectedIndexes", indexId({ database: 0, name: error.indexName }));
   }
 
   skipped(kind: Omission): void {

@@ -23,8 +23,8 @@ async function run(args, variables = {}) {
 try {
   // This script shares the directory, so the server outlives the application.
   const source = await openServer({ dir: join(dir, "data/redis") });
-  equal(await run([APP, "Ada"]), "visit 1: Ada");
-  equal(await run([APP, "Grace"]), "visit 2: Ada, Grace");
+  equal(await run([APP, "Ada"]), "visit 1: Ada (1 found)");
+  equal(await run([APP, "Grace"]), "visit 2: Ada, Grace (1 found)");
 
   await withHosts(dir, async ({ port, proxyPort }) => {
     // The application has exited, so the import misses no write.
@@ -33,7 +33,7 @@ try {
     rmSync(source.dir, { recursive: true }); // only the cluster has the data now
 
     const REDIS_URL = `redis://127.0.0.1:${proxyPort}/1`;
-    equal(await run([APP, "Edsger"], { REDIS_URL }), "visit 3: Ada, Grace, Edsger");
+    equal(await run([APP, "Adele"], { REDIS_URL }), "visit 3: Ada, Grace, Adele (2 found)");
   });
 } finally {
   rmSync(dir, { recursive: true });

@@ -13,6 +13,7 @@ import { nonZero, type Skipped, skippedLines } from "../omissions.ts";
 import { AWAITING_SNAPSHOT, blendedFraction, type Position, rateText, withProgress } from "../progress.ts";
 import { SelectingSink } from "../selection.ts";
 import { Meter, overrideSink, shiftedSink } from "../sinks.ts";
+import { readIndexes, storedFormOf } from "../source/live/indexes.ts";
 import { withLiveMasters } from "../source/live/masters.ts";
 import { psyncSource } from "../source/psync.ts";
 import { PsyncRefused } from "../source/replica-link.ts";
@@ -151,7 +152,7 @@ class ImportRun {
     const selectedKeys = writer.keys + writer.expiredKeys + sum(this.#sink.skippedTypes.values());
     const warnings = new Set([...plan.warnings, ...plan.selection.matchWarnings(selectedKeys)]);
     if (this.#sink.isUnfinished) warnings.add(UNFINISHED_SOURCE);
-    return [...warnings, ...this.#sourceWarnings];
+    return [...new Set([...warnings, ...this.#sourceWarnings])];
   }
 
   async #clockWarnings(): Promise<string[]> {
@@ -167,7 +168,19 @@ class ImportRun {
     return [...this.#sink.warnings, ...this.#sink.indexes.skipped, ...this.#indexes.warnings];
   }
 
+  /** A scan yields no indexes, and no notice of their changes. */
+  async #listIndexes(): Promise<void> {
+    const { source, selection } = this.plan;
+    const listed = await withLiveMasters(source, ({ all }) => readIndexes(all));
+    if (listed === undefined) return;
+    const { indexes } = this.#sink;
+    // Up to release 0.4.0, a scan copied no index, so it must still succeed on a target without search.
+    indexes.skipsUnsupported = true;
+    indexes.replace(storedFormOf(listed).filter(({ database }) => selection.includesIndexesOf(database)));
+  }
+
   async #updateIndexes(): Promise<void> {
+    if (this.plan.method === "scan" && this.plan.selection.includesLibraries) await this.#listIndexes();
     await this.#indexes.update();
     if (!this.options.follow) return;
     // The final report may be days away.
@@ -232,6 +245,7 @@ class ImportRun {
       wasEarly = (await followUntilStopped(replicator, loop, release)) !== "safe";
       if (wasEarly && !(await staysIdle(replicator, loop)))
         throw new OperatorError(destination.isReleased ? STOPPED_EARLY : `${STOPPED_EARLY} ${START_OVER}`);
+      if (plan.method === "scan") await this.#updateIndexes();
       const { writes } = await replicator.lag();
       return await compareCounts(plan, {
         hasChanged: async () => (await replicator.lag()).writes !== writes,

@@ -30,8 +30,15 @@ import { refuseSharedKeys } from "./merged-keys.ts";
 import type { ImportOptions, Method, Sides } from "./model.ts";
 import { refuseOverlap } from "./overlap.ts";
 import { checkRerun } from "./rerun.ts";
-import { indexesDenied, indexesLeftOut, mayHaveIndexes, readIndexNames } from "../source/live/indexes.ts";
-import { indexPlanLines, requireSearch } from "../target/indexes.ts";
+import {
+  indexesDenied,
+  indexesLeftOut,
+  type LiveIndex,
+  mayHaveIndexes,
+  readIndexes,
+  storedFormOf,
+} from "../source/live/indexes.ts";
+import { planIndexes, requireSearch } from "../target/indexes.ts";
 
 export interface ImportPlan extends Sides {
   readonly method: Method;
@@ -69,7 +76,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   if (tracks) await requireTracking(source);
   else if (options.follow !== undefined) await requireFollowable(source);
   const keyStats = await readKeyStats(source);
-  const { needs, isDenied, isListed, indexNames, isSearchDenied, unselected } = await withLiveMasters(
+  const { needs, isDenied, isListed, indexes, isSearchDenied, unselected } = await withLiveMasters(
     source,
     (masters) => estimateNeeds(masters, keyStats, selection, method),
   );
@@ -88,8 +95,13 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       operation: "import",
     },
   );
-  const copiesIndexes = method === "psync" && indexNames.length > 0;
-  if (copiesIndexes && selection.options.skipsUnsupported !== true) await requireSearch(target, indexNames);
+  const unreadable = method === "scan" ? indexes.filter((index) => index.options === undefined) : [];
+  const copiedIndexes = selection.targetIndexes(indexes.filter((index) => !unreadable.includes(index)));
+  if (method === "psync" && selection.options.skipsUnsupported !== true) {
+    await requireSearch(target, copiedIndexes);
+    refuseConflictingIndexes(indexes, selection);
+  }
+  const indexPlan = await planIndexes(target, copiedIndexes, replaces);
   const { wasEmpty } = destination;
   if (prunes && !wasEmpty)
     throw new OperatorError("--prune needs a target that was empty before the import.");
@@ -117,7 +129,8 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
       ? []
       : [`${shift.text} Expiry times are shifted, so that they keep their remaining time.`]),
     ...(method === "scan" ? denials : []),
-    ...(method === "scan" && indexNames.length > 0 ? [indexesLeftOut(surveyed, indexNames)] : []),
+    ...(unreadable.length > 0 ? [indexesLeftOut(surveyed, unreadable)] : []),
+    ...indexPlan.warnings,
     ...(options.follow && options.allowsEviction === true ? [PARTIAL_VALUES] : []),
     ...(isListed ? selection.matchWarnings(keys) : []),
     ...(sourceDirectory === undefined ? [] : await directiveWarnings(sourceDirectory, target)),
@@ -125,7 +138,7 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
   const lines = [
     `Import ${keyStats.isCounted ? `about ${count(keys, "key")}` : "the keys"} from ${deploymentText(source)} into ${deploymentText(target)}.`,
     `Method: ${reason}. The source's data is not changed.`,
-    ...(copiesIndexes ? await indexPlanLines(target, indexNames, replaces) : []),
+    ...indexPlan.lines,
     ...selection.databaseLines(),
     ...skippedLines(unselected, "Leave out"),
     ...destination.planLines,
@@ -150,6 +163,13 @@ export async function planImport(options: ImportOptions): Promise<ImportPlan> {
     warnings,
     text: lines.join("\n"),
   };
+}
+
+/** Throws an OperatorError if merged databases define an index differently. The snapshots would show that too late. */
+function refuseConflictingIndexes(indexes: readonly LiveIndex[], selection: Selection): void {
+  const collected = selection.createIndexes();
+  collected.replace(storedFormOf(indexes));
+  collected.copied();
 }
 
 async function chooseMethod(
@@ -194,7 +214,8 @@ interface Estimate extends Pick<ImportPlan, "unselected"> {
   readonly isSearchDenied: boolean;
   /** False if the source denies the listing of its keys. */
   readonly isListed: boolean;
-  readonly indexNames: readonly string[];
+  /** The selected indexes, in the databases of the source. */
+  readonly indexes: readonly LiveIndex[];
 }
 
 async function estimateNeeds(
@@ -217,24 +238,25 @@ async function estimateNeeds(
   const selectedKeys = sum(keysByDatabase.values());
   // The selected keys can be much smaller than the average, and an estimate that is too high refuses the import.
   const bytes = selectedKeys > 0 && selectedKeys >= totalKeys(keyStats) ? keyStats.datasetBytes : 0;
-  const [allLibraries, allIndexes] = [await readLibraries(masters.all), await readIndexNames(masters.all)];
+  const [allLibraries, allIndexes] = [await readLibraries(masters.all), await readIndexes(masters.all)];
   const found = selection.includesLibraries ? allLibraries : new Map<string, string>();
-  const indexNames = selection.includesIndexes ? allIndexes : [];
+  const indexes = allIndexes?.filter(({ database }) => selection.includesIndexesOf(database)) ?? [];
   const libraries = new Libraries();
   for (const code of found?.keys() ?? []) libraries.add(bytesOf(code));
   return {
     needs: { keysByDatabase, bytes, libraries },
     isDenied: found === undefined,
     isListed: counts !== undefined,
-    isSearchDenied: indexNames === undefined && (await mayHaveIndexes(masters.all[0]!)),
-    indexNames: indexNames ?? [],
+    isSearchDenied:
+      selection.includesLibraries && allIndexes === undefined && (await mayHaveIndexes(masters.all[0]!)),
+    indexes,
     unselected: {
       unselectedKeys:
         counts === undefined || selection.includesAllKeys
           ? 0
           : Math.max(0, totalKeys(keyStats) - selectedKeys),
       unselectedLibraries: selection.includesLibraries ? 0 : (allLibraries?.size ?? 0),
-      unselectedIndexes: selection.includesIndexes ? 0 : (allIndexes?.length ?? 0),
+      unselectedIndexes: (allIndexes?.length ?? 0) - indexes.length,
     },
   };
 }

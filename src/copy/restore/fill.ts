@@ -11,14 +11,18 @@ import { NodeReplyError, OperatorError } from "../../client/errors.ts";
 import { FLAG_MYSELF } from "../../cluster/bus/message.ts";
 import { VERSION } from "../../config/version.ts";
 import { nowMs } from "../../io/clock.ts";
+import type { StoredIndex } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { earliestClock, withClocks } from "../clocks.ts";
 import { withMasters } from "../connected-masters.ts";
 import type { CopiedShard } from "../deployment.ts";
-import { layoutOf } from "../key-slots.ts";
+import { namesText } from "../index-names.ts";
+import { layoutOf, ownsDatabase } from "../key-slots.ts";
 import { type KeySink, warningLine } from "../model.ts";
 import { withProgress } from "../progress.ts";
 import { SelectingSink, Selection } from "../selection.ts";
+import { overrideSink } from "../sinks.ts";
+import { copiedWords } from "../source/indexes.ts";
 import { filteredSink, inSlots } from "../source/stored/file-keys.ts";
 import { findAofs, readNodesConf } from "../source/stored/aof/discovery.ts";
 import { openPaths } from "../source/stored/open.ts";
@@ -26,7 +30,7 @@ import { StreamSplitter } from "../source/stream-pieces.ts";
 import { ValueDecoder } from "../source/values.ts";
 import { requireDatabases, requirePermissions, requireValueSupport } from "../target/checks/abilities.ts";
 import { checkCapacity } from "../target/checks/capacity.ts";
-import { copiedWords, indexPlanLines } from "../target/indexes.ts";
+import { withIndexOwner } from "../target/indexes.ts";
 import { KeepingSink } from "../target/keeping-sink.ts";
 import { NeedsSink } from "../target/needs.ts";
 import { TargetWriter } from "../target/writer.ts";
@@ -75,7 +79,13 @@ export async function prepareFill(
 
   const needs = new NeedsSink(nowMs() + (earliestClock(deployment.shards)?.ms ?? 0), layout);
   const check = new SourceCheck(selection, needs);
-  await read("checking", check, () => needs.keys);
+  // The indexes of a pinned database were lost with its slot.
+  const index = (entry: StoredIndex): void =>
+    ownsDatabase({ ...layout, slots }, entry.database) === true
+      ? check.indexes.add(entry)
+      : check.index(entry);
+  await read("checking", overrideSink(check, { index }), () => needs.keys);
+  const indexes = check.indexes.copied();
   splitter.isFirstRead = false;
   const memoryLines = await withMasters(deployment, async (masters) => {
     for (const require of [requirePermissions, requireDatabases, requireValueSupport])
@@ -89,13 +99,9 @@ export async function prepareFill(
     isTotalLoss
       ? `Load ${librariesText(needs.libraries.size)}.`
       : "Keep the function libraries and search indexes of the surviving nodes.",
-    ...(await indexPlanLines(
-      deployment,
-      check.indexes.definitions.map(({ name }) => name),
-      false,
-    )),
+    ...(indexes.length > 0 ? [`Create the ${namesText(...indexes)}.`] : []),
     ...memoryLines,
-    ...[...check.warnings, ...warnings].map(warningLine),
+    ...[...check.warnings, ...check.indexes.skipped, ...warnings].map(warningLine),
   ];
 
   const run = async (): Promise<void> => {
@@ -108,15 +114,16 @@ export async function prepareFill(
       writer.close();
     }
     ui.printLine(`Restored ${count(writer.keys, "key")} from the backup.`);
-    // The other masters copy the definitions from this one, as soon as they accept writes.
-    await withMasters(deployment, async ([master]) => {
-      await master!.ask("CLUSTER", "RECOVER", "FILL");
-      for (const definition of check.indexes.definitions)
-        await master!.ask("FT.CREATE", ...copiedWords(definition).map(bytesOf)).catch((error: unknown) => {
-          if (!(error instanceof NodeReplyError)) throw error;
-          if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
-        });
-    });
+    // The other masters copy the definitions of database 0 from the first one, as soon as they accept writes.
+    for (const copied of indexes)
+      await withIndexOwner(deployment, copied.database, async (master) => {
+        await master.ask("CLUSTER", "RECOVER", "FILL");
+        await master.ask("SELECT", copied.database);
+        await master.ask("FT.CREATE", ...copiedWords(copied).map(bytesOf));
+      }).catch((error: unknown) => {
+        if (!(error instanceof NodeReplyError)) throw error;
+        if (!error.reply.includes("already exists")) ui.printLine(warningLine(error.message));
+      });
   };
   return { point, planLines, run };
 }

@@ -29,7 +29,7 @@ import type { TargetWriter } from "../target/writer.ts";
 import { type Conflict, ConflictList, findConflicts, KeepingRestore, type ReadSource } from "./conflicts.ts";
 import { planLines } from "./plan.ts";
 import { checkSource, type SourceCheck, sourceWarnings } from "./source-check.ts";
-import { indexPlanLines, requireSearch, TargetIndexes } from "../target/indexes.ts";
+import { planIndexes, requireSearch, TargetIndexes } from "../target/indexes.ts";
 
 export interface RestoreOptions {
   /** A backup directory, an RDB file, or a directory with AOFs. */
@@ -113,10 +113,12 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
     ...destinationOptions(source, options),
     measureAbsentShare,
   });
-  const indexNames = check.indexes.definitions.map(({ name }) => name);
-  if (!check.indexes.skipsUnsupported) await requireSearch(deployment, indexNames);
+  const copiedIndexes = check.indexes.copied();
+  if (!check.indexes.skipsUnsupported) await requireSearch(deployment, copiedIndexes);
+  const indexPlan = await planIndexes(deployment, copiedIndexes, replaces);
   const warnings = [
     ...sourceWarnings(check, selection),
+    ...indexPlan.warnings,
     ...swapWarnings(source, selection),
     ...localClockWarnings(deployment, "The target's clock decides which keys have expired."),
     ...(await Promise.all(directories.map((each) => directiveWarnings(each.path, deployment)))).flat(),
@@ -129,7 +131,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
     dryRun: true,
     keys: needs.keys - needs.expiredKeys,
     libraries: needs.libraries.size,
-    indexes: indexNames.length,
+    indexes: indexPlan.count,
     expiredKeys: needs.expiredKeys,
     unselectedKeys: check.unselectedKeys,
     unsupportedKeys: Object.fromEntries(check.skippedTypes),
@@ -140,7 +142,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   };
   const plan = [
     ...planLines(source, deployment, selection, check),
-    ...(await indexPlanLines(deployment, indexNames, replaces)),
+    ...indexPlan.lines,
     ...(isOnlyFlushed ? [ONLY_FLUSHED] : []),
     ...destination.planLines,
     ...conflicts.lines((keys) => `${replaces ? "Overwrite" : "Keep"} the target's value of ${keys}:`),
@@ -160,7 +162,7 @@ export async function restore(options: RestoreOptions, ui: OperatorUi): Promise<
   const keeping = keepsExisting ? new KeepingRestore(deployment, writer, options.conflictPrefix) : undefined;
   await load(source, needs.bytes, () => keeping?.run(read) ?? read(writer), { writer, indexes }, ui);
   const skipped = { ...planned.skipped, ...writer.omissions.counts, ...indexes.omissions.counts };
-  warnings.push(...indexes.warnings, ...(await checkUse()).filter((each) => !warnings.includes(each)));
+  warnings.push(...[...indexes.warnings, ...(await checkUse())].filter((each) => !warnings.includes(each)));
   // The target's clock decides which keys have expired. The first pass, not the writer, supplies the total.
   const countCheck = await destination.finish(needs.keys - writer.expiredKeys - (skipped.existingKeys ?? 0));
   ui.interruptMessage = undefined;

@@ -1,4 +1,5 @@
-// Collects the search indexes of a source. Every shard of a cluster reports its own copy, and the newest version wins.
+// Collects the search indexes of a source. Every shard of a cluster reports its own copy of database 0's indexes, and
+// the newest version wins.
 import { OperatorError } from "../../client/errors.ts";
 import {
   type IndexChange,
@@ -9,18 +10,55 @@ import type { RdbCodec } from "../../rdb/sink.ts";
 import { supersedes } from "../../catalog/catalog.ts";
 import { Catalog } from "../../search/catalog.ts";
 import type { IndexDefinition } from "../../search/definition/model.ts";
+import { definitionWords } from "../../search/definition/words.ts";
 import { changesOfRediSearch, fromStored } from "../../search/stored.ts";
+import { indexId, type IndexName, namesText } from "../index-names.ts";
 
-/** The methods throw an OperatorError for unsupported data, unless it is skipped. */
+/** An index in its target database. */
+export interface CopiedIndex extends IndexName {
+  readonly definition: IndexDefinition;
+}
+
+/** Returns the arguments of the FT.CREATE that copies an index. target/indexes.ts explains why it is never TEMPORARY. */
+export const copiedWords = ({ definition }: CopiedIndex): string[] =>
+  definitionWords({ ...definition, idleSeconds: undefined });
+
+/** Equal for two indexes whose copies are equal. */
+export const copiedText = (index: CopiedIndex): string => JSON.stringify(copiedWords(index));
+
+/** The methods take the source's database numbers. They throw an OperatorError for unsupported data, unless it is skipped. */
 export class SourceIndexes {
   /** One sentence for each index, alias or dictionary that was left out. */
   readonly skipped = new Set<string>();
-  readonly #catalog = new Catalog();
+  readonly #catalogs = new Map<number, Catalog>();
 
-  constructor(public skipsUnsupported: boolean) {}
+  constructor(
+    public skipsUnsupported: boolean,
+    private readonly targetDatabase = (database: number): number => database,
+  ) {}
 
-  get definitions(): readonly IndexDefinition[] {
-    return this.#catalog.definitions();
+  /**
+   * Returns true if the copy continues without an index of this target database. Up to release 0.4.0, a copy left out
+   * every index that did not go to database 0, and such a command must still succeed.
+   */
+  isOptional(targetDatabase: number): boolean {
+    return this.skipsUnsupported || targetDatabase !== 0;
+  }
+
+  /** Returns the indexes to create. If merged databases define one name differently, the lower database wins. */
+  copied(): CopiedIndex[] {
+    const indexes = new Map<string, CopiedIndex>();
+    for (const [database, catalog] of [...this.#catalogs].toSorted(([a], [b]) => a - b))
+      for (const definition of catalog.definitions()) {
+        const index = { database: this.targetDatabase(database), name: definition.name, definition };
+        const other = indexes.get(indexId(index));
+        if (other === undefined) indexes.set(indexId(index), index);
+        else if (copiedText(other) !== copiedText(index)) {
+          const reason = `another database that also goes to database ${index.database} defines that name differently`;
+          this.#leaveOut(namesText({ ...index, database }), reason, this.skipsUnsupported);
+        }
+      }
+    return [...indexes.values()];
   }
 
   /** Adds an entry of a snapshot. */
@@ -28,37 +66,52 @@ export class SourceIndexes {
     this.#store(index, false);
   }
 
+  /** Replaces all entries. */
+  replace(indexes: readonly StoredIndex[]): void {
+    this.#catalogs.clear();
+    for (const index of indexes) this.add(index);
+  }
+
   /** Applies a control record of a replication stream. */
   apply(change: IndexChange): void {
     if (change.type === "store") this.add(change.index);
-    else this.#catalog.forget(change.name, "replayed");
+    else this.#catalogOf(change.database).forget(change.name, "replayed");
   }
 
   /** Applies a command of RediSearch's replication stream. Also throws RdbError. */
   applyRediSearch(command: readonly string[], codec: RdbCodec): void {
     const skip = (error: UnsupportedSearchError): void => this.unsupported(error);
-    for (const change of changesOfRediSearch(command, this.#catalog, codec, skip)) {
+    for (const change of changesOfRediSearch(command, this.#catalogOf(0), codec, skip)) {
       if (change.type === "store") this.#store(change.index, true);
       else this.apply(change);
     }
   }
 
   /** An index that has become unsupported is removed, because its earlier definition gives other results. */
-  unsupported({ subject, reason, indexName }: UnsupportedSearchError): void {
-    if (!this.skipsUnsupported)
+  unsupported({ subject, reason, indexName }: UnsupportedSearchError, database = 0): void {
+    this.#leaveOut(subject, reason, this.isOptional(this.targetDatabase(database)));
+    if (indexName !== undefined) this.#catalogOf(database).forget(indexName, "replayed");
+  }
+
+  #leaveOut(subject: string, reason: string, isAllowed: boolean): void {
+    if (!isAllowed)
       throw new OperatorError(`cannot copy ${subject}: ${reason}. Pass --skip-unsupported to leave it out.`);
     this.skipped.add(`The ${subject} is left out: ${reason}.`);
-    if (indexName !== undefined) this.#catalog.forget(indexName, "replayed");
+  }
+
+  #catalogOf(database: number): Catalog {
+    if (!this.#catalogs.has(database)) this.#catalogs.set(database, new Catalog());
+    return this.#catalogs.get(database)!;
   }
 
   #store(index: StoredIndex, ignoresVersion: boolean): void {
+    const catalog = this.#catalogOf(index.database);
     try {
       const entry = fromStored(index);
-      if (ignoresVersion || supersedes(entry, this.#catalog.get(entry.name)))
-        this.#catalog.put(entry, "replayed");
+      if (ignoresVersion || supersedes(entry, catalog.get(entry.name))) catalog.put(entry, "replayed");
     } catch (error) {
       if (!(error instanceof UnsupportedSearchError)) throw error;
-      this.unsupported(error);
+      this.unsupported(error, index.database);
     }
   }
 }

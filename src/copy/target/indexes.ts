@@ -1,71 +1,96 @@
-// Creates the search indexes of a source on the target. Each FT.CREATE goes to one master, which passes it to the
-// others. It gives the definition a new version, so the tombstone of an earlier drop cannot remove it.
+// Creates the search indexes of a source on the target. For database 0, each FT.CREATE goes to one master, which passes
+// it to the others. It gives the definition a new version, so the tombstone of an earlier drop cannot remove it. The
+// index of a pinned database exists only on that database's owner.
 //
 // Nothing here may delete keys. A TEMPORARY index deletes its documents when it is dropped, and when it is idle, as
 // it is on a target that no client uses yet.
-import { ignoreErrorReply, NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { NodeReplyError, OperatorError } from "../../client/errors.ts";
+import { isError } from "../../client/replies.ts";
 import { Sequence } from "../../io/clock.ts";
-import { indexesText, indexText } from "../../rdb/indexes/stored-index.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { withoutArguments } from "../../resp/errors.ts";
-import type { ReplyValue } from "../../resp/reply-reader.ts";
-import type { IndexDefinition } from "../../search/definition/model.ts";
-import { definitionWords } from "../../search/definition/words.ts";
 import { type ConnectedMaster, withMasters } from "../connected-masters.ts";
-import type { Deployment } from "../deployment.ts";
+import { type Deployment, surveyDeployment } from "../deployment.ts";
+import { databasesOf, inDatabase, indexId, type IndexName, namesText } from "../index-names.ts";
+import { ownsDatabase } from "../key-slots.ts";
 import { Omissions } from "../omissions.ts";
-import type { SourceIndexes } from "../source/indexes.ts";
+import { type CopiedIndex, copiedText, copiedWords, type SourceIndexes } from "../source/indexes.ts";
+import { indexesIn, listIndexes } from "../source/live/indexes.ts";
 
 const SKIP_HINT = "Pass --skip-unsupported to copy the keys alone.";
 
-/** Returns the arguments of the FT.CREATE that copies an index. */
-export const copiedWords = (definition: IndexDefinition): string[] =>
-  definitionWords({ ...definition, idleSeconds: undefined });
-
-/** Rejects with an OperatorError if a master of the target has no search, or denies it. Writes nothing. */
-export async function requireSearch(target: Deployment, names: readonly string[]): Promise<void> {
+/** Rejects with an OperatorError if the target cannot take the indexes of database 0. Writes nothing. */
+export async function requireSearch(target: Deployment, indexes: readonly IndexName[]): Promise<void> {
+  const names = inDatabase(indexes, 0);
   if (names.length === 0) return;
   const probe = (master: ConnectedMaster): Promise<unknown> =>
     master.ask("FT._LIST").catch((error: unknown) => {
       throw new OperatorError(
-        `${master.address} cannot take the ${indexesText(names)} (${refusalOf(error)}). ${SKIP_HINT}`,
+        `${master.address} cannot take the ${namesText(...names)} (${refusalOf(error)}). ${SKIP_HINT}`,
       );
     });
   await withMasters(target, (masters) => Promise.all(masters.map(probe)));
 }
 
-/** Returns the words of each index by name. A server that lists only the names has no words. */
-async function readIndexes(master: ConnectedMaster): Promise<ReadonlyMap<string, string | undefined>> {
-  const options = master.product === "slotmesh" ? ["WITHDEFINITIONS"] : [];
-  const reply = await master.askBytes("FT._LIST", ...options).catch(ignoreErrorReply);
-  const items: readonly ReplyValue[] = Array.isArray(reply) ? reply : [];
-  return new Map(
-    items.map((one) =>
-      Array.isArray(one) ? [String(one[0]), JSON.stringify(one)] : [String(one), undefined],
-    ),
-  );
+/** Connects to the master that creates the indexes of a database. */
+export function withIndexOwner<T>(
+  target: Deployment,
+  database: number,
+  use: (master: ConnectedMaster) => Promise<T>,
+): Promise<T> {
+  const owner = target.shards.find((shard) => ownsDatabase(shard, database) ?? shard.slots.length > 0);
+  return withMasters({ ...target, shards: [owner ?? target.shards[0]!] }, ([master]) => use(master!));
 }
 
-const withFirstMaster = <T>(target: Deployment, use: (master: ConnectedMaster) => Promise<T>): Promise<T> =>
-  withMasters({ ...target, shards: [target.shards.find(({ slots }) => slots.length > 0)!] }, ([master]) =>
-    use(master!),
-  );
+interface Existing {
+  /** The `copiedText` of each index by name. Undefined if the server lists only the name. */
+  readonly texts: ReadonlyMap<string, string | undefined>;
+  /** Why the server cannot take indexes in the database. Without this check, a proxy of 0.4.0 would use database 0. */
+  readonly obstacle?: string;
+}
 
-/** Returns the lines of a plan that state what happens to the source's indexes. */
-export async function indexPlanLines(
+async function readExisting(master: ConnectedMaster, database: number): Promise<Existing> {
+  const list = await listIndexes(master, master, database);
+  if (!isError(list)) {
+    const indexes = indexesIn(list, database);
+    return {
+      texts: new Map(
+        indexes.map(({ name, options }) => [name, options && JSON.stringify([name, ...options])]),
+      ),
+    };
+  }
+  if (database === 0) return { texts: new Map() };
+  const obstacle = /wrong number of arguments|unknown command/i.test(list.message)
+    ? "cannot index that database. Redis indexes only database 0, and so does slotmesh up to 0.4.0"
+    : `refuses it (${withoutArguments(list.message)})`;
+  return { texts: new Map(), obstacle: `${master.address} ${obstacle}` };
+}
+
+const leftOutText = (indexes: readonly IndexName[], reason: string): string =>
+  `The ${namesText(...indexes)} ${indexes.length === 1 ? "is" : "are"} left out: ${reason}.`;
+
+/** States what happens to the source's indexes. `count` is the number of those that the target can take. */
+export async function planIndexes(
   target: Deployment,
-  names: readonly string[],
+  indexes: readonly IndexName[],
   replaces: boolean,
-): Promise<string[]> {
-  if (names.length === 0) return [];
-  const existing = await withFirstMaster(target, readIndexes);
-  const [old, fresh] = [true, false].map((exists) => names.filter((name) => existing.has(name) === exists));
+): Promise<{ readonly lines: string[]; readonly warnings: string[]; readonly count: number }> {
+  const [fresh, old, warnings]: [IndexName[], IndexName[], string[]] = [[], [], []];
+  for (const database of databasesOf(indexes)) {
+    const own = inDatabase(indexes, database);
+    const { texts, obstacle } = await withIndexOwner(target, database, (master) =>
+      readExisting(master, database),
+    );
+    if (obstacle !== undefined) warnings.push(leftOutText(own, obstacle));
+    else for (const index of own) (texts.has(index.name) ? old : fresh).push(index);
+  }
   const canReplace = replaces && target.shards[0]!.product === "slotmesh";
   const exception = canReplace ? ", but drop and rebuild any whose definition differs" : "";
-  return [
-    ...(fresh!.length > 0 ? [`Create the ${indexesText(fresh!)}.`] : []),
-    ...(old!.length > 0 ? [`Keep the target's ${indexesText(old!)}${exception}.`] : []),
+  const lines = [
+    ...(fresh.length > 0 ? [`Create the ${namesText(...fresh)}.`] : []),
+    ...(old.length > 0 ? [`Keep the target's ${namesText(...old)}${exception}.`] : []),
   ];
+  return { lines, warnings, count: fresh.length + old.length };
 }
 
 export class TargetIndexes {
@@ -74,8 +99,8 @@ export class TargetIndexes {
   readonly omissions = new Omissions();
   /** The number of indexes that were created. */
   count = 0;
-  /** The words of each definition of the source that `update` has handled, by name. */
-  readonly #handled = new Map<string, string>();
+  /** The indexes of the source that `update` has handled, by `indexId`. */
+  readonly #handled = new Map<string, CopiedIndex>();
   /** The indexes that this run has created, or would have replaced. Only these are dropped with the source's. */
   readonly #owned = new Set<string>();
   readonly #updates = new Sequence();
@@ -90,37 +115,56 @@ export class TargetIndexes {
   /** Makes the target reflect the source's current definitions. Deletes no keys. Rejects with an OperatorError. */
   update(): Promise<void> {
     return this.#updates.run(async () => {
-      const { definitions } = this.source;
-      const wanted = new Map(definitions.map((one) => [one.name, JSON.stringify(copiedWords(one))]));
-      const outdated = [...this.#handled.keys()].filter(
-        (name) => this.#handled.get(name) !== wanted.get(name),
-      );
-      const missing = definitions.filter(({ name }) => this.#handled.get(name) !== wanted.get(name));
-      if (outdated.length + missing.length === 0) return;
-      await withFirstMaster(this.target, async (master) => {
-        for (const name of outdated) {
-          if (this.#owned.delete(name)) await drop(master, name);
-          this.#handled.delete(name);
-        }
-        const existing = await readIndexes(master);
-        for (const definition of missing) {
-          if (existing.get(definition.name) === wanted.get(definition.name))
-            this.#keepIdentical(definition.name);
-          else await this.#create(master, definition);
-          this.#handled.set(definition.name, wanted.get(definition.name)!);
-        }
-      });
+      const wanted = new Map(this.source.copied().map((index) => [indexId(index), index]));
+      const [outdated, missing] = [lackingIn(wanted, this.#handled), lackingIn(this.#handled, wanted)];
+      for (const database of databasesOf([...outdated, ...missing])) {
+        // A pinned database may have moved since the plan.
+        const target =
+          database > 0 && this.target.isCluster ? await surveyDeployment(this.target.entry) : this.target;
+        await withIndexOwner(target, database, (master) =>
+          this.#updateDatabase(
+            master,
+            database,
+            inDatabase(outdated, database),
+            inDatabase(missing, database),
+          ),
+        );
+      }
     });
   }
 
-  #keepIdentical(name: string): void {
-    this.omissions.add("existingIndexes");
-    if (this.replaces) this.#owned.add(name);
+  async #updateDatabase(
+    master: ConnectedMaster,
+    database: number,
+    outdated: readonly CopiedIndex[],
+    missing: readonly CopiedIndex[],
+  ): Promise<void> {
+    const listed = await readExisting(master, database);
+    const existing = new Map(listed.texts);
+    if (listed.obstacle === undefined && database > 0) await master.ask("SELECT", database);
+    for (const index of outdated) {
+      // In another database, FT.DROPINDEX of an absent name could reach the index of database 0.
+      if (this.#owned.delete(indexId(index)) && (existing.delete(index.name) || database === 0))
+        await drop(master, index.name);
+      this.#handled.delete(indexId(index));
+    }
+    if (listed.obstacle !== undefined && missing.length > 0)
+      this.warnings.add(leftOutText(missing, listed.obstacle));
+    for (const index of missing) {
+      if (existing.get(index.name) === copiedText(index)) this.#keepIdentical(index);
+      else if (listed.obstacle === undefined) await this.#create(master, index);
+      this.#handled.set(indexId(index), index);
+    }
   }
 
-  async #create(master: ConnectedMaster, definition: IndexDefinition): Promise<void> {
-    const { name, idleSeconds } = definition;
-    const words = copiedWords(definition).map(bytesOf);
+  #keepIdentical(index: CopiedIndex): void {
+    this.omissions.add("existingIndexes");
+    if (this.replaces) this.#owned.add(indexId(index));
+  }
+
+  async #create(master: ConnectedMaster, index: CopiedIndex): Promise<void> {
+    const { name, idleSeconds } = index.definition;
+    const words = copiedWords(index).map(bytesOf);
     const send = (): Promise<string | undefined> =>
       master.ask("FT.CREATE", ...words).then(() => undefined, refusalOf);
     let refusal = await send();
@@ -130,7 +174,7 @@ export class TargetIndexes {
       if (!this.replaces || !canReplace) {
         this.omissions.add("existingIndexes");
         this.warnings.add(
-          `The target keeps its own ${indexText(name)}, whose definition may differ.${canReplace ? " To replace it and keep its keys, first run FT.DROPINDEX with the option _FORCEKEEPDOCS." : ""}`,
+          `The target keeps its own ${namesText(index)}, whose definition may differ.${canReplace ? " To replace it and keep its keys, first run FT.DROPINDEX with the option _FORCEKEEPDOCS." : ""}`,
         );
         return;
       }
@@ -139,17 +183,26 @@ export class TargetIndexes {
     }
     if (refusal === undefined) {
       this.count++;
-      this.#owned.add(name);
+      this.#owned.add(indexId(index));
       if (idleSeconds !== undefined)
         this.warnings.add(
-          `The ${indexText(name)} was created without TEMPORARY ${idleSeconds}, so that the target does not delete the copied keys.`,
+          `The ${namesText(index)} was created without TEMPORARY ${idleSeconds}, so that the target does not delete the copied keys.`,
         );
-    } else if (this.source.skipsUnsupported)
-      this.warnings.add(`The ${indexText(name)} is left out: ${master.address} refuses it (${refusal}).`);
+    } else if (this.source.isOptional(index.database))
+      this.warnings.add(leftOutText([index], `${master.address} refuses it (${refusal})`));
     else
-      throw new OperatorError(`${master.address} refuses the ${indexText(name)} (${refusal}). ${SKIP_HINT}`);
+      throw new OperatorError(`${master.address} refuses the ${namesText(index)} (${refusal}). ${SKIP_HINT}`);
   }
 }
+
+/** Returns the `indexes` that `others` lacks, or defines differently. */
+const lackingIn = (
+  others: ReadonlyMap<string, CopiedIndex>,
+  indexes: ReadonlyMap<string, CopiedIndex>,
+): CopiedIndex[] =>
+  [...indexes].flatMap(([id, index]) =>
+    others.has(id) && copiedText(others.get(id)!) === copiedText(index) ? [] : index,
+  );
 
 async function drop(master: ConnectedMaster, name: string): Promise<void> {
   const options = master.product === "slotmesh" ? ["_FORCEKEEPDOCS"] : [];

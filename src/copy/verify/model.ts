@@ -1,5 +1,6 @@
 // The sides that `verify` compares, what it keeps of a value, and the differences that it reports.
 import type { CopiedShard } from "../deployment.ts";
+import type { IndexName } from "../index-names.ts";
 import type { KeySink, KeySource, SplittableType } from "../model.ts";
 import type { Skipped } from "../omissions.ts";
 import type { Selection } from "../selection.ts";
@@ -20,8 +21,10 @@ export interface Side {
   /** The facts that a live source reports are valid after a read. */
   readonly source: KeySource & Partial<ScanSource>;
   readonly selection: Selection;
-  /** The search indexes of a live side. Undefined if the side denies FT._LIST. */
-  readonly indexNames?: readonly string[] | undefined;
+  /** The search indexes of a live side, in their target databases. Undefined if the side denies FT._LIST. */
+  readonly indexNames?: readonly IndexName[] | undefined;
+  /** False for a live side that cannot take the indexes of a database from 1 up. */
+  readonly indexesAnyDatabase?: boolean;
   /** All keys of a live side whose scan leaves out the keys that are not selected, if known. */
   readonly totalKeys?: number | undefined;
   /** The memory that the selected keys of a live side use, if known. */
@@ -68,9 +71,7 @@ export interface LibraryDifference {
   readonly kind: `missing in ${SideName}` | "code" | "uneven in B";
 }
 
-export interface IndexDifference {
-  /** A byte string. */
-  readonly name: string;
+export interface IndexDifference extends IndexName {
   readonly kind: `missing in ${SideName}` | "definition";
 }
 

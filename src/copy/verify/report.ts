@@ -82,7 +82,11 @@ export function differenceLines({ listedKeys, libraries, indexes }: Outcome): st
   return columns([
     ...listedKeys.map(({ database, key, kind }) => [kind, `db ${database}`, shownKey(key)]),
     ...libraries.map(({ name, kind }) => [kind, "library", name]),
-    ...indexes.differences.map(({ name, kind }) => [kind, "index", shownKey(name)]),
+    ...indexes.differences.map(({ database, name, kind }) => [
+      kind,
+      database === 0 ? "index" : `db ${database} index`,
+      shownKey(name),
+    ]),
   ]);
 }
 

@@ -43,10 +43,8 @@ export async function verify(
   };
   for (const [name, { description }] of Object.entries(sides)) ui.printLine(`${name}: ${description}`);
 
-  if (!selection.includesIndexes)
-    ui.printLine(
-      `The selection skips the search indexes${selection.includesLibraries ? "" : " and function libraries"}.`,
-    );
+  if (!selection.includesLibraries)
+    ui.printLine("The selection skips the search indexes and function libraries.");
   const { outcome, clockNotes } = await compareAcrossClocks(sides, ui, limit);
   const notes = [...clockNotes, ...report.noteLines(sides, outcome), ...(await inUseWarnings(directories))];
   for (const line of [...report.countLines(outcome), ...report.differenceLines(outcome), ...notes])

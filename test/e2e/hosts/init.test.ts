@@ -3,13 +3,14 @@ import { expect, test as anyTest } from "bun:test";
 import { Cluster, Redis } from "ioredis";
 import { appendFileSync, cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { openServer } from "../../../src/embed/index.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { filesIn, mustInit } from "../../support/deploy/init.ts";
 import { eventually } from "../../support/eventually.ts";
 import { SETTLE_MS } from "../../support/hosts/host-group.ts";
 import { MAIN } from "../../support/install/runtimes.ts";
-import { freePortRun } from "../../support/ports.ts";
+import { freePort, freePortRun } from "../../support/ports.ts";
 import { type Child, run, spawn } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -42,6 +43,13 @@ async function askProxy(username: string, password: string, ...words: string[]):
     password,
   });
   return await client.must(...words).finally(() => client.close());
+}
+
+/** Runs the printed line that sets REDIS_URL. */
+async function printedUrl(): Promise<string> {
+  const [line] = /export REDIS_URL=.*/.exec(initOutput)!;
+  const { output: url } = await run(["sh", "-c", `${line}; printf %s "$REDIS_URL"`]);
+  return url;
 }
 
 test("the printed commands give a cluster with TLS and users in which doctor finds nothing serious", async () => {
@@ -79,8 +87,7 @@ test("an application verifies every node and the proxy, and cannot flush", async
 });
 
 test("the printed URL leads to a pinned database, and so does that of every other host", async () => {
-  const [line] = /export REDIS_URL=.*/.exec(initOutput)!;
-  const { output: url } = await run(["sh", "-c", `${line}; printf %s "$REDIS_URL"`]);
+  const url = await printedUrl();
   for (const [i, address] of ADDRESSES.entries()) {
     const redis = new Redis(url.replace(ADDRESSES[0]!, address), { tls: { ca: read("ca.crt") } });
     scope.defer(() => redis.disconnect());
@@ -94,6 +101,19 @@ test("the printed URL leads to a pinned database, and so does that of every othe
 test("restore --until finds timestamps in the hosts' AOFs", async () => {
   const until = new Date().toISOString().replace(/\.\d+/, "");
   expect(await slotmesh("restore", dataRoot, "--until", until, "--replace", "--dry-run")).toContain("3 keys");
+});
+
+test("an application that moves from openServer finds its search index through the printed URL", async () => {
+  await using opened = await openServer({ dir: tempDir(scope), port: await freePort() });
+  await opened.command("FT.CREATE", "guests", "SCHEMA", "name", "TEXT");
+  await opened.command("HSET", "guest:1", "name", "Ada Lovelace");
+  await opened.close();
+  const output = await slotmesh("restore", opened.dir, "--map-db", "0=1", "--keep-existing", "--yes");
+  expect(output).toContain("Create the search index guests in database 1.");
+  const redis = new Redis(await printedUrl(), { tls: { ca: read("ca.crt") }, protocol: 2 });
+  scope.defer(() => redis.disconnect());
+  const search = () => redis.call("FT.SEARCH", "guests", "ada", "NOCONTENT");
+  expect(await eventually(search, SETTLE_MS).finally(() => redis.disconnect())).toEqual([1, "guest:1"]);
 });
 
 test("acl apply takes the directory's users", async () => {

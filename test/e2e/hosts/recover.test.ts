@@ -2,9 +2,10 @@
 import { expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
+import { RoutedClient } from "../../support/application/routed-client.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
-import { type ClusterNode, type Host, HostGroup } from "../../support/hosts/host-group.ts";
+import { type ClusterNode, type Host, HostGroup, SETTLE_MS } from "../../support/hosts/host-group.ts";
 import { loopbackSites } from "../../support/hosts/sites.ts";
 import { MAIN } from "../../support/install/runtimes.ts";
 import { run } from "../../support/process.ts";
@@ -12,6 +13,7 @@ import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
 const KEYS = Array.from({ length: 300 }, (_, i) => `doc:${i}`);
+const PINNED_DATABASES = [1, 2, 3];
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
 
 /** Sends a command for each key to every master, and returns the reply of the key's owner with that owner. */
@@ -28,11 +30,23 @@ async function askOwners(group: HostGroup, requestOf: (key: string) => string[])
   return answers;
 }
 
+async function askDatabaseOwner(group: HostGroup, database: number, ...request: string[]): Promise<unknown> {
+  const client = new RoutedClient(await group.nodes(), group.access, SETTLE_MS, database);
+  return await client.must(...request).finally(() => client.close());
+}
+
 // Other systems have only 127.0.0.1 on the loopback interface.
 test.skipIf(process.platform !== "linux")(
   "recover --backup keeps the surviving keys and fills the other slots",
   async () => {
-    const args = ["--cluster-write-acks", "1", "--cluster-node-timeout", "60000"];
+    const args = [
+      "--cluster-write-acks",
+      "1",
+      "--cluster-node-timeout",
+      "60000",
+      "--cluster-pinned-databases",
+      "yes",
+    ];
     const group = await HostGroup.create(scope, loopbackSites(scope), { isSecure: true, args });
     await (await group.startAll()).untilSafe(2);
     const [survivor, ...lost] = group.hosts as [Host, Host, Host];
@@ -44,6 +58,9 @@ test.skipIf(process.platform !== "linux")(
       await group.must(node, "FUNCTION", "LOAD", LIBRARY);
     await group.must(master, "FT.CREATE", "docs", "PREFIX", "1", "doc:", "SCHEMA", "age", "TAG");
     await askOwners(group, (key) => ["HSET", key, "age", "old"]);
+    // Each master has one of these databases, so an index is lost with a shard.
+    for (const database of PINNED_DATABASES)
+      await askDatabaseOwner(group, database, "FT.CREATE", `own${database}`, "SCHEMA", "age", "TAG");
     const backup = join(tempDir(scope), "backup");
     const address = `${entry.host}:${entry.port}`;
     const login = ["--tls", "--cacert", group.certificate!.files.caCertFile, "--user", "admin"];
@@ -90,6 +107,10 @@ test.skipIf(process.platform !== "linux")(
       number,
     ];
     expect(total).toBe(expected.filter((age) => age === "old").length);
+    for (const database of PINNED_DATABASES)
+      expect(await askDatabaseOwner(group, database, "FT._LIST", "WITHDEFINITIONS", "OWN")).toEqual([
+        expect.arrayContaining([`own${database}`]),
+      ]);
     // One replica per master gives this finding in any cluster with cluster-write-acks.
     const { output } = await cli("doctor", address);
     expect(output.match(/^serious .*/gm)?.join(), output).toBe("serious writes-at-risk");

@@ -8,7 +8,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { failureOf, takeBackup } from "../../support/copy/backups.ts";
 import { startDeployment, type TestDeployment } from "../../support/copy/deployments.ts";
 import { RecordingUi } from "../../support/copy/operator-ui.ts";
-import { Following, runImport } from "../../support/copy/imports.ts";
+import { asUser, Following, runImport } from "../../support/copy/imports.ts";
 import { restoreFile, saveRdb } from "../../support/copy/rdb-files.ts";
 import { eventually } from "../../support/eventually.ts";
 import { indexesRecord, rdbWith } from "../../support/search/redisearch-data.ts";
@@ -150,8 +150,13 @@ test("a backup and a restore keep a language, INDEXEMPTY and INDEXMISSING", asyn
 });
 
 test("an import with SCAN names the indexes that it leaves out", async () => {
+  const options = await asUser(single, "~* +@all -psync -ft.info -ft.dropindex");
   const warnings = [expect.stringContaining("definition of the search index i")];
-  expect(await runImport(single, cluster, { method: "scan" })).toMatchObject({ indexes: 0, warnings });
+  expect(await runImport(single, cluster, options)).toMatchObject({ indexes: 0, warnings });
+  expect(await runImport(single, redis, { method: "scan" })).toMatchObject({
+    keys: 2,
+    warnings: [expect.stringContaining("search index i is left out")],
+  });
 });
 
 test("an import with PSYNC follows the creation, the change and the removal of indexes", async () => {

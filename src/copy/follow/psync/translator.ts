@@ -19,7 +19,7 @@ import { expiriesOf } from "./expiry-times.ts";
 import { omitsGroupCounters } from "./group-counters.ts";
 import type { StreamCommand } from "./stream-parser.ts";
 import { isRediSearchCommand } from "../../../rdb/indexes/redisearch-commands.ts";
-import { parseIndexChange } from "../../../rdb/indexes/stored-index.ts";
+import { databaseOfChange, parseIndexChange } from "../../../rdb/indexes/stored-index.ts";
 
 const SHOWN_WORDS = 4;
 
@@ -87,7 +87,7 @@ export class Translator {
       id === UNKNOWN || !commandTable.acceptsCount(id, args.count) ? undefined : commandTable.rows[id]!;
     if ((row === undefined || row.group === "search") && isRediSearchCommand(args.latin1(0))) {
       // valkey-search sends the commands of its clients, and has indexes in other databases too.
-      if (!this.selection.includesIndexes || (row !== undefined && this.#database !== 0)) return [];
+      if (!this.selection.includesIndexesOf(0) || (row !== undefined && this.#database !== 0)) return [];
       return [{ type: "rediSearch", command: indexesFrom(args, 0).map((at) => args.latin1(at)) }];
     }
     if (row !== undefined && (commandTable.hasKeys[id] === 0 || row.group === "pubsub"))
@@ -195,7 +195,9 @@ export class Translator {
   #controlRecord(text: string): Change[] {
     const change = parseIndexChange(text);
     if (change === undefined) this.#onMigrationRecord(text);
-    return change !== undefined && this.selection.includesIndexes ? [{ type: "index", change }] : [];
+    return change !== undefined && this.selection.includesIndexesOf(databaseOfChange(change))
+      ? [{ type: "index", change }]
+      : [];
   }
 
   #onMigrationRecord(text: string): void {

@@ -169,7 +169,7 @@ test("RediSearch's commands create, extend, restore and drop an index, and can b
   const serialized = byteText(Uint8Array.from(indexFields(26, PLAIN).flat()));
   const apply = (...command: string[]): readonly IndexDefinition[] => {
     for (let i = 0; i < 2; i++) indexes.applyRediSearch(command, codec);
-    return indexes.definitions;
+    return indexes.copied().map(({ definition }) => definition);
   };
   expect(apply("_FT._RESTOREIFNX", "SCHEMA", "26", serialized)).toEqual([definitionOf("i SCHEMA n NUMERIC")]);
   expect(apply("FT._CREATEIFNX", "i", "SCHEMA", "x", "GEO")).toEqual([definitionOf("i SCHEMA n NUMERIC")]);

@@ -196,9 +196,6 @@ class StoredAofs implements StoredSource {
     for (const warning of this.facts.warnings) sink.warning?.(printableLine(warning));
     /** Only of the slots that have several suppliers. */
     const names = new Set<string>();
-    const index = (entry: StoredIndex): void => {
-      if (entry.options.length > 0 || !this.#flushedIndexes.has(versionText(entry))) sink.index?.(entry);
-    };
     /** The libraries of the shards that were not flushed. A flushed shard may have older versions of them. */
     const currentLibraries = new Set<string | undefined>();
     // Pass N reads the keys of each slot's Nth supplier. Without a slot in migration, there is only one pass.
@@ -214,14 +211,18 @@ class StoredAofs implements StoredSource {
           return !isHidden && sink.wants(key);
         };
         const repeated = pass === 0 ? {} : { library: () => {}, skipped: () => {} };
-        // No flush removes a library, and only a flush of database 0 removes the indexes.
+        // No flush removes a library, and a flush removes only the indexes of its databases.
         const library = (code: Uint8Array): void => {
           if (shard.cut.flush === undefined) currentLibraries.add(libraryNameIn(code));
           else if (this.isOnlyFlushed || currentLibraries.has(libraryNameIn(code))) return;
           sink.library(code);
         };
-        const indexes = { index: this.#supplies(shard, 0) ? index : () => {} };
-        const filtered = overrideSink(sink, { wants, library, ...indexes, ...repeated });
+        const index = (entry: StoredIndex): void => {
+          const isTombstoneOfFlush =
+            entry.options.length === 0 && this.#flushedIndexes.has(versionText(entry));
+          if (!isTombstoneOfFlush && this.#supplies(shard, entry.database)) sink.index?.(entry);
+        };
+        const filtered = overrideSink(sink, { wants, library, index, ...repeated });
         await readRdbFile(shard.rdbPath, this.facts.decoder, filtered, (bytes) => (this.#readBytes += bytes));
       }
   }
