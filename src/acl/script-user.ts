@@ -1,6 +1,7 @@
 // The user whose rules apply inside the scripts of a connection. A node sees only the proxy's own user, and the proxy
 // cannot see what a script does, so the proxy passes on its client's rules with CLIENT SETINFO. Other servers reject
-// the attribute, and then never receive a script. The user's databases also limit the connection's tracking.
+// the attribute, and then never receive a script. The user's databases also limit the connection's tracking
+// and searches.
 import { parseUser } from "./acl-file.ts";
 import type { AclEnvironment } from "./catalog.ts";
 import type { UserRules } from "./user-rules.ts";
@@ -29,7 +30,8 @@ export function parseScriptUser(environment: AclEnvironment, text: string, sende
 
 /** Returns the rules for one selector with the databases of all selectors in a user's description. */
 function databaseRulesOf(words: readonly string[]): string[] {
-  if (words.includes("alldbs")) return [];
+  // The second selector allows nothing. It records that the user has database rules.
+  if (words.includes("alldbs")) return ["(resetdbs)"];
   const lists = words.filter((word) => word.startsWith("db=")).map((word) => word.slice("db=".length));
   return lists.length > 0 ? [`db=${lists.join(",")}`] : words.filter((word) => word === "resetdbs");
 }

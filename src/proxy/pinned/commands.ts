@@ -33,6 +33,7 @@ import { planConfigGet, planInfo, planRole } from "./info.ts";
 import { OWNER_PROBE, PING, ping } from "./own-requests.ts";
 import { PUBSUB_ROUTES } from "./pubsub-commands.ts";
 import { type DataAccess, PLAIN_COMMANDS } from "./request.ts";
+import { searchRouteOf } from "./search.ts";
 import type { PinnedRoute, PinnedSession, Planner } from "./session.ts";
 import {
   applyTracking,
@@ -214,10 +215,12 @@ const KEYLESS_ON_OWNER =
   /^(dbsize|keys|randomkey|flushdb|swapdb|lastsave|lolwut|memory\|(doctor|malloc-stats|stats)|script\|(exists|show)|function\|(dump|list))$/;
 
 /** @param route the command's route on database 0 */
-export function pinnedRouteOf({ fullName, group, command }: Row, route: Route): PinnedRoute {
+export function pinnedRouteOf(row: Row, route: Route): PinnedRoute {
+  const { fullName, group, command } = row;
   const special = ROUTES.get(fullName) ?? connectionRouteOf(fullName);
   if (special !== undefined) return special;
   if (SAME_ON_ALL_SHARDS.test(fullName)) return ANSWERED_BY_OWNER;
+  if (route.type === "anyNode") return searchRouteOf(row);
   const { flags, runs } = command;
   const hasKeys = route.type === "whole" || route.type === "split";
   if (!hasKeys && !KEYLESS_ON_OWNER.test(fullName))
@@ -226,7 +229,7 @@ export function pinnedRouteOf({ fullName, group, command }: Row, route: Route): 
   const access = isRead ? "read" : runs === undefined ? "write" : "script";
   const plan = group === "scripting" ? planScript(access) : PLAIN_COMMANDS[access];
   if (!flags.includes("blocking")) return { plan };
-  return { plan, handle: (session, _args, row) => block(session, row, access), isBarrier: true };
+  return { plan, handle: (session) => block(session, row, access), isBarrier: true };
 }
 
 function connectionRouteOf(fullName: string): PinnedRoute | undefined {

@@ -74,12 +74,15 @@ export class ShardRouter {
   hasLinksFor({ command }: Row): boolean {
     const basis = this.#basis;
     if (basis?.view !== this.topology.view || basis.profile !== this.client.profile) return false;
-    if (command.runs === undefined && command.duringMulti === undefined) return true;
+    const needsUser = this.#needsUser(command);
+    if (!needsUser && command.duringMulti === undefined) return true;
     const scriptUser = formatScriptUser(this.client.user);
-    return (
-      scriptUser === basis.scriptUser &&
-      (command.runs === undefined || scriptUser === this.profile.scriptUser)
-    );
+    return scriptUser === basis.scriptUser && (!needsUser || scriptUser === this.profile.scriptUser);
+  }
+
+  /** True if the node needs the client's rules: for a script, or to keep a search away from database 0's indexes. */
+  #needsUser({ runs, coversCluster }: Row["command"]): boolean {
+    return runs !== undefined || (coversCluster === true && this.client.user.rules.hasDatabaseRules);
   }
 
   /** No reply may be pending, because a request on a new link could overtake an earlier one. */
@@ -95,7 +98,7 @@ export class ShardRouter {
     this.#basis = { view, profile, scriptUser };
     // The clients without scripts share their connections, whatever their users are.
     this.profile =
-      command.runs === undefined && transaction === undefined ? profile : { ...profile, scriptUser };
+      !this.#needsUser(command) && transaction === undefined ? profile : { ...profile, scriptUser };
     this.links = view.set.linksOf(this.profile, id);
   }
 

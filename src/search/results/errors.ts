@@ -14,6 +14,9 @@ export const UNKNOWN_INDEX = new ReplyError("Unknown Index name");
 
 export const INDEX_EXISTS = new ReplyError("Index already exists");
 
+/** For a query that has waited for its index. The proxy repeats the query. */
+export const DATABASE_LEAVING = new ReplyError("TRYAGAIN The pinned database is changing its owner");
+
 /** @param share the indexed part of the keys, from 0 to 1 */
 export const indexNotReady = (name: string, share: number | undefined): ReplyError =>
   new ReplyError(

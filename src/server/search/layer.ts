@@ -95,7 +95,7 @@ export function createSearch(lower: LowerLayers): SearchLayer {
     pinned: keys.pinned,
     role,
     router,
-    scope: new IndexScope(catalogs, keys.pinned),
+    scope: new IndexScope(catalogs, keys.pinned, commands),
     scripting,
   });
   const local = { access, aggregations, cursors, maintenance, indexes, deletions, search };

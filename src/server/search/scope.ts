@@ -5,25 +5,57 @@
 // - FT.INFO and FT._LIST show the indexes of database 0 in a database that has none and is not pinned. Applications
 //   use them to decide whether to create an index, and those on a pinned database have neighbours.
 // - FT.CREATE, FT.ALTER and FT.DROPINDEX never leave the selected database.
+// - A user that may not run the command in database 0 sees none of its indexes.
+import { READ } from "../../acl/pattern-set.ts";
+import type { User } from "../../acl/users.ts";
 import type { Client } from "../../commands/context.ts";
+import type { CommandTable } from "../../commands/table.ts";
 import type { PinnedDatabases } from "../../engine/keyspace/pinned-databases.ts";
 import type { Catalogs } from "../../search/catalog.ts";
+import { connectionOf } from "../connections/client.ts";
 
 export class IndexScope {
   constructor(
     private readonly catalogs: Catalogs,
     private readonly pinned: PinnedDatabases,
+    private readonly commands: CommandTable,
   ) {}
 
   /** Returns the database of the index for a query or a cursor. */
-  ofQuery({ database, user }: Client, name: string): number {
+  ofQuery(
+    client: Client,
+    command: `ft.${"aggregate" | "cursor" | "hybrid" | "search"}`,
+    name: string,
+  ): number {
+    const { database } = client;
     const hasIndex = (each: number): boolean => this.catalogs.of(each).get(name)?.definition !== undefined;
-    return database === 0 || (!hasIndex(database) && hasIndex(0) && user.canAccessDatabase(0)) ? 0 : database;
+    return database === 0 || (!hasIndex(database) && hasIndex(0) && this.#mayFallBack(client, command))
+      ? 0
+      : database;
   }
 
-  /** Returns the database whose indexes FT.INFO and FT._LIST show. */
-  ofDescription({ database, user }: Client): number {
-    const showsOwn = this.pinned.isOn || this.catalogs.count(database) > 0 || !user.canAccessDatabase(0);
-    return showsOwn ? database : 0;
+  /** Returns the database whose indexes the command shows. */
+  ofDescription(client: Client, command: "ft._list" | "ft.info"): number {
+    const { database } = client;
+    const showsOwn = database === 0 || this.pinned.isOn || this.catalogs.count(database) > 0;
+    return showsOwn || !this.#mayFallBack(client, command) ? database : 0;
+  }
+
+  /** The rules of a proxy's client count too. They must allow all keys, because only `user` limits the results. */
+  #mayFallBack(client: Client, command: string): boolean {
+    const { user, scriptUser } = connectionOf(client);
+    const { id } = this.commands.named(command)!;
+    const isAllowed = ({ rules }: User, needsAllKeys: boolean): boolean =>
+      !rules.hasDatabaseRules ||
+      rules.selectors.some(
+        (selector) =>
+          selector.allowsDatabase(0) &&
+          selector.commands.allowed[id] === 1 &&
+          (!needsAllKeys || (selector.commands.trusts(command) && selector.keys.includes("*", READ))),
+      );
+    return (
+      isAllowed(user, false) &&
+      (scriptUser === undefined || scriptUser === user || isAllowed(scriptUser, true))
+    );
   }
 }

@@ -23,7 +23,7 @@ import { parseDefinition } from "../../search/definition/parse.ts";
 import { definitionWords } from "../../search/definition/words.ts";
 import { checkPaths } from "../../search/documents/paths.ts";
 import { parseSearch } from "../../search/query/parse.ts";
-import { INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
+import { DATABASE_LEAVING, INDEX_EXISTS, noSuchIndex, UNKNOWN_INDEX } from "../../search/results/errors.ts";
 import { writeResults } from "../../search/results/reply.ts";
 import type { Conditions } from "../base/conditions.ts";
 import type { NodeRole } from "../base/role.ts";
@@ -59,8 +59,6 @@ const ALTER_DENIED = new ReplyError(
 const CANNOT_DELETE_AT_ONCE = new ReplyError(
   "ERR the documents cannot be deleted at once; run FT.DROPINDEX outside a transaction or a script",
 );
-/** The proxy repeats a request after an error with this start. */
-const DATABASE_LEAVING = new ReplyError("TRYAGAIN The slot of this pinned database is changing its owner");
 
 interface ParsedQuery {
   readonly limitMs: number;
@@ -96,7 +94,7 @@ export class NodeSearch implements Search {
   constructor(private readonly parts: SearchParts) {}
 
   names(client: Client, isOwn: boolean): { database: number; names: string[] } {
-    const database = isOwn ? client.database : this.parts.scope.ofDescription(client);
+    const database = isOwn ? client.database : this.parts.scope.ofDescription(client, "ft._list");
     return {
       database,
       names: this.parts.catalogs
@@ -203,7 +201,7 @@ export class NodeSearch implements Search {
   }
 
   info(client: Client, words: readonly string[], reply: Reply): void {
-    const database = this.parts.scope.ofDescription(client);
+    const database = this.parts.scope.ofDescription(client, "ft.info");
     if (this.#clusterOf(database)?.info(connectionOf(client), words) === true) return;
     const definition = this.#definition(database, words[0]!);
     const visibility = this.#visibility(client, "ft.info", definition, database);
@@ -211,7 +209,7 @@ export class NodeSearch implements Search {
   }
 
   search(client: Client, words: readonly string[], reply: Reply): void {
-    const database = this.parts.scope.ofQuery(client, words[0]!);
+    const database = this.parts.scope.ofQuery(client, "ft.search", words[0]!);
     if (this.#clusterOf(database)?.query(connectionOf(client), "search", words) === true) return;
     const indexes = this.parts.indexes.of(database);
     this.#whenReady(client, database, words[0]!, reply, (definition) => {
@@ -227,7 +225,7 @@ export class NodeSearch implements Search {
 
   aggregate(client: Client, kind: AggregationKind, words: readonly string[], reply: Reply): void {
     const { aggregations, indexes, scope } = this.parts;
-    const database = scope.ofQuery(client, words[0]!);
+    const database = scope.ofQuery(client, `ft.${kind}`, words[0]!);
     if (this.#clusterOf(database)?.query(connectionOf(client), kind, words) === true) return;
     const startedAtMs = monotonicMs();
     this.#whenReady(client, database, words[0]!, reply, (definition) => {
@@ -245,7 +243,7 @@ export class NodeSearch implements Search {
 
   cursor(client: Client, words: readonly string[], reply: Reply): void {
     const request = parseCursorRequest(words);
-    const database = this.parts.scope.ofQuery(client, request.name);
+    const database = this.parts.scope.ofQuery(client, "ft.cursor", request.name);
     if (this.cluster?.cursor(connectionOf(client), database, words) === true) return;
     writeCursorReply(reply, request, this.parts.cursors.run(client.user, database, request));
   }

@@ -69,3 +69,37 @@ longTest("each master of a Sentinel set keeps its own indexes", async () => {
   await set.restore(snapshot);
   expect(await namesOf()).toEqual([["i"], ["j"]]);
 });
+
+const DATABASE_HANDLES = {
+  server: HANDLES.server,
+  cluster: () =>
+    startCluster({ masters: 2, replicas: 1, config: { ...config, "cluster-pinned-databases": "yes" } }),
+};
+
+test.each(Object.entries(DATABASE_HANDLES))("the indexes of other databases on a %s", async (_, start) => {
+  const handle = await start();
+  scope.defer(() => handle.stop());
+  const nodes = "nodes" in handle ? handle.nodes : [handle];
+  const inBoth = (line: string): Promise<unknown[]> =>
+    Promise.all([1, 2].map((database) => handle.commandIn(database, ...(line.split(" ") as [string]))));
+
+  await inBoth("FT.CREATE i SCHEMA n NUMERIC");
+  await handle.commandIn(1, "HSET", "a", "n", "1");
+  const snapshot = await handle.snapshot();
+  await inBoth("FT.DROPINDEX i");
+  await inBoth("FT.CREATE later SCHEMA n NUMERIC");
+  await handle.restore(snapshot);
+  expect(await inBoth("FT._LIST")).toEqual([["i"], ["i"]]);
+  expect(await inBoth("FT.SEARCH i * LIMIT 0 0")).toEqual([[1], [0]]);
+  // Only the shard that owns a database has its index.
+  for (const node of nodes)
+    expect(await node.command("INFO", "search")).toContain(
+      `search_number_of_indexes:${"nodes" in handle ? 1 : 2}`,
+    );
+
+  await nodes.at(-1)!.kill();
+  await handle.reset({ keepSetup: true });
+  expect(await inBoth("FT.SEARCH i * LIMIT 0 0")).toEqual([[0], [0]]);
+  await handle.reset();
+  expect(await inBoth("FT._LIST")).toEqual([[], []]);
+});
