@@ -122,7 +122,8 @@ export class PermissionCheck {
     const named = channels === "first" && args.count > 1 ? databaseOfChannel(args.latin1(1)) : undefined;
     if (named !== undefined && !allowed.has(named)) return { reason: "database", index: 1 };
     if (allowed.has(selected)) return undefined;
-    return (this.#usesSelected[row.id] ??= usesSelectedDatabase(row)) ? DATABASE_DENIED : undefined;
+    this.#usesSelected[row.id] ??= usesSelectedDatabase(row);
+    return this.#usesSelected[row.id] ? DATABASE_DENIED : undefined;
   }
 
   #denialOf(selector: Selector, database: number, row: Row, args: Args): Denial | undefined {

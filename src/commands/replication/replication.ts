@@ -24,6 +24,7 @@ import { requestDenied } from "../acl/denials.ts";
 import { integerAt, roundedIntegerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
+import { allowsRow } from "../permissions.ts";
 import { serveSearch, wordsOf } from "../search/handlers.ts";
 
 /** Size of Redis's host name buffer, including the terminating NUL. */
@@ -65,11 +66,7 @@ function holdWrites({ client, server }: Context, leaseMs: number, reply: Reply):
   if (leaseMs < 0 || leaseMs > MAX_HOLD_LEASE_MS) throw outOfRange(0, MAX_HOLD_LEASE_MS);
   const row = server.table.named("psync");
   if (row?.fullName !== "psync") throw HOLD_NEEDS_PSYNC;
-  if (
-    !client.user.rules.selectors.some(
-      ({ commands, databases }) => commands.allowed[row.id] === 1 && databases === undefined,
-    )
-  )
+  if (!client.user.rules.selectors.some((selector) => allowsRow(selector, row)))
     throw requestDenied({ reason: "command", index: 0 }, row);
   if (client.cannotBlock || client.kind !== "normal") throw HOLD_NOT_ALLOWED;
   if (leaseMs > 0) return reply.bulk(server.replication.writeHold.begin(client, leaseMs));

@@ -97,6 +97,23 @@ describe.each(["proxy", "node"] as const)("connected to the %s", (place) => {
     for (const { raw } of await shop.pipeline(requests(lines))) expect(String(raw)).toStartWith("-NOPERM");
   });
 
+  test("an application searches only its own index, although the others have the same name", async () => {
+    const [shop, blog, admin] = [
+      await connect("shop", ports[place]),
+      await connect("blog"),
+      await connect("admin"),
+    ];
+    const create = `FT.CREATE ${place} PREFIX 1 ${place}: SCHEMA title TEXT`;
+    const search = `FT.SEARCH ${place} * NOCONTENT`;
+    for (const client of [blog, admin])
+      await client.mustAll(requests(`${create}; HSET ${place}:hidden title a`));
+    expect(await replyTo(shop, search)).toMatch(/^-.*no such index/i);
+    await shop.mustAll(requests(`${create}; HSET ${place}:own title a`));
+    expect(await shop.ask(...splitWords(search)!)).toEqual([1, `${place}:own`]);
+    await shop.ok("FT.DROPINDEX", place, "DD");
+    expect(await blog.ask(...splitWords(search)!)).toEqual([1, `${place}:hidden`]);
+  });
+
   test.each([2, 3])("RESP%d delivers only the own database's notifications", async (protocol) => {
     const subscribers = await Promise.all([0, 1].map((database) => connect("shop", ports[place], database)));
     const channels = [0, 2, 4].flatMap((n) => [`__keyevent@${n}__:set`, `__keyspace@${n}__:hidden`]);

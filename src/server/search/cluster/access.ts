@@ -2,6 +2,7 @@
 import { READ_WRITE } from "../../../acl/pattern-set.ts";
 import type { Selector } from "../../../acl/selector.ts";
 import type { User } from "../../../acl/users.ts";
+import { allowsRow } from "../../../commands/permissions.ts";
 import type { CommandTable } from "../../../commands/table.ts";
 import { isRead, type Request } from "../../../search/cluster/messages.ts";
 
@@ -14,12 +15,7 @@ export function canRun(
 ): boolean {
   const row = table.named(name);
   if (row?.fullName !== name || !table.isCallable(row)) return false;
-  return user.rules.selectors.some(
-    (selector) =>
-      selector.commands.allowed[row.id] === 1 &&
-      (row.command.databases !== "all" || selector.databases === undefined) &&
-      (also?.(selector) ?? true),
-  );
+  return user.rules.selectors.some((selector) => allowsRow(selector, row) && (also?.(selector) ?? true));
 }
 
 /** PSYNC reads every key, so its user gains nothing from a search in another user's name. */
